@@ -87,6 +87,16 @@ async fn orderers_that_agree_by_bft() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn orderers_that_a_config_block_names() {
+    let network = LocalNetwork::start(BFT).await.unwrap();
+    let genesis = network.dir().join(format!("channels/{}.block", network.channel().unwrap()));
+    let report = bench(&network, &["--config-block", genesis.to_str().unwrap()]);
+    assert_eq!(report["consensus"], "BFT");
+    assert_eq!(report["orderers"][3], network.connection().unwrap().orderers[3].address);
+    assert_eq!(chain(&network).await.iter().sum::<usize>(), 300);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn peers_write_the_envelopes_as_invalid() {
     let network = LocalNetwork::start(WHOLE).await.unwrap();
     assert_eq!(bench(&network, &["--orderers", "orderer0"])["envelopes"], 300);

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use weft_api::ConsensusType;
 use weft_client::{Connection, ConnectionSpec, Gateway};
 use weft_crypto::{Certificate, PrivateKey};
 use weft_local::connection::{ChaincodeEntry, ConnectionFile, OrgEntry, UserEntry};
@@ -12,7 +13,7 @@ use weft_local::nodes::{self, HOST, Node};
 use weft_local::state::State;
 use weft_local::{LocalError, read_manifest};
 use weft_model::pki::RootUse;
-use weft_model::{Channel, Consensus, Network, NodeKind, Organization};
+use weft_model::{Channel, Network, NodeKind, Organization};
 use weft_msp::SigningIdentity;
 use weft_rpc::tls::TlsIdentity;
 use weft_types::{ChannelId, MspId};
@@ -153,7 +154,7 @@ pub(super) fn profile(dir: &Path, args: &ProfileArgs) -> Result<Profile, Command
 /// The ordering service of a channel, and a member who may send it envelopes.
 pub(super) struct Ordering {
     pub channel: ChannelId,
-    pub consensus: Consensus,
+    pub consensus: ConsensusType,
     /// The orderers, with their names.
     pub orderers: Vec<(String, ConnectionSpec)>,
     pub signer: Arc<SigningIdentity>,
@@ -199,7 +200,7 @@ pub(super) fn ordering(dir: &Path, channel: Option<&str>) -> Result<Ordering, Co
             .map(orderer)
             .collect::<Result<_, _>>()?,
         signer: Arc::new(signer(msp_id, &user)?),
-        consensus: network.ordering.consensus,
+        consensus: network.ordering.consensus.kind(),
         state,
     })
 }

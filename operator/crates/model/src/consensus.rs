@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use weft_api::ConsensusType;
 use weft_config::consensus::bft_quorum;
 
 /// The consensus type of a network with its timing.
@@ -61,6 +62,16 @@ pub struct Stake {
 }
 
 impl Consensus {
+    /// The type alone.
+    pub fn kind(&self) -> ConsensusType {
+        match self {
+            Consensus::Solo => ConsensusType::Solo,
+            Consensus::Raft(_) => ConsensusType::Raft,
+            Consensus::Bft(_) => ConsensusType::Bft,
+            Consensus::ProofOfStake(_) => ConsensusType::ProofOfStake,
+        }
+    }
+
     /// How many consenters of a channel it needs.
     pub fn quorum(&self) -> Quorum {
         match self {

@@ -9,12 +9,17 @@ mod flights;
 mod run;
 mod stock;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
 use serde::Serialize;
-use weft_model::Consensus;
+use weft_api::ConsensusType;
+use weft_client::ConnectionSpec;
+use weft_config::{Consensus, block};
+use weft_crypto::Certificate;
+use weft_local::state::State;
+use weft_protos::ext::decode;
 
 use super::figures::{
     Percentiles, ProcessCost, costs, cpu_each, percentiles, print_processes, seconds,
@@ -60,6 +65,10 @@ pub struct OrderArgs {
     /// Orderers that the clients use, such as orderer0; all of them when absent.
     #[arg(long, value_delimiter = ',')]
     orderers: Vec<String>,
+    /// A config block of a channel whose orderers run elsewhere, such as Fabric's: measure these. The
+    /// network's first member has to be one of that channel.
+    #[arg(long, value_name = "FILE", conflicts_with = "channel")]
+    config_block: Option<PathBuf>,
 }
 
 /// The result of a run. Times in milliseconds, sizes in bytes.
@@ -67,7 +76,7 @@ pub struct OrderArgs {
 #[serde(rename_all = "camelCase")]
 pub struct OrderReport {
     /// `Solo`, `Raft`, `BFT` or `ProofOfStake`.
-    pub consensus: &'static str,
+    pub consensus: ConsensusType,
     /// The orderers that the clients used. The blocks came from the first one.
     pub orderers: Vec<String>,
     /// Envelopes in the blocks that were delivered while measuring.
@@ -107,6 +116,9 @@ pub struct OrderReport {
 /// Runs the load and prints the report.
 pub(super) async fn order(dir: &Path, args: OrderArgs, output: Output) -> Result<(), CommandError> {
     let mut ordering = local::ordering(dir, args.channel.as_deref())?;
+    if let Some(file) = &args.config_block {
+        ordering = elsewhere(ordering, file)?;
+    }
     choose(&mut ordering, &args.orderers)?;
     let recipe = || -> Result<Recipe, CommandError> {
         Ok(Recipe {
@@ -141,6 +153,35 @@ pub(super) async fn order(dir: &Path, args: OrderArgs, output: Output) -> Result
     Ok(())
 }
 
+/// The ordering service that a config block names, with the member of `here` as its client.
+fn elsewhere(here: Ordering, file: &Path) -> Result<Ordering, CommandError> {
+    let unreadable = |error| format!("failed to read {}: {error}", file.display());
+    let bytes = std::fs::read(file).map_err(unreadable)?;
+    let bundle = block::bundle_from_block(&decode("config block", bytes)?)?;
+    let config = bundle.orderer().ok_or("the config block names no orderers")?;
+    let mut roots = Vec::new();
+    for pem in config.orgs.values().flat_map(|org| &org.org.msp.tls_root_certs) {
+        roots.extend(Certificate::all_from_pem(std::str::from_utf8(pem)?)?);
+    }
+    let client = here.orderers.into_iter().find_map(|(_, spec)| spec.client);
+    let orderers = bundle.orderer_endpoints().into_iter().map(|(_, at)| {
+        let (address, roots, client) = (at.to_string(), roots.clone(), client.clone());
+        (at.to_string(), ConnectionSpec { address, server_name: None, roots, client })
+    });
+    Ok(Ordering {
+        channel: bundle.channel_id().clone(),
+        consensus: match config.consensus {
+            Consensus::Solo => ConsensusType::Solo,
+            Consensus::Raft(_) => ConsensusType::Raft,
+            Consensus::Bft(_) => ConsensusType::Bft,
+            Consensus::ProofOfStake(_) => ConsensusType::ProofOfStake,
+        },
+        orderers: orderers.collect(),
+        signer: here.signer,
+        state: State::default(),
+    })
+}
+
 /// Keeps the orderers of these names; all of them when there are none.
 fn choose(ordering: &mut Ordering, names: &[String]) -> Result<(), CommandError> {
     let known = || ordering.orderers.iter().map(|(name, _)| name.as_str());
@@ -157,12 +198,7 @@ fn summarize(ordering: &Ordering, envelope_bytes: u64, run: Measured) -> OrderRe
     let empty = run.counts.empty.as_secs_f64();
     let processes = costs(&run.before, &run.after);
     OrderReport {
-        consensus: match ordering.consensus {
-            Consensus::Solo => "Solo",
-            Consensus::Raft(_) => "Raft",
-            Consensus::Bft(_) => "BFT",
-            Consensus::ProofOfStake(_) => "ProofOfStake",
-        },
+        consensus: ordering.consensus,
         orderers: ordering.orderers.iter().map(|(name, _)| name.clone()).collect(),
         envelopes: count as u64,
         envelope_bytes,
@@ -207,10 +243,13 @@ fn print(report: &OrderReport) {
     println!("\n{:<10}{}", "ms", Percentiles::HEADER);
     println!("{:<10}{}", "order", report.latency);
     print_processes(&report.processes);
-    println!(
-        "\nCPU an envelope: {:.3} ms in orderers, {:.3} ms in all",
-        report.orderer_cpu_per_envelope, report.all_cpu_per_envelope
-    );
+    // Orderers that run elsewhere are not among the processes.
+    if report.orderer_cpu_per_envelope > 0.0 {
+        println!(
+            "\nCPU an envelope: {:.3} ms in orderers, {:.3} ms in all",
+            report.orderer_cpu_per_envelope, report.all_cpu_per_envelope
+        );
+    }
     if report.signed_late > 0 {
         println!(
             "the client was a limit: it had to sign {} envelopes meanwhile",

@@ -119,7 +119,7 @@ impl Checker {
 
 /// What is wrong with the number of orderers for their consensus type.
 fn wrong_number(ordering: &api::OrderingSpec) -> Option<String> {
-    let name = if ordering.consensus == ConsensusType::Bft { "BFT" } else { "ProofOfStake" };
+    let name = ordering.consensus;
     match (ordering.consensus, ordering.replicas) {
         (ConsensusType::Solo, 1) => None,
         (ConsensusType::Solo, _) => Some(

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::time::sleep_until;
+use weft_api::ConsensusType;
 use weft_client::{Connection, Orderer};
 use weft_local::process::Usage;
-use weft_model::Consensus;
 use weft_types::seek::Position;
 
 use super::clients::{self, Clients, Load};
@@ -114,10 +114,10 @@ fn start(
     let mut tasks = Clients::new();
     for index in 0..clients as usize {
         let orderers: Result<Vec<_>, _> = match ordering.consensus {
-            Consensus::Bft(_) | Consensus::ProofOfStake(_) => {
+            ConsensusType::Bft | ConsensusType::ProofOfStake => {
                 (0..count).map(|index| orderer(ordering, index)).collect()
             }
-            Consensus::Solo | Consensus::Raft(_) => {
+            ConsensusType::Solo | ConsensusType::Raft => {
                 orderer(ordering, index % count.max(1)).map(|one| vec![one])
             }
         };
