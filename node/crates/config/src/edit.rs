@@ -20,7 +20,7 @@ use weft_types::MspId;
 
 use crate::{
     application::AnchorPeer,
-    capabilities::Scope,
+    capabilities::{self, Scope},
     consensus::{self, BftConsenter, Consensus, RaftConsenter, RaftOptions, bft_block_validation},
     endpoint::Endpoint,
     genesis::{
@@ -334,6 +334,35 @@ pub fn set_consensus(
     if let Some(policy) = consensus.block_validation(consenters) {
         put_bft_consenters(group, consenters, policy);
     }
+    Ok(())
+}
+
+/// Makes a BFT channel one with stakes, or the reverse: sets the type, and the capabilities that it
+/// needs. The consenters stay.
+///
+/// # Errors
+/// As [`set_consensus`].
+pub fn set_voting(
+    config: &mut Config,
+    consensus: &Consensus,
+    consenters: &[BftConsenter],
+) -> Result<(), EditError> {
+    let by_stake = consensus.stake().is_some();
+    require(root(config)?, ".", capabilities::PROOF_OF_STAKE, by_stake)?;
+    require(section(config, keys::ORDERER)?, keys::ORDERER, capabilities::BFT, !by_stake)?;
+    set_consensus(config, consensus, consenters)
+}
+
+/// Adds a capability to those of a group, or removes it.
+fn require(
+    group: &mut ConfigGroup,
+    parent: &str,
+    name: &str,
+    required: bool,
+) -> Result<(), EditError> {
+    let present: common::Capabilities = read_value(group, parent, keys::CAPABILITIES)?;
+    let others = present.capabilities.into_keys().filter(|other| other != name);
+    put_capabilities(group, &others.chain(required.then(|| name.to_owned())).collect());
     Ok(())
 }
 

@@ -1,6 +1,6 @@
 //! The orderer group: the size of blocks, the consensus type, and the organizations of orderers.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, num::NonZeroU64, time::Duration};
 
 use bytes::Bytes;
 use weft_base::duration;
@@ -100,6 +100,14 @@ impl OrdererConfig {
             Consensus::ProofOfStake(_) => true,
             _ => false,
         }
+    }
+
+    /// The number of blocks after which the next consenter leads, if the lead rotates. It cannot
+    /// where leaders are drawn, or may be Fabric's.
+    #[must_use]
+    pub fn rotation(&self) -> Option<NonZeroU64> {
+        let Consensus::Bft(options) = &self.consensus else { return None };
+        NonZeroU64::new(options.decisions_per_leader?).filter(|_| self.has_own_view_changes())
     }
 
     pub(crate) fn read(

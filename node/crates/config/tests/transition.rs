@@ -289,14 +289,41 @@ fn blocks_of_a_bft_channel_need_the_quorum_of_its_members() {
 }
 
 #[test]
-fn the_bft_lead_does_not_rotate() {
-    let (network, profile) = bft_channel();
-    let current = bundle(&profile);
-    let rotating = BftOptions { decisions_per_leader: Some(3), ..BftOptions::default() };
-    let refused = consensus(&current, |c| {
-        edit::set_consensus(c, &Consensus::Bft(rotating), &bft_members(&network)).unwrap();
-    });
-    assert_eq!(refused, Err(TransitionError::LeaderRotation));
+fn the_lead_rotates_unless_orderers_may_be_fabrics() {
+    let (network, mut profile) = bft_channel();
+    let rotate = |config: &mut Config| {
+        let rotating = BftOptions { decisions_per_leader: Some(3), ..BftOptions::default() };
+        edit::set_consensus(config, &Consensus::Bft(rotating), &bft_members(&network)).unwrap();
+    };
+    consensus(&bundle(&profile), rotate).unwrap();
+    profile.orderer.capabilities.remove(capabilities::BFT);
+    assert_eq!(consensus(&bundle(&profile), rotate), Err(TransitionError::LeaderRotation));
+}
+
+#[test]
+fn bft_and_proof_of_stake_become_each_other() {
+    let (network, mut profile) = bft_channel();
+    let members = bft_members(&network);
+    let stake = network.stake_profile("supply", &[4, 3, 3, 3]).orderer.consensus;
+    let bft = profile.orderer.consensus.clone();
+    let to_stake = |config: &mut Config| edit::set_voting(config, &stake, &members).unwrap();
+    consensus(&bundle(&profile), to_stake).unwrap();
+    let staked = after(&bundle(&profile), to_stake);
+    consensus(&staked, |config| edit::set_voting(config, &bft, &members).unwrap()).unwrap();
+
+    let fewer = consensus(&staked, |config| edit::set_voting(config, &bft, &members[1..]).unwrap());
+    assert_eq!(fewer, Err(TransitionError::TypeWithConsenters { from: "ProofOfStake", to: "BFT" }));
+
+    // Neither to the rules of Fabric's orderers, nor from them.
+    let other_rules = Err(TransitionError::ViewChanges { name: capabilities::BFT });
+    let plain = |config: &mut Config| edit::set_consensus(config, &bft, &members).unwrap();
+    assert_eq!(consensus(&staked, plain), other_rules);
+    profile.orderer.capabilities.remove(capabilities::BFT);
+    assert_eq!(consensus(&bundle(&profile), to_stake), other_rules);
+
+    let raft = after(&network.bundle("supply"), maintenance);
+    let skipped = TransitionError::TypeChange { from: "etcdraft", to: "ProofOfStake" };
+    assert_eq!(consensus(&raft, to_stake), Err(skipped));
 }
 
 #[test]

@@ -47,6 +47,11 @@ fn bft_with_drawn_leaders() {
     check_bft(bft::testing::drawing(), false);
 }
 
+#[test]
+fn bft_with_rotating_leaders() {
+    check_bft(bft::testing::rotating(), false);
+}
+
 fn check_bft(options: bft::Options, one_leader_a_term: bool) {
     let claims = Claims { replaces_lost_leader: true, signs_blocks: true, one_leader_a_term };
     let (make, sizes) = (bft::testing::make_with(options), vec![1, 4, 5, 7]);

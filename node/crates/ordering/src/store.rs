@@ -21,6 +21,8 @@ use weft_protos::common::Block;
 use weft_protos::ext::{DecodeError, decode};
 use weft_types::BlockNumber;
 
+use crate::protocol;
+
 const JOIN_BLOCK: &[u8] = b"join_block";
 const NODE: &[u8] = b"node";
 const EQUIVOCATION: &[u8] = b"equivocation";
@@ -44,10 +46,10 @@ pub struct LogOwner {
 }
 
 impl LogOwner {
-    /// Whether the log can be of this consensus type. An engine refuses a log that it cannot read; one
-    /// of another type is deleted, so in doubt it is of this one.
-    pub fn can_be_of(&self, protocol: &str) -> bool {
-        self.protocol.is_empty() || self.protocol == protocol
+    /// Whether the log can be of this [engine](protocol::Protocol::engine). An engine refuses a log that
+    /// it cannot read; that of another one is deleted, so in doubt it is of this one.
+    pub fn can_be_of(&self, engine: &str) -> bool {
+        protocol::named(&self.protocol).is_none_or(|writer| writer.engine() == engine)
     }
 
     fn read(stored: &[u8]) -> Option<Self> {
@@ -315,5 +317,6 @@ mod tests {
         assert!(earlier.can_be_of("etcdraft"));
         let present = LogOwner { node: 7, protocol: "BFT".to_owned() };
         assert!(present.can_be_of("BFT") && !present.can_be_of("etcdraft"));
+        assert!(LogOwner { protocol: "ProofOfStake".into(), ..present }.can_be_of("BFT"));
     }
 }

@@ -4,6 +4,7 @@ use weft_types::MspId;
 
 use super::tls::CertificateFault;
 use crate::{
+    capabilities,
     element::{ElementPath, PathError},
     endpoint::Endpoint,
     keys,
@@ -57,9 +58,20 @@ pub enum TransitionError {
     },
     /// The change from one consensus type to the other is not supported.
     #[error(
-        "failed to follow: consensus type {from} cannot become {to}; only etcdraft can become BFT"
+        "failed to follow: consensus type {from} cannot become {to}; only etcdraft can become BFT, \
+         and BFT and ProofOfStake each other"
     )]
     TypeChange {
+        /// The present type.
+        from: &'static str,
+        /// The new type.
+        to: &'static str,
+    },
+    /// The consenters change together with the weights of their votes.
+    #[error(
+        "failed to follow: consensus type {from} may become {to} only with the same consenters"
+    )]
+    TypeWithConsenters {
         /// The present type.
         from: &'static str,
         /// The new type.
@@ -127,7 +139,10 @@ pub enum TransitionError {
         limit: u64,
     },
     /// The rules by which BFT consenters change views would differ from one to the next.
-    #[error("failed to follow: capability {name} can only be set together with the type BFT")]
+    #[error(
+        "failed to follow: the rules of view changes cannot change; a BFT channel has orderer \
+         capability {name} for ever or never, and ProofOfStake counts as having it"
+    )]
     ViewChanges {
         /// The capability.
         name: &'static str,
@@ -137,8 +152,11 @@ pub enum TransitionError {
         "failed to follow: only evidence adds to the expelled consenters, and nothing removes one"
     )]
     Expelled,
-    /// Rotation of the BFT leader is configured.
-    #[error("failed to follow: rotation of the lead is not supported")]
+    /// Rotation of the leader is configured where it cannot work.
+    #[error(
+        "failed to follow: the lead rotates only with type BFT and orderer capability {}",
+        capabilities::BFT
+    )]
     LeaderRotation,
     /// The configuration contains an invalid name.
     #[error("failed to compare the configurations")]

@@ -52,16 +52,15 @@ pub fn check(current: &Bundle, next: &Bundle) -> Result<(), TransitionError> {
     Ok(())
 }
 
-/// The rule for updates of administrators: they neither expel a consenter as a liar nor pardon one.
+/// The rule for updates of administrators: they neither expel a consenter as a liar nor pardon one,
+/// as long as the channel has stakes.
 ///
 /// # Errors
 /// [`TransitionError::Expelled`].
 pub fn check_expelled(current: &Bundle, next: &Bundle) -> Result<(), TransitionError> {
-    let of = |bundle: &Bundle| {
-        let stake = bundle.orderer().and_then(|orderer| orderer.consensus.stake());
-        stake.map(|stake| stake.expelled.clone()).unwrap_or_default()
-    };
-    if of(current) == of(next) { Ok(()) } else { Err(TransitionError::Expelled) }
+    let of = |bundle: &Bundle| Some(bundle.orderer()?.consensus.stake()?.expelled.clone());
+    let stay = of(next).is_none_or(|after| after == of(current).unwrap_or_default());
+    if stay { Ok(()) } else { Err(TransitionError::Expelled) }
 }
 
 fn same_msp_ids<'a>(
@@ -117,10 +116,7 @@ pub fn check_consensus(
     match (&before.consensus, &after.consensus) {
         (Consensus::Raft(old), Consensus::Raft(new)) => check_raft(before, after, old, new, now),
         (Consensus::Bft(_), Consensus::Bft(_)) => {
-            let name = capabilities::BFT;
-            if before.capabilities.has(name) != after.capabilities.has(name) {
-                return Err(TransitionError::ViewChanges { name });
-            }
+            same_view_changes(before, after)?;
             one_changes(before, after)
         }
         (Consensus::ProofOfStake(old), Consensus::ProofOfStake(new)) => {
@@ -168,6 +164,12 @@ fn changed_elements(
 
 fn check_type_change(before: &OrdererConfig, after: &OrdererConfig) -> Result<(), TransitionError> {
     let (from, to) = (before.consensus.name(), after.consensus.name());
+    if before.consensus.bft().is_some() && after.consensus.bft().is_some() {
+        // Only the weights of the votes change, so the channel need not pause.
+        same_view_changes(before, after)?;
+        let same = before.consenters == after.consenters;
+        return if same { Ok(()) } else { Err(TransitionError::TypeWithConsenters { from, to }) };
+    }
     let states = [before.state, after.state];
     if states.contains(&ConsensusState::Normal) {
         return Err(TransitionError::TypeOutsideMaintenance { from, to });
@@ -190,9 +192,16 @@ fn check_type_change(before: &OrdererConfig, after: &OrdererConfig) -> Result<()
     }
 }
 
+fn same_view_changes(before: &OrdererConfig, after: &OrdererConfig) -> Result<(), TransitionError> {
+    match before.has_own_view_changes() == after.has_own_view_changes() {
+        true => Ok(()),
+        false => Err(TransitionError::ViewChanges { name: capabilities::BFT }),
+    }
+}
+
 fn check_bft(next: &Bundle, after: &OrdererConfig) -> Result<(), TransitionError> {
     let Some(options) = after.consensus.bft() else { return Ok(()) };
-    if options.decisions_per_leader.is_some() {
+    if options.decisions_per_leader.is_some() && after.rotation().is_none() {
         return Err(TransitionError::LeaderRotation);
     }
     let root = next.config().channel_group.as_ref();

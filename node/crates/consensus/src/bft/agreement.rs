@@ -53,12 +53,9 @@ impl BftEngine {
         let slot = self.slot();
         let first =
             self.promises.entrance.as_ref().map_or(slot.sequence, |entrance| entrance.first);
-        // Drawn leaders could begin one view behind different blocks, and would disagree on the
-        // number.
-        let decisions = match self.options.draw {
-            None => slot.sequence.saturating_sub(first),
-            Some(_) => 0,
-        };
+        // Only SmartBFT needs the number. Leaders that take turns could begin one view behind
+        // different blocks, and would disagree on it.
+        let decisions = if self.is_smart() { slot.sequence.saturating_sub(first) } else { 0 };
         Metadata { slot, decisions, seed: self.next_seed.clone() }
     }
 
@@ -100,9 +97,10 @@ impl BftEngine {
             }
         }
         let seed = seed_of(&proposal);
+        let giver = self.options.leaders.are_drawn().then_some(from);
         let follows = match self.bound() {
             Some(bound) => *bound == identity(&proposal),
-            None => seed.as_ref().map(|seed| seed.node) == self.options.draw.map(|_| from),
+            None => seed.as_ref().map(|seed| seed.node) == giver,
         };
         if !follows || proposal.metadata != (Metadata { seed, ..self.metadata() }).encode() {
             self.complain("its proposal is not the one that is due");

@@ -379,14 +379,14 @@ impl BftEngine {
         let options = self.options;
         let votes = !self.promises.mute;
         let works = !begun || !self.round.is_open() || self.bound().is_some();
-        let draws = options.draw.is_some();
-        let follows = votes && !self.leads() && (begun || draws) && silence_ms > 0;
+        let turns = options.leaders.take_turns();
+        let follows = votes && !self.leads() && (begun || turns) && silence_ms > 0;
         let patience = options.view_change_timeout_ms * (self.failures + 1).min(MOST_PATIENCE);
         let clock = &mut self.clock;
         clock.run(Alarm::Silence, follows, silence_ms);
         clock.run(Alarm::Delay, votes && works, patience);
         let repeat_ms = options.repeat_ms(self.finishing.is_some());
-        let (beats, repeats) = (self.leads() || draws && votes, works || self.is_behind());
+        let (beats, repeats) = (self.leads() || turns && votes, works || self.is_behind());
         self.clock.run(Alarm::Heartbeat, beats, options.heartbeat_interval_ms());
         self.clock.run(Alarm::Repeat, repeats, repeat_ms);
         self.prepare_seed();

@@ -4,7 +4,7 @@
 //! | Module | Owns |
 //! | --- | --- |
 //! | `voters` | which groups of consenters decide, and who leads |
-//! | `draw`, `seeds` | who leads where votes are weighted by stake |
+//! | `turns`, `draw` | who leads where the lead rotates, or is drawn by stake |
 //! | `message`, `protobuf` | the messages between consenters, and their checks without state |
 //! | `promises`, `store` | what a node must know after a restart, and its records |
 //! | `round` | the votes of one attempt to decide a block |
@@ -62,6 +62,9 @@
 //! ids then gives the same view another leader. A consenter that is removed stays until a quorum of
 //! the others has the block, as they may need its votes for that.
 //!
+//! **Options** change with a config block, too: behind it, the orderer restores the engine from its
+//! log. Votes and leaders for a block thus follow from the chain before it, at every node.
+//!
 //! **A lost log** cannot be replaced: nobody knows what the node promised. It follows without a
 //! vote until the channel replaces it by a consenter with a new id.
 //!
@@ -87,7 +90,7 @@
 //! `q + 1` on; that sequence was not decided before, or the reports would have shown `q`, and
 //! nobody would have voted on `q`.
 //!
-//! *With drawn leaders* ([`draw`](draw())) every block has another leader in the same view. The
+//! *With [leaders](Leaders) that rotate or are drawn*, one view has several of them. The
 //! argument never says who leads: it is about what honest nodes adopt, at most one block in a slot,
 //! and about the reports with which a view begins. Nodes with the same blocks agree on each leader,
 //! as "the same block" includes the seed. Nodes with other blocks do not need to: a message for a
@@ -123,7 +126,10 @@
 //!    others, who cannot say which block it has to begin with.
 //! 5. **A report has no data of blocks.** With them, a NewView would have two blocks of each
 //!    consenter, more than the transport takes.
-//! 6. The leader's rotation (`decisions_per_leader`) is not supported, and nodes that are behind
+//! 6. **The lead rotates by the number of the block**, not by the decisions in a view, and there is
+//!    no blacklist: all consenters send heartbeats, and pass over a silent one at once. Channels
+//!    with SmartBFT's rules have no rotation, as in Fabric.
+//! 7. **Every block is a checkpoint**, as it has the signatures of a quorum. Nodes that are behind
 //!    fetch blocks instead of asking for old votes (`assist`).
 
 mod agreement;
@@ -138,17 +144,17 @@ mod protobuf;
 mod reports;
 mod round;
 mod rule;
-mod seeds;
 mod smartbft;
 mod start;
 mod store;
 #[cfg(feature = "sim")]
 pub mod testing;
+mod turns;
 mod view_change;
 mod voters;
 
 pub use draw::{Hash, draw};
 pub use engine::BftEngine;
-pub use options::{Options, OptionsError, ViewChanges};
+pub use options::{Leaders, Options, OptionsError, ViewChanges};
 pub use start::RestoreError;
 pub use store::StoreError;

@@ -1,4 +1,6 @@
-//! The times of a BFT channel.
+//! The times and rules of a BFT channel.
+
+use std::num::NonZeroU64;
 
 use super::draw::Hash;
 use super::message::Digest;
@@ -17,15 +19,36 @@ pub enum ViewChanges {
     SmartBft,
 }
 
+/// How the lead passes from one consenter to another.
+#[derive(Clone, Copy, Debug)]
+pub enum Leaders {
+    /// A leader stays until a view change replaces it by the next consenter.
+    Stable,
+    /// The next consenter also takes over after so many blocks.
+    Rotating(NonZeroU64),
+    /// Votes are stakes, and this hash [draws](super::draw()) each block's leader by them.
+    Drawn(Hash),
+}
+
+impl Leaders {
+    /// Whether a view has more than one leader.
+    pub(super) fn take_turns(self) -> bool {
+        !matches!(self, Self::Stable)
+    }
+
+    pub(super) fn are_drawn(self) -> bool {
+        matches!(self, Self::Drawn(_))
+    }
+}
+
 /// What the engine has to know about its channel (Fabric: `smartbft.Options` in the configuration).
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     /// Computes [`Proposal::digest`](crate::Proposal::digest) from the proposal's other fields.
     pub digest: Digest,
-    /// The hash that draws each block's leader, if votes are weighted by stake. Otherwise leaders
-    /// take turns.
-    pub draw: Option<Hash>,
-    /// The rules of view changes. Drawn leaders need [`ViewChanges::Own`].
+    /// Who leads.
+    pub leaders: Leaders,
+    /// The rules of view changes. Those of SmartBFT need [`Leaders::Stable`].
     pub view_changes: ViewChanges,
     /// Milliseconds of silence after which a leader is replaced.
     pub heartbeat_timeout_ms: u64,
@@ -70,9 +93,9 @@ impl Options {
 
     /// The voters of a consenter set.
     pub(super) fn voters(&self, consenters: &ConsenterSet) -> Voters {
-        match self.draw {
-            None => Voters::new(consenters),
-            Some(_) => Voters::by_stake(consenters),
+        match self.leaders {
+            Leaders::Stable | Leaders::Rotating(_) => Voters::new(consenters),
+            Leaders::Drawn(_) => Voters::by_stake(consenters),
         }
     }
 

@@ -102,10 +102,10 @@ impl BftEngine {
     /// Learns the sender's position from a message.
     pub(super) fn hear(&mut self, from: NodeId, message: &Message) {
         let Slot { view, sequence } = self.position_in(message);
-        let works = match self.options.draw {
-            None => self.is_in(view),
+        let works = match self.options.leaders.take_turns() {
+            false => self.is_in(view),
             // Of those without a vote come other messages, too.
-            Some(_) => matches!(message, Message::HeartBeat(_)),
+            true => matches!(message, Message::HeartBeat(_)),
         };
         if works {
             self.heard.insert(from, self.clock.now());

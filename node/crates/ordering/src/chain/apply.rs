@@ -75,7 +75,8 @@ impl Core {
         let unrecorded = self.engine.as_mut().filter(|running| !running.recorded);
         let owner = unrecorded.map(|running| {
             running.recorded = true;
-            let (node, protocol) = (running.engine.status().node, running.protocol.to_owned());
+            let (node, protocol) =
+                (running.engine.status().node, running.protocol.name().to_owned());
             LogOwner { node, protocol }
         });
         self.effects.push(Effect::Persist { persist, owner });
@@ -87,7 +88,7 @@ impl Core {
             info!(channel = %self.channel, ?leader, term, "the leader changed");
             self.effects.push(Effect::LeaderChanged);
         } else {
-            // Drawn leaders pass the lead on with every block.
+            // Leaders that take turns pass the lead on within a term.
             debug!(channel = %self.channel, ?leader, term, "it is another consenter's turn");
         }
         self.set_leader(leader);
@@ -156,16 +157,10 @@ impl Core {
         self.witness.adopt(&next);
         let next = Arc::new(next);
         self.bundle = Some(next.clone());
-        self.published = next.clone();
-        self.effects.push(Effect::Adopt(next));
-        if self.is_replaced() {
-            // The messages that are queued tell the others that the block is final.
-            info!(channel = %self.channel, "the consensus type changed");
-            self.leave_cluster();
-        } else {
-            self.update_links();
-            self.hold_again();
-        }
+        let before = std::mem::replace(&mut self.published, next.clone());
+        self.effects.push(Effect::Adopt(next.clone()));
+        self.end_unfit_engine(&before, &next);
+        self.hold_again();
         self.reconsider = true;
     }
 

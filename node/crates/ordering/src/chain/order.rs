@@ -174,7 +174,7 @@ impl Core {
         let parsed = msgprocessor::parse(envelope).map_err(refused)?;
         let next = self.processor(bundle).config(&parsed).map_err(refused)?;
         let (protocol, config) = protocol::of(&next).map_err(|error| invalid(&error))?;
-        if protocol.name() != running.protocol {
+        if protocol.name() != running.protocol.name() {
             // The next engine starts with the consenters that the configuration names.
             return Ok(Change::None);
         }

@@ -2,6 +2,7 @@
 //! and the check whether it was removed.
 
 use tracing::{info, warn};
+use weft_config::Bundle;
 use weft_consensus::{Applied, NodeId, Spec, Start};
 
 use super::error::ChainError;
@@ -38,6 +39,10 @@ fn first_start(node: NodeId, applied: &Applied, acted: bool) -> Option<Start> {
     Some(if added_last { Start::Join } else { Start::Rejoin })
 }
 
+fn engine_of(bundle: &Bundle) -> Option<&'static str> {
+    protocol::of(bundle).ok().map(|(protocol, _)| protocol.engine())
+}
+
 impl Core {
     /// Loads what is needed to decide on this node's role, if that may have changed.
     pub(super) fn start_engine_or_follow(&mut self) {
@@ -46,20 +51,18 @@ impl Core {
         }
         self.reconsider = false;
         if self.engine.is_none() {
-            self.starting = Some(Starting::Log);
+            self.starting = Some(Starting::Log(Vec::new()));
             self.effects.push(Effect::Load);
         }
     }
 
     pub(super) fn loaded(&mut self, loaded: Loaded) -> Result<(), ChainError> {
-        self.starting = None;
+        let Some(Starting::Log(early)) = self.starting.take() else { return Ok(()) };
         match self.consenter_id(&loaded)? {
-            Some((node, applied)) => self.become_consenter(node, applied, loaded),
-            None => {
-                self.become_follower(&loaded);
-                Ok(())
-            }
+            Some((node, applied)) => self.become_consenter(node, applied, loaded)?,
+            None => self.become_follower(&loaded),
         }
+        early.into_iter().try_for_each(|message| self.receive(message))
     }
 
     /// This node's id, if it is a consenter and its chain is long enough to show that.
@@ -90,17 +93,23 @@ impl Core {
     }
 
     fn is_of_present_type(&self, owner: &LogOwner) -> bool {
-        let present = self.bundle.as_deref().and_then(|bundle| protocol::of(bundle).ok());
-        present.is_some_and(|(protocol, _)| owner.can_be_of(protocol.name()))
+        self.bundle.as_deref().and_then(engine_of).is_some_and(|engine| owner.can_be_of(engine))
     }
 
-    /// Whether the channel has another consensus type than the running engine.
-    pub(super) fn is_replaced(&self) -> bool {
-        let present = self.bundle.as_deref().and_then(|bundle| protocol::of(bundle).ok());
-        self.engine
-            .as_ref()
-            .zip(present)
-            .is_some_and(|(running, (protocol, _))| running.protocol != protocol.name())
+    /// Ends the running engine unless it fits the configuration that follows `before`.
+    pub(super) fn end_unfit_engine(&mut self, before: &Bundle, next: &Bundle) {
+        let Some(protocol) = self.engine.as_ref().map(|running| running.protocol) else { return };
+        let configs = before.orderer().zip(next.orderer());
+        if engine_of(next) != Some(protocol.engine()) {
+            // The messages that are queued tell the others that the block is final.
+            info!(channel = %self.channel, "the consensus type changed");
+            self.leave_cluster();
+        } else if configs.is_some_and(|(before, next)| !protocol.fits(before, next)) {
+            info!(channel = %self.channel, "the options of consensus changed");
+            self.end_engine();
+        } else {
+            self.update_links();
+        }
     }
 
     fn become_consenter(
@@ -164,7 +173,7 @@ impl Core {
             true => Relation::Consenter,
             false => Relation::Other,
         };
-        self.engine = Some(Running { engine, protocol: kind, recorded: false, relation });
+        self.engine = Some(Running { engine, protocol, recorded: false, relation });
         self.configure_pool();
         self.hold_kept();
         self.update_links();
@@ -195,11 +204,16 @@ impl Core {
 
     /// Ends the engine: this node is not a consenter any more, or has to rejoin.
     pub(super) fn leave_cluster(&mut self) {
+        self.end_engine();
+        self.effects.push(Effect::DeleteLog);
+    }
+
+    /// Ends the engine. The next one continues its log, as after a restart.
+    fn end_engine(&mut self) {
         self.engine = None;
         self.lose_leadership();
         self.set_leader(None);
         self.stop_pulling();
-        self.effects.push(Effect::DeleteLog);
         // The links stay until they are replaced, so that queued messages still go out.
         self.reconsider = true;
     }
@@ -235,8 +249,8 @@ impl Core {
         let Ahead { newest, bundle } = ahead;
         let Ok(metadata) = consenter_metadata(&newest) else { return };
         let Ok(applied) = consenters::applied(&bundle, &metadata, 0) else { return };
-        let protocol = protocol::of(&bundle).map(|(protocol, _)| protocol.name()).ok();
-        let changed = self.engine.as_ref().map(|running| running.protocol) != protocol;
+        let changed =
+            self.engine.as_ref().map(|running| running.protocol.engine()) != engine_of(&bundle);
         if applied.consenters.contains(node) && !changed {
             // Not removed, but the present leader may have another certificate.
             let view = ClusterView::new(&bundle, &applied.consenters);

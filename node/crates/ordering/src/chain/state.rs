@@ -23,7 +23,7 @@ use super::status::ChannelStatus;
 use super::stored::Stored;
 use crate::consenters::{ClusterView, Relation};
 use crate::evidence::Witness;
-use crate::protocol::NodeIdentity;
+use crate::protocol::{NodeIdentity, Protocol};
 
 /// Time to hand leadership over before a stop, milliseconds.
 const HAND_OVER: u64 = 1000;
@@ -42,7 +42,7 @@ pub struct View {
 pub(super) struct Running {
     pub engine: Box<dyn Engine>,
     /// Its consensus type.
-    pub protocol: &'static str,
+    pub protocol: &'static dyn Protocol,
     /// Whether the store names the owner of its log.
     pub recorded: bool,
     /// This node's role with it.
@@ -51,8 +51,8 @@ pub(super) struct Running {
 
 /// The missing information before this node can start.
 pub(super) enum Starting {
-    /// The stored log.
-    Log,
+    /// The stored log, which the runner reads at once. These messages arrived meanwhile.
+    Log(Vec<Event>),
     /// The heights of the other consenters of a new channel.
     Others(Spec),
 }
@@ -183,7 +183,11 @@ impl Core {
             Input::Time => self.handle_time()?,
             Input::Message { from, message } => {
                 self.hear(from, &message);
-                self.receive(Event::Message { from, message })?;
+                let message = Event::Message { from, message };
+                match &mut self.starting {
+                    Some(Starting::Log(early)) => early.push(message),
+                    _ => self.receive(message)?,
+                }
             }
             Input::Unreachable(node) => self.receive(Event::Unreachable { node })?,
             Input::Submit(submit) => self.submit(submit),
@@ -212,7 +216,6 @@ impl Core {
     /// [`ChainError`] ends the channel.
     pub fn drain(&mut self, now: Now) -> Result<Vec<Effect>, ChainError> {
         self.now = now;
-        self.start_engine_or_follow();
         self.watch_leader()?;
         self.expel();
         self.release();
@@ -223,6 +226,8 @@ impl Core {
                 self.act(action)?;
             }
         }
+        // After the last writes of an engine that ended.
+        self.start_engine_or_follow();
         self.find_superseded();
         self.follow_consenters();
         Ok(std::mem::take(&mut self.effects))

@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use weft_config::consensus::{BFT, PROOF_OF_STAKE};
 use weft_config::{BftConsenter, OrdererConfig};
-use weft_consensus::bft::{BftEngine, Hash, Options, ViewChanges};
+use weft_consensus::bft::{BftEngine, Leaders, Options, ViewChanges};
 use weft_consensus::{
     Applied, Consenter as Voter, ConsenterSet, ConsenterSetError, Engine, NodeId, ProposedBlock,
     Spec,
@@ -47,6 +47,15 @@ pub(super) const BY_STAKE: Bft = Bft(PROOF_OF_STAKE);
 impl Protocol for Bft {
     fn name(&self) -> &'static str {
         self.0
+    }
+
+    fn engine(&self) -> &'static str {
+        BFT
+    }
+
+    fn fits(&self, present: &OrdererConfig, next: &OrdererConfig) -> bool {
+        let (present, next) = (&present.consensus, &next.consensus);
+        present.name() == next.name() && present.bft() == next.bft()
     }
 
     fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter> {
@@ -126,7 +135,7 @@ impl Protocol for Bft {
         let options = config.consensus.bft().ok_or(unsupported)?;
         let options = Options {
             digest: proposal::digest,
-            draw: config.consensus.stake().map(|_| random as Hash),
+            leaders: leaders(config),
             view_changes: view_changes(config),
             heartbeat_timeout_ms: millis(options.leader_heartbeat_timeout),
             heartbeat_count: options.leader_heartbeat_count,
@@ -139,6 +148,13 @@ impl Protocol for Bft {
         #[cfg(feature = "liar")]
         let engine = super::liar::Liar::new(Box::new(engine));
         Ok(Box::new(engine))
+    }
+}
+
+fn leaders(config: &OrdererConfig) -> Leaders {
+    match config.consensus.stake() {
+        Some(_) => Leaders::Drawn(random),
+        None => config.rotation().map_or(Leaders::Stable, Leaders::Rotating),
     }
 }
 

@@ -22,6 +22,18 @@ pub trait Protocol: Sync {
     /// The type's name in a channel's configuration.
     fn name(&self) -> &'static str;
 
+    /// The name of its engine. Types with the same one continue each other's log.
+    fn engine(&self) -> &'static str {
+        self.name()
+    }
+
+    /// Whether an engine that was made for `present` fits `next`, a configuration with the same
+    /// engine. If not, it is restored from its log.
+    fn fits(&self, present: &OrdererConfig, next: &OrdererConfig) -> bool {
+        let _ = (present, next);
+        true
+    }
+
     /// The consenters of a configuration, in its order.
     fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter>;
 

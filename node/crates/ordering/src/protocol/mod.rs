@@ -33,6 +33,10 @@ const PROTOCOLS: &[&dyn Protocol] = &[&raft::Raft, &bft::BY_NUMBER, &bft::BY_STA
 pub fn of(bundle: &Bundle) -> Result<(&'static dyn Protocol, &OrdererConfig), ProtocolError> {
     let config = bundle.orderer().ok_or(ProtocolError::NoOrderer)?;
     let kind = config.consensus.name();
-    let protocol = PROTOCOLS.iter().find(|protocol| protocol.name() == kind);
-    protocol.map(|protocol| (*protocol, config)).ok_or(ProtocolError::Unsupported { kind })
+    named(kind).map(|protocol| (protocol, config)).ok_or(ProtocolError::Unsupported { kind })
+}
+
+/// The protocol of this consensus type.
+pub fn named(kind: &str) -> Option<&'static dyn Protocol> {
+    PROTOCOLS.iter().copied().find(|protocol| protocol.name() == kind)
 }

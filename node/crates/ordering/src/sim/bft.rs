@@ -5,7 +5,7 @@ use weft_config::{BatchSize, edit};
 use weft_types::block;
 use weft_types::block::metadata::{self, BlockSigner};
 
-use super::fixture::{self, Kind};
+use super::fixture::{self, Kind, Voting};
 use super::liar::Liar;
 use super::world::{Bug, World};
 use crate::msgprocessor::Class;
@@ -155,6 +155,58 @@ fn what_a_consenter_holds_is_checked_again_under_a_new_configuration() {
     world.run(fixture::ELECTION_MS * 4).unwrap();
     assert_eq!((world.record.ordered_count(), world.record.dropped), (0, 1));
     assert_eq!(world.leader(), Some(leader), "no suspicion over an envelope that is refused");
+}
+
+fn change_voting(world: &mut World, voting: Voting) {
+    let bundle = world.config.1.clone();
+    let update = fixture::update(&bundle, |config| fixture::change_voting(&bundle, config, voting));
+    assert!(world.broadcast(world.leader().unwrap(), update, Class::ConfigUpdate));
+    // It arrives before the change, and is ordered after it.
+    world.transact(0);
+    world.run(fixture::ELECTION_MS * 2).unwrap();
+    assert_eq!(world.config.1.sequence(), bundle.sequence() + 1);
+}
+
+/// The leaders of the next twelve blocks, each with the number of blocks in its turn.
+fn turns(world: &mut World) -> Vec<(u64, usize)> {
+    let lead = |_| {
+        let leader = world.leader().unwrap();
+        world.transact(0);
+        world.run(100).unwrap();
+        leader
+    };
+    let leaders: Vec<u64> = (0..12).map(lead).collect();
+    leaders.chunk_by(|a, b| a == b).map(|turn| (turn[0], turn.len())).collect()
+}
+
+#[test]
+fn the_way_of_voting_changes_while_the_channel_orders() {
+    let mut world = led(4);
+    change_voting(&mut world, Voting::Rotating);
+    assert_eq!(turns(&mut world), [(1, 3), (2, 3), (3, 3), (0, 3)]);
+    change_voting(&mut world, Voting::Stake);
+    assert!(turns(&mut world).len() > 1);
+    change_voting(&mut world, Voting::Stable);
+    assert_eq!(turns(&mut world).len(), 1);
+    assert_eq!((transactions(&world, 3), world.record.dropped), (3 * 14, 0));
+}
+
+#[test]
+fn a_consenter_that_was_away_follows_changes_of_the_voting() {
+    let mut world = led(4);
+    world.crash(3);
+    for voting in [Voting::Stake, Voting::Rotating, Voting::Stake] {
+        change_voting(&mut world, voting);
+        // Its turns cost no timeout.
+        turns(&mut world);
+    }
+    world.start(3);
+    world.run(5_000).unwrap();
+    // Nothing is decided without its vote now.
+    world.crash(0);
+    world.transact(1);
+    world.run(5_000).unwrap();
+    assert_eq!(transactions(&world, 3), 3 * 14 + 1);
 }
 
 /// The leader shows one orderer another block. Returns both.

@@ -272,3 +272,33 @@ pub fn change_bft_consenter(bundle: &Bundle, config: &mut Config, node: &Orderer
     };
     set.expect("a change that fits");
 }
+
+/// How the consenters of a channel with Weft's own view changes vote and lead.
+#[derive(Clone, Copy, Debug)]
+pub enum Voting {
+    /// One vote each, and a stable leader.
+    Stable,
+    /// One vote each, and another leader after three blocks.
+    Rotating,
+    /// By stake.
+    Stake,
+}
+
+/// Changes that.
+pub fn change_voting(bundle: &Bundle, config: &mut Config, voting: Voting) {
+    let orderer = bundle.orderer().expect("an orderer group");
+    let mut options = orderer.consensus.bft().expect("a BFT channel").clone();
+    options.decisions_per_leader = matches!(voting, Voting::Rotating).then_some(3);
+    // An update has to change something.
+    options.request_pool_size += 1;
+    let next = match voting {
+        Voting::Stable | Voting::Rotating => Consensus::Bft(options),
+        Voting::Stake => Consensus::ProofOfStake(StakeConfig {
+            options,
+            stakes: orderer.consenters.iter().map(|one| one.id).zip(STAKES).collect(),
+            max_change: STAKES[0],
+            expelled: Default::default(),
+        }),
+    };
+    edit::set_voting(config, &next, &orderer.consenters).expect("a change that fits");
+}

@@ -8,6 +8,7 @@ mod node;
 #[cfg(test)]
 mod scripts;
 
+use std::num::NonZeroU64;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -17,7 +18,7 @@ pub use liars::{Lie, with_liars};
 pub use node::{Node, Records};
 
 use super::message::{Message, Metadata};
-use super::{BftEngine, Options, ViewChanges};
+use super::{BftEngine, Leaders, Options, ViewChanges};
 use crate::block::{ConsenterSignature, ProposedBlock};
 use crate::engine::{Engine, Spec, Statement};
 use crate::sim::{Make, Promise, blocks, digest, random};
@@ -28,7 +29,7 @@ use crate::units::NodeId;
 pub fn options() -> Options {
     Options {
         digest,
-        draw: None,
+        leaders: Leaders::Stable,
         view_changes: ViewChanges::Own,
         heartbeat_timeout_ms: 400,
         heartbeat_count: 4,
@@ -40,7 +41,13 @@ pub fn options() -> Options {
 /// The same with votes weighted by stake, and drawn leaders.
 #[must_use]
 pub fn drawing() -> Options {
-    Options { draw: Some(random), ..options() }
+    Options { leaders: Leaders::Drawn(random), ..options() }
+}
+
+/// The same with a leader for every three blocks.
+#[must_use]
+pub fn rotating() -> Options {
+    Options { leaders: Leaders::Rotating(NonZeroU64::MIN.saturating_add(2)), ..options() }
 }
 
 /// The same with SmartBFT's view changes.

@@ -1,5 +1,5 @@
-//! The engine's part in drawing leaders: their seeds, and those that do not run. See
-//! [`draw`](mod@super::draw).
+//! Whose turn it is to lead: the seeds of [drawn](mod@super::draw) leaders, and leaders that do not
+//! run.
 
 use std::sync::Arc;
 
@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::draw::draw;
 use super::engine::{BftEngine, Question};
+use super::options::Leaders;
 use super::round::Stage;
 use crate::block::ConsenterSignature;
 use crate::engine::{Action, Statement};
@@ -15,9 +16,11 @@ use crate::units::NodeId;
 impl BftEngine {
     /// The leader of a view while the present block is next.
     pub(super) fn leader_of(&self, view: u64) -> Option<NodeId> {
-        match self.options.draw {
-            None => self.voters.leader(view),
-            Some(hash) => draw(hash, &self.seed(), self.applied.height, view, self.voters.votes()),
+        let height = self.applied.height;
+        match self.options.leaders {
+            Leaders::Stable => self.voters.leader(view),
+            Leaders::Rotating(blocks) => self.voters.leader(view.wrapping_add(height / blocks)),
+            Leaders::Drawn(hash) => draw(hash, &self.seed(), height, view, self.voters.votes()),
         }
     }
 
@@ -28,7 +31,7 @@ impl BftEngine {
 
     /// Whether this leader can propose a block with a seed, if blocks have one.
     pub(super) fn has_seed(&self) -> bool {
-        self.options.draw.is_none() || self.next_seed.is_some()
+        !self.options.leaders.are_drawn() || self.next_seed.is_some()
     }
 
     /// Asks for the seed of this leader's next block.
@@ -59,12 +62,12 @@ impl BftEngine {
         }
     }
 
-    /// The time until the leader of the present view counts as silent, in milliseconds. A drawn one
-    /// may have been silent before its turn.
+    /// The time until the leader of the present view counts as silent, in milliseconds. Where
+    /// leaders take turns, it may have been silent before its own.
     pub(super) fn patience_with_leader(&mut self) -> u64 {
         let (timeout, now) = (self.options.heartbeat_timeout_ms, self.clock.now());
-        let drawn = self.options.draw.and_then(|_| self.leader_of(self.promises.view));
-        match drawn.filter(|leader| *leader != self.node) {
+        let leader = self.leader_of(self.promises.view).filter(|leader| *leader != self.node);
+        match leader.filter(|_| self.options.leaders.take_turns()) {
             None => timeout,
             Some(leader) => {
                 let heard = *self.heard.entry(leader).or_insert(now);
