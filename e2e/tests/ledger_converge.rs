@@ -102,6 +102,7 @@ const BFT: Consensus = Consensus::Bft(Bft {
     request_forward_timeout: Duration::from_secs(1),
     request_complain_timeout: Duration::from_secs(5),
     request_auto_remove_timeout: Duration::from_secs(60),
+    decisions_per_leader: None,
 });
 
 fn desired(

@@ -395,6 +395,15 @@ spec:
                       viewChangeTimeout: 10s
                     description: Timing of BFT and ProofOfStake; written into each channel's config.
                     properties:
+                      decisionsPerLeader:
+                        description: |-
+                          Blocks after which the next orderer leads. When absent, a leader stays until it fails. Without
+                          effect with ProofOfStake, which draws each block's leader.
+                        format: int64
+                        maximum: 4294967295.0
+                        minimum: 1.0
+                        nullable: true
+                        type: integer
                       leaderHeartbeatCount:
                         default: 10
                         description: Heartbeats that the leader sends within `leaderHeartbeatTimeout`.
@@ -482,8 +491,8 @@ spec:
                     - ProofOfStake
                     type: string
                     x-kubernetes-validations:
-                    - message: the consensus type cannot be changed here
-                      rule: self == oldSelf
+                    - message: the consensus type can change only between BFT and ProofOfStake
+                      rule: self == oldSelf || [self, oldSelf].all(one, one in ['BFT', 'ProofOfStake'])
                   mspId:
                     default: OrdererMSP
                     description: MSP id of the organization that runs the orderers.

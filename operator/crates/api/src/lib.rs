@@ -34,7 +34,7 @@ pub use organization::{
     CaSpec, ExternalOrganization, OrganizationSpec, PeersSpec, UserRole, UserSpec,
 };
 pub use pod::{PodOptions, PullPolicy, PullSecret, Verbatim};
-pub use rules::{FIXED, NUMBER_OR_TEXT, RULES};
+pub use rules::{NUMBER_OR_TEXT, RULES, Transition, transition};
 pub use schema::schema_of;
 pub use shared::{
     BatchSpec, CertificateSpec, ConfigMapRef, CryptoSuite, DeletionPolicy, NodeSpec, SecretRef,

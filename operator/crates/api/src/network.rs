@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::organization::CaSpec;
 use crate::patterns::{DURATION, MSP_ID};
-use crate::rules::{fixed, numbers, rule};
+use crate::rules::{FIXED_ENGINE, fixed, numbers, rule};
 use crate::shared::{BatchSpec, CertificateSpec, CryptoSuite, DeletionPolicy, NodeSpec};
 #[cfg(feature = "kube")]
 use crate::status::LedgerNetworkStatus;
@@ -99,7 +99,7 @@ impl std::fmt::Display for ConsensusType {
 pub struct OrderingSpec {
     /// How the orderers agree.
     #[serde(default)]
-    #[schemars(transform = fixed("the consensus type cannot be changed here"))]
+    #[schemars(transform = rule(FIXED_ENGINE, "the consensus type can change only between BFT and ProofOfStake"))]
     pub consensus: ConsensusType,
     /// Number of orderers. With Raft, three survive the loss of one, five of two. With BFT, four
     /// survive one that fails or lies, seven two.
@@ -244,6 +244,11 @@ pub struct BftOptions {
     #[serde(default = "default_request_auto_remove_timeout")]
     #[schemars(regex(pattern = DURATION))]
     pub request_auto_remove_timeout: String,
+    /// Blocks after which the next orderer leads. When absent, a leader stays until it fails. Without
+    /// effect with ProofOfStake, which draws each block's leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub decisions_per_leader: Option<u32>,
 }
 
 impl Default for BftOptions {
@@ -256,6 +261,7 @@ impl Default for BftOptions {
             request_forward_timeout: default_request_forward_timeout(),
             request_complain_timeout: default_request_complain_timeout(),
             request_auto_remove_timeout: default_request_auto_remove_timeout(),
+            decisions_per_leader: None,
         }
     }
 }

@@ -11,9 +11,30 @@ use crate::patterns;
 /// Keyword of rules in CEL.
 pub const RULES: &str = "x-kubernetes-validations";
 /// The rule of a field that keeps its first value.
-pub const FIXED: &str = "self == oldSelf";
+const FIXED: &str = "self == oldSelf";
+/// The rule of the consensus type, which stays or changes within [`INTERCHANGEABLE`].
+pub(crate) const FIXED_ENGINE: &str =
+    "self == oldSelf || [self, oldSelf].all(one, one in ['BFT', 'ProofOfStake'])";
+/// The consensus types that may become each other.
+const INTERCHANGEABLE: [&str; 2] = ["BFT", "ProofOfStake"];
 /// Keyword of a value that is a number or text.
 pub const NUMBER_OR_TEXT: &str = "x-kubernetes-int-or-string";
+
+/// Whether a field may change from one value to another.
+pub type Transition = fn(&Value, &Value) -> bool;
+
+/// The meaning of a rule in CEL, if it is one about changes.
+#[must_use]
+pub fn transition(cel: &Value) -> Option<Transition> {
+    match cel.as_str()? {
+        FIXED => Some(|old, new| old == new),
+        FIXED_ENGINE => Some(|old, new| {
+            let is_named = |value: &Value| INTERCHANGEABLE.iter().any(|name| value == name);
+            old == new || is_named(old) && is_named(new)
+        }),
+        _ => None,
+    }
+}
 
 /// A rule in CEL, and what to say when it is broken.
 pub(crate) fn rule(cel: &'static str, message: &'static str) -> impl Transform {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
-use weft_api::{ChaincodeSpec, FIXED, RULES, schema_of};
+use weft_api::{ChaincodeSpec, RULES, Transition, schema_of, transition};
 
 use crate::manifest::{Manifest, Object};
 use crate::problem::{CHAINCODE, CHANNEL, NETWORK, ORGANIZATION, ObjectId, Problem};
@@ -60,8 +60,8 @@ fn compare<S: JsonSchema + Serialize>(
         let Some(before) = before.get(&object.name) else { continue };
         let id = ObjectId::new(kind, &object.name);
         let spec = serde_json::to_value(&object.spec).unwrap_or_default();
-        walk(&schema, &spec, "spec", &mut |field, value, message| {
-            if let Some(was) = before.get(field).filter(|was| *was != value) {
+        walk(&schema, &spec, "spec", &mut |field, value, (may_follow, message)| {
+            if let Some(was) = before.get(field).filter(|was| !may_follow(was, value)) {
                 let message = format!("{message} (it was {was}, and is {value} now)");
                 problems.push(Problem::new(&id, field, message));
             }
@@ -69,10 +69,19 @@ fn compare<S: JsonSchema + Serialize>(
     }
 }
 
-/// Calls `found` with each fixed field: its path, its value, and what to say of a change.
-fn walk(schema: &Value, value: &Value, field: &str, found: &mut impl FnMut(&str, &Value, &str)) {
-    for rule in schema[RULES].as_array().into_iter().flatten().filter(|one| one["rule"] == FIXED) {
-        found(field, value, rule["message"].as_str().unwrap_or("it cannot change"));
+/// The changes that a field permits, and what to say of another one.
+type Rule<'a> = (Transition, &'a str);
+
+/// Calls `found` with each fixed field: its path, its value, and its rule.
+fn walk(schema: &Value, value: &Value, field: &str, found: &mut impl FnMut(&str, &Value, Rule)) {
+    for rule in schema[RULES].as_array().into_iter().flatten() {
+        if let Some(may_follow) = transition(&rule["rule"]) {
+            found(
+                field,
+                value,
+                (may_follow, rule["message"].as_str().unwrap_or("it cannot change")),
+            );
+        }
     }
     for (name, schema) in schema["properties"].as_object().into_iter().flatten() {
         if let Some(value) = value.get(name) {
@@ -161,6 +170,14 @@ mod tests {
         let tail = OLD.find("    # Values expire").unwrap();
         let new = OLD[..tail].replace("  collections:", moved);
         assert_eq!(refused(&new), none);
+    }
+
+    #[test]
+    fn only_bft_and_proof_of_stake_become_each_other() {
+        let with = |name| Manifest::parse(&OLD.replace("Raft", name)).unwrap();
+        let may = |from, to| changes(&with(from), &BTreeMap::new(), &with(to)).is_empty();
+        assert!(may("BFT", "ProofOfStake") && may("ProofOfStake", "BFT"));
+        assert!(!may("Raft", "BFT") && !may("ProofOfStake", "Raft"));
     }
 
     #[test]

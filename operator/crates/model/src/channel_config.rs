@@ -165,7 +165,7 @@ pub enum Edit {
     BatchSize,
     /// The longest wait for a batch.
     BatchTimeout,
-    /// The timing of the consensus type, or a stake.
+    /// The timing of the consensus type, a stake, or whether there are stakes.
     Timing,
     /// Where clients find orderers: those that are consenters.
     Endpoints,

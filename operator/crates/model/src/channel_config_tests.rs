@@ -74,6 +74,7 @@ fn bft_timing(leader_heartbeat_timeout: Duration) -> Bft {
         request_forward_timeout: Duration::from_secs(2),
         request_complain_timeout: Duration::from_secs(10),
         request_auto_remove_timeout: Duration::from_secs(180),
+        decisions_per_leader: None,
     }
 }
 
@@ -279,4 +280,19 @@ fn stakes_change_in_steps() {
     assert_eq!((stakes(&five, &grown), steps), (vec![100; 5], 4));
     let (shrunk, steps) = settle(&network, grown, &four);
     assert_eq!((stakes(&four, &shrunk), steps), (vec![100; 4], 4));
+}
+
+#[test]
+fn stakes_come_and_go_in_one_update() {
+    let network = Network::new(1, 4);
+    let bft = bft_timing(Duration::from_secs(5));
+    let with = |consensus| DesiredChannel { consensus, ..desired(&network) };
+    let rotating = with(Consensus::Bft(Bft { decisions_per_leader: Some(5), ..bft }));
+    let mut staked = with(Consensus::ProofOfStake(Stake { bft, max_change: 10 }));
+    staked.orderers[3].stake = 70;
+    let (config, steps) = settle(&network, genesis_config(&rotating), &staked);
+    assert_eq!((stakes(&staked, &config), steps), (vec![100, 100, 100, 70], 1));
+    let (config, steps) = settle(&network, config, &rotating);
+    let bundle = Bundle::new(rotating.id, config).unwrap();
+    assert_eq!((bundle.orderer().unwrap().rotation().map(u64::from), steps), (Some(5), 1));
 }

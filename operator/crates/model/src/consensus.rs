@@ -50,6 +50,8 @@ pub struct Bft {
     pub request_complain_timeout: Duration,
     /// Further age at which the transaction is dropped.
     pub request_auto_remove_timeout: Duration,
+    /// Blocks after which the next orderer leads; `None` if the lead does not rotate.
+    pub decisions_per_leader: Option<u32>,
 }
 
 /// What votes weighted by stake need besides the stakes.

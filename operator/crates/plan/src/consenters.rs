@@ -107,9 +107,11 @@ pub fn decide(orderers: &[Standing], quorum: Quorum, height: u64) -> Step {
 /// Those of the config's other differences that may be changed now. Timing and stakes wait until two
 /// kinds of consenters have left. One that lost its ledger gives up its stake in steps, which the
 /// wanted stakes would undo. One that does not run here may be Fabric's, which takes another timing
-/// only when it starts (`orderer/consensus/etcdraft/consenter.go`).
+/// only when it starts (`orderer/consensus/etcdraft/consenter.go`). They also wait while several
+/// are down, which could get more than a third of the stake.
 pub fn allowed(mut edits: Vec<Edit>, orderers: &[Standing], height: u64) -> Vec<Edit> {
-    if orderers.iter().any(|one| one.listed && (!one.here || one.has_lost(height))) {
+    let down = orderers.iter().filter(|one| one.listed && one.is_silent()).count();
+    if down > 1 || orderers.iter().any(|one| one.listed && (!one.here || one.has_lost(height))) {
         edits.retain(|edit| *edit != Edit::Timing);
     }
     edits

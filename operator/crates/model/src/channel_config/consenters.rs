@@ -27,6 +27,8 @@ const REQUEST_POOL: u64 = 100_000;
 /// The consensus type of a new channel, and BFT's consenters, which stand apart from it.
 pub(super) fn founded(desired: &DesiredChannel) -> (Configured, Vec<BftConsenter>) {
     let orderers = &desired.orderers;
+    let numbered = (1..).zip(orderers).map(|(id, one)| bft_consenter(desired, one, id));
+    let numbered: Vec<BftConsenter> = numbered.collect();
     match desired.consensus {
         Consensus::Solo => (Configured::Solo, Vec::new()),
         Consensus::Raft(raft) => {
@@ -34,21 +36,26 @@ pub(super) fn founded(desired: &DesiredChannel) -> (Configured, Vec<BftConsenter
             let options = raft_options(&raft);
             (Configured::Raft(RaftConfig { consenters, options }), Vec::new())
         }
-        Consensus::Bft(bft) => {
-            let numbered = (1..).zip(orderers);
-            let consenters = numbered.map(|(id, one)| bft_consenter(desired, one, id)).collect();
-            (Configured::Bft(bft_options(&bft, &desired.batch)), consenters)
-        }
-        Consensus::ProofOfStake(stake) => {
-            let numbered = (1..).zip(orderers);
-            let stakes = numbered.clone().map(|(id, one)| (id, one.stake)).collect();
-            let consenters = numbered.map(|(id, one)| bft_consenter(desired, one, id)).collect();
-            let options = bft_options(&stake.bft, &desired.batch);
-            let (max_change, expelled) = (stake.max_change, BTreeMap::new());
-            let config = StakeConfig { options, stakes, max_change, expelled };
-            (Configured::ProofOfStake(config), consenters)
-        }
+        Consensus::Bft(bft) => (Configured::Bft(bft_options(&bft, &desired.batch)), numbered),
+        Consensus::ProofOfStake(stake) => (first_stakes(&numbered, &stake, desired), numbered),
     }
+}
+
+/// The settings of a channel that begins to have stakes. A consenter that is to leave gets the least.
+fn first_stakes(listed: &[BftConsenter], wanted: &Stake, desired: &DesiredChannel) -> Configured {
+    Configured::ProofOfStake(StakeConfig {
+        options: bft_options(&wanted.bft, &desired.batch),
+        stakes: listed
+            .iter()
+            .map(|one| (one.id, wanted_stake(one, desired).unwrap_or(1)))
+            .collect(),
+        max_change: wanted.max_change,
+        expelled: BTreeMap::new(),
+    })
+}
+
+fn wanted_stake(listed: &BftConsenter, desired: &DesiredChannel) -> Option<u64> {
+    desired.orderers.iter().find(|one| one.endpoint == listed.endpoint).map(|one| one.stake)
 }
 
 /// The addresses of a channel's consenters, in the order of its config. None in a Solo channel, whose
@@ -79,7 +86,8 @@ pub(super) fn is_current(
     })
 }
 
-/// Whether the config has the wanted timing and stakes; `None` if its consensus type is another.
+/// Whether the config has the wanted timing and stakes; `None` if its consensus type cannot become
+/// the wanted one.
 pub(super) fn has_timing(config: &OrdererConfig, desired: &DesiredChannel) -> Option<bool> {
     match (&config.consensus, &desired.consensus) {
         (Configured::Solo, Consensus::Solo) => Some(true),
@@ -92,31 +100,33 @@ pub(super) fn has_timing(config: &OrdererConfig, desired: &DesiredChannel) -> Op
         (Configured::ProofOfStake(found), Consensus::ProofOfStake(stake)) => {
             Some(*found == next_stakes(found, &config.consenters, stake, desired))
         }
+        (_, Consensus::Bft(_) | Consensus::ProofOfStake(_)) => {
+            config.has_own_view_changes().then_some(false)
+        }
         _ => None,
     }
 }
 
-/// Sets the timing of the consensus type, and the next stakes.
+/// Sets the timing of the consensus type, and the next stakes: the first ones, or none any more.
 pub(super) fn set_timing(
     config: &mut Config,
     before: &Bundle,
     desired: &DesiredChannel,
 ) -> Result<(), EditError> {
-    match &desired.consensus {
-        Consensus::Solo => Ok(()),
-        Consensus::Raft(raft) => edit::set_raft_options(config, &raft_options(raft)),
-        Consensus::Bft(bft) => {
-            let options = Configured::Bft(bft_options(bft, &desired.batch));
-            edit::set_consensus(config, &options, bft_consenters(before).unwrap_or_default())
+    let listed = bft_consenters(before).unwrap_or_default();
+    let found = before.orderer().and_then(|orderer| orderer.consensus.stake());
+    let next = match (&desired.consensus, found) {
+        (Consensus::Solo, _) => return Ok(()),
+        (Consensus::Raft(raft), _) => return edit::set_raft_options(config, &raft_options(raft)),
+        (Consensus::Bft(bft), _) => Configured::Bft(bft_options(bft, &desired.batch)),
+        (Consensus::ProofOfStake(stake), None) => first_stakes(listed, stake, desired),
+        (Consensus::ProofOfStake(stake), Some(found)) => {
+            Configured::ProofOfStake(next_stakes(found, listed, stake, desired))
         }
-        Consensus::ProofOfStake(stake) => {
-            let present = before.orderer().and_then(|orderer| orderer.consensus.stake());
-            let (Some(found), Some(listed)) = (present, bft_consenters(before)) else {
-                return Ok(());
-            };
-            let next = Configured::ProofOfStake(next_stakes(found, listed, stake, desired));
-            edit::set_consensus(config, &next, listed)
-        }
+    };
+    match found.is_some() == next.stake().is_some() {
+        true => edit::set_consensus(config, &next, listed),
+        false => edit::set_voting(config, &next, listed),
     }
 }
 
@@ -193,7 +203,7 @@ fn next_stakes(
         ..found.clone()
     };
     let steps = listed.iter().filter_map(|one| {
-        let stake = desired.orderers.iter().find(|orderer| orderer.endpoint == one.endpoint)?.stake;
+        let stake = wanted_stake(one, desired)?;
         let (present, most) = (*found.stakes.get(&one.id)?, found.max_change);
         let step = stake.clamp(present.saturating_sub(most), present.saturating_add(most));
         (step != present).then_some((one.id, step))
@@ -262,6 +272,7 @@ fn bft_options(bft: &Bft, batch: &Batch) -> BftOptions {
         view_change_timeout: whole_millis(bft.view_change_timeout),
         leader_heartbeat_timeout: whole_millis(bft.leader_heartbeat_timeout),
         leader_heartbeat_count: u64::from(bft.leader_heartbeat_count),
+        decisions_per_leader: bft.decisions_per_leader.map(u64::from),
         ..BftOptions::default()
     }
 }

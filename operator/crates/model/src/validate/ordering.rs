@@ -35,6 +35,7 @@ impl Checker {
             ConsensusType::Bft => bft.map(Consensus::Bft),
             ConsensusType::ProofOfStake => {
                 let max_change = u64::from(ordering.stake.max_change);
+                let bft = bft.map(|bft| Bft { decisions_per_leader: None, ..bft });
                 bft.map(|bft| Consensus::ProofOfStake(Stake { bft, max_change }))
             }
         };
@@ -113,6 +114,7 @@ impl Checker {
             request_forward_timeout: forward?,
             request_complain_timeout: complain?,
             request_auto_remove_timeout: remove?,
+            decisions_per_leader: bft.decisions_per_leader,
         })
     }
 }

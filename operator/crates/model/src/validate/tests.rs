@@ -319,7 +319,7 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
     ];
     fn rules(schema: &serde_json::Value, found: &mut BTreeSet<String>) {
         for rule in schema[api::RULES].as_array().into_iter().flatten() {
-            if rule["rule"] != api::FIXED {
+            if api::transition(&rule["rule"]).is_none() {
                 found.insert(rule["message"].as_str().unwrap().to_owned());
             }
         }
