@@ -93,8 +93,24 @@ impl Lane {
         }
     }
 
+    /// The next envelope that no block has yet.
+    async fn next_job(&mut self) -> Job {
+        loop {
+            match self.queue.recv().await {
+                Some(job) if self.load.flights.has(job.number) => return job,
+                Some(_) => {}
+                None => std::future::pending().await,
+            }
+        }
+    }
+
     /// Sends envelopes and takes their answers until the stream ends.
     async fn stream(&mut self) -> Result<Infallible, ClientError> {
+        // Fabric's orderer opens its side of a stream with the first answer.
+        if self.unanswered.is_empty() {
+            let first = self.next_job().await;
+            self.unanswered.push_back(first);
+        }
         let (outbound, mut messages) = mpsc::unbounded_channel();
         for job in &self.unanswered {
             let _ = outbound.send(job.envelope.clone());
@@ -107,7 +123,7 @@ impl Lane {
                     answer?;
                     self.unanswered.pop_front();
                 }
-                Some(job) = self.queue.recv() => {
+                job = self.next_job() => {
                     // A closed stream is noticed by its answers.
                     let _ = outbound.send(job.envelope.clone());
                     self.unanswered.push_back(job);
