@@ -12,7 +12,7 @@ use tracing::{debug, error};
 use weft_consensus::{Millis, NodeId, Role};
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::carry;
-use weft_ordering::chain::{Answer, Core, Effect, Input, Loaded, Now, Submit, Ticket};
+use weft_ordering::chain::{Answer, Core, Effect, Input, Now, Submit, Ticket};
 use weft_ordering::consenters::ClusterView;
 use weft_ordering::msgprocessor::{self, Processor, Rejection};
 use weft_ordering::outcome::{Loss, Outcome};
@@ -318,13 +318,9 @@ impl Actor {
     }
 
     fn load(&mut self) -> Result<(), ChainError> {
-        let store = &self.channel.store;
-        let owner = store.log_owner().map_err(ChainError::Store)?;
-        let records = store.engine_records().map_err(ChainError::Store)?;
         let identity = self.channel.context.node_identity();
-        let seed = weft_crypto::random_bytes::<8>().map(u64::from_le_bytes);
-        let seed = seed.unwrap_or(owner.as_ref().map_or(0, |owner| owner.node));
-        self.answers.push_back(Input::Loaded(Loaded { owner, records, identity, seed }));
+        let seed = weft_crypto::random_bytes().map_or(self.clock.now().at.0, u64::from_le_bytes);
+        self.answers.push_back(Input::Loaded(carry::load(&self.channel.store, identity, seed)?));
         Ok(())
     }
 

@@ -7,9 +7,10 @@ use weft_types::block::metadata::MetadataError;
 use weft_types::{Nonce, SignError, Signer};
 
 use super::error::ChainError;
-use super::io::Effect;
+use super::io::{Effect, Loaded};
 use crate::assembler::AssembledBlock;
 use crate::proposal::{self, ProposalError};
+use crate::protocol::NodeIdentity;
 use crate::store::ChainStore;
 
 /// Executes an effect on the store; returns any other effect. `signer` signs blocks with the result
@@ -65,4 +66,17 @@ pub fn sign(
     let nonce = nonce.map_err(ProposalError::Sign);
     let signature = nonce.and_then(|nonce| proposal::sign(statement, node, signer, nonce));
     signature.map_err(ChainError::Sign)
+}
+
+/// Answers [`Effect::Load`].
+///
+/// # Errors
+/// [`ChainError::Store`].
+pub fn load(store: &ChainStore, identity: NodeIdentity, seed: u64) -> Result<Loaded, ChainError> {
+    let read = || {
+        let (owner, records) = (store.log_owner()?, store.engine_records()?);
+        let genesis = if records.is_empty() { store.block(0)? } else { None };
+        Ok(Loaded { owner, records, genesis, identity, seed })
+    };
+    read().map_err(ChainError::Store)
 }

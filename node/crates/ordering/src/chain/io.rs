@@ -50,6 +50,8 @@ pub struct Loaded {
     pub owner: Option<LogOwner>,
     /// The engine's records.
     pub records: Vec<(Bytes, Bytes)>,
+    /// The genesis block, if the chain has it and there are no records.
+    pub genesis: Option<Block>,
     /// This node's present identity.
     pub identity: NodeIdentity,
     /// Seeds the engine's random choices.

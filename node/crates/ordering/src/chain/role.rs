@@ -3,6 +3,7 @@
 
 use tracing::{info, warn};
 use weft_config::Bundle;
+use weft_config::block::bundle_from_block;
 use weft_consensus::{Applied, NodeId, Spec, Start};
 
 use super::error::ChainError;
@@ -25,8 +26,8 @@ const MIN_ROLE_CHECK: u64 = 1000;
 /// consenters: if any of them is ahead, this node has lost its disk.
 ///
 /// A consenter whose chain has no block of this consensus type yet is new, unless another consenter
-/// has more blocks. The consenter with the latest id was just added, unless it `acted`
-/// under that id before. Every other consenter was active before.
+/// has more blocks. The consenter with the latest id was just added, unless it may have
+/// `acted` under that id before. Every other consenter was active before.
 fn first_start(node: NodeId, applied: &Applied, acted: bool) -> Option<Start> {
     let alone = applied.consenters.len() == 1;
     if acted && !alone {
@@ -37,6 +38,13 @@ fn first_start(node: NodeId, applied: &Applied, acted: bool) -> Option<Start> {
     }
     let added_last = node + 1 == applied.consenters.next_id();
     Some(if added_last { Start::Join } else { Start::Rejoin })
+}
+
+/// This node's id in the genesis block.
+fn first_id(loaded: &Loaded) -> Option<NodeId> {
+    let bundle = bundle_from_block(loaded.genesis.as_ref()?).ok()?;
+    let first = consenters::applied(&bundle, &Default::default(), 1).ok()?;
+    consenters::own_id(&bundle, &first.consenters, &loaded.identity)
 }
 
 fn engine_of(bundle: &Bundle) -> Option<&'static str> {
@@ -118,6 +126,7 @@ impl Core {
         applied: Applied,
         loaded: Loaded,
     ) -> Result<(), ChainError> {
+        let founded = applied.index > 0 && first_id(&loaded) == Some(node);
         let Loaded { owner, mut records, seed, .. } = loaded;
         let of_other_type = owner.as_ref().is_some_and(|owner| !self.is_of_present_type(owner));
         let known = owner.map(|owner| owner.node);
@@ -130,7 +139,7 @@ impl Core {
         let start = match records.is_empty() {
             // Since the channel changed its type, this node has promised nothing.
             true if of_other_type => Some(Start::Join),
-            true => first_start(node, &applied, known == Some(node)),
+            true => first_start(node, &applied, founded || known == Some(node)),
             false => Some(Start::Restart),
         };
         let now = self.now.at;

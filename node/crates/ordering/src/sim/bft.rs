@@ -157,6 +157,22 @@ fn what_a_consenter_holds_is_checked_again_under_a_new_configuration() {
     assert_eq!(world.leader(), Some(leader), "no suspicion over an envelope that is refused");
 }
 
+/// Its id is the highest one, like that of a consenter that was just added.
+#[test]
+fn the_last_founder_has_no_vote_with_an_empty_disk() {
+    let mut world = led(4);
+    limit_envelopes(&mut world, 0, 5_000_000);
+    world.run(1_000).unwrap();
+    // Joins are by the genesis block or the newest config block, at random.
+    for _ in 0..4 {
+        world.replace_disk(3);
+        world.join(3);
+        world.run(3_000).unwrap();
+        let engine = world.hosts[3].running.as_ref().unwrap().core.view().engine.unwrap();
+        assert_eq!(engine.role, weft_consensus::Role::Quarantined);
+    }
+}
+
 fn change_voting(world: &mut World, voting: Voting) {
     let bundle = world.config.1.clone();
     let update = fixture::update(&bundle, |config| fixture::change_voting(&bundle, config, voting));

@@ -16,7 +16,7 @@ use weft_types::{ChannelId, Signer, block};
 use super::fixture::{self, Kind};
 use crate::assembler::{AssembledBlock, assemble};
 use crate::chain::{ChainError, carry};
-use crate::chain::{Core, Effect, Input, Loaded, Now, Stored, Submit};
+use crate::chain::{Core, Effect, Input, Now, Stored, Submit};
 use crate::consenters;
 use crate::msgprocessor::{Class, Processor, encode};
 use crate::proposal;
@@ -71,10 +71,7 @@ impl Single {
                 let nonce = fixture::nonce(&mut self.rng);
                 match carry::out(effect, &self.store, signer, || Ok(nonce))? {
                     Some(Effect::Load) => {
-                        let records = self.store.engine_records().unwrap();
-                        let (owner, identity) =
-                            (self.store.log_owner().unwrap(), self.identity.clone());
-                        let loaded = Loaded { owner, records, identity, seed: 1 };
+                        let loaded = carry::load(&self.store, self.identity.clone(), 1)?;
                         self.core.take(self.now(), Input::Loaded(loaded))?;
                     }
                     other => others.extend(other),

@@ -84,6 +84,13 @@ impl World {
         disk.crash(&mut self.rng);
     }
 
+    /// Gives an orderer an empty disk. An administrator has to join it again.
+    pub fn replace_disk(&mut self, host: u64) {
+        self.end(host, Down::NotJoined);
+        self.host(host).down = Down::NotJoined;
+        self.host(host).disk.wipe();
+    }
+
     /// Opens the channel of a process that starts, or of a channel that failed.
     pub fn start(&mut self, host: u64) {
         let (now, place) = (self.moment(), self.host(host));

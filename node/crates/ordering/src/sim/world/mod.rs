@@ -18,7 +18,7 @@ use weft_protos::common::Block;
 use super::fixture::{self, Kind, Steady};
 use super::host::{Down, Fetch, Host, Running};
 use super::record::{Record, Violation};
-use crate::chain::{Answer, Effect, Input, Loaded, Now, Ticket};
+use crate::chain::{Answer, Effect, Input, Now, Ticket};
 use crate::chain::{ChainError, carry};
 use crate::consenters;
 use crate::pull::{ChainEnd, Pull};
@@ -440,11 +440,10 @@ impl World {
     fn load(&mut self, host: u64) {
         let (seed, identity) = (self.rng.draw(), self.host(host).identity.clone());
         let Some(running) = &mut self.host(host).running else { return };
-        let (Ok(owner), Ok(records)) = (running.store.log_owner(), running.store.engine_records())
-        else {
-            return;
-        };
-        running.answers.push_back(Input::Loaded(Loaded { owner, records, identity, seed }));
+        match carry::load(&running.store, identity, seed) {
+            Ok(loaded) => running.answers.push_back(Input::Loaded(loaded)),
+            Err(error) => self.stopped(host, &error),
+        }
     }
 
     fn send(&mut self, from: u64, to: NodeId, message: Bytes) {
