@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use rayon::prelude::*;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 use tracing::{debug, error};
 use weft_consensus::{Millis, NodeId, Role};
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::carry;
-use weft_ordering::chain::{Answer, Core, Effect, Input, Now, Submit, Ticket};
+use weft_ordering::chain::{Answer, Check, Core, Effect, Input, Now, Submit, Ticket};
 use weft_ordering::consenters::ClusterView;
 use weft_ordering::msgprocessor::{self, Processor, Rejection};
 use weft_ordering::outcome::{Loss, Outcome};
@@ -103,7 +104,7 @@ impl Actor {
             tasks: Tasks::new(channel.context.clone(), channel.id.clone()),
             links: LinkOptions::new(&channel.context, channel.silent.clone(), unreachable),
             channel,
-            core,
+            core: core.on(all_cores),
             clock,
             inbox,
             answers: VecDeque::new(),
@@ -379,6 +380,13 @@ impl Actor {
         }
         self.channel.set_available(view.available);
     }
+}
+
+/// Checks envelopes on all cores, if they are enough to be worth waking a thread.
+fn all_cores(envelopes: &[Bytes], check: Check<'_>) -> Option<(usize, Rejection)> {
+    const SHARE: usize = 16;
+    let numbered = envelopes.par_iter().enumerate().with_min_len(SHARE);
+    numbered.find_map_first(|(index, envelope)| Some((index, check(envelope).err()?)))
 }
 
 /// The nodes that a leader hears; none for other nodes.

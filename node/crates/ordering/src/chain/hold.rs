@@ -68,7 +68,7 @@ impl Core {
         match submit.config {
             true => self.check_config(&submit.envelope).map(drop)?,
             false if submit.sequence == self.sequence() => {}
-            false => self.check_transaction(&submit.envelope).map_err(refused)?,
+            false => self.transaction_check()(&submit.envelope).map_err(refused)?,
         }
         Ok(id)
     }

@@ -41,7 +41,7 @@ pub struct Submit {
     /// them last. The others were answered with SUCCESS when they entered the queue.
     pub reply: Option<Ticket>,
     /// Its share of the queue's bytes: dropped once the envelope has left the core.
-    pub share: Option<Box<dyn Send>>,
+    pub share: Option<Box<dyn Send + Sync>>,
 }
 
 /// The stored part of consensus, and this node's identity.

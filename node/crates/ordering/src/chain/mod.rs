@@ -25,7 +25,7 @@
 //! | `role` | this node's role: consenter with an engine, or follower; its removal |
 //! | `order` | envelopes: into batches, to the engine, or to the leader |
 //! | `apply` | the engine's actions, and blocks of other orderers |
-//! | `sign` | proposed blocks: writing, examining and signing them |
+//! | `sign`, `cores` | proposed blocks: writing, examining and signing them |
 //! | `watch` | consenters that sign two blocks |
 //! | `batch` | envelopes between the queue and a proposal |
 //! | `custody` | accepted envelopes that wait for a leader or an answer |
@@ -36,6 +36,7 @@
 mod apply;
 mod batch;
 pub mod carry;
+mod cores;
 mod custody;
 mod error;
 mod hold;
@@ -49,6 +50,7 @@ mod status;
 mod stored;
 mod watch;
 
+pub use cores::{Check, Cores};
 pub use error::ChainError;
 pub use io::{Answer, Effect, Input, Loaded, Now, Submit, Ticket};
 pub use state::Core;

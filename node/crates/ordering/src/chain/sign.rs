@@ -1,5 +1,5 @@
 //! Proposed blocks, for engines that sign what they decide: writing them, examining those of other
-//! consenters, and signatures. All of it happens on the channel's own thread.
+//! consenters, and signatures.
 
 use std::sync::Arc;
 
@@ -140,21 +140,24 @@ impl Core {
                 self.check_config(config).map_err(|(_, reason)| Refusal::Config(reason))?;
             return Ok(Entry::config(config.clone(), change));
         }
-        for (index, envelope) in envelopes.iter().enumerate().filter(|_| !admitted) {
-            self.check_transaction(envelope)
-                .map_err(|rejection| Refusal::Envelope { index, rejection })?;
+        let unchecked = if admitted { &[] } else { envelopes };
+        match (self.cores)(unchecked, &self.transaction_check()) {
+            None => Ok(Entry::normal(envelopes.to_vec())),
+            Some((index, rejection)) => Err(Refusal::Envelope { index, rejection }),
         }
-        Ok(Entry::normal(envelopes.to_vec()))
     }
 
-    /// Whether a transaction may be ordered under the present configuration. This node checked those
-    /// that it holds when it accepted them.
-    pub(super) fn check_transaction(&self, envelope: &Bytes) -> Result<(), Rejection> {
-        let bundle = self.bundle.as_ref().ok_or(Rejection::NoOrderer)?;
-        let parsed = msgprocessor::parse(envelope)?;
-        let id = RequestId::of(bundle.suite(), &parsed);
-        let held = self.pool.as_ref().is_some_and(|pool| pool.holds(&id, envelope));
-        if held { Ok(()) } else { self.processor(bundle).normal(&parsed) }
+    /// Checks whether a transaction may be ordered under the present configuration. This node checked
+    /// those that it holds when it accepted them.
+    pub(super) fn transaction_check(&self) -> impl Fn(&Bytes) -> Result<(), Rejection> + Sync {
+        let (bundle, pool) = (&self.published, self.pool.as_ref());
+        let processor = self.processor(bundle);
+        move |envelope| {
+            let parsed = msgprocessor::parse(envelope)?;
+            let id = RequestId::of(bundle.suite(), &parsed);
+            let held = pool.is_some_and(|pool| pool.holds(&id, envelope));
+            if held { Ok(()) } else { processor.normal(&parsed) }
+        }
     }
 
     pub(super) fn sign(&mut self, ticket: Ticket, statement: Statement) {

@@ -15,6 +15,7 @@ use weft_settings::OrdererSettings;
 use weft_types::{BlockNumber, ChannelId};
 
 use super::batch::Batcher;
+use super::cores::{self, Cores};
 use super::custody::Custody;
 use super::error::ChainError;
 use super::io::{Effect, Input, Now, Ticket};
@@ -67,6 +68,7 @@ pub(super) struct EvictionCheck {
 pub struct Core {
     pub(super) channel: ChannelId,
     pub(super) settings: OrdererSettings,
+    pub(super) cores: Cores,
     pub(super) now: Now,
     /// The end of the chain, and the consenter metadata of its newest block.
     pub(super) tip: Tip,
@@ -139,6 +141,7 @@ impl Core {
             onboards_as: joined.map_or(Relation::Follower, |joined| Relation::of(joined, identity)),
             channel,
             settings: settings.clone(),
+            cores: cores::one,
             now,
             tip: stored.tip,
             metadata: stored.metadata,
@@ -171,6 +174,12 @@ impl Core {
             tickets: 0,
             effects: Vec::new(),
         })
+    }
+
+    /// The same channel, which checks the envelopes in other consenters' proposals on these cores.
+    #[must_use]
+    pub fn on(self, cores: Cores) -> Self {
+        Self { cores, ..self }
     }
 
     /// Processes an input. Its effects are in the next [`Self::drain`].
