@@ -10,6 +10,7 @@ use tokio::sync::{Semaphore, SemaphorePermit, watch};
 use tokio::time::sleep;
 use weft_committer::receive::ServerEndpoint;
 use weft_config::Bundle;
+use weft_config::consensus::bft_quorum;
 use weft_protos::gateway::ErrorDetail;
 use weft_types::ChannelId;
 
@@ -45,6 +46,8 @@ impl OrdererCache {
 pub(super) struct Orderers {
     config: u64,
     pub(super) list: Vec<Orderer>,
+    /// The votes of those that have to accept a transaction in a BFT channel.
+    pub(super) quorum: u64,
     /// The orderer that accepted the last transaction.
     preferred: AtomicUsize,
     pub(super) gate: Gate,
@@ -57,12 +60,13 @@ impl Orderers {
             let found = all.into_iter().find(|(_, endpoint)| endpoint.to_string() == address);
             found.and_then(|(owner, _)| owner).map(ToString::to_string).unwrap_or_default()
         };
-        let list: Vec<_> = ServerEndpoint::orderers(bundle)
-            .into_iter()
-            .map(|endpoint| Orderer { msp_id: owner(&endpoint.address), endpoint })
+        let endpoints = ServerEndpoint::orderers(bundle);
+        let (votes, quorum) = votes(bundle, &endpoints);
+        let list: Vec<_> = std::iter::zip(endpoints, votes)
+            .map(|(endpoint, votes)| Orderer { msp_id: owner(&endpoint.address), endpoint, votes })
             .collect();
         let preferred = AtomicUsize::new(first % list.len().max(1));
-        Self { config: bundle.sequence(), list, preferred, gate: Gate::new() }
+        Self { config: bundle.sequence(), list, quorum, preferred, gate: Gate::new() }
     }
 
     /// All orderers by index, the preferred one first.
@@ -83,9 +87,25 @@ impl Orderers {
     }
 }
 
+/// The votes of each orderer, and those of a quorum. Stakes count if they are known: consenters may
+/// have other addresses for clients than for each other.
+fn votes(bundle: &Bundle, endpoints: &[ServerEndpoint]) -> (Vec<u64>, u64) {
+    let by_stake = bundle.orderer().and_then(|config| {
+        let (stake, mut votes) = (config.consensus.stake()?, vec![0; endpoints.len()]);
+        for consenter in &config.consenters {
+            let address = consenter.endpoint.to_string();
+            let at = endpoints.iter().position(|endpoint| endpoint.address == address)?;
+            *votes.get_mut(at)? += stake.stakes.get(&consenter.id)?;
+        }
+        Some((votes, stake.quorum()))
+    });
+    by_stake.unwrap_or_else(|| (vec![1; endpoints.len()], bft_quorum(endpoints.len()) as u64))
+}
+
 /// An orderer with the organization that it belongs to.
 pub(super) struct Orderer {
     pub(super) endpoint: ServerEndpoint,
+    pub(super) votes: u64,
     msp_id: String,
 }
 
@@ -126,5 +146,25 @@ impl Gate {
 
     pub(super) fn open(&self) {
         self.shut.send_if_modified(|shut| std::mem::replace(shut, false));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_testkit::Network;
+    use weft_testkit::network::bundle;
+
+    use super::*;
+
+    #[test]
+    fn orderers_count_with_their_stakes() {
+        let network = Network::new(1, 5);
+        let votes = |profile| {
+            let orderers = Orderers::new(&bundle(&profile), 0);
+            (orderers.list.iter().map(|one| one.votes).collect::<Vec<_>>(), orderers.quorum)
+        };
+        assert_eq!(votes(network.bft_profile("supply")), (vec![1; 5], 4));
+        let stakes = vec![30, 30, 30, 5, 5];
+        assert_eq!(votes(network.stake_profile("supply", &stakes)), (stakes, 67));
     }
 }

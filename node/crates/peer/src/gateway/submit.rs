@@ -245,19 +245,21 @@ impl Inner {
 
     /// Sends a transaction to all orderers: as any of them may be faulty, a quorum has to accept it.
     async fn submit_to_all(&self, orderers: &Orderers, envelope: &Envelope) -> Result<(), Status> {
-        let count = orderers.list.len();
-        let quorum = bft_quorum(count);
-        let mut attempts: FuturesUnordered<_> =
-            orderers.list.iter().map(|orderer| self.attempt_bft(orderer, envelope)).collect();
+        let quorum = orderers.quorum;
+        let mut attempts: FuturesUnordered<_> = (orderers.list.iter())
+            .map(|one| async move { (one.votes, self.attempt_bft(one, envelope).await) })
+            .collect();
+        let mut open: u64 = orderers.list.iter().map(|one| one.votes).sum();
         let mut accepted = 0;
         let mut details = Vec::new();
         let answers = async {
-            while let Some(answer) = attempts.next().await {
+            while let Some((votes, answer)) = attempts.next().await {
+                open -= votes;
                 match answer {
-                    Ok(()) => accepted += 1,
+                    Ok(()) => accepted += votes,
                     Err(detail) => details.push(detail),
                 }
-                if accepted >= quorum || details.len() > count - quorum {
+                if accepted >= quorum || accepted + open < quorum {
                     break;
                 }
             }
@@ -313,10 +315,4 @@ fn unsuccessful(answer: &BroadcastResponse) -> String {
     let status = common::Status::try_from(answer.status);
     let status = status.map_or_else(|_| answer.status.to_string(), |s| s.as_str_name().to_owned());
     format!("received unsuccessful response from orderer: status={status}, info={}", answer.info)
-}
-
-/// The least number of `count` orderers of which any two such sets have a correct one in common.
-fn bft_quorum(count: usize) -> usize {
-    let faulty = count.saturating_sub(1) / 3;
-    (count + faulty + 1).div_ceil(2)
 }
