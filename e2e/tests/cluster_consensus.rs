@@ -2,7 +2,9 @@
 //! orderers loses its volume, later another one lies, and transactions go on.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use weft_config::{BftConsenter, block};
+use anyhow::Context as _;
+use serde_json::json;
+use weft_config::{BftConsenter, OrdererConfig, block};
 use weft_e2e::cluster::fixture::{CHANNEL, READY};
 use weft_e2e::cluster::forward::Target;
 use weft_e2e::cluster::load::ClusterLoad;
@@ -43,6 +45,7 @@ async fn survives(network: &str, example: &str) {
     let load = ClusterLoad::start(&namespace, &ORGS, CHANNEL).await.unwrap();
     loses_its_volume(&namespace, network, &load).await;
     lies(&namespace, network, &load).await;
+    changes_its_type(&namespace, network, &load).await;
     submit().await;
     load.finish(&PEERS).await.unwrap();
 }
@@ -72,11 +75,14 @@ async fn loses_its_volume(namespace: &Namespace, network: &str, load: &ClusterLo
 }
 
 async fn consenters(namespace: &Namespace, network: &str) -> anyhow::Result<Vec<BftConsenter>> {
+    Ok(ordering(namespace, network).await?.consenters)
+}
+
+async fn ordering(namespace: &Namespace, network: &str) -> anyhow::Result<OrdererConfig> {
     let orderer = namespace.participation(network, 0).await?;
     let newest = orderer.config_block(&ChannelId::new(CHANNEL)?).await?;
-    let config = newest.map(|newest| block::bundle_from_block(&newest)).transpose()?;
-    let orderer = config.as_ref().and_then(|config| config.orderer());
-    Ok(orderer.map(|orderer| orderer.consenters.clone()).unwrap_or_default())
+    let config = block::bundle_from_block(&newest.context("no config block")?)?;
+    config.orderer().cloned().context("no orderer group")
 }
 
 /// Somebody took an orderer over. As the leader it proposes two blocks at once, and votes for both.
@@ -98,14 +104,51 @@ async fn lies(namespace: &Namespace, network: &str, load: &ClusterLoad<'_>) {
     namespace.until("the liar", runs).await.unwrap();
     namespace.node_ready(&liar).await.unwrap();
     load.progress(20).await.unwrap();
-    // With equal votes, an orderer leads when those before it have failed.
     while !says("proposes two blocks") {
-        depose(namespace, &liar).await;
+        // With equal votes, an orderer leads when those before it have failed.
+        if network == "bft" {
+            depose(namespace, &liar).await;
+        }
         load.progress(5).await.unwrap();
     }
     load.progress(20).await.unwrap();
+    if network == "stake" {
+        let gone = async || Ok((consenters(namespace, network).await?.len() == 3).then_some(()));
+        namespace.until("the expulsion", gone).await.unwrap();
+    }
     pause(None).await;
+    if network == "stake" {
+        returns_with_a_new_key(namespace, network, &liar).await;
+    }
     namespace.wait_all_ready(READY).await.unwrap();
+}
+
+/// The operator reports an expelled orderer, and adds it again once a person has replaced its key.
+async fn returns_with_a_new_key(namespace: &Namespace, network: &str, liar: &str) {
+    let reported = async || {
+        let status = namespace.get("Channel", CHANNEL).await?["status"].to_string();
+        Ok(status.contains("ConsenterExpelled").then_some(()))
+    };
+    namespace.until("the report of the expulsion", reported).await.unwrap();
+    namespace.delete("Secret", &format!("{liar}-identity")).await.unwrap();
+    let back = async || Ok((consenters(namespace, network).await?.len() == 4).then_some(()));
+    namespace.until("its return", back).await.unwrap();
+}
+
+/// The API server accepts the other way of voting, and no third consensus type.
+async fn changes_its_type(namespace: &Namespace, network: &str, load: &ClusterLoad<'_>) {
+    let set = async |consensus: &str| {
+        let patch = json!({"spec": {"ordering": {"consensus": consensus}}});
+        namespace.patch("LedgerNetwork", network, patch).await
+    };
+    let refused = format!("{:#}", set("Raft").await.unwrap_err());
+    assert!(refused.contains("only between BFT and ProofOfStake"), "{refused}");
+    let other = if network == "bft" { "ProofOfStake" } else { "BFT" };
+    set(other).await.unwrap();
+    let changed =
+        async || Ok((ordering(namespace, network).await?.consensus.name() == other).then_some(()));
+    namespace.until("the other type", changed).await.unwrap();
+    load.progress(20).await.unwrap();
 }
 
 /// Stops the leader until there is another one, unless it is the liar.

@@ -337,6 +337,7 @@ impl<'a> Run<'a> {
                 // A channel that names no consenters has the one orderer that is wanted.
                 listed: consenters.contains(endpoint) || (consenters.is_empty() && wanted),
                 current_certificates: !stale.contains(&Edit::ReplaceConsenter(endpoint.clone())),
+                expelled: channel_config::is_expelled(bundle, self.input.desired, endpoint),
                 chain,
             }
         };

@@ -23,7 +23,7 @@ use crate::network::Batch;
 mod consenters;
 mod desired;
 
-pub use consenters::consenters;
+pub use consenters::{consenters, is_expelled};
 pub use desired::{DesiredChannel, DesiredMember, DesiredOrderer};
 
 /// A channel's config that cannot be made or changed as wanted.

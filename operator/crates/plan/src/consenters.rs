@@ -8,6 +8,8 @@
 //! 2. A consenter whose certificates are not those in the config gets the new ones.
 //! 3. A wanted orderer that is not a consenter is added once it has caught up.
 //! 4. A surplus consenter is removed: those that are down first, the leader last.
+//! 5. An orderer that the channel expelled stays out until a person gives it a new key. An attacker
+//!    that controls it would get one that is issued automatically, and the stake with it.
 //!
 //! After each change, no more consenters are missing than may fail. Clusters that tolerate no fault
 //! in any case, such as those of one or two, do not let additions and replacements wait.
@@ -51,6 +53,8 @@ pub struct Standing {
     pub listed: bool,
     /// Whether the certificates in the config are those that it should have.
     pub current_certificates: bool,
+    /// Whether the channel expelled it as a liar, and it has the same key still.
+    pub expelled: bool,
     /// Its ledger.
     pub chain: Chain,
 }
@@ -94,14 +98,19 @@ pub fn decide(orderers: &[Standing], quorum: Quorum, height: u64) -> Step {
     if let Some(stale) = orderers.iter().filter(stale).min_by_key(|one| one.leads()) {
         return cluster.replace_certificates(stale);
     }
-    if orderers.iter().any(|one| one.wanted && !one.listed) {
+    if orderers.iter().any(Standing::is_candidate) {
         return cluster.add();
     }
     let extra: Vec<&Standing> = orderers.iter().filter(|one| one.listed && !one.wanted).collect();
-    match cluster.first_to_go(&extra) {
-        Some(extra) => cluster.remove(extra),
-        None => Step::Done,
+    if let Some(extra) = cluster.first_to_go(&extra) {
+        return cluster.remove(extra);
     }
+    let Some(liar) = orderers.iter().find(|one| one.expelled) else { return Step::Done };
+    let message = format!(
+        "the channel expelled {}, which signed two blocks: find out why, then give it a new key",
+        liar.name
+    );
+    Step::Refuse(Refused::new("ConsenterExpelled", message))
 }
 
 /// Those of the config's other differences that may be changed now. Timing and stakes wait until two
@@ -118,6 +127,11 @@ pub fn allowed(mut edits: Vec<Edit>, orderers: &[Standing], height: u64) -> Vec<
 }
 
 impl Standing {
+    /// Whether it is to become a consenter.
+    fn is_candidate(&self) -> bool {
+        self.wanted && !self.listed && !self.expelled
+    }
+
     /// Whether the orderer has lost a ledger of more than the genesis block. A failed ledger is not
     /// lost, and a foreign one proves nothing about votes.
     fn has_lost(&self, height: u64) -> bool {
@@ -230,7 +244,7 @@ impl<'a> Cluster<'a> {
         if let Some(wait) = self.without_quorum().or_else(|| self.unsettled()) {
             return Step::Wait(wait);
         }
-        let missing: Vec<_> = self.all.iter().filter(|one| one.wanted && !one.listed).collect();
+        let missing: Vec<_> = self.all.iter().filter(|one| one.is_candidate()).collect();
         let ready = missing
             .iter()
             .find(|one| matches!(&one.chain, Chain::Has(chain) if chain.keeps_up(self.height)));

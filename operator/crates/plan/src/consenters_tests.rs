@@ -3,7 +3,7 @@ use crate::facts::Role;
 
 /// Reads `name:flags`. Flags: `w` wanted, `l` listed, `c` its certificate is not the config's;
 /// `?` silent, `x` without the channel, `o` with an older channel of that name, `F` failed, `b` far behind, `q` quarantined, `L` leads,
-/// `f` follower, `e` elsewhere; a listed one without any of these takes part.
+/// `f` follower, `e` elsewhere, `E` expelled; a listed one without any of these takes part.
 fn standing(text: &str) -> Standing {
     let (name, flags) = text.split_once(':').unwrap();
     let has = |flag: char| flags.contains(flag);
@@ -30,6 +30,7 @@ fn standing(text: &str) -> Standing {
         wanted: has('w'),
         listed: has('l'),
         current_certificates: !has('c'),
+        expelled: has('E'),
         chain: match () {
             () if has('?') => Chain::Unknown,
             () if has('x') => Chain::Missing,
@@ -117,6 +118,7 @@ fn timing_and_stakes_wait_for_consenters_that_leave() {
         allowed(vec![Edit::BatchSize, Edit::Timing], &orderers, 100)
     };
     assert_eq!(stays("a:wlL b:wl c:wl d:wlx"), [Edit::BatchSize]);
+    assert_eq!(stays("a:wlL b:wl c:wl d:wl? e:wl?"), [Edit::BatchSize]);
     assert_eq!(stays("a:wlL b:wl c:wl d:le"), [Edit::BatchSize]);
     assert_eq!(stays("a:wlL b:wl c:wl d:l"), [Edit::BatchSize, Edit::Timing]);
     assert_eq!(stays("a:wlL b:wl c:wl d:wx"), [Edit::BatchSize, Edit::Timing]);
@@ -194,4 +196,11 @@ fn one_of_four_may_be_missing_where_one_may_lie() {
     // Of five and of six, too, no more than one.
     check("a:wlL b:wl c:wl d:wl? e:wf", "wait QuorumAtRisk");
     check("a:wlL b:wl c:wl d:wl? e:wl? f:wl g:l", "refuse QuorumAtRisk");
+}
+
+#[test]
+fn an_expelled_orderer_stays_out_and_holds_nothing_up() {
+    check_with(Quorum::Stake, "a:wlL b:wl c:wl d:wfE", "refuse ConsenterExpelled");
+    check_with(Quorum::Stake, "a:wlL b:wl c:wl d:wfE e:wf", "add e");
+    check_with(Quorum::Stake, "a:wlL b:wlc c:wl d:wfE", "replace b");
 }

@@ -128,7 +128,16 @@ mod tests {
         let endpoint = Endpoint::new(name, 7050);
         let current_certificates = true;
         let (name, here) = (name.to_owned(), true);
-        Standing { name, endpoint, here, wanted, listed, current_certificates, chain }
+        Standing {
+            expelled: false,
+            name,
+            endpoint,
+            here,
+            wanted,
+            listed,
+            current_certificates,
+            chain,
+        }
     }
 
     fn has(height: u64) -> Chain {

@@ -57,13 +57,9 @@ impl StakeConfig {
             let (id, endpoint) = (without.id, without.endpoint.clone());
             return Err(ConsensusError::NoStake { id, endpoint });
         }
-        let is_expelled = |one: &&BftConsenter| {
-            self.expelled.contains_key(&one.id)
-                || one.key_hash().is_some_and(|key| self.expelled.values().any(|gone| *gone == key))
-        };
-        if let Some(back) =
-            consenters.iter().filter(|_| !self.expelled.is_empty()).find(is_expelled)
-        {
+        let is_expelled =
+            |one: &&BftConsenter| self.expelled.contains_key(&one.id) || self.bans_key_of(one);
+        if let Some(back) = consenters.iter().find(is_expelled) {
             let (id, endpoint) = (back.id, back.endpoint.clone());
             return Err(ConsensusError::Returns { id, endpoint });
         }
@@ -72,6 +68,12 @@ impl StakeConfig {
             Some(&consenter) => Err(ConsensusError::StakeOfNobody { consenter }),
             None => Ok(()),
         }
+    }
+
+    /// Whether a consenter with the same key was expelled.
+    #[must_use]
+    pub fn bans_key_of(&self, consenter: &BftConsenter) -> bool {
+        self.expelled.values().any(|gone| consenter.key_hash() == Some(*gone))
     }
 
     /// The stake of all consenters.

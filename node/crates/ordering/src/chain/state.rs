@@ -304,6 +304,15 @@ impl Core {
         }
     }
 
+    /// Makes the running engine a liar.
+    #[cfg(test)]
+    pub fn lie(&mut self) {
+        self.engine = self.engine.take().map(|running| Running {
+            engine: Box::new(crate::protocol::liar::Liar::new(running.engine)),
+            ..running
+        });
+    }
+
     /// Proposed envelopes that may still be ordered.
     #[cfg(test)]
     pub fn in_doubt(&self) -> std::collections::BTreeSet<Bytes> {

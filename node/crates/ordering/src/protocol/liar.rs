@@ -2,10 +2,9 @@
 //! one in every BFT channel. `weft_consensus::bft::testing` has more ways to lie, for the
 //! simulation.
 //!
-//! - As the leader, it proposes one valid block to some consenters and another one to the rest, and
-//!   votes for both with signatures that are valid.
-//! - Otherwise it votes for the leader's block in front of some, and for an unknown one in front of
-//!   the rest.
+//! - As the leader, it proposes another valid block to the last consenter than to the rest, and signs
+//!   both.
+//! - Otherwise it votes for an unknown block in front of that consenter.
 
 use std::sync::Arc;
 
@@ -79,7 +78,7 @@ struct Signature {
 }
 
 /// An honest engine whose messages are altered.
-pub(super) struct Liar {
+pub(crate) struct Liar {
     engine: Box<dyn Engine>,
     /// The vote for the other block that it proposed last, still without a signature.
     other: Option<Vote>,
@@ -87,16 +86,15 @@ pub(super) struct Liar {
 }
 
 impl Liar {
-    pub(super) fn new(engine: Box<dyn Engine>) -> Self {
+    pub(crate) fn new(engine: Box<dyn Engine>) -> Self {
         tracing::warn!("this orderer lies: it was built for tests");
         Self { engine, other: None, extra: Vec::new() }
     }
 
-    /// Those that are lied to.
-    fn deceived(&self) -> impl Iterator<Item = NodeId> {
+    /// The one that is lied to. The rest is a quorum, so that it signs the honest block, too.
+    fn deceived(&self) -> Option<NodeId> {
         let Status { node, consenters, .. } = self.engine.status();
-        let others: Vec<NodeId> = consenters.ids().filter(|id| *id != node).collect();
-        others.into_iter().skip(1)
+        consenters.ids().filter(|id| *id != node).last()
     }
 
     fn alter(&mut self, message: Bytes) -> Bytes {
@@ -149,9 +147,7 @@ impl Liar {
         let signature = Some(Signature { signer, value, header });
         let commit = Some(Vote { signature, ..vote });
         let message = Bytes::from(Message { commit, ..Message::default() }.encode_to_vec());
-        let vote = |to| Action::Send { to, message: message.clone() };
-        let votes: Vec<Action> = self.deceived().map(vote).collect();
-        self.extra.extend(votes);
+        self.extra.extend(self.deceived().map(|to| Action::Send { to, message }));
     }
 }
 
@@ -187,11 +183,11 @@ impl Engine for Liar {
     }
 
     fn drain(&mut self) -> Vec<Action> {
-        let deceived: Vec<NodeId> = self.deceived().collect();
+        let deceived = self.deceived();
         let mut actions = self.engine.drain();
         for action in &mut actions {
             if let Action::Send { to, message } = action
-                && deceived.contains(to)
+                && deceived == Some(*to)
             {
                 *message = self.alter(std::mem::take(message));
             }
@@ -218,58 +214,5 @@ impl Engine for Liar {
 
     fn check_change(&self, next: &ConsenterSet) -> Result<(), ConsenterSetError> {
         self.engine.check_change(next)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use weft_consensus::{Spec, Start};
-    use weft_settings::OrdererSettings;
-    use weft_testkit::Network;
-    use weft_testkit::network::bundle;
-    use weft_types::block::metadata::OrdererMetadata;
-
-    use super::super::bft::BY_NUMBER;
-    use super::super::contract::Protocol;
-    use super::*;
-    use crate::assembler::AssembledBlock;
-
-    fn liar() -> Liar {
-        let bundle = bundle(&Network::new(1, 4).bft_profile("supply"));
-        let config = bundle.orderer().unwrap();
-        let applied = BY_NUMBER.decode_metadata(&Bytes::new(), config, 1).unwrap();
-        let (records, start, now) = (Vec::new(), Start::Bootstrap, Millis(0));
-        let spec = Spec { node: 1, applied, records, start, seed: 1, now };
-        Liar::new(BY_NUMBER.restore(config, &OrdererSettings::default(), spec).unwrap())
-    }
-
-    /// What the others get is valid by itself, and the vote is for that block.
-    #[test]
-    fn it_proposes_another_block_and_votes_for_it() {
-        let mut liar = liar();
-        // Signed by "s", with the data "a" and "b".
-        let envelopes = ["0a090a040a020803120161120173", "0a090a040a020803120162120173"];
-        let envelopes = envelopes.map(|text| hex::decode(text).unwrap().into()).to_vec();
-        let block = block::new(Suite::default(), 1, Bytes::from_static(&[7; 32]), envelopes);
-        let consenter_metadata = Bytes::from_static(b"\x10\x01");
-        let metadata = OrdererMetadata { last_config: 0, consenter_metadata };
-        let honest = proposal::write(&AssembledBlock { block, metadata }, 0);
-        let Proposal { header, payload, metadata, config_sequence, digest } = honest.clone();
-        let block = Some(Block { header, payload, metadata, config_sequence });
-        let pre_prepare = Some(PrePrepare { view: 0, sequence: 1, block });
-        let proposed = Message { pre_prepare, ..Message::default() }.encode_to_vec();
-        let vote = Vote { view: 0, sequence: 1, digest, signature: None };
-        let voted = Message { prepare: Some(vote), ..Message::default() }.encode_to_vec();
-
-        let sent = Message::decode(liar.alter(proposed.into())).unwrap().pre_prepare.unwrap();
-        let Block { header, payload, metadata, config_sequence } = sent.block.unwrap();
-        let other = Proposal { header, payload, metadata, config_sequence, digest: String::new() };
-        let other = Proposal { digest: proposal::digest(&other), ..other };
-        let read = |proposal: &Proposal| proposal::read(Suite::default(), proposal).unwrap().block;
-        let (shown, hidden) = (read(&other).header.unwrap(), read(&honest).header.unwrap());
-        assert_eq!((shown.number, &shown.previous_hash), (1, &hidden.previous_hash));
-        assert_ne!(shown.data_hash, hidden.data_hash);
-        let vote = Message::decode(liar.alter(voted.into())).unwrap().prepare.unwrap();
-        assert_eq!(vote.digest, other.digest);
     }
 }

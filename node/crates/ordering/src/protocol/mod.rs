@@ -12,7 +12,7 @@
 mod bft;
 mod contract;
 #[cfg(any(test, feature = "liar"))]
-mod liar;
+pub(crate) mod liar;
 mod raft;
 mod solo;
 

@@ -6,7 +6,6 @@ use weft_types::block;
 use weft_types::block::metadata::{self, BlockSigner};
 
 use super::fixture::{self, Kind, Voting};
-use super::liar::Liar;
 use super::world::{Bug, World};
 use crate::msgprocessor::Class;
 
@@ -228,8 +227,9 @@ fn a_consenter_that_was_away_follows_changes_of_the_voting() {
 /// The leader shows one orderer another block. Returns both.
 fn lie(world: &mut World) -> (u64, u64) {
     let liar = world.leader().unwrap();
-    let victim = (liar + 1) % 4;
-    world.host(liar).liar = Some(Liar::to(victim));
+    let victim = (0..4).rfind(|host| *host != liar).unwrap();
+    world.host(liar).lies = true;
+    world.host(liar).running.as_mut().unwrap().core.lie();
     for _ in 0..20 {
         world.transact(0);
         world.run(fixture::ELECTION_MS).unwrap();

@@ -10,7 +10,6 @@ use weft_testkit::network::OrdererNode;
 use weft_types::Signer as _;
 
 use super::disk::Disk;
-use super::liar::Liar;
 use crate::chain::{Core, Effect, Input, Submit, Ticket};
 use crate::consenters::ClusterView;
 use crate::protocol::NodeIdentity;
@@ -70,8 +69,8 @@ pub struct Host {
     pub paused: bool,
     /// Whether it drops all envelopes that it answers with SUCCESS.
     pub censors: bool,
-    /// Signs two blocks.
-    pub liar: Option<Liar>,
+    /// Whether it signs two blocks.
+    pub lies: bool,
     /// Envelopes that were accepted here in this life and are in no block yet.
     pub holds: BTreeSet<Bytes>,
 }
@@ -90,7 +89,7 @@ impl Host {
             life: 0,
             paused: false,
             censors: false,
-            liar: None,
+            lies: false,
             holds: BTreeSet::new(),
         }
     }

@@ -28,7 +28,6 @@ mod chaos;
 mod disk;
 mod fixture;
 mod host;
-mod liar;
 mod mutants;
 mod record;
 mod scripts;

@@ -71,6 +71,15 @@ pub fn consenters(bundle: &Bundle) -> Vec<Endpoint> {
     }
 }
 
+/// Whether the channel expelled the orderer at this address, which still has the key that it lied with.
+pub fn is_expelled(bundle: &Bundle, desired: &DesiredChannel, at: &Endpoint) -> bool {
+    let stake = bundle.orderer().and_then(|orderer| orderer.consensus.stake());
+    let orderer = desired.orderers.iter().find(|one| one.endpoint == *at);
+    stake
+        .zip(orderer)
+        .is_some_and(|(stake, one)| stake.bans_key_of(&bft_consenter(desired, one, 0)))
+}
+
 /// Whether the config has the certificates of an orderer.
 pub(super) fn is_current(
     bundle: &Bundle,

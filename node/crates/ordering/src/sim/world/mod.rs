@@ -15,7 +15,7 @@ use weft_consensus::{Millis, NodeId};
 use weft_msp::ValidAt;
 use weft_protos::common::Block;
 
-use super::fixture::{self, Kind, Steady};
+use super::fixture::{self, Kind};
 use super::host::{Down, Fetch, Host, Running};
 use super::record::{Record, Violation};
 use crate::chain::{Answer, Effect, Input, Now, Ticket};
@@ -453,7 +453,6 @@ impl World {
             return running.answers.push_back(Input::Unreachable(to));
         };
         let Some(host) = self.at(&address) else { return };
-        let message = self.falsify((from, host), message);
         let network = self.network;
         if self.cuts.is_cut(from, host) || network.loses(&mut self.rng) {
             if self.rng.range(0, 4) == 0
@@ -469,24 +468,12 @@ impl World {
         }
     }
 
-    /// The message that a liar sends instead.
-    fn falsify(&mut self, (from, to): (u64, u64), message: Bytes) -> Bytes {
-        let place = &mut self.hosts[from as usize];
-        let node = place.running.as_ref().and_then(|running| running.node);
-        let (Some(liar), Some(node)) = (&mut place.liar, node) else { return message };
-        if liar.victim != to {
-            return message;
-        }
-        let nonce = fixture::nonce(&mut self.rng);
-        liar.alter(message, (node, &Steady(&place.node.identity)), nonce)
-    }
-
     /// Whether the consenter that `host` knows under this id signs two blocks.
     fn lies(&self, host: u64, consenter: u32) -> bool {
         let running = self.hosts[host as usize].running.as_ref();
         let node = running.and_then(|running| running.view.node(consenter.into()));
         let at = node.and_then(|node| self.at(&node.endpoint.to_string()));
-        at.is_some_and(|at| self.hosts[at as usize].liar.is_some())
+        at.is_some_and(|at| self.hosts[at as usize].lies)
     }
 
     /// The receiver identifies the sender by its certificate.
