@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use super::invariants::Violation;
+use super::invariants::liveness::Deadline;
 use super::net::Network;
-use super::record::Violation;
 use super::witness::Reader;
 use super::world::{Counts, Trap, World, WorldOptions};
 use super::{Make, identities_but};
@@ -261,14 +262,11 @@ impl Run {
         Ok(())
     }
 
-    /// I5: an entry proposed after healing is delivered within two election timeouts after the last
-    /// old message arrived. Meanwhile a rejoining node makes the leader step down once, and a node
-    /// that does not know of its removal may be elected once. Slow clocks take longer.
+    /// Runs until an entry is delivered that was proposed after healing; returns how long that took.
     fn recover(&mut self, moving: bool) -> Result<u64, Violation> {
         let healed = self.world.now();
         let begin = self.world.last_arrival().max(healed);
-        let slowest = 1_000 - self.world.options.drift;
-        let bound = self.timeout * if moving { 6 } else { 2 } * 1_000 / slowest;
+        let deadline = Deadline::new(self.timeout, moving, self.world.options.drift);
         loop {
             self.step()?;
             let waited = self.world.now().saturating_sub(begin);
@@ -276,9 +274,7 @@ impl Run {
             if let Some(first) = first {
                 return Ok(first - healed);
             }
-            if waited > bound {
-                return Err(Violation::Stuck { waited });
-            }
+            deadline.check(waited)?;
         }
     }
 

@@ -4,12 +4,13 @@
 //! promise does not know it. The status serves for the end of the log and the term only, right
 //! after a restart and when a node starts to lead: a loss must show there before it causes damage.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 
-use super::record::Violation;
-use crate::engine::{Role, Status};
+use super::invariants::Violation;
+use super::invariants::kept_promises::Latest;
+use super::invariants::one_leader::Leaders;
+use super::invariants::one_vote::Votes;
+use crate::engine::Status;
 use crate::units::{Index, NodeId};
 
 /// A promise of a message's sender. It binds the sender from then on, across restarts.
@@ -58,87 +59,54 @@ pub fn no_promises(_: NodeId, _: NodeId, _: &Bytes) -> Option<Promise> {
 /// The promises of all nodes.
 #[derive(Debug, Default)]
 pub struct Witness {
-    /// The candidate that a node supports in a term.
-    votes: BTreeMap<(u64, NodeId), NodeId>,
-    leaders: BTreeMap<u64, NodeId>,
-    /// The term of a node's latest promise, and the end of the log that it acknowledged there.
-    latest: BTreeMap<NodeId, (u64, Index)>,
+    votes: Votes,
+    leaders: Leaders,
+    latest: Latest,
 }
 
 impl Witness {
     /// Records a promise of `node`. Returns the term if this is the first message of its leader.
     pub fn see(&mut self, node: NodeId, promise: Promise) -> Result<Option<u64>, Violation> {
-        let (after, held) = *self.latest.entry(node).or_default();
-        let term = promise.term();
-        if term < after {
-            return Err(Violation::WentBack { node, term, after });
-        }
-        let held = if term > after { 0 } else { held };
-        let held = match promise {
-            Promise::Hold { index, .. } => held.max(index),
-            Promise::Vote { .. } | Promise::Lead { .. } => held,
-        };
-        self.latest.insert(node, (term, held));
+        let held = if let Promise::Hold { index, .. } = promise { index } else { 0 };
+        self.latest.add(node, promise.term(), held)?;
         match promise {
-            Promise::Vote { term, candidate } => self.votes(node, term, candidate).map(|()| None),
+            Promise::Vote { term, candidate } => {
+                self.votes.add(node, term, candidate).map(|()| None)
+            }
             Promise::Lead { term } => self.leads(node, term).map(|new| new.then_some(term)),
             Promise::Hold { .. } => Ok(None),
         }
     }
 
-    fn votes(&mut self, node: NodeId, term: u64, candidate: NodeId) -> Result<(), Violation> {
-        let first = *self.votes.entry((term, node)).or_insert(candidate);
-        if first == candidate {
-            Ok(())
-        } else {
-            Err(Violation::TwoVotes { node, term, first, second: candidate })
-        }
-    }
-
     /// Records that a node leads, by a message or an action. Whether it was unknown.
     pub fn leads(&mut self, node: NodeId, term: u64) -> Result<bool, Violation> {
-        match self.leaders.insert(term, node) {
-            None => Ok(true),
-            Some(first) if first == node => Ok(false),
-            Some(first) => Err(Violation::TwoLeaders { first, second: node, term }),
-        }
+        self.leaders.add(node, term)
     }
 
-    /// Checks a node that just restarted. A node that is known to have lost its log is in
-    /// quarantine.
+    /// Checks a node that just restarted.
     pub fn restarted(&self, status: &Status) -> Result<(), Violation> {
-        let Status { node, role, term, last_index, .. } = *status;
-        let (promised, held) = self.latest.get(&node).copied().unwrap_or_default();
-        if role == Role::Quarantined || term > promised {
-            return Ok(());
-        }
-        if term < promised {
-            return Err(Violation::ForgotTerm { node, term, promised });
-        }
-        if last_index < held {
-            Err(Violation::ForgotLog { node, last_index, held })
-        } else {
-            Ok(())
-        }
+        self.latest.restarted(status)
     }
 
     /// The terms in which a node led.
     pub fn terms_led(&self) -> usize {
-        self.leaders.len()
+        self.leaders.0.len()
     }
 
     /// The latest of them.
     pub fn last_term_led(&self) -> Option<u64> {
-        self.leaders.last_key_value().map(|(term, _)| *term)
+        self.leaders.0.last_key_value().map(|(term, _)| *term)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
     use std::sync::Arc;
 
     use super::*;
     use crate::consenter_set::ConsenterSet;
+    use crate::engine::Role;
 
     fn vote(term: u64, candidate: NodeId) -> Promise {
         Promise::Vote { term, candidate }

@@ -1,10 +1,10 @@
 //! The actions of an engine, as the orderer executes them.
 
 use super::World;
-use crate::block::{ConsenterSignature, Delivered};
+use crate::block::Delivered;
 use crate::engine::{Action, Event};
 use crate::sim::blocks;
-use crate::sim::record::Violation;
+use crate::sim::invariants::{Violation, signed_blocks};
 use crate::units::NodeId;
 
 impl World {
@@ -12,12 +12,12 @@ impl World {
     pub(super) fn deliver(&mut self, id: NodeId, delivered: Delivered) -> bool {
         let block = &delivered.block;
         self.mix(&[id, block.index, block.number]);
-        let is_signed = self.is_quorum(id, &delivered.signatures);
-        let as_promised = is_signed || delivered.signatures.is_empty();
-        let is_good = as_promised && blocks::is_signed_well(&delivered);
-        if !is_good && !self.is_liar(id) {
-            self.fail(Violation::Signature { node: id, number: block.number });
+        let honest = self.nodes.get(&id).filter(|_| !self.is_liar(id));
+        if let Some(last) = honest.and_then(|node| node.disk.applied()) {
+            let signed = signed_blocks::check(id, &delivered, &last.consenters);
+            signed.unwrap_or_else(|violation| self.fail(violation));
         }
+        let is_signed = !delivered.signatures.is_empty();
         *(if is_signed { &mut self.signed } else { &mut self.unsigned }) += 1;
         let Some(node) = self.nodes.get_mut(&id) else { return false };
         let has_log = node.engine.as_ref().is_some_and(|engine| engine.properties().durable_log);
@@ -27,17 +27,6 @@ impl World {
         }
         node.writing = Some(delivered);
         true
-    }
-
-    /// Whether the signers have the votes of a Byzantine quorum, among the consenters that decide a
-    /// node's next block.
-    fn is_quorum(&self, id: NodeId, signatures: &[ConsenterSignature]) -> bool {
-        let last = self.nodes.get(&id).and_then(|node| node.disk.ledger().last());
-        let Some(consenters) = last.map(|last| &last.block.consenters) else { return false };
-        let total: u64 = consenters.iter().map(|consenter| consenter.weight).sum();
-        let signers = signatures.iter().filter_map(|signature| consenters.get(signature.node));
-        let signed: u64 = signers.map(|consenter| consenter.weight).sum();
-        signed >= (total + (total - 1) / 3 + 1).div_ceil(2)
     }
 
     /// Whether all blocks so far were delivered with the signatures of a quorum; `None` if some

@@ -8,6 +8,7 @@ use crate::block::ProposedBlock;
 use crate::consenter_set::ConsenterSet;
 use crate::engine::{Event, Role, Start, Status};
 use crate::entry::Entry;
+use crate::sim::invariants::durability;
 use crate::units::NodeId;
 
 impl World {
@@ -202,15 +203,9 @@ impl World {
     /// # Errors
     /// [`Violation::Lost`].
     pub fn check_complete(&self) -> Result<(), Violation> {
-        let expected = self.record.height();
         let consenters = self.consenters();
         let honest = consenters.iter().flat_map(|set| set.ids()).filter(|id| !self.is_liar(*id));
-        for node in honest {
-            let height = self.height_of(node);
-            if height != expected {
-                return Err(Violation::Lost { node, height, expected });
-            }
-        }
+        durability::check(honest.map(|id| (id, self.height_of(id))), self.record.height())?;
         self.check()
     }
 }

@@ -5,7 +5,7 @@ use crate::block::{Delivered, ProposedBlock};
 use crate::engine::{Event, Spec, Start};
 use crate::sim::clock::Clock;
 use crate::sim::disk::Disk;
-use crate::sim::record::Violation;
+use crate::sim::invariants::Violation;
 use crate::units::NodeId;
 
 impl World {

@@ -11,15 +11,16 @@ use bytes::Bytes;
 
 use super::clock::Clock;
 use super::disk::Disk;
+use super::invariants::{Violation, no_refusal};
 use super::net::{Calendar, Cuts, Network};
-use super::record::{Record, Violation};
+use super::record::Record;
 use super::witness::{Promise, Reader, Witness, no_promises};
 use super::{Make, config_envelope, identity};
 use crate::block::{Delivered, ProposedBlock};
 use crate::consenter_set::{Change, Consenter, ConsenterSet, ConsenterSetError};
 use crate::engine::{Action, Engine, Event, Start};
 use crate::entry::Entry;
-use crate::error::{EngineError, MessageError, Severity};
+use crate::error::EngineError;
 use crate::rng::Rng;
 use crate::units::NodeId;
 
@@ -355,27 +356,12 @@ impl World {
             node.queue.extend(engine.drain());
             let idle = node.queue.is_empty();
             for error in errors {
-                self.refused(id, &error);
+                let rightly = no_refusal::check(id, &error, |node| self.is_liar(node));
+                rightly.unwrap_or_else(|violation| self.fail(violation));
             }
             if idle {
                 return self.set_timer(id);
             }
-        }
-    }
-
-    /// An engine may refuse answers to requests of an earlier process and messages of removed
-    /// nodes. An engine that has to stop or has lost its log is a violation.
-    fn refused(&mut self, node: NodeId, error: &EngineError) {
-        let rightly = match error {
-            _ if self.is_liar(node) => true,
-            EngineError::BadMessage { from, reason } => {
-                matches!(reason, MessageError::UnknownSender) || self.is_liar(*from)
-            }
-            EngineError::CatchUpMismatch { .. } => true,
-            other => other.severity() == Severity::Retry,
-        };
-        if !rightly {
-            self.fail(Violation::Refused { node, error: format!("{error:?}") });
         }
     }
 
