@@ -120,9 +120,12 @@ bench: deps ## `weft bench` on a release build: throughput, latency, catching up
 bench-functions: deps ## criterion benches of single functions
 	cargo bench --locked -p weft-crypto -p weft-msp -p weft-ledger -p weft-ledger-rocks
 
+# Whole orderers sign and verify for real, so they get a tenth of the seeds.
+SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-ordering
+
 sim: deps ## simulate SEEDS (10000) of each consensus type under random faults
-	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-consensus --test chaos --test bft_liars -- --nocapture
-	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-ordering --lib survive -- --nocapture
+	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test chaos --test bft_liars -- --nocapture
+	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) $(SIM) --lib survive -- --nocapture
 
 # Instrumented code is built apart from all other.
 fuzz fuzz-cmin: export CARGO_TARGET_DIR := $(HOME)/.cache/weft/fuzz-target

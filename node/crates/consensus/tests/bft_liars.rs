@@ -5,11 +5,12 @@
 
 mod common;
 
-use common::{bft_chaos, seeds, stake_chaos};
+use common::{bft_chaos, stake_chaos};
 use weft_consensus::bft::testing::{
-    Lie, drawing, make, make_with, options, smart, smart_promises, with_liars,
+    Lie, drawing, make, make_with, options, rotating, smart, smart_promises, with_liars,
 };
 use weft_consensus::sim::{Chaos, Rng, explore};
+use weft_testkit::seeds;
 
 /// Four or seven consenters with a liar, whose leaders are drawn by stake.
 fn lying_with_stake(seed: u64, lies: Vec<Lie>) -> Chaos {
@@ -43,30 +44,30 @@ fn lying(seed: u64, lies: Vec<Lie>) -> Chaos {
     }
 }
 
-fn survive(
-    chaos: impl Fn(u64, Vec<Lie>) -> Chaos,
-    seeds: impl Iterator<Item = u64>,
-    lies: impl Fn(u64) -> Vec<Lie>,
-) {
-    let mut blocks = 0;
-    for seed in seeds {
+/// The same with leaders that take turns.
+fn lying_in_turns(seed: u64, lies: Vec<Lie>) -> Chaos {
+    let stable = lying(seed, Vec::new());
+    Chaos { make: with_liars(make_with(rotating()), rotating(), stable.liars, lies), ..stable }
+}
+
+fn survive(chaos: fn(u64, Vec<Lie>) -> Chaos, count: u64, lies: impl Fn(u64) -> Vec<Lie> + Sync) {
+    let reports = seeds::explore(count, |seed| {
         let lies = lies(seed);
-        let report = explore(&chaos(seed, lies.clone()), seed);
-        blocks += report.unwrap_or_else(|failure| panic!("{lies:?}: {failure}")).height;
-    }
-    println!("{blocks} blocks");
+        explore(&chaos(seed, lies.clone()), seed).map_err(|failure| format!("{lies:?}: {failure}"))
+    });
+    println!("{} blocks", reports.iter().map(|report| report.height).sum::<u64>());
 }
 
 #[test]
 fn each_lie_alone() {
     let count = Lie::ALL.len() as u64;
-    survive(lying, seeds(count), |seed| vec![Lie::ALL[(seed % count) as usize]]);
+    survive(lying, count, |seed| vec![Lie::ALL[(seed % count) as usize]]);
 }
 
 #[test]
 fn each_lie_alone_with_drawn_leaders() {
     let count = Lie::ALL.len() as u64;
-    survive(lying_with_stake, seeds(count), |seed| vec![Lie::ALL[(seed % count) as usize]]);
+    survive(lying_with_stake, count, |seed| vec![Lie::ALL[(seed % count) as usize]]);
 }
 
 /// SmartBFT's view changes promise less: leaders that do nothing are replaced.
@@ -78,7 +79,7 @@ fn idle_leaders_with_the_view_changes_of_fabric() {
         let make = with_liars(make_with(smart()), smart(), honest.liars, lies);
         Chaos { make, promises: smart_promises, ..honest }
     };
-    survive(chaos, seeds(9), |seed| vec![idle[(seed % 3) as usize]]);
+    survive(chaos, 9, |seed| vec![idle[(seed % 3) as usize]]);
 }
 
 #[test]
@@ -87,6 +88,6 @@ fn several_lies_at_once() {
         let mut rng = Rng::new(!seed);
         Lie::ALL.into_iter().filter(|_| rng.range(0, 3) == 0).collect()
     };
-    survive(lying, seeds(12), some);
-    survive(lying_with_stake, seeds(12), some);
+    let any = |seed, lies| [lying, lying_with_stake, lying_in_turns][seed as usize % 3](seed, lies);
+    survive(any, 36, some);
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use common::{bft_chaos, seeds, stake_chaos};
+use common::{bft_chaos, stake_chaos};
 use prost::Message;
 use weft_consensus::bft::testing::{Lie, drawing, make, make_with, options, restore, with_liars};
 use weft_consensus::sim::{Chaos, Make, Rng, explore, no_promises};
@@ -138,15 +138,13 @@ fn among_liars(seed: u64, stake: bool) -> impl Fn(Make) -> Chaos {
 
 #[test]
 fn honest_consenters_convict_nobody() {
-    let mut signatures = 0;
-    for seed in seeds(20) {
-        for (stake, make) in [(false, make()), (true, make_with(drawing()))] {
-            let (signed, convicted) = run(among_liars(seed, stake), make, seed);
-            assert_eq!(convicted, [], "seed {seed}, stake {stake}");
-            signatures += signed;
-        }
-    }
-    println!("{signatures} signatures");
+    let signatures = weft_testkit::seeds::explore(40, |seed| {
+        let stake = seed % 4 >= 2;
+        let make = if stake { make_with(drawing()) } else { make() };
+        let (signed, convicted) = run(among_liars(seed, stake), make, seed);
+        if convicted.is_empty() { Ok(signed) } else { Err(format!("convicted: {convicted:?}")) }
+    });
+    println!("{} signatures", signatures.into_iter().sum::<usize>());
 }
 
 /// The test above can fail: consenters that start without their promises, as from an old copy of the

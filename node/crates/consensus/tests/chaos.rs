@@ -5,9 +5,10 @@
 
 mod common;
 
-use common::{bft_chaos, chaos, options, seeds, smart_chaos, stake_chaos};
+use common::{bft_chaos, chaos, options, rotating_chaos, smart_chaos, stake_chaos};
 use weft_consensus::raft;
 use weft_consensus::sim::{Chaos, Counts, explore};
+use weft_testkit::seeds;
 
 fn add(a: Counts, b: Counts) -> Counts {
     Counts {
@@ -23,45 +24,43 @@ fn add(a: Counts, b: Counts) -> Counts {
 
 #[test]
 fn raft_survives_every_seed() {
-    survive(&chaos(raft::testing::make(options())), 200);
+    survive(|| chaos(raft::testing::make(options())), 200);
 }
 
 #[test]
 fn bft_survives_every_seed() {
-    survive(&bft_chaos(), 20);
+    survive(bft_chaos, 20);
 }
 
 #[test]
 fn bft_with_the_view_changes_of_fabric_survives_every_seed() {
-    survive(&smart_chaos(), 20);
+    survive(smart_chaos, 20);
 }
 
 #[test]
 fn bft_with_drawn_leaders_survives_every_seed() {
-    survive(&stake_chaos(), 20);
+    survive(stake_chaos, 20);
 }
 
-fn survive(chaos: &Chaos, count: u64) {
-    let seeds = seeds(count);
-    let many = seeds.clone().count() as u64 >= count;
-    let mut failures = Vec::new();
+#[test]
+fn bft_with_rotating_leaders_survives_every_seed() {
+    survive(rotating_chaos, 20);
+}
+
+fn survive(chaos: fn() -> Chaos, count: u64) {
+    let reports = seeds::explore(count, |seed| explore(&chaos(), seed));
+    let many = reports.len() as u64 >= count;
     let (mut blocks, mut terms, mut slowest, mut counts) = (0, 0, 0, Counts::default());
-    for seed in seeds {
-        match explore(chaos, seed) {
-            Ok(report) => {
-                blocks += report.height;
-                terms += report.terms;
-                slowest = slowest.max(report.recovered_ms);
-                counts = add(counts, report.counts);
-            }
-            Err(failure) => failures.push(failure.to_string()),
-        }
+    for report in reports {
+        blocks += report.height;
+        terms += report.terms;
+        slowest = slowest.max(report.recovered_ms);
+        counts = add(counts, report.counts);
     }
     println!("{blocks} blocks in {terms} terms; slowest recovery {slowest} ms; {counts:?}");
-    assert!(failures.is_empty(), "{} failed:\n{}", failures.len(), failures.join("\n"));
     // A run without faults proves nothing.
     let Counts { crashes, catch_ups, evictions, wipes, joins, leader_changes, trapped } = counts;
-    let wipes = if chaos.replaces_logs { wipes } else { crashes };
+    let wipes = if chaos().replaces_logs { wipes } else { crashes };
     let counted = [crashes, catch_ups, evictions, wipes, joins, leader_changes, trapped];
     let least = counted.into_iter().min();
     assert!(!many || least >= Some(count / 20), "too little happened: {counts:?}");

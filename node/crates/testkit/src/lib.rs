@@ -6,6 +6,7 @@
 //! - [`tx`]: signed proposals, transactions, configuration updates and blocks;
 //! - [`draft`]: transactions that can be spoilt in one place before they are signed;
 //! - [`definition()`]: chaincode definitions, and how they lie in the state;
+//! - [`seeds`]: campaigns of simulations;
 //! - [`free_port`]: for servers that start again.
 //!
 //! Every test generates new keys; all other values are fixed. Certificates are valid from 2020 to
@@ -20,6 +21,7 @@ pub mod draft;
 pub mod network;
 pub mod org;
 mod ports;
+pub mod seeds;
 pub mod tx;
 
 pub use definition::definition;

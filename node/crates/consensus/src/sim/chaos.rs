@@ -83,11 +83,12 @@ enum Fault {
     Trap,
     Storm,
     Jump,
+    Clog,
     Heal,
     Restart,
 }
 
-const FAULTS: [Fault; 14] = [
+const FAULTS: [Fault; 15] = [
     Fault::Crash,
     Fault::CrashSyncing,
     Fault::CrashAll,
@@ -102,6 +103,7 @@ const FAULTS: [Fault; 14] = [
     Fault::Trap,
     Fault::Storm,
     Fault::Jump,
+    Fault::Clog,
 ];
 
 /// Runs one seed.
@@ -330,6 +332,7 @@ impl Run {
                 let ms = self.rng.range(1, self.timeout * 3);
                 self.world.jump(node, ms);
             }
+            Fault::Clog => self.world.clog(node, self.rng.range(1, self.timeout * 3)),
             Fault::Heal => self.world.heal(),
             Fault::Restart => self.restart_some(),
         }

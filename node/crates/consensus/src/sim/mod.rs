@@ -2,8 +2,8 @@
 //!
 //! All random choices depend on one seed, so the seed of a failed run replays it. Simulated faults:
 //! messages that are delayed, lost, repeated or reordered, or that arrive after their sender
-//! restarted; links cut in one or both directions; disks that take time to sync and lose what was
-//! not synced; processes that crash, restart and stall, also right after a promise and all at once;
+//! restarted; links that are clogged, or cut in one or both directions; disks that take time to sync
+//! and lose what was not synced; processes that crash, restart and stall, also right after a promise and all at once;
 //! clocks that are fast, slow or jump forward; lost logs; consenters that are added and removed; blocks fetched from other nodes.
 //!
 //! The simulation checks the properties in `invariants` throughout ([`Violation`]): by the blocks that

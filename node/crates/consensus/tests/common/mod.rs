@@ -32,18 +32,6 @@ pub fn spec(node: NodeId, applied: Applied) -> Spec {
     Spec { node, applied, records, start, seed: node, now: Millis(0) }
 }
 
-fn variable(name: &str) -> Option<u64> {
-    std::env::var(name).ok().map(|value| value.parse().expect("a number"))
-}
-
-/// The seeds to run: `count` of them, or as the environment says.
-pub fn seeds(count: u64) -> std::ops::Range<u64> {
-    match variable("WEFT_SIM_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..variable("WEFT_SIM_SEEDS").unwrap_or(count),
-    }
-}
-
 pub const ELECTION_MS: u64 = 1_000;
 
 pub fn chaos(make: Make) -> Chaos {
@@ -79,6 +67,11 @@ pub fn smart_chaos() -> Chaos {
         promises: bft::testing::smart_promises,
         ..bft_chaos()
     }
+}
+
+/// BFT with leaders that take turns.
+pub fn rotating_chaos() -> Chaos {
+    Chaos { make: bft::testing::make_with(bft::testing::rotating()), ..bft_chaos() }
 }
 
 /// BFT with leaders drawn by stake. The largest consenter has just less than a third.

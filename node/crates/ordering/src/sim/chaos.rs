@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use weft_consensus::sim::Network;
 use weft_consensus::sim::Rng;
 
-use super::fixture::{self, ELECTION_MS, Kind};
+use super::fixture::{self, ELECTION_MS, Kind, Voting};
 use super::host::Down;
 use super::record::Violation;
 use super::world::{Bug, Counts, World};
@@ -59,6 +59,8 @@ enum Fault {
     Grow,
     Shrink,
     Loss,
+    Damage,
+    Voting,
     Heal,
     Restart,
 }
@@ -125,7 +127,16 @@ impl Run {
         world.failing_syncs = [0, 0, 2][rng.range(0, 3) as usize];
         // A different selection of faults in every run reaches states that all faults together
         // hide.
-        let faults: Vec<Fault> = FAULTS.into_iter().filter(|_| rng.range(0, 2) == 0).collect();
+        let mut faults: Vec<Fault> = FAULTS.into_iter().filter(|_| rng.range(0, 2) == 0).collect();
+        // SmartBFT's rules may need the report of every consenter, so they promise no progress after the
+        // loss of a disk (docs/consensus.md).
+        if seed % 4 == 1 && size >= 3 && kind != Kind::Fabric {
+            // A quorum of the consenters has to keep its disks.
+            faults.retain(|fault| !matches!(fault, Fault::Grow | Fault::Shrink));
+            faults.push(Fault::Damage);
+        } else if seed % 4 > 1 && matches!(kind, Kind::Bft | Kind::Stake) {
+            faults.push(Fault::Voting);
+        }
         for host in 0..size as u64 {
             let slow = rng.range(0, 4) == 0;
             world.plan_join(host, if slow { rng.range(0, 3_000) } else { 0 });
@@ -184,6 +195,9 @@ impl Run {
         world.network = Network::good();
         (world.sync_ms, world.fetch_ms, world.failing_syncs) = (3, 10, 0);
         for host in world.all() {
+            if world.host(host).disk.is_damaged() {
+                world.replace_disk(host);
+            }
             world.host(host).disk.set_full(false);
             world.host(host).paused = false;
             if world.host(host).running.as_ref().is_some_and(|running| running.stopping) {
@@ -287,6 +301,8 @@ impl Run {
             Fault::Grow => self.change_consenters(true),
             Fault::Shrink => self.change_consenters(false),
             Fault::Loss => self.world.network.lost = self.rng.range(0, 400),
+            Fault::Damage => self.damage(host),
+            Fault::Voting => self.change_voting(),
             Fault::Heal => self.world.cuts.heal(),
             Fault::Restart => self.restart_some(),
         }
@@ -318,6 +334,25 @@ impl Run {
             let (from, to) = if outward { (host, other) } else { (other, host) };
             self.world.cuts.cut(from, to);
         }
+    }
+
+    /// Flips bits on one disk in a run, which is replaced in the end.
+    fn damage(&mut self, host: u64) {
+        let has_blocks = self.world.hosts.iter().filter(|one| one.height() > 2).count() > 1;
+        if has_blocks && self.all_vote() {
+            self.faults.retain(|fault| *fault != Fault::Damage);
+            self.world.host(host).disk.damage(self.rng.range(1, 8) as u8);
+        }
+    }
+
+    fn change_voting(&mut self) {
+        let Some(leader) = self.world.leader().filter(|_| self.all_vote()) else { return };
+        let voting =
+            [Voting::Stable, Voting::Rotating, Voting::Stake][self.rng.range(0, 3) as usize];
+        let bundle = self.world.config.1.clone();
+        let update =
+            fixture::update(&bundle, |config| fixture::change_voting(&bundle, config, voting));
+        self.world.broadcast(leader, update, Class::ConfigUpdate);
     }
 
     /// An administrator misses a failed channel and joins it again.

@@ -1,4 +1,7 @@
-//! A node's disk: it loses unsynced writes, it can be full, and a sync can fail.
+//! A node's disk: it loses unsynced writes, it can be full, a sync can fail, and bits can flip.
+//!
+//! Stores have checksums, so the orderer sees a torn write as one that is lost, and a flipped bit as
+//! [`KvError::Corrupt`]. The tests of `weft-ledger-rocks` show that on real files.
 
 use std::sync::Arc;
 
@@ -21,6 +24,8 @@ struct State {
     kept: bool,
     full: bool,
     stopped: bool,
+    /// Of so many keys one is unreadable.
+    damaged: Option<u8>,
 }
 
 /// The disk of one node, with the store of one channel on it. Clones share it.
@@ -47,6 +52,33 @@ impl Disk {
     /// Lets it be full, or have room again.
     pub fn set_full(&self, full: bool) {
         self.0.lock().full = full;
+    }
+
+    /// Flips a bit in one of so many records.
+    pub fn damage(&self, one_of: u8) {
+        self.0.lock().damaged = Some(one_of);
+    }
+
+    /// Whether bits have flipped.
+    pub fn is_damaged(&self) -> bool {
+        self.0.lock().damaged.is_some()
+    }
+
+    /// Reads what was written, for the checks of the simulation.
+    pub fn undamaged<T>(&self, read: impl FnOnce() -> T) -> T {
+        let damaged = self.0.lock().damaged.take();
+        let result = read();
+        self.0.lock().damaged = damaged;
+        result
+    }
+
+    fn verify(&self, key: &[u8]) -> Result<(), KvError> {
+        match self.0.lock().damaged.zip(key.last()) {
+            Some((one_of, last)) if last % one_of == 0 => {
+                Err(KvError::Corrupt { what: "a wrong checksum".to_owned() })
+            }
+            _ => Ok(()),
+        }
     }
 
     /// How much is written; what [`Self::sync`] is given.
@@ -80,6 +112,7 @@ impl Disk {
 
 impl KvRead for Disk {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Bytes>, KvError> {
+        self.verify(key)?;
         self.view().get(column, key)
     }
 
@@ -90,7 +123,9 @@ impl KvRead for Disk {
         direction: Direction,
         limit: usize,
     ) -> Result<Vec<Entry>, KvError> {
-        self.view().scan(column, range, direction, limit)
+        let entries = self.view().scan(column, range, direction, limit)?;
+        entries.iter().try_for_each(|(key, _)| self.verify(key))?;
+        Ok(entries)
     }
 }
 

@@ -5,8 +5,8 @@
 //! All random choices depend on one seed, so the seed of a failed run replays it. Simulated faults:
 //! messages that are delayed, lost, repeated or reordered; links cut in one or both directions;
 //! processes that crash, shut down, stall and restart; disks that lose unsynced writes, are full
-//! for a while, or fail a sync; slow joins, with the genesis block or a later one, or with an
-//! existing ledger; consenters added and removed.
+//! for a while, fail a sync, or flip bits; slow joins, with the genesis block or a later one, or with an
+//! existing ledger; consenters added and removed; changes between BFT, rotation and stakes.
 //!
 //! The simulation checks these properties throughout ([`record::Violation`]):
 //!
@@ -34,13 +34,9 @@ mod scripts;
 mod single;
 mod world;
 
-use chaos::{Report, explore};
+use chaos::explore;
 use fixture::Kind;
 use world::{Bug, Counts};
-
-fn variable(name: &str) -> Option<u64> {
-    std::env::var(name).ok().map(|value| value.parse().expect("a number"))
-}
 
 fn add(a: Counts, b: Counts) -> Counts {
     Counts {
@@ -58,32 +54,18 @@ fn add(a: Counts, b: Counts) -> Counts {
 }
 
 /// Runs seeds under random faults; returns how often things happened, if there were `seeds` or more.
-/// `WEFT_SIM_SEEDS=1000` runs more of them, `WEFT_SIM_SEED=17` replays one; `WEFT_LOG=debug` shows
-/// what the channels log.
+/// `WEFT_LOG=debug` shows what the channels log.
 fn campaign(kind: Kind, seeds: u64) -> Option<Counts> {
     if let Ok(spec) = std::env::var("WEFT_LOG") {
         let logging = weft_settings::Logging { spec, ..weft_settings::Logging::default() };
         let _ = weft_ops::logging::init(&logging);
     }
-    let least = seeds;
-    let seeds = match variable("WEFT_SIM_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..variable("WEFT_SIM_SEEDS").unwrap_or(seeds),
-    };
-    let many = seeds.clone().count() as u64 >= least;
-    let (mut failures, mut reports) = (Vec::new(), Vec::<Report>::new());
-    for seed in seeds {
-        match explore(kind, seed, Bug::default()) {
-            Ok(report) => reports.push(report),
-            Err(failure) => failures.push(failure.to_string()),
-        }
-    }
+    let reports = weft_testkit::seeds::explore(seeds, |seed| explore(kind, seed, Bug::default()));
     let blocks: u64 = reports.iter().map(|report| report.height).sum();
     let slowest = reports.iter().filter_map(|report| report.recovered_ms).max();
     let counts = reports.iter().fold(Counts::default(), |sum, report| add(sum, report.counts));
     println!("{blocks} blocks; slowest recovery {slowest:?} ms; {counts:?}");
-    assert!(failures.is_empty(), "{} failed:\n{}", failures.len(), failures.join("\n"));
-    many.then_some(counts)
+    (reports.len() as u64 >= seeds).then_some(counts)
 }
 
 /// A run without faults proves nothing.

@@ -11,7 +11,7 @@ use super::super::message::{
 use super::super::rule::conclude;
 use super::super::{BftEngine, Options};
 use super::restore;
-use crate::block::{Applied, ConsenterSignature};
+use crate::block::{Applied, ConsenterSignature, ProposedBlock};
 use crate::consenter_set::{ConsenterSet, ConsenterSetError};
 use crate::engine::{Action, Engine, Event, Properties, Spec, Start, Statement, Status};
 use crate::entry::Entry;
@@ -50,11 +50,16 @@ pub enum Lie {
     Twin,
     /// As a drawn leader, it chooses the seed of the next draw.
     ChosenSeed,
+    /// It floods the others with messages of views that are over.
+    StaleViews,
+    /// It shows each node another block as the next decided one, with signatures that are valid but
+    /// not a quorum's for that block.
+    ConflictingCheckpoints,
 }
 
 impl Lie {
     /// All of them.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 15] = [
         Self::Silence,
         Self::Slowness,
         Self::Censorship,
@@ -68,6 +73,8 @@ impl Lie {
         Self::Replay,
         Self::Twin,
         Self::ChosenSeed,
+        Self::StaleViews,
+        Self::ConflictingCheckpoints,
     ];
 }
 
@@ -182,6 +189,19 @@ impl Liar {
             Message::PrePrepare { slot, proposal } => self.propose(to, slot, proposal),
             Message::ViewData(report) if self.does(Lie::FalseReports) => {
                 vec![Message::ViewData(self.false_report(&report))]
+            }
+            Message::Prepare { .. } if self.does(Lie::ConflictingCheckpoints) => {
+                vec![self.checkpoint_for(to), message]
+            }
+            Message::Commit { slot, .. } if self.does(Lie::StaleViews) => {
+                let stale = (slot.view.saturating_sub(3)..slot.view).flat_map(|view| {
+                    let slot = Slot { view, ..slot };
+                    let proposal =
+                        self.other_block(&Metadata { slot, ..Metadata::default() }.encode());
+                    let wish = Message::ViewChange { next_view: view };
+                    [wish, Message::HeartBeat(slot), Message::PrePrepare { slot, proposal }]
+                });
+                stale.chain([message]).collect()
             }
             Message::State(_) if self.does(Lie::Forgery) => vec![message, self.invent()],
             Message::NewView(reports) if self.does(Lie::Forgery) => vec![self.forge(reports)],
@@ -307,7 +327,28 @@ impl Liar {
             ConsenterSignature { node, header: Bytes::new(), signature }
         };
         let signatures = self.engine.voters.others(node).into_iter().map(sign).collect();
-        let last = Decision { proposal: Proposal::clone(&block), signatures };
+        self.decided(Decision { proposal: Proposal::clone(&block), signatures })
+    }
+
+    /// A block for this node alone. It has the liar's signature several times, or those that the
+    /// others give to the honest block.
+    fn checkpoint_for(&self, to: NodeId) -> Message {
+        let BftEngine { node, applied, round, voters, .. } = &self.engine;
+        let (slot, entry) = (self.engine.slot(), Entry::normal(vec![format!("for {to}").into()]));
+        let engine_data = Metadata { slot, ..Metadata::default() }.encode();
+        let block = ProposedBlock { engine_data, ..applied.next_block(slot.sequence, entry) };
+        let proposal = blocks::assemble(&block);
+        let sign = |other| match round.proposal().filter(|_| to.is_multiple_of(2)) {
+            Some(honest) => blocks::sign(other, &Statement::Proposal(Arc::clone(honest))),
+            None => self.sign(Statement::Proposal(proposal.clone().into())),
+        };
+        let signatures = voters.others(*node).into_iter().map(sign).collect();
+        self.decided(Decision { proposal, signatures })
+    }
+
+    /// The message with the next block for a node that lacks it.
+    fn decided(&self, last: Decision) -> Message {
+        let (node, slot) = (self.engine.node, self.engine.slot());
         let (in_flight, adopted) = (None, BTreeMap::new());
         let (next_view, sequence) = (slot.view, slot.sequence);
         let report = Report { next_view, last, sequence, in_flight, adopted };

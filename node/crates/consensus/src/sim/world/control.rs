@@ -60,6 +60,11 @@ impl World {
         self.cuts.cut(from, to);
     }
 
+    /// Clogs a node's links for a time. Nothing is lost: all messages arrive together afterwards.
+    pub fn clog(&mut self, id: NodeId, ms: u64) {
+        self.clogs.insert(id, self.now() + ms);
+    }
+
     /// Advances a node's clock at once, as after the suspension of its host.
     pub fn jump(&mut self, id: NodeId, ms: u64) {
         if let Some(node) = self.nodes.get_mut(&id) {
@@ -78,6 +83,7 @@ impl World {
     /// Restores all links.
     pub fn heal(&mut self) {
         self.cuts.heal();
+        self.clogs.clear();
     }
 
     /// Ends all faults: links, lost messages, stalled and crashed processes.

@@ -153,6 +153,8 @@ pub struct World {
     calendar: Calendar<What>,
     nodes: BTreeMap<NodeId, Node>,
     cuts: Cuts,
+    /// Until when the messages of a node, and those to it, are held back.
+    clogs: BTreeMap<NodeId, u64>,
     record: Record,
     witness: Witness,
     trap: Option<Trap>,
@@ -200,6 +202,7 @@ impl World {
             calendar: Calendar::default(),
             nodes,
             cuts: Cuts::default(),
+            clogs: BTreeMap::new(),
             record: Record::new(genesis, options.liars != 0),
             witness: Witness::default(),
             trap: None,
@@ -448,9 +451,11 @@ impl World {
             }
             return;
         }
+        let clog = self.clogs.get(&from).max(self.clogs.get(&to));
+        let held = clog.map_or(0, |until| until.saturating_sub(self.now()));
         for delay in network.copies(&mut self.rng) {
             let late = self.rng.range(0, 1000) < self.options.late;
-            let delay = delay + if late { self.rng.range(0, LATE_MS) } else { 0 };
+            let delay = held + delay + if late { self.rng.range(0, LATE_MS) } else { 0 };
             self.last_arrival = self.last_arrival.max(self.now() + delay);
             self.at(delay, What::Arrive { from, to, message: message.clone() });
         }

@@ -22,7 +22,7 @@ const REOPEN: u64 = 5_000;
 const JOIN_AGAIN: u64 = 1_000;
 
 impl World {
-    /// A channel ended by itself. A full disk is a fault that was injected; anything else is not.
+    /// A channel ended by itself. A full or damaged disk is a fault that was injected; anything else is not.
     pub(super) fn stopped(&mut self, host: u64, error: &ChainError) {
         match error {
             ChainError::Store(store) if store.can_retry() => {
@@ -30,6 +30,9 @@ impl World {
                 self.end(host, Down::Failed);
                 let life = self.host(host).life;
                 self.calendar.after(REOPEN, What::Reopen { host, life });
+            }
+            ChainError::Store(_) if self.host(host).disk.is_damaged() => {
+                self.end(host, Down::Crashed)
             }
             _ => self.fail(Violation::Stopped { host, error: error.to_string() }),
         }
@@ -107,6 +110,7 @@ impl World {
                 place.life += 1;
                 self.work(host);
             }
+            Err(_) if place.disk.is_damaged() => {}
             Err(error) => self.fail(Violation::Stopped { host, error }),
         }
     }

@@ -314,8 +314,8 @@ impl World {
 
     /// A block was added to a host's chain.
     fn wrote(&mut self, host: u64) {
-        let Some(running) = &self.host(host).running else { return };
-        let Ok(Some(block)) = running.store.newest() else { return };
+        let Host { running: Some(running), disk, .. } = self.host(host) else { return };
+        let Ok(Some(block)) = disk.undamaged(|| running.store.newest()) else { return };
         let number = block.header.as_ref().map_or(0, |header| header.number);
         let (known, now) = (self.record.height(), self.now());
         self.mix(&[host, number, weft_types::block::transactions(&block).len() as u64]);
