@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use support::faults::{SOME, check, is_channel, leader};
+use support::faults::{BFT, SOME, check, is_channel, leader};
 use support::{BASIC, eventually, node_named};
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::Load;
@@ -65,6 +65,14 @@ async fn a_node_whose_disk_does_not_sync_stops_and_comes_back() {
     for name in [leader(&network).await, "peer0.org2"] {
         survives(&network, name, || FailingSyncs::of(&network, name)).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root and packages of Debian: make faults"]
+async fn a_bft_leader_whose_disk_does_not_sync_stops_and_comes_back() {
+    let network = LocalNetwork::start(BFT).await.unwrap();
+    let name = leader(&network).await;
+    survives(&network, name, || FailingSyncs::of(&network, name)).await;
 }
 
 /// A small file system in a folder, until it is dropped.

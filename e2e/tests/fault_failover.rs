@@ -1,5 +1,5 @@
 //! How long clients are left without a commit when the leader of the orderers fails, in one way after
-//! the other. Every figure is printed; the bound of twice the election timeout is only asserted in a
+//! the other. Every figure is printed; its bound is only asserted in a
 //! campaign (`WEFT_CAMPAIGN=1`), on a machine that has nothing else to do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::process::Signal;
-use support::faults::{leader, leader_but};
+use support::BASIC;
+use support::faults::{BFT, leader, leader_but};
 use support::links::Links;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
@@ -18,8 +19,6 @@ use weft_client::{Call, Gateway};
 use weft_e2e::LocalNetwork;
 use weft_e2e::proxy::Flow;
 
-/// The longest silence that is allowed: twice the election timeout of the example's channel.
-const BOUND: Duration = Duration::from_secs(2);
 /// A transaction is sent this often, whatever became of those before.
 const EVERY: Duration = Duration::from_millis(20);
 /// Transactions that may be under way.
@@ -81,7 +80,13 @@ impl Drop for Pulse {
 }
 
 /// The longest silence at either peer from a fault of the leader on.
-async fn measure(network: &LocalNetwork, fault: &str, hurt: impl Fn(&str), mend: impl Fn(&str)) {
+async fn measure(
+    network: &LocalNetwork,
+    bound: Duration,
+    fault: &str,
+    hurt: impl Fn(&str),
+    mend: impl Fn(&str),
+) {
     let mut pulses =
         [(0, "a"), (1, "b")].map(|(org, n)| Pulse::start(network.gateway(org).unwrap(), n));
     for pulse in &mut pulses {
@@ -110,29 +115,41 @@ async fn measure(network: &LocalNetwork, fault: &str, hurt: impl Fn(&str), mend:
     );
     mend(leader);
     if std::env::var_os("WEFT_CAMPAIGN").is_some() {
-        assert!(silence <= BOUND, "leader {fault}: {silence:?}");
+        assert!(silence <= bound, "leader {fault}: {silence:?}");
     }
     for pulse in &mut pulses {
         pulse.progress().await;
     }
 }
 
+/// The bound is twice the election timeout.
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_are_not_left_alone_by_a_leader_that_fails() {
-    let links = Links::start().await;
+async fn clients_are_not_left_alone_by_a_raft_leader_that_fails() {
+    fail_leaders(BASIC, Duration::from_secs(2)).await;
+}
+
+/// The bound is a second more than the view change timeout.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "waits for several view changes: make faults"]
+async fn clients_are_not_left_alone_by_a_bft_leader_that_fails() {
+    fail_leaders(BFT, Duration::from_secs(11)).await;
+}
+
+async fn fail_leaders(manifest: &str, bound: Duration) {
+    let links = Links::start(manifest).await;
     let network = &links.network;
     let stop = |name: &str| network.signal(name, Signal::STOP).unwrap();
     let go_on = |name: &str| network.signal(name, Signal::CONT).unwrap();
-    measure(network, "stopped", stop, go_on).await;
+    measure(network, bound, "stopped", stop, go_on).await;
     let heal = |_: &str| links.heal();
     let cut_off = |name: &str| links.set(name, Flow::Drop, Flow::Drop);
-    measure(network, "partitioned", cut_off, heal).await;
-    let late = Flow::Delay(Duration::from_secs(2));
-    measure(network, "slow by 2 s", |name| links.set(name, late, late), heal).await;
+    measure(network, bound, "partitioned", cut_off, heal).await;
+    let late = Flow::Delay(bound);
+    measure(network, bound, "slow", |name| links.set(name, late, late), heal).await;
     let fill = |name: &str| network.set_disk_full(name, true).unwrap();
     let make_room = |name: &str| network.set_disk_full(name, false).unwrap();
-    measure(network, "with a full disk", fill, make_room).await;
+    measure(network, bound, "with a full disk", fill, make_room).await;
     let kill = |name: &str| network.signal(name, Signal::KILL).unwrap();
-    measure(network, "killed", kill, |name| links.start_again(name)).await;
+    measure(network, bound, "killed", kill, |name| links.start_again(name)).await;
     network.settled().await.unwrap();
 }

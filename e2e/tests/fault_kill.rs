@@ -4,11 +4,8 @@
 mod support;
 
 use support::BASIC;
-use support::faults::{check, loaded};
+use support::faults::{BFT, check, loaded};
 use weft_e2e::LocalNetwork;
-
-/// Four orderers that agree by BFT.
-const BFT: &str = include_str!("../../examples/bft-network.yaml");
 
 /// Kills each orderer in turn, so that the leader is one of those that are killed.
 async fn kill_each_orderer(manifest: &str) {

@@ -6,15 +6,27 @@ mod support;
 
 use std::time::Duration;
 
-use support::Random;
-use support::faults::{ORDERERS, SOME, check, leader, loaded};
+use support::faults::{BFT, SOME, check, leader, loaded, orderers};
 use support::links::Links;
+use support::{BASIC, Random};
 use tokio::time::sleep;
 use weft_e2e::proxy::Flow;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn commits_go_on_when_a_leader_only_sends_or_only_receives() {
-    let links = Links::start().await;
+async fn commits_go_on_with_raft() {
+    a_leader_only_sends_or_only_receives(BASIC).await;
+    links_are_slow_and_lose_half(BASIC).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "waits for several view changes: make faults"]
+async fn commits_go_on_with_bft() {
+    a_leader_only_sends_or_only_receives(BFT).await;
+    links_are_slow_and_lose_half(BFT).await;
+}
+
+async fn a_leader_only_sends_or_only_receives(manifest: &str) {
+    let links = Links::start(manifest).await;
     let load = loaded(&links.network).await;
     for (sends, receives) in [(Flow::Drop, Flow::Pass), (Flow::Pass, Flow::Drop)] {
         links.set(leader(&links.network).await, sends, receives);
@@ -27,14 +39,13 @@ async fn commits_go_on_when_a_leader_only_sends_or_only_receives() {
 }
 
 /// Every tenth of a second each orderer's links change: a delay of 25 to 125 ms, or nothing passes.
-#[tokio::test(flavor = "multi_thread")]
-async fn commits_go_on_over_links_that_are_slow_and_lose_half() {
-    let links = Links::start().await;
+async fn links_are_slow_and_lose_half(manifest: &str) {
+    let links = Links::start(manifest).await;
     let load = loaded(&links.network).await;
     let mut random = Random::seeded();
     let shake = async {
         loop {
-            for name in ORDERERS {
+            for name in orderers(&links.network) {
                 let flow = match random.below(2) {
                     0 => Flow::Drop,
                     _ => Flow::Delay(Duration::from_millis(25 + random.number() % 101)),

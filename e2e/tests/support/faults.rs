@@ -8,6 +8,8 @@ use weft_e2e::load::{Load, assert_all_there};
 use super::{PATIENCE, http, node_named};
 
 pub const ORDERERS: [&str; 3] = ["orderer0", "orderer1", "orderer2"];
+/// Four orderers that agree by BFT.
+pub const BFT: &str = include_str!("../../../examples/bft-network.yaml");
 /// Number of commits that prove that a network runs.
 pub const SOME: usize = 50;
 
@@ -32,6 +34,12 @@ pub async fn check(network: &LocalNetwork, keys: &[String]) {
     assert_eq!(history(0).await, history(1).await);
 }
 
+/// The orderers of a network with three or four.
+pub fn orderers(network: &LocalNetwork) -> Vec<&'static str> {
+    let count = network.connection().unwrap().orderers.len();
+    ORDERERS.into_iter().chain(["orderer3"]).take(count).collect()
+}
+
 /// The orderer that leads the channel.
 pub async fn leader(network: &LocalNetwork) -> &'static str {
     leader_but(network, "").await
@@ -41,7 +49,7 @@ pub async fn leader(network: &LocalNetwork) -> &'static str {
 pub async fn leader_but(network: &LocalNetwork, old: &str) -> &'static str {
     let deadline = Instant::now() + PATIENCE;
     loop {
-        for name in ORDERERS.into_iter().filter(|name| *name != old) {
+        for name in orderers(network).into_iter().filter(|name| *name != old) {
             let leads = metric(network, name, "consensus_etcdraft_is_leader{").await;
             if leads == Some(1.0) {
                 return name;

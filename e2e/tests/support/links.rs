@@ -6,8 +6,7 @@ use std::net::SocketAddr;
 use weft_e2e::LocalNetwork;
 use weft_e2e::proxy::{Flow, Link, Proxy};
 
-use super::BASIC;
-use super::faults::{ORDERERS, leader};
+use super::faults::{leader, orderers};
 
 /// A network with a proxy in front of each orderer.
 pub struct Links {
@@ -16,10 +15,10 @@ pub struct Links {
 }
 
 impl Links {
-    pub async fn start() -> Links {
-        let network = LocalNetwork::start(BASIC).await.unwrap();
+    pub async fn start(manifest: &str) -> Links {
+        let network = LocalNetwork::start(manifest).await.unwrap();
         let mut links = Links { network, proxies: BTreeMap::new() };
-        for name in ORDERERS {
+        for name in orderers(&links.network) {
             let proxied = links.network.put_behind_proxy(name).await.unwrap();
             links.proxies.insert(name, proxied);
             leader(&links.network).await;
