@@ -79,6 +79,7 @@ impl BftEngine {
         if promised > last + 1 {
             return Err(RestoreError::LedgerBehind { applied: last, promised });
         }
+        let heard = applied.consenters.ids().map(|id| (id, now)).collect();
         let mut engine = Self {
             node,
             options,
@@ -96,7 +97,7 @@ impl BftEngine {
             views: BTreeMap::new(),
             sequences: BTreeMap::new(),
             states: BTreeMap::new(),
-            heard: BTreeMap::new(),
+            heard,
             former: BTreeSet::new(),
             served: BTreeMap::new(),
             later: BTreeMap::new(),
