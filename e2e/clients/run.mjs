@@ -15,8 +15,8 @@ import { here, weft, logTails } from './lib/weft.mjs';
 
 /** All suites together must be done by then. */
 const LIMIT_MS = 12 * 60_000;
-/** One test. */
-const TEST_LIMIT_MS = 120_000;
+/** One test, and one suite: `consensus` starts four networks. */
+const TEST_LIMIT_MS = 300_000;
 
 async function main() {
     const given = process.env.WEFT_NETWORK || undefined;

@@ -89,12 +89,24 @@ export class Network {
         return JSON.parse(await weft(['status', '-o', 'json', '--dir', this.dir]));
     }
 
+    /** The process of a node. */
+    pid(node) {
+        return JSON.parse(fs.readFileSync(path.join(this.dir, 'state.json'), 'utf8')).processes[node].pid;
+    }
+
     /** Ends every connection. */
     close() {
         for (const one of this.#opened.splice(0).reverse()) {
             one.close();
         }
     }
+}
+
+/** Whether a node leads a channel, by the URL of its metrics: those of weft, or of a Raft orderer of Fabric. */
+export async function leads(metrics, channel) {
+    const lines = (await (await fetch(metrics)).text()).split('\n');
+    const labels = `{channel="${channel}"}`;
+    return lines.includes(`consensus_role${labels} 3`) || lines.includes(`consensus_etcdraft_is_leader${labels} 1`);
 }
 
 /** An identity and its signer, from PEM. */

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+// The unmodified fabric-gateway client, and the example network of each consensus type. Where the type survives it, an
+// orderer is killed.
+
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { test } from 'node:test';
+import { Network, commit, leads, query, until } from '../lib/network.mjs';
+import { here, logTails, weft } from '../lib/weft.mjs';
+
+const EXAMPLES = [
+    { consensus: 'Solo', file: 'solo-network.yaml' },
+    { consensus: 'Raft', file: 'basic.yaml', victim: leader },
+    { consensus: 'BFT', file: 'bft-network.yaml', victim: leader },
+    // Each block has another leader; none has more stake than this one.
+    { consensus: 'ProofOfStake', file: 'stake-network.yaml', victim: () => 'orderer0' },
+];
+
+/** The name of the orderer that leads the channel, if there is one. */
+async function leader(network) {
+    for (const { name, metrics } of (await network.status()).nodes) {
+        if (await leads(metrics, network.connection.channel)) {
+            return name;
+        }
+    }
+    return undefined;
+}
+
+async function exercise(network, victim) {
+    const contract = network.contract('asset');
+    await commit(contract, 'Put', 'before', 'one');
+
+    const killed = [];
+    if (victim) {
+        // The supervisor would start the orderer again.
+        process.kill((await network.status()).supervisor.pid, 'SIGKILL');
+        killed.push(await until('an orderer leads', () => victim(network)));
+        process.kill(network.pid(killed[0]), 'SIGKILL');
+    }
+    const stopped = async () => (await network.status()).nodes.filter(({ state }) => state !== 'running').map(({ name }) => name);
+    const onlyKilled = () => until(`all nodes run but [${killed}]`, async () => `${await stopped()}` === `${killed}`);
+    await onlyKilled();
+
+    await commit(contract, 'Put', 'after', 'two');
+    const other = network.contract('asset', { mspId: 'Org2MSP' });
+    await until('the other organization has it', async () => (await query(other, 'Get', 'after')) === 'two');
+    assert.equal(await query(other, 'Get', 'before'), 'one');
+    await onlyKilled();
+}
+
+for (const { consensus, file, victim } of EXAMPLES) {
+    test(`${consensus} orders transactions${victim ? ', also when an orderer is killed' : ''}`, async () => {
+        const manifest = path.join(here, '../../examples', file);
+        assert.match(fs.readFileSync(manifest, 'utf8'), new RegExp(`^ +consensus: ${consensus}$`, 'm'));
+        const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-consensus-'));
+        try {
+            await weft(['up', '-f', manifest, '--dir', dir, '--detach'], { limit: 90_000 });
+            await exercise(new Network(dir), victim);
+        } catch (error) {
+            error.message += `\n${logTails(dir)}`;
+            throw error;
+        } finally {
+            await weft(['down', '--dir', dir, '--delete'], { limit: 60_000 });
+            fs.rmSync(dir, { recursive: true, force: true });
+        }
+    });
+}
