@@ -13,7 +13,7 @@ JAVA_CONTRACT ?= $(HOME)/.cache/weft/clients/java
 export JAVA_CONTRACT
 MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 
-.PHONY: test install go samples fabric-peers fabric-orderers fabric-bft
+.PHONY: test install go samples fabric-peers fabric-bft
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -25,13 +25,11 @@ go: node_modules/.installed ## run contracts in Go of fabric-samples, where they
 samples: ## run applications of fabric-samples, where they can be had; see samples.mjs
 	@node samples.mjs $(ONLY)
 
-fabric-peers: node_modules/.installed ## run peers of Fabric beside those of weft, where Fabric can be built; see fabric-peers.mjs
+# These four take Fabric's programs from FABRIC_HOME; see lib/fabric.mjs.
+fabric-peers: node_modules/.installed ## run peers of Fabric beside those of weft
 	@node fabric-peers.mjs
 
-fabric-orderers: node_modules/.installed ## run orderers of Fabric beside those of weft, where Fabric can be built; see fabric-orderers.mjs
-	@node fabric-orderers.mjs
-
-fabric-bft: node_modules/.installed ## run orderers of Fabric and of weft in one BFT channel, where Fabric can be built; see fabric-bft.mjs
+fabric-bft: node_modules/.installed ## run orderers of Fabric and of weft in one BFT channel
 	@node fabric-bft.mjs
 
 install: node_modules/.installed .venv/.installed $(if $(MAVEN),$(JAVA_CONTRACT)/.built) ## install what is missing, as the lock files say

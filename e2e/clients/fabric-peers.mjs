@@ -1,43 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-// Builds Hyperledger Fabric's peer, gives each organization of a weft network one beside its own peer,
-// and runs tests in which both kinds work together. Says so and ends with 0 where Go or Fabric's
-// source is not to be had.
+// Gives each organization of a weft network a peer of Hyperledger Fabric beside its own, and runs tests in which both
+// kinds work together.
 //
-//     make fabric-peers [FABRIC_SOURCES=FOLDER]
-//
-// FABRIC_SOURCES has a git repository `fabric`, bare or not; without it Fabric's own is fetched. Its
-// Go modules are part of it.
+//     make fabric-peers FABRIC_HOME=FOLDER
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { after, describe, test } from 'node:test';
 import { gateway as messages, peer } from '@hyperledger/fabric-protos';
-import { FabricPeer, build, mspId } from './lib/fabric.mjs';
+import { dir, mspId, object, organization, scenario, up, work } from './lib/fabric.mjs';
 import { Network, query, submit, take, text, unique, until } from './lib/network.mjs';
-import { Missing } from './lib/sources.mjs';
-import { here, logTails, weft } from './lib/weft.mjs';
+import { Peer } from './lib/nodes.mjs';
+import { here } from './lib/weft.mjs';
 
 const ORGS = ['org1', 'org2'];
 const CHANNEL = 'mixed';
 /** Time for a private value or an approval to be at another peer, milliseconds. */
 const SOON = 3000;
 
-const work = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-fabric-'));
-const dir = path.join(work, 'network');
-const theirs = {};
-let failed = false;
-
 /** Two organizations with a peer each, and contracts that use all kinds of state. */
 function manifest() {
-    const object = (kind, name, spec) => ({ apiVersion: 'weft.dev/v1alpha1', kind, metadata: { name }, spec });
-    const organization = (name) =>
-        object('Organization', name, {
-            networkRef: CHANNEL,
-            mspId: mspId(name),
-            users: [{ name: 'user1' }],
-        });
     const contract = (name, folder, policy, collections) =>
         object('Chaincode', name, {
             channelRef: CHANNEL,
@@ -49,9 +31,9 @@ function manifest() {
             endorsementPolicy: `${policy}('Org1MSP.peer', 'Org2MSP.peer')`,
             collections,
         });
-    const objects = [
+    return [
         object('LedgerNetwork', CHANNEL, { ordering: { consensus: 'Raft', replicas: 1 } }),
-        ...ORGS.map(organization),
+        ...ORGS.map((org) => organization(org, CHANNEL)),
         object('Channel', CHANNEL, { networkRef: CHANNEL, organizations: ORGS }),
         contract('keys', 'node', 'AND'),
         contract('private', 'private', 'OR', [
@@ -60,18 +42,18 @@ function manifest() {
             { name: 'pulled', organizations: ORGS, requiredPeerCount: 0, maxPeerCount: 0 },
         ]),
     ];
-    return objects.map((one) => `${JSON.stringify(one)}\n`).join('---\n');
 }
 
-async function tests() {
-    fs.writeFileSync(path.join(work, 'network.yaml'), manifest());
-    const up = ['up', '-f', path.join(work, 'network.yaml'), '--dir', dir, '--detach'];
-    await weft(up, { limit: 180_000, show: true });
+scenario('peers of weft and of Fabric', async (check) => {
+    await up(manifest());
+    const theirs = {};
     const network = new Network(dir);
     const ours = Object.fromEntries(ORGS.map((org) => [org, network.org(mspId(org)).peer]));
     for (const org of ORGS) {
-        theirs[org] = await FabricPeer.start({ dir, work, org, channel: CHANNEL, bootstrap: ours[org] });
-        await theirs[org].join(ours[org]);
+        theirs[org] = await Peer.create(`fabric.${org}`, CHANNEL, org);
+        theirs[org].startFabric(ours[org]);
+        await theirs[org].join(path.join(dir, 'channels', `${CHANNEL}.block`));
+        await theirs[org].installFrom(ours[org]);
         network.org(mspId(org)).peers.push(theirs[org].address);
     }
     // Of each organization the weft peer, then Fabric's.
@@ -127,136 +109,123 @@ async function tests() {
         return text(submitted.getResult());
     }
 
-    /** A test whose failure leads to the ends of all logs. */
-    const check = (what, body) =>
-        test(what, () =>
-            body().catch((error) => {
-                failed = true;
-                throw error;
-            }),
-        );
-
-    describe('peers of weft and of Fabric', () => {
-        after(() => takeDown(network));
-
-        check('know each other', async () => {
-            for (const org of ORGS) {
-                const seen = ['lifecycle', 'chaincode', 'querycommitted', '--channelID', CHANNEL];
-                for (const address of [ours[org], theirs[org].address]) {
-                    const knows = async () => (await theirs[org].command(seen, address)).includes('Name: private');
-                    await until(`${address} has the blocks so far`, knows);
-                }
+    await check('know each other', async () => {
+        for (const org of ORGS) {
+            const seen = ['lifecycle', 'chaincode', 'querycommitted', '--channelID', CHANNEL];
+            for (const address of [ours[org], theirs[org].address]) {
+                const knows = async () => (await theirs[org].command(seen, address)).includes('Name: private');
+                await until(`${address} has the blocks so far`, knows);
             }
-            // A collection whose values another peer must have needs one that is known.
-            for (const at of everyPeer) {
-                await until(name(at), () => commit('private', at, 'put', ['shared', unique('key')], 'value'), 60_000);
-            }
-        });
-
-        for (const collection of ['shared', 'pulled', '_implicit_org_Org1MSP', '_implicit_org_Org2MSP']) {
-            check(`have the private values of ${collection} soon`, async () => {
-                const owners = everyPeer.filter((at) => !collection.startsWith('_') || collection.endsWith(at.mspId));
-                for (let round = 0; round < 5; round += 1) {
-                    for (const at of owners) {
-                        const [key, value] = [unique('key'), unique('value')];
-                        await commit('private', at, 'put', [collection, key], value);
-                        for (const reader of owners) {
-                            const contract = network.contract('private', reader);
-                            const read = async () => (await query(contract, 'get', collection, key)) === value;
-                            await until(`${key} of ${name(at)} at ${name(reader)}`, read, SOON);
-                        }
-                    }
-                }
-            });
         }
+        // A collection whose values another peer must have needs one that is known.
+        for (const at of everyPeer) {
+            await until(name(at), () => commit('private', at, 'put', ['shared', unique('key')], 'value'), 60_000);
+        }
+    });
 
-        check('have the approvals of their organization soon', async () => {
-            const orderer = network.connection.orderers[0];
-            const send = ['-o', orderer.address, '--tls', '--cafile', orderer.tlsCaCert, '--channelID', CHANNEL];
-            const lifecycle = ['lifecycle', 'chaincode'];
-            for (const org of ORGS) {
-                const addresses = [ours[org], theirs[org].address];
-                for (const [index, address] of addresses.entries()) {
-                    const definition = ['--name', `later${index}`, '--version', '1', '--sequence', '1'];
-                    const approve = [...lifecycle, 'approveformyorg', ...send, ...definition];
-                    await theirs[org].command(approve, address);
-                    const ask = ['queryapproved', '--channelID', CHANNEL, '--name', `later${index}`];
-                    for (const reader of addresses) {
-                        const seen = () => theirs[org].command([...lifecycle, ...ask], reader);
-                        await until(`the approval at ${address} is at ${reader}`, seen, SOON);
+    for (const collection of ['shared', 'pulled', '_implicit_org_Org1MSP', '_implicit_org_Org2MSP']) {
+        await check(`have the private values of ${collection} soon`, async () => {
+            const owners = everyPeer.filter((at) => !collection.startsWith('_') || collection.endsWith(at.mspId));
+            for (let round = 0; round < 5; round += 1) {
+                for (const at of owners) {
+                    const [key, value] = [unique('key'), unique('value')];
+                    await commit('private', at, 'put', [collection, key], value);
+                    for (const reader of owners) {
+                        const contract = network.contract('private', reader);
+                        const read = async () => (await query(contract, 'get', collection, key)) === value;
+                        await until(`${key} of ${name(at)} at ${name(reader)}`, read, SOON);
                     }
                 }
             }
         });
+    }
 
-        check('endorse the same writes', async () => {
-            // More than a contract gets in one batch, and more than a read-write set lists one by one.
-            await agree('keys', 'fill', ['k', '130']);
-            await agree('keys', 'put', ['k00003', 'changed']);
-            await agree('keys', 'remove', ['k00004']);
-            await agree('keys', 'remove', ['never']);
-            await agree('keys', 'endorsedBy', ['k00005', 'MEMBER', 'Org1MSP']);
-            assert.match(await agree('keys', 'endorsers', ['k00005']), /Org1MSP/);
-            await agree('keys', 'put', ['k00005', 'with a policy']);
-            await agree('keys', 'remove', ['k00005']);
-            for (const id of ['a', 'b', 'c']) {
-                await agree('keys', 'index', ['red', id]);
-            }
-            await agree('keys', 'announce', ['name', 'text']);
-            await agree('keys', 'call', ['private', '["touch","k"]']);
-        });
-
-        check('endorse the same reads', async () => {
-            assert.equal(await agree('keys', 'count', ['k', 'l']), '128');
-            await agree('keys', 'total', ['k', 'l', 'into']);
-            await agree('keys', 'total', ['', '', 'into']);
-            await agree('keys', 'total', ['x', 'y', 'into']);
-            for (const count of ['0', '1', '100', '101', '128', '200']) {
-                await agree('keys', 'first', ['k', 'l', count]);
-            }
-            let bookmark = '';
-            for (let page = 0; page < 4; page += 1) {
-                ({ bookmark } = JSON.parse(await agree('keys', 'page', ['k', 'l', '40', bookmark])));
-            }
-            ({ bookmark } = JSON.parse(await agree('keys', 'pageByColor', ['red', '2', ''])));
-            await agree('keys', 'pageByColor', ['red', '2', bookmark]);
-            assert.equal(await agree('keys', 'byColor', ['red']), '["a","b","c"]');
-            assert.equal(JSON.parse(await agree('keys', 'history', ['k00003'])).length, 2);
-            assert.equal(JSON.parse(await agree('keys', 'history', ['k00004'])).length, 2);
-        });
-
-        check('endorse the same private reads and writes', async () => {
-            for (const key of ['p1', 'p2', 'p3']) {
-                await agree('private', 'put', ['shared', key], key);
-            }
-            await agree('private', 'append', ['shared', 'p1'], 'more');
-            await agree('private', 'hash', ['shared', 'p1']);
-            await agree('private', 'hash', ['shared', 'never']);
-            await agree('private', 'range', ['shared', 'p', 'q']);
-            await agree('private', 'index', ['shared', 'red', 'a'], 'value');
-            await agree('private', 'byColor', ['shared', 'red']);
-            await agree('private', 'endorsedBy', ['shared', 'p2', 'MEMBER', 'Org1MSP']);
-            await agree('private', 'endorsers', ['shared', 'p2']);
-            await agree('private', 'remove', ['shared', 'p1']);
-            await agree('private', 'purge', ['shared', 'p3']);
-            await agree('private', 'range', ['shared', 'p', 'q']);
-            await agree('private', 'putAll', ['["_implicit_org_Org1MSP","_implicit_org_Org2MSP"]', 'p'], 'value');
-        });
-
-        check('have the same blocks', async () => {
-            // With the validation codes and the hash over all changes of the state.
-            const newest = [];
-            for (const org of ORGS) {
-                for (const address of [ours[org], theirs[org].address]) {
-                    const file = path.join(work, `${address}.block`);
-                    await theirs[org].command(['channel', 'fetch', 'newest', file, '-c', CHANNEL], address);
-                    newest.push(fs.readFileSync(file, 'hex'));
+    await check('have the approvals of their organization soon', async () => {
+        const orderer = network.connection.orderers[0];
+        const send = ['-o', orderer.address, '--tls', '--cafile', orderer.tlsCaCert, '--channelID', CHANNEL];
+        const lifecycle = ['lifecycle', 'chaincode'];
+        for (const org of ORGS) {
+            const addresses = [ours[org], theirs[org].address];
+            for (const [index, address] of addresses.entries()) {
+                const definition = ['--name', `later${index}`, '--version', '1', '--sequence', '1'];
+                const approve = [...lifecycle, 'approveformyorg', ...send, ...definition];
+                await theirs[org].command(approve, address);
+                const ask = ['queryapproved', '--channelID', CHANNEL, '--name', `later${index}`];
+                for (const reader of addresses) {
+                    const seen = () => theirs[org].command([...lifecycle, ...ask], reader);
+                    await until(`the approval at ${address} is at ${reader}`, seen, SOON);
                 }
             }
-            newest.forEach((block, index) => assert.equal(block, newest[0], name(everyPeer[index])));
-        });
+        }
     });
-}
+
+    await check('endorse the same writes', async () => {
+        // More than a contract gets in one batch, and more than a read-write set lists one by one.
+        await agree('keys', 'fill', ['k', '130']);
+        await agree('keys', 'put', ['k00003', 'changed']);
+        await agree('keys', 'remove', ['k00004']);
+        await agree('keys', 'remove', ['never']);
+        await agree('keys', 'endorsedBy', ['k00005', 'MEMBER', 'Org1MSP']);
+        assert.match(await agree('keys', 'endorsers', ['k00005']), /Org1MSP/);
+        await agree('keys', 'put', ['k00005', 'with a policy']);
+        await agree('keys', 'remove', ['k00005']);
+        for (const id of ['a', 'b', 'c']) {
+            await agree('keys', 'index', ['red', id]);
+        }
+        await agree('keys', 'announce', ['name', 'text']);
+        await agree('keys', 'call', ['private', '["touch","k"]']);
+    });
+
+    await check('endorse the same reads', async () => {
+        assert.equal(await agree('keys', 'count', ['k', 'l']), '128');
+        await agree('keys', 'total', ['k', 'l', 'into']);
+        await agree('keys', 'total', ['', '', 'into']);
+        await agree('keys', 'total', ['x', 'y', 'into']);
+        for (const count of ['0', '1', '100', '101', '128', '200']) {
+            await agree('keys', 'first', ['k', 'l', count]);
+        }
+        let bookmark = '';
+        for (let page = 0; page < 4; page += 1) {
+            ({ bookmark } = JSON.parse(await agree('keys', 'page', ['k', 'l', '40', bookmark])));
+        }
+        ({ bookmark } = JSON.parse(await agree('keys', 'pageByColor', ['red', '2', ''])));
+        await agree('keys', 'pageByColor', ['red', '2', bookmark]);
+        assert.equal(await agree('keys', 'byColor', ['red']), '["a","b","c"]');
+        assert.equal(JSON.parse(await agree('keys', 'history', ['k00003'])).length, 2);
+        assert.equal(JSON.parse(await agree('keys', 'history', ['k00004'])).length, 2);
+    });
+
+    await check('endorse the same private reads and writes', async () => {
+        for (const key of ['p1', 'p2', 'p3']) {
+            await agree('private', 'put', ['shared', key], key);
+        }
+        await agree('private', 'append', ['shared', 'p1'], 'more');
+        await agree('private', 'hash', ['shared', 'p1']);
+        await agree('private', 'hash', ['shared', 'never']);
+        await agree('private', 'range', ['shared', 'p', 'q']);
+        await agree('private', 'index', ['shared', 'red', 'a'], 'value');
+        await agree('private', 'byColor', ['shared', 'red']);
+        await agree('private', 'endorsedBy', ['shared', 'p2', 'MEMBER', 'Org1MSP']);
+        await agree('private', 'endorsers', ['shared', 'p2']);
+        await agree('private', 'remove', ['shared', 'p1']);
+        await agree('private', 'purge', ['shared', 'p3']);
+        await agree('private', 'range', ['shared', 'p', 'q']);
+        await agree('private', 'putAll', ['["_implicit_org_Org1MSP","_implicit_org_Org2MSP"]', 'p'], 'value');
+    });
+
+    await check('have the same blocks', async () => {
+        // With the validation codes and the hash over all changes of the state.
+        const newest = [];
+        for (const org of ORGS) {
+            for (const address of [ours[org], theirs[org].address]) {
+                const file = path.join(work, `${address}.block`);
+                await theirs[org].command(['channel', 'fetch', 'newest', file, '-c', CHANNEL], address);
+                newest.push(fs.readFileSync(file, 'hex'));
+            }
+        }
+        newest.forEach((block, index) => assert.equal(block, newest[0], name(everyPeer[index])));
+    });
+});
 
 /** Has a peer endorse a signed proposal. */
 function endorse(client, proposal) {
@@ -270,30 +239,4 @@ function endorse(client, proposal) {
             (error, answer) => (error ? reject(error) : resolve(answer)),
         );
     });
-}
-
-async function takeDown(network) {
-    // The test runner ends when nothing is open any more.
-    network?.close();
-    Object.values(theirs).forEach((one) => one.process.kill());
-    if (failed) {
-        console.error(logTails(dir));
-    }
-    if (fs.existsSync(dir)) {
-        await weft(['down', '--dir', dir], { limit: 90_000 });
-    }
-    fs.rmSync(work, { recursive: true, force: true });
-}
-
-try {
-    await build(work, ['peer']);
-    await tests();
-} catch (error) {
-    if (error instanceof Missing) {
-        console.log(`skipped, nothing was tested: ${error.message}`);
-    } else {
-        console.error(error);
-        [failed, process.exitCode] = [true, 1];
-    }
-    await takeDown();
 }

@@ -3,44 +3,38 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
+import { administer, mspId, program, via, work } from './fabric.mjs';
 import { run } from './weft.mjs';
 
 /** Changes the channel's configuration as administrators of Fabric do. */
 export class Configuration {
     #files = 0;
 
-    constructor({ work, dir, channel }) {
-        Object.assign(this, { work, channel, ordering: path.join(dir, 'ordering') });
+    constructor(channel) {
+        this.channel = channel;
     }
 
     #file(name) {
         this.#files += 1;
-        return path.join(this.work, `${this.#files}-${name}`);
+        return path.join(work, `${this.#files}-${name}`);
     }
 
-    /** Runs Fabric's `peer channel` as the administrator of the orderers. */
-    #peer(orderer, ...args) {
-        const env = {
-            ...process.env,
-            FABRIC_CFG_PATH: path.join(this.work, 'fabric/sampleconfig'),
-            CORE_PEER_LOCALMSPID: 'OrdererMSP',
-            CORE_PEER_MSPCONFIGPATH: path.join(this.ordering, 'users/admin/msp'),
-        };
-        const tls = ['--tls', '--cafile', path.join(this.ordering, 'tlsca/ca.pem')];
-        return run(path.join(this.work, 'bin/peer'), ['channel', ...args, '-c', this.channel, '-o', orderer, ...tls], { env });
+    /** Runs Fabric's `peer channel` as the administrator of `org`. */
+    #peer(org, orderer, ...args) {
+        return administer(org, ['channel', ...args, '-c', this.channel, ...via(orderer)]);
     }
 
     /** The newest config block, in a file. */
     async fetch(orderer) {
         const file = this.#file('config.block');
-        await this.#peer(orderer, 'fetch', 'config', file);
+        await this.#peer('ordering', orderer, 'fetch', 'config', file);
         return file;
     }
 
     async #translate(command, type, input, ...args) {
         const output = this.#file(type);
         const files = input ? ['--input', input] : [];
-        await run(path.join(this.work, 'bin/configtxlator'), [command, ...(type ? ['--type', type] : []), ...files, '--output', output, ...args]);
+        await run(program('configtxlator'), [command, ...(type ? ['--type', type] : []), ...files, '--output', output, ...args]);
         return output;
     }
 
@@ -56,11 +50,12 @@ export class Configuration {
         return JSON.parse(fs.readFileSync(block, 'utf8')).data.data[0].payload.data.config;
     }
 
-    /** Applies `change` to the group of the orderers, by an update that `orderer` takes. */
-    async change(orderer, change) {
+    /** Applies `change` to the group of the orderers or of another organization, by an update that `orderer` takes. */
+    async change(orderer, change, org = 'ordering') {
         const config = await this.read(orderer);
         const original = await this.#encode('common.Config', config);
-        change(config.channel_group.groups.Orderer);
+        const { Orderer, Application } = config.channel_group.groups;
+        change(org === 'ordering' ? Orderer : Application.groups[mspId(org)]);
         const updated = await this.#encode('common.Config', config);
         const difference = ['--channel_id', this.channel, '--original', original, '--updated', updated];
         const update = await this.#translate('compute_update', '', undefined, ...difference);
@@ -71,15 +66,22 @@ export class Configuration {
                 data: { config_update: JSON.parse(fs.readFileSync(decoded, 'utf8')) },
             },
         });
-        await this.#peer(orderer, 'update', '-f', envelope);
+        await this.#peer(org, orderer, 'update', '-f', envelope);
     }
 
-    /** Adds a consenter and its address. */
-    add(orderer, { address, consenter }) {
-        return this.change(orderer, ({ groups, values }) => {
-            values.ConsensusType.value.metadata.consenters.push(consenter);
-            Object.values(groups)[0].values.Endpoints.value.addresses.push(address);
-        });
+    /** Makes a peer the only anchor peer of its organization. */
+    anchor(orderer, { org, port }) {
+        return this.change(orderer, ({ values }) => (values.AnchorPeers.value.anchor_peers = [{ host: 'localhost', port }]), org);
+    }
+
+    /** Adds a consenter. */
+    add(orderer, { consenter }) {
+        return this.change(orderer, ({ values }) => values.ConsensusType.value.metadata.consenters.push(consenter));
+    }
+
+    /** Adds an orderer's address, so that peers use it. */
+    publish(orderer, { address }) {
+        return this.change(orderer, ({ groups }) => Object.values(groups)[0].values.Endpoints.value.addresses.push(address));
     }
 
     /** Removes a consenter and its address. */
