@@ -13,7 +13,7 @@ JAVA_CONTRACT ?= $(HOME)/.cache/weft/clients/java
 export JAVA_CONTRACT
 MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 
-.PHONY: test install go samples fabric-peers fabric-bft
+.PHONY: test install go samples fabric-peers fabric-migration fabric-bft
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -28,6 +28,9 @@ samples: ## run applications of fabric-samples, where they can be had; see sampl
 # These four take Fabric's programs from FABRIC_HOME; see lib/fabric.mjs.
 fabric-peers: node_modules/.installed ## run peers of Fabric beside those of weft
 	@node fabric-peers.mjs
+
+fabric-migration: node_modules/.installed ## change a network of Fabric to weft and back, under load
+	@node fabric-migration.mjs
 
 fabric-bft: node_modules/.installed ## run orderers of Fabric and of weft in one BFT channel
 	@node fabric-bft.mjs
