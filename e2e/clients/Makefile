@@ -13,7 +13,7 @@ JAVA_CONTRACT ?= $(HOME)/.cache/weft/clients/java
 export JAVA_CONTRACT
 MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 
-.PHONY: test install go samples fabric-peers fabric-migration fabric-bft
+.PHONY: test install go samples fabric-peers fabric-migration fabric-bft fabric-bench
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -34,6 +34,9 @@ fabric-migration: node_modules/.installed ## change a network of Fabric to weft 
 
 fabric-bft: node_modules/.installed ## run orderers of Fabric and of weft in one BFT channel
 	@node fabric-bft.mjs
+
+fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric and of weft order
+	@node fabric-bench.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10) $(BENCH)
 
 install: node_modules/.installed .venv/.installed $(if $(MAVEN),$(JAVA_CONTRACT)/.built) ## install what is missing, as the lock files say
 
