@@ -39,6 +39,9 @@ const ANSWER: Duration = Duration::from_millis(100);
 /// The answer of a BFT orderer that has the transaction already.
 const ALREADY_THERE: &str = "failed to submit request: request already exists";
 
+/// In the answer, BAD_REQUEST, of a Fabric orderer that is not a consenter of the channel yet.
+const NO_CHANNEL: &str = "channel does not exist";
+
 /// One pass over the orderers with one transaction.
 struct Round<'a> {
     orderers: &'a Orderers,
@@ -298,7 +301,8 @@ impl Inner {
         let text = unsuccessful(&answer);
         tracing::debug!(orderer = %orderer.endpoint.address, reason = %text, "an orderer refused");
         // An orderer that lacks the channel at present is at fault, not the transaction.
-        let missing = answer.status == i32::from(common::Status::NotFound);
+        let missing = answer.status == i32::from(common::Status::NotFound)
+            || answer.info.contains(NO_CHANNEL);
         if (400..500).contains(&answer.status) && !missing {
             return Attempt::Refused(Status::aborted(text));
         }

@@ -41,6 +41,8 @@ pub struct Orderer {
 #[derive(Clone, Copy)]
 pub enum Answer {
     Status(common::Status),
+    /// BAD_REQUEST with this text.
+    Refusal(&'static str),
     /// Ends the stream without an answer.
     Break,
     /// Never answers.
@@ -71,9 +73,10 @@ impl AtomicBroadcast for Orderer {
                 };
                 let Ok(Some(envelope)) = envelope else { return };
                 let answer = orderer.script.lock().pop_front();
-                let status = match answer {
-                    None => common::Status::Success,
-                    Some(Answer::Status(status)) => status,
+                let (status, info) = match answer {
+                    None => (common::Status::Success, ""),
+                    Some(Answer::Status(status)) => (status, "told so"),
+                    Some(Answer::Refusal(info)) => (common::Status::BadRequest, info),
                     Some(Answer::Break) => return,
                     Some(Answer::Silence) => std::future::pending().await,
                 };
@@ -81,7 +84,7 @@ impl AtomicBroadcast for Orderer {
                 if accepted {
                     orderer.taken.lock().push(envelope.payload);
                 }
-                let info = if accepted { "" } else { "told so" }.to_owned();
+                let info = if accepted { "" } else { info }.to_owned();
                 let response = BroadcastResponse { status: status.into(), info };
                 if to.send(Ok(response)).await.is_err() || !accepted {
                     return;

@@ -156,12 +156,16 @@ fn asked(orderers: &[Orderer]) -> usize {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_orderer_without_the_channel_is_passed_over() {
-    let (_world, node, orderers) = network(2, false).await;
-    submit(&node, "other").await.unwrap();
-    let at = orderers.iter().position(|orderer| !orderer.taken.lock().is_empty()).unwrap();
-    script(&orderers[at..=at], &[Answer::Status(common::Status::NotFound)]);
-    submit(&node, "other").await.unwrap();
-    assert_eq!(orderers[1 - at].taken.lock().len(), 1);
+    for answer in
+        [Answer::Status(common::Status::NotFound), Answer::Refusal("channel does not exist")]
+    {
+        let (_world, node, orderers) = network(2, false).await;
+        submit(&node, "other").await.unwrap();
+        let at = orderers.iter().position(|orderer| !orderer.taken.lock().is_empty()).unwrap();
+        script(&orderers[at..=at], &[answer]);
+        submit(&node, "other").await.unwrap();
+        assert_eq!(orderers[1 - at].taken.lock().len(), 1);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
