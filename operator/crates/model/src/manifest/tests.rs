@@ -39,6 +39,7 @@ fn the_examples_are_read_and_written_again() {
         include_str!("../../../../../examples/order-raft.yaml"),
         include_str!("../../../../../examples/order-bft.yaml"),
         include_str!("../../../../../examples/stake-network.yaml"),
+        include_str!("../../../../../examples/solo-network.yaml"),
         include_str!("../../../../../examples/cluster/minimal.yaml"),
         include_str!("../../../../../examples/cluster/network.yaml"),
         &BASIC.replace(
