@@ -79,7 +79,19 @@ pub fn identity(
     units: &[&str],
     validity: Validity,
 ) -> SigningIdentity {
-    let key = key();
+    identity_of(key(), msp_id, ca, name, units, validity)
+}
+
+/// The same with a given key.
+#[must_use]
+pub fn identity_of(
+    key: PrivateKey,
+    msp_id: &MspId,
+    ca: &CertificateAuthority,
+    name: &str,
+    units: &[&str],
+    validity: Validity,
+) -> SigningIdentity {
     let profile = LeafProfile {
         name: Name { units: units.iter().map(ToString::to_string).collect(), ..Name::common(name) },
         sans: Vec::new(),

@@ -12,12 +12,13 @@ use weft_config::{
     edit, genesis,
 };
 use weft_consensus::sim::Rng;
-use weft_crypto::{Digest, Suite};
+use weft_crypto::{Digest, PrivateKey, Suite};
 use weft_msp::SigningIdentity;
 use weft_protos::common::{Block, Config, Envelope, HeaderType};
 use weft_settings::OrdererSettings;
-use weft_testkit::clock::NOW;
+use weft_testkit::clock::{ALWAYS, NOW};
 use weft_testkit::network::{Network, OrdererNode};
+use weft_testkit::org::identity_of;
 use weft_testkit::{Org, tx};
 use weft_types::envelope::EnvelopeSpec;
 use weft_types::{ChannelId, Nonce, SignError, Signer, Timestamp};
@@ -66,13 +67,17 @@ fn org(name: &str) -> Org {
 
 fn orderer(org: &Org, number: u64) -> OrdererNode {
     let number = u16::try_from(number).unwrap_or_default();
-    let length = |node: &OrdererNode| {
-        node.identity.certificate().der().len() * 10_000 + node.tls.certificate.der().len()
-    };
-    let identity = longest(|| OrdererNode::new(org, number), |node| length(node) / 10_000);
-    let mut node = longest(|| OrdererNode::new(org, number), |node| length(node) % 10_000);
-    node.identity = identity.identity;
-    node
+    let node = longest(|| OrdererNode::new(org, number), |node| node.tls.certificate.der().len());
+    let issue = || identity_of(key(number), &org.msp_id, &org.ca, &node.name, &["orderer"], ALWAYS);
+    OrdererNode { identity: longest(issue, |one| one.certificate().der().len()), ..node }
+}
+
+/// An orderer's key is the same in every process, as leaders are drawn with it.
+fn key(number: u16) -> PrivateKey {
+    // PKCS #8 of a P-256 key, up to its 32 bytes.
+    let head = "3041020100301306072a8648ce3d020106082a8648ce3d030107042730250201010420";
+    let der = hex::decode(format!("{head}{:064x}", number + 7)).expect("hex");
+    PrivateKey::from_der(&der).expect("a key")
 }
 
 /// Signs until the signature has a fixed length.
