@@ -33,3 +33,40 @@ fn every_copy_of_a_block_has_the_same_metadata() {
         assert!(copies.windows(2).all(|pair| pair[0] == pair[1]), "seed {seed}");
     }
 }
+
+/// It states the next sequence, and the others the same number as their last one.
+#[test]
+fn a_follower_gets_the_only_block_of_a_view() {
+    let mut world = world(1);
+    elect(&mut world);
+    world.partition(&[4].into());
+    load(&mut world, 1);
+    world.run(100).unwrap();
+    world.heal();
+    settle(&mut world);
+}
+
+/// The next view is to begin with a block that was signed. Two nodes wait for the third signature, and
+/// their requests for yet another view are lost.
+#[test]
+fn a_view_change_that_cannot_finish_a_block_gives_way_to_the_next() {
+    for seed in 0..16 {
+        let mut world = world(seed);
+        load(&mut world, 1);
+        world.run(4 + seed).unwrap();
+        world.crash(1);
+        let in_view = |world: &World| world.status(4).is_some_and(|status| status.term > 0);
+        // Without the votes of node 4 nothing is decided.
+        world.crash(4);
+        world.run(1_000).unwrap();
+        world.start(4);
+        world.run_until(2_000, "the next view", in_view).unwrap();
+        world.cut(2, 4);
+        world.run(100).unwrap();
+        world.cut(2, 3);
+        world.cut(3, 2);
+        world.run(3_000).unwrap();
+        world.heal();
+        load(&mut world, 1);
+    }
+}

@@ -171,6 +171,9 @@ impl BftEngine {
         if self.promises.mute {
             return;
         }
+        if !self.has_begun() || self.wanted > self.promises.view {
+            self.broadcast(&Message::ViewChange { next_view: self.wanted });
+        }
         if self.finishing.is_some() {
             return self.repeat_finishing();
         }
@@ -178,9 +181,6 @@ impl BftEngine {
             self.repeat_proposal();
         }
         self.repeat_votes(&self.voters.others(self.node));
-        if self.promises.entrance.is_none() || self.wanted > self.promises.view {
-            self.broadcast(&Message::ViewChange { next_view: self.wanted });
-        }
         if self.promises.entrance.is_none() {
             self.send_report();
         }

@@ -126,9 +126,9 @@ impl BftEngine {
         }
     }
 
-    /// Whether another node seems to have one block more. Only its next block would prove it.
+    /// Whether another node may have one block more. Only its next block would prove it.
     pub(super) fn may_be_behind(&self) -> bool {
-        let here = self.state().sequence;
+        let here = self.applied.index;
         self.is_smart() && self.states.values().any(|state| state.sequence > here)
     }
 
