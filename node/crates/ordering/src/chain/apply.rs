@@ -87,11 +87,12 @@ impl Core {
         if is_new || leader.is_none() || self.leader.is_none() {
             info!(channel = %self.channel, ?leader, term, "the leader changed");
             self.effects.push(Effect::LeaderChanged);
+            self.set_leader(leader);
         } else {
-            // Leaders that take turns pass the lead on within a term.
+            // Leaders that take turns pass the lead on within a term, and envelopes keep their age.
             debug!(channel = %self.channel, ?leader, term, "it is another consenter's turn");
+            self.leader = leader;
         }
-        self.set_leader(leader);
         if leader.is_none() || leader != self.node() {
             self.lose_leadership();
         }
@@ -215,6 +216,10 @@ impl Core {
         self.extend(block.clone(), metadata, next.is_some());
         let envelopes = block::transactions(&block).to_vec();
         self.settle_held(&envelopes, true);
+        // Where leaders take turns, this node may lead before these blocks and behind them.
+        if self.batch_again() {
+            self.config_in_flight = false;
+        }
         self.effects.push(Effect::Copy(block));
         if let Some(next) = next {
             self.adopt(next);

@@ -3,7 +3,7 @@
 //!
 //! Clients send to every consenter, so an honest leader has an envelope as soon as the others. If no
 //! block has it in time, the leader gets it from each of them, then comes under suspicion, and in the
-//! end the envelope is dropped. The time starts again with every leader.
+//! end the envelope is dropped. The time starts again with every view.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::ops::Range;

@@ -40,11 +40,11 @@ fn first_start(node: NodeId, applied: &Applied, acted: bool) -> Option<Start> {
     Some(if added_last { Start::Join } else { Start::Rejoin })
 }
 
-/// This node's id in the genesis block.
-fn first_id(loaded: &Loaded) -> Option<NodeId> {
-    let bundle = bundle_from_block(loaded.genesis.as_ref()?).ok()?;
-    let first = consenters::applied(&bundle, &Default::default(), 1).ok()?;
-    consenters::own_id(&bundle, &first.consenters, &loaded.identity)
+/// Whether the genesis block has a consenter with this id.
+fn is_founder(node: NodeId, loaded: &Loaded) -> bool {
+    let bundle = loaded.genesis.as_ref().and_then(|block| bundle_from_block(block).ok());
+    let first = bundle.and_then(|bundle| consenters::applied(&bundle, &Default::default(), 1).ok());
+    first.is_some_and(|first| first.consenters.contains(node))
 }
 
 fn engine_of(bundle: &Bundle) -> Option<&'static str> {
@@ -70,7 +70,7 @@ impl Core {
             Some((node, applied)) => self.become_consenter(node, applied, loaded)?,
             None => self.become_follower(&loaded),
         }
-        early.into_iter().try_for_each(|message| self.receive(message))
+        early.into_iter().try_for_each(|input| self.take(self.now, input))
     }
 
     /// This node's id, if it is a consenter and its chain is long enough to show that.
@@ -126,7 +126,7 @@ impl Core {
         applied: Applied,
         loaded: Loaded,
     ) -> Result<(), ChainError> {
-        let founded = applied.index > 0 && first_id(&loaded) == Some(node);
+        let founded = applied.index > 0 && is_founder(node, &loaded);
         let Loaded { owner, mut records, seed, .. } = loaded;
         let of_other_type = owner.as_ref().is_some_and(|owner| !self.is_of_present_type(owner));
         let known = owner.map(|owner| owner.node);

@@ -52,8 +52,8 @@ pub(super) struct Running {
 
 /// The missing information before this node can start.
 pub(super) enum Starting {
-    /// The stored log, which the runner reads at once. These messages arrived meanwhile.
-    Log(Vec<Event>),
+    /// The stored log, which the runner reads at once. These inputs wait for the engine.
+    Log(Vec<Input>),
     /// The heights of the other consenters of a new channel.
     Others(Spec),
 }
@@ -188,15 +188,17 @@ impl Core {
     /// [`ChainError`] ends the channel.
     pub fn take(&mut self, now: Now, input: Input) -> Result<(), ChainError> {
         self.now = now;
+        if let Some(Starting::Log(early)) = &mut self.starting
+            && matches!(input, Input::Message { .. } | Input::Submit(_) | Input::Reprocessed(..))
+        {
+            early.push(input);
+            return Ok(());
+        }
         match input {
             Input::Time => self.handle_time()?,
             Input::Message { from, message } => {
                 self.hear(from, &message);
-                let message = Event::Message { from, message };
-                match &mut self.starting {
-                    Some(Starting::Log(early)) => early.push(message),
-                    _ => self.receive(message)?,
-                }
+                self.receive(Event::Message { from, message })?;
             }
             Input::Unreachable(node) => self.receive(Event::Unreachable { node })?,
             Input::Submit(submit) => self.submit(submit),
@@ -227,19 +229,28 @@ impl Core {
         self.now = now;
         self.watch_leader()?;
         self.expel();
+        if self.pool.is_some() {
+            // The engine may lead another term by now, for which the batches are formed again.
+            self.act_for_engine()?;
+        }
         self.release();
         self.cut_and_propose()?;
+        self.act_for_engine()?;
+        // After the last writes of an engine that ended.
+        self.start_engine_or_follow();
+        self.find_superseded();
+        self.follow_consenters();
+        Ok(std::mem::take(&mut self.effects))
+    }
+
+    fn act_for_engine(&mut self) -> Result<(), ChainError> {
         // An action may have an answer at once, and further actions follow.
         while let Some(actions) = self.engine_actions() {
             for action in actions {
                 self.act(action)?;
             }
         }
-        // After the last writes of an engine that ended.
-        self.start_engine_or_follow();
-        self.find_superseded();
-        self.follow_consenters();
-        Ok(std::mem::take(&mut self.effects))
+        Ok(())
     }
 
     fn engine_actions(&mut self) -> Option<Vec<Action>> {

@@ -212,8 +212,7 @@ fn a_consenter_that_was_away_follows_changes_of_the_voting() {
     world.crash(3);
     for voting in [Voting::Stake, Voting::Rotating, Voting::Stake] {
         change_voting(&mut world, voting);
-        // Its turns cost no timeout.
-        turns(&mut world);
+        assert!(turns(&mut world).iter().all(|(leader, _)| *leader != 3));
     }
     world.start(3);
     world.run(5_000).unwrap();
@@ -222,6 +221,57 @@ fn a_consenter_that_was_away_follows_changes_of_the_voting() {
     world.transact(1);
     world.run(5_000).unwrap();
     assert_eq!(transactions(&world, 3), 3 * 14 + 1);
+}
+
+/// The others ordered them meanwhile.
+#[test]
+fn a_leader_that_catches_up_to_its_next_turn_drops_its_old_batches() {
+    let mut world = led(4);
+    change_voting(&mut world, Voting::Rotating);
+    for _ in 0..2 {
+        world.transact(0);
+        world.run(100).unwrap();
+    }
+    // It proposes the last block of its turn, and hears nothing from then on.
+    let away = world.leader().unwrap();
+    (0..4).for_each(|other| world.cuts.cut(other, away));
+    (0..12).for_each(|_| world.transact(0));
+    world.run(100).unwrap();
+    let next = |world: &World| {
+        world.hosts[(away as usize + 1) % 4].running.as_ref().unwrap().core.view().status.leader
+    };
+    while next(&world) != Some(away + 1) {
+        world.transact(0);
+        world.run(100).unwrap();
+    }
+    world.cuts.heal();
+    world.run(2_000).unwrap();
+    assert_eq!(transactions(&world, away), world.record.ordered_count() + 1);
+}
+
+#[test]
+fn an_update_behind_a_change_of_the_voting_is_not_lost() {
+    let mut world = led(4);
+    let (bundle, leader) = (world.config.1.clone(), world.leader().unwrap());
+    let stakes = |config: &mut _| fixture::change_voting(&bundle, config, Voting::Stake);
+    assert!(world.broadcast(leader, fixture::update(&bundle, stakes), Class::ConfigUpdate));
+    limit_envelopes(&mut world, leader, 5_000_000);
+    world.run(fixture::ELECTION_MS * 8).unwrap();
+    assert_eq!((world.config.1.sequence(), world.record.dropped), (2, 0));
+}
+
+#[test]
+fn an_envelope_grows_old_while_leaders_take_turns() {
+    let mut world = led(7);
+    change_voting(&mut world, Voting::Rotating);
+    // The only one that has it leads after six other turns.
+    let last = (world.leader().unwrap() + 6) % 7;
+    (0..7).for_each(|host| world.host(host).censors = host != last);
+    world.transact(0);
+    (0..7).for_each(|host| world.host(host).censors = false);
+    let forwards = world.counts.forwards;
+    turns(&mut world);
+    assert!(world.counts.forwards > forwards);
 }
 
 /// The leader shows one orderer another block. Returns both.
