@@ -104,7 +104,8 @@ async fn lies(namespace: &Namespace, network: &str, load: &ClusterLoad<'_>) {
     namespace.until("the liar", runs).await.unwrap();
     namespace.node_ready(&liar).await.unwrap();
     load.progress(20).await.unwrap();
-    while !says("proposes two blocks") {
+    for attempt in (0..).take_while(|_| !says("proposes two blocks")) {
+        assert!(attempt < 50, "the liar never leads");
         // With equal votes, an orderer leads when those before it have failed.
         if network == "bft" {
             depose(namespace, &liar).await;

@@ -272,20 +272,18 @@ impl<'a> Run<'a> {
             true => Edited::Nothing,
             false => self.edit(&bundle, &standings).await?,
         };
-        let pending = match edited {
+        let rest = match edited {
             Edited::Sent(progress) => return Ok(progress),
-            Edited::Needs(needed) => Some(needed),
-            Edited::Nothing => None,
+            Edited::Needs(needed) => Progress::Settled(ConfigState::NeedsSignatures(needed)),
+            Edited::Withheld(waiting) => waiting.into(),
+            Edited::Nothing => Progress::Settled(ConfigState::InSync),
         };
         let quorum = self.input.desired.consensus.quorum();
         match consenters::decide(&standings, quorum, self.height()) {
             Step::Wait(waiting) => Ok(waiting.into()),
             Step::Refuse(refused) => Ok(Progress::Settled(ConfigState::Refused(refused))),
             Step::Change { edit, why } => self.change_consenters(&bundle, &edit, why).await,
-            Step::Done => Ok(Progress::Settled(match pending {
-                Some(needed) => ConfigState::NeedsSignatures(needed),
-                None => ConfigState::InSync,
-            })),
+            Step::Done => Ok(rest),
         }
     }
 

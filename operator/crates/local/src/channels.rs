@@ -135,6 +135,9 @@ impl Runner {
     ) -> Result<Option<String>, LocalError> {
         match &outcome.config {
             ConfigState::InSync => {
+                if let (Some(trouble), None) = (&outcome.orderers, &outcome.peers) {
+                    self.progress.note(&format!("channel {}: {}", channel.id, trouble.message));
+                }
                 Ok(outcome.peers.as_ref().map(|waiting| waiting.message.clone()))
             }
             ConfigState::Waiting(waiting) => Ok(Some(waiting.message.clone())),

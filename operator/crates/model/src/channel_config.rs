@@ -18,6 +18,7 @@ use weft_protos::common::{Config, Policy};
 use weft_protos::msp::FabricMspConfig;
 use weft_types::{ChannelId, MspId, Timestamp};
 
+use crate::consensus::Quorum;
 use crate::network::Batch;
 
 mod consenters;
@@ -165,8 +166,10 @@ pub enum Edit {
     BatchSize,
     /// The longest wait for a batch.
     BatchTimeout,
-    /// The timing of the consensus type, a stake, or whether there are stakes.
+    /// The timing of the consensus type, or a stake.
     Timing,
+    /// BFT becomes ProofOfStake, or the reverse; with the timing.
+    Voting,
     /// Where clients find orderers: those that are consenters.
     Endpoints,
     /// An orderer becomes a consenter.
@@ -189,6 +192,7 @@ impl fmt::Display for Edit {
             Edit::BatchSize => f.write_str("set the batch size"),
             Edit::BatchTimeout => f.write_str("set the batch timeout"),
             Edit::Timing => f.write_str("set the options of consensus"),
+            Edit::Voting => f.write_str("change the consensus type"),
             Edit::Endpoints => f.write_str("set the orderers' endpoints"),
             Edit::AddConsenter(at) => write!(f, "add consenter {at}"),
             Edit::ReplaceConsenter(at) => write!(f, "replace the certificates of consenter {at}"),
@@ -339,6 +343,11 @@ fn ordering_edits(
     match consenters::has_timing(orderer, desired) {
         Some(true) => {}
         Some(false) => edits.push(Edit::Timing),
+        None if orderer.has_own_view_changes()
+            && desired.consensus.quorum() != Quorum::Majority =>
+        {
+            edits.push(Edit::Voting)
+        }
         None => return Err(ChannelConfigError::ConsensusType { channel: desired.id.clone() }),
     }
     if let Some(org) = orderer.org_of(&desired.orderer_msp_id) {
@@ -385,7 +394,7 @@ fn apply_one(
         }
         Edit::BatchSize => edit::set_batch_size(config, batch_size(&desired.batch)),
         Edit::BatchTimeout => edit::set_batch_timeout(config, desired.batch.timeout),
-        Edit::Timing => consenters::set_timing(config, before, desired),
+        Edit::Timing | Edit::Voting => consenters::set_timing(config, before, desired),
         // After all others: the endpoints follow from the consenters.
         Edit::Endpoints => Ok(()),
         Edit::AddConsenter(at) | Edit::ReplaceConsenter(at) => {

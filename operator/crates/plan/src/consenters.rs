@@ -102,25 +102,25 @@ pub fn decide(orderers: &[Standing], quorum: Quorum, height: u64) -> Step {
         return cluster.add();
     }
     let extra: Vec<&Standing> = orderers.iter().filter(|one| one.listed && !one.wanted).collect();
-    if let Some(extra) = cluster.first_to_go(&extra) {
-        return cluster.remove(extra);
+    match cluster.first_to_go(&extra) {
+        Some(extra) => cluster.remove(extra),
+        None => Step::Done,
     }
-    let Some(liar) = orderers.iter().find(|one| one.expelled) else { return Step::Done };
-    let message = format!(
-        "the channel expelled {}, which signed two blocks: find out why, then give it a new key",
-        liar.name
-    );
-    Step::Refuse(Refused::new("ConsenterExpelled", message))
 }
 
 /// Those of the config's other differences that may be changed now. Timing and stakes wait until two
 /// kinds of consenters have left. One that lost its ledger gives up its stake in steps, which the
 /// wanted stakes would undo. One that does not run here may be Fabric's, which takes another timing
-/// only when it starts (`orderer/consensus/etcdraft/consenter.go`). They also wait while several
-/// are down, which could get more than a third of the stake.
+/// only when it starts (`orderer/consensus/etcdraft/consenter.go`).
+///
+/// The consensus type waits until the consenters are the wanted ones, and all but one take part. The
+/// stakes were validated for these only, and a channel without stakes forgets whom it expelled.
 pub fn allowed(mut edits: Vec<Edit>, orderers: &[Standing], height: u64) -> Vec<Edit> {
-    let down = orderers.iter().filter(|one| one.listed && one.is_silent()).count();
-    if down > 1 || orderers.iter().any(|one| one.listed && (!one.here || one.has_lost(height))) {
+    let absent = orderers.iter().filter(|one| one.listed && !one.takes_part(height)).count();
+    if absent > 1 || orderers.iter().any(|one| one.wanted != one.listed) {
+        edits.retain(|edit| *edit != Edit::Voting);
+    }
+    if orderers.iter().any(|one| one.listed && (!one.here || one.has_lost(height))) {
         edits.retain(|edit| *edit != Edit::Timing);
     }
     edits
@@ -169,6 +169,12 @@ impl Standing {
         let name = &self.name;
         match &self.chain {
             _ if !self.listed && !self.wanted => None,
+            _ if self.expelled => Some((
+                "ConsenterExpelled",
+                format!(
+                    "{name} signed two blocks and was expelled: find out why, then replace its key"
+                ),
+            )),
             Chain::Foreign(genesis) => Some((
                 "ForeignLedger",
                 format!(

@@ -118,7 +118,6 @@ fn timing_and_stakes_wait_for_consenters_that_leave() {
         allowed(vec![Edit::BatchSize, Edit::Timing], &orderers, 100)
     };
     assert_eq!(stays("a:wlL b:wl c:wl d:wlx"), [Edit::BatchSize]);
-    assert_eq!(stays("a:wlL b:wl c:wl d:wl? e:wl?"), [Edit::BatchSize]);
     assert_eq!(stays("a:wlL b:wl c:wl d:le"), [Edit::BatchSize]);
     assert_eq!(stays("a:wlL b:wl c:wl d:l"), [Edit::BatchSize, Edit::Timing]);
     assert_eq!(stays("a:wlL b:wl c:wl d:wx"), [Edit::BatchSize, Edit::Timing]);
@@ -200,7 +199,21 @@ fn one_of_four_may_be_missing_where_one_may_lie() {
 
 #[test]
 fn an_expelled_orderer_stays_out_and_holds_nothing_up() {
-    check_with(Quorum::Stake, "a:wlL b:wl c:wl d:wfE", "refuse ConsenterExpelled");
+    check_with(Quorum::Stake, "a:wlL b:wl c:wl d:wfE", "done");
+    assert_eq!(troubles(&[standing("d:wfE")]).unwrap().reason, "ConsenterExpelled");
     check_with(Quorum::Stake, "a:wlL b:wl c:wl d:wfE e:wf", "add e");
     check_with(Quorum::Stake, "a:wlL b:wlc c:wl d:wfE", "replace b");
+}
+
+#[test]
+fn the_type_changes_when_the_wanted_consenters_take_part() {
+    let changes = |others: &str| {
+        let all = format!("a:wlL b:wl c:wl {others}");
+        let orderers: Vec<Standing> = all.split_whitespace().map(standing).collect();
+        !allowed(vec![Edit::Voting], &orderers, 100).is_empty()
+    };
+    assert!(changes("d:wl") && changes("d:wl?"));
+    for others in ["d:wl e:wf", "d:wl e:l", "d:wfE", "d:wl? e:wlq"] {
+        assert!(!changes(others), "{others}");
+    }
 }

@@ -23,6 +23,7 @@ pub(super) enum Edited {
     Nothing,
     Sent(Progress),
     Needs(NeedsSignatures),
+    Withheld(Waiting),
 }
 
 impl<'a> Run<'a> {
@@ -56,10 +57,15 @@ impl<'a> Run<'a> {
         bundle: &Bundle,
         orderers: &[Standing],
     ) -> Result<Edited, LedgerError> {
-        let edits = channel_config::differences(bundle.config(), self.input.desired)?;
-        let edits = consenters::allowed(edits, orderers, self.height());
-        if edits.is_empty() {
+        let wanted = channel_config::differences(bundle.config(), self.input.desired)?;
+        if wanted.is_empty() {
             return Ok(Edited::Nothing);
+        }
+        let message =
+            format!("to {}, the orderers have to be consenters and take part", list(&wanted));
+        let edits = consenters::allowed(wanted, orderers, self.height());
+        if edits.is_empty() {
+            return Ok(Edited::Withheld(Waiting::new("OrderersNotReady", message)));
         }
         let needed = match self.check(bundle, &edits)? {
             Verdict::Enough(envelope) => return self.send_edits(bundle, &edits, *envelope).await,

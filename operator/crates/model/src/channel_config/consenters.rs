@@ -41,7 +41,7 @@ pub(super) fn founded(desired: &DesiredChannel) -> (Configured, Vec<BftConsenter
     }
 }
 
-/// The settings of a channel that begins to have stakes. A consenter that is to leave gets the least.
+/// The settings of a channel that begins to have stakes.
 fn first_stakes(listed: &[BftConsenter], wanted: &Stake, desired: &DesiredChannel) -> Configured {
     Configured::ProofOfStake(StakeConfig {
         options: bft_options(&wanted.bft, &desired.batch),
@@ -95,8 +95,7 @@ pub(super) fn is_current(
     })
 }
 
-/// Whether the config has the wanted timing and stakes; `None` if its consensus type cannot become
-/// the wanted one.
+/// Whether the config has the wanted timing and stakes; `None` if its consensus type is another.
 pub(super) fn has_timing(config: &OrdererConfig, desired: &DesiredChannel) -> Option<bool> {
     match (&config.consensus, &desired.consensus) {
         (Configured::Solo, Consensus::Solo) => Some(true),
@@ -108,9 +107,6 @@ pub(super) fn has_timing(config: &OrdererConfig, desired: &DesiredChannel) -> Op
         }
         (Configured::ProofOfStake(found), Consensus::ProofOfStake(stake)) => {
             Some(*found == next_stakes(found, &config.consenters, stake, desired))
-        }
-        (_, Consensus::Bft(_) | Consensus::ProofOfStake(_)) => {
-            config.has_own_view_changes().then_some(false)
         }
         _ => None,
     }
