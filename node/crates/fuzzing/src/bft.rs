@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use weft_consensus::bft::testing::Node;
+use weft_consensus::bft::testing::{Node, drawing, options, rotating, smart};
+use weft_consensus::bft::{Options, ViewChanges};
 use weft_consensus::{Entry, Event, NodeId, Severity};
 
 use crate::parts;
@@ -14,11 +15,21 @@ const MOST: usize = 400;
 
 /// Inputs to begin with, by their first byte: a leader's votes, the beginning of a view, and what the
 /// others send for both.
-pub const SEEDS: &[(&str, u8)] =
-    &[("leader", 0), ("follower", 1), ("next-leader", 10 << 2 | 1), ("left-behind", 12 << 2 | 2)];
+pub const SEEDS: &[(&str, u8)] = &[
+    ("leader", 0),
+    ("follower", 1),
+    ("next-leader", 10 << 2 | 1),
+    ("left-behind", 12 << 2 | 2),
+    ("smart-next-leader", 1 << 6 | 10 << 2 | 1),
+    ("smart-left-behind", 1 << 6 | 12 << 2 | 2),
+    ("rotating", 2 << 6 | 1),
+    ("drawn", 3 << 6),
+    ("drawn-later", 3 << 6 | 10 << 2 | 1),
+];
 
-/// The first byte says who lies (two bits), and how far the consenters are until then. A part is a
-/// message; its kind says who receives it (two bits), and how many of the others' messages follow.
+/// The first byte says who lies (two bits), how far the consenters are until then (four), and which
+/// rules the channel has (two). A part is a message; its kind says who receives it (two bits), and
+/// how many of the others' messages follow.
 pub(crate) fn step(data: &[u8]) {
     let Some((first, rest)) = data.split_first() else { return };
     let mut run = Run::until(*first);
@@ -31,7 +42,14 @@ pub(crate) fn step(data: &[u8]) {
         (0..=kind >> 2).for_each(|_| run.advance());
     }
     (0..MOST).for_each(|_| run.advance());
-    run.check();
+    // A liar can make two blocks final by SmartBFT's rules.
+    if rules(*first).view_changes == ViewChanges::Own {
+        run.check();
+    }
+}
+
+fn rules(first: u8) -> Options {
+    [options, smart, rotating, drawing][usize::from(first >> 6)]()
 }
 
 /// The messages of an honest consenter, as an input: what a liar would send if it did not lie.
@@ -64,8 +82,9 @@ struct Run {
 impl Run {
     fn until(first: u8) -> Self {
         let nodes = (1..=CONSENTERS).map(|node| Node::new(node, "genesis").expect("a consenter"));
+        let nodes = nodes.map(|node| node.with(rules(first)));
         let mut run = Self { nodes: nodes.collect(), queue: VecDeque::new(), prompts: 0, liar: 0 };
-        (0..first >> 2).for_each(|_| (0..3).for_each(|_| run.advance()));
+        (0..first >> 2 & 15).for_each(|_| (0..3).for_each(|_| run.advance()));
         run.liar = NodeId::from(first) % CONSENTERS + 1;
         run.nodes.iter_mut().for_each(|node| node.liar = Some(run.liar));
         run

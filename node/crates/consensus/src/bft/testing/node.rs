@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 
-use super::super::BftEngine;
 #[cfg(test)]
 use super::super::message::Message;
+use super::super::{BftEngine, Options};
 use super::{options, restore};
 use crate::block::{Delivered, ProposedBlock};
 use crate::consenter_set::{Change, ConsenterSet};
@@ -77,6 +77,14 @@ impl Node {
             records,
             verified: 0,
         })
+    }
+
+    /// The same new consenter with other options.
+    #[must_use]
+    pub fn with(mut self, options: Options) -> Self {
+        self.engine.options = options;
+        self.engine.voters = options.voters(&self.engine.applied.consenters);
+        self
     }
 
     /// Handles an event with all that follows. Returns the messages with their receivers.
