@@ -14,6 +14,8 @@ use support::{BASIC, eventually, node_named};
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::Load;
 
+const SYNCS: &str = "fsync,fdatasync";
+
 /// Clients of the organization whose peer is not hurt.
 async fn load(network: &LocalNetwork) -> Load {
     let load = Load::start(vec![network.gateway(0).unwrap()]);
@@ -38,20 +40,22 @@ async fn survives<Hurt>(network: &LocalNetwork, name: &str, hurt: impl FnOnce() 
     assert!(!node_named(network, name).log().contains("panicked"), "{name} panicked");
 }
 
-/// Lets every sync of a process fail until it is dropped.
-struct FailingSyncs(Child);
+/// Tampers with system calls of a process until it is dropped.
+///
+/// A failpoint that needs no code in the node: `what` is an action of `strace -e inject`.
+struct Injection(Child);
 
-impl FailingSyncs {
-    fn of(network: &LocalNetwork, name: &str) -> FailingSyncs {
+impl Injection {
+    fn of(network: &LocalNetwork, name: &str, calls: &str, what: &str) -> Injection {
         let pid = network.pid(name).unwrap().as_raw_nonzero().to_string();
         let mut strace = Command::new("strace");
-        strace.args(["-qq", "-f", "-o", "/dev/null", "-e", "trace=fsync,fdatasync"]);
-        strace.args(["-e", "inject=fsync,fdatasync:error=EIO", "-p", &pid]);
-        FailingSyncs(strace.stdin(Stdio::null()).spawn().expect("Debian's package strace"))
+        strace.args(["-qq", "-f", "-o", "/dev/null", "-e", &format!("trace={calls}")]);
+        strace.args(["-e", &format!("inject={calls}:{what}"), "-p", &pid]);
+        Injection(strace.stdin(Stdio::null()).spawn().expect("Debian's package strace"))
     }
 }
 
-impl Drop for FailingSyncs {
+impl Drop for Injection {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
@@ -63,7 +67,7 @@ impl Drop for FailingSyncs {
 async fn a_node_whose_disk_does_not_sync_stops_and_comes_back() {
     let network = LocalNetwork::start(BASIC).await.unwrap();
     for name in [leader(&network).await, "peer0.org2"] {
-        survives(&network, name, || FailingSyncs::of(&network, name)).await;
+        survives(&network, name, || Injection::of(&network, name, SYNCS, "error=EIO")).await;
     }
 }
 
@@ -72,7 +76,26 @@ async fn a_node_whose_disk_does_not_sync_stops_and_comes_back() {
 async fn a_bft_leader_whose_disk_does_not_sync_stops_and_comes_back() {
     let network = LocalNetwork::start(BFT).await.unwrap();
     let name = leader(&network).await;
-    survives(&network, name, || FailingSyncs::of(&network, name)).await;
+    survives(&network, name, || Injection::of(&network, name, SYNCS, "error=EIO")).await;
+}
+
+/// A block takes up to three syncs: of the proposal, the signature, and the block itself.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root and packages of Debian: make faults"]
+async fn a_leader_is_killed_at_each_sync_and_when_it_sends() {
+    for manifest in [BASIC, BFT] {
+        let network = LocalNetwork::start(manifest).await.unwrap();
+        let load = load(&network).await;
+        for (calls, nth) in [(SYNCS, 1), (SYNCS, 2), (SYNCS, 3), ("writev", 1), ("writev", 5)] {
+            let name = leader(&network).await;
+            let process = network.state().unwrap().processes[name];
+            let _kill = Injection::of(&network, name, calls, &format!("signal=KILL:when={nth}"));
+            eventually(&format!("{name} is killed"), || async { !process.is_running() }).await;
+            network.up().await.unwrap();
+            load.progress(SOME).await.unwrap();
+        }
+        check(&network, &load.finish().await.unwrap()).await;
+    }
 }
 
 /// A small file system in a folder, until it is dropped.
