@@ -5,6 +5,7 @@ mod common;
 
 use common::{elect, load, settle, stake_chaos};
 use weft_consensus::NodeId;
+use weft_consensus::bft::Options;
 use weft_consensus::bft::testing::{
     self, Bug, Lie, drawing, make_with, seeds, with_bug, with_liars,
 };
@@ -62,7 +63,16 @@ fn a_block_keeps_its_seed() {
 
 /// Everybody knows that it does not lead: its turns cost messages, and no timeout.
 fn check_without_one(lose: fn(&mut World)) {
-    let mut world = world(make_with(drawing()), 5, 0);
+    for seed in 0..5 {
+        check_seed(drawing(), seed, lose);
+        check_seed(testing::rotating(), seed, lose);
+    }
+}
+
+fn check_seed(options: Options, seed: u64, lose: fn(&mut World)) {
+    // No message may have to be repeated.
+    let options = Options { view_change_resend_ms: 2_000, ..options };
+    let mut world = world(make_with(options), seed, 0);
     load(&mut world, 10);
     lose(&mut world);
     world.run(3 * drawing().heartbeat_timeout_ms).unwrap();

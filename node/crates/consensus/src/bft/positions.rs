@@ -163,11 +163,16 @@ impl BftEngine {
             || self.may_be_behind()
     }
 
+    /// Asks where the others are. Those that are one block ahead send it.
+    pub(super) fn ask_for_states(&mut self) {
+        self.broadcast(&Message::State(self.position()));
+        self.broadcast(&Message::StateRequest);
+    }
+
     /// Sends again what may have been lost, and asks where the others are.
     pub(super) fn repeat(&mut self) {
         self.fetch_behind(1);
-        self.broadcast(&Message::State(self.position()));
-        self.broadcast(&Message::StateRequest);
+        self.ask_for_states();
         if self.promises.mute {
             return;
         }

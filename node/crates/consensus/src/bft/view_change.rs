@@ -58,6 +58,7 @@ impl BftEngine {
 
     /// From here on, this node takes part in no view before `view`, and waits for that to begin.
     fn leave(&mut self, view: u64) {
+        let was_deciding = self.options.leaders.take_turns() && !self.round.is_open();
         self.promises.view = view;
         self.promises.entrance = None;
         self.wanted = self.wanted.max(view);
@@ -66,6 +67,9 @@ impl BftEngine {
         if self.is_smart() {
             // A leader of SmartBFT ignores the report of a node that has fewer blocks.
             self.broadcast(&Message::StateRequest);
+        } else if was_deciding {
+            // The others may have decided the block, and another one leads behind it.
+            self.ask_for_states();
         }
         self.report();
         self.replay();
@@ -77,6 +81,8 @@ impl BftEngine {
         self.finishing = None;
         self.next_seed = None;
         self.reports = Reports::default();
+        // Views follow quickly where the turns of a silent node are passed over. No liar causes one.
+        self.served.clear();
     }
 
     /// Begins a report to the next leader, if this node waits for one. The ledger has the last
@@ -148,6 +154,9 @@ impl BftEngine {
                 self.reports.others.insert(from, (signed, false));
                 self.check_report(from);
             }
+        } else if signed.report.sequence > self.applied.index {
+            // It may be this node's turn behind that block.
+            self.keep(from, Message::ViewData(signed));
         }
     }
 
