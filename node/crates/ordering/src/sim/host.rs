@@ -71,6 +71,8 @@ pub struct Host {
     pub censors: bool,
     /// Whether it signs two blocks.
     pub lies: bool,
+    /// Its id in a Raft channel, with the term and the index that it acknowledged last.
+    pub held: Option<(NodeId, (u64, u64))>,
     /// Envelopes that were accepted here in this life and are in no block yet.
     pub holds: BTreeSet<Bytes>,
 }
@@ -90,6 +92,7 @@ impl Host {
             paused: false,
             censors: false,
             lies: false,
+            held: None,
             holds: BTreeSet::new(),
         }
     }

@@ -22,6 +22,7 @@
 //! * **I7** a failed join deletes no existing ledger.
 //! * **I8** every block satisfies the block validation policy, so that peers accept it.
 //! * **I9** nobody is convicted of signing two blocks but a consenter that did so on purpose.
+//! * **I10** a Raft consenter restarts with the term and the log that it acknowledged.
 
 mod bft;
 mod chaos;

@@ -33,14 +33,7 @@ fn sending_before_persisting() {
         first.extend(rest);
         first
     }));
-    let unsafe_ = matches!(
-        failure.violation,
-        Violation::Fork { .. }
-            | Violation::Lost { .. }
-            | Violation::Stopped { .. }
-            | Violation::Foreign { .. }
-    );
-    assert!(unsafe_, "{failure}");
+    assert!(matches!(failure.violation, Violation::Forgot { .. }), "{failure}");
 }
 
 #[test]

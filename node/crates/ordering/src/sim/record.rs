@@ -79,6 +79,14 @@ pub enum Violation {
         /// The id of the other one.
         consenter: u32,
     },
+    /// I10.
+    #[error("host {host} forgot that it acknowledged (term, index) {held:?}")]
+    Forgot {
+        /// The orderer.
+        host: u64,
+        /// Its last acknowledgement.
+        held: (u64, u64),
+    },
     /// I7.
     #[error("a failed join left host {host} with {after} of {before} blocks")]
     Deleted {

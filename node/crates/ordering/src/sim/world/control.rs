@@ -91,6 +91,7 @@ impl World {
     pub fn replace_disk(&mut self, host: u64) {
         self.end(host, Down::NotJoined);
         self.host(host).down = Down::NotJoined;
+        self.host(host).held = None;
         self.host(host).disk.wipe();
     }
 

@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_config::Bundle;
-use weft_consensus::sim::Rng;
 use weft_consensus::sim::net::{Calendar, Cuts, Network};
-use weft_consensus::{Millis, NodeId};
+use weft_consensus::sim::{Promise, Rng};
+use weft_consensus::{Millis, NodeId, Role, raft};
 use weft_msp::ValidAt;
 use weft_protos::common::Block;
 
@@ -407,6 +407,7 @@ impl World {
             Effect::Link(None) => (running.node, running.view) = (None, Default::default()),
             Effect::Link(Some((node, view))) => {
                 (running.node, running.view) = (Some(node), *view);
+                self.check_promises(host);
             }
             Effect::LeaderChanged => self.counts.leader_changes += 1,
             Effect::Load => self.load(host),
@@ -452,6 +453,11 @@ impl World {
         let Some(address) = address_of(running, to) else {
             return running.answers.push_back(Input::Unreachable(to));
         };
+        if let (Kind::Raft, Some(node)) = (self.kind, running.node)
+            && let Some(Promise::Hold { term, index }) = raft::testing::promises(node, to, &message)
+        {
+            self.host(from).held = Some((node, (term, index)));
+        }
         let Some(host) = self.at(&address) else { return };
         let network = self.network;
         if self.cuts.is_cut(from, host) || network.loses(&mut self.rng) {
@@ -465,6 +471,23 @@ impl World {
         for delay in network.copies(&mut self.rng) {
             let message = message.clone();
             self.calendar.after(delay, What::Arrive { from, to: host, message });
+        }
+    }
+
+    /// I10, for an engine that may have just started.
+    fn check_promises(&mut self, host: u64) {
+        let Host { running: Some(running), held: Some((node, held)), .. } =
+            &self.hosts[host as usize]
+        else {
+            return;
+        };
+        let voter = running
+            .core
+            .view()
+            .engine
+            .filter(|it| it.node == *node && it.role != Role::Quarantined);
+        if voter.is_some_and(|voter| (voter.term, voter.last_index) < *held) {
+            self.fail(Violation::Forgot { host, held: *held });
         }
     }
 
