@@ -4,19 +4,19 @@
 use tracing::{info, warn};
 use weft_config::Bundle;
 use weft_config::block::bundle_from_block;
-use weft_consensus::{Applied, NodeId, Spec, Start};
+use weft_consensus::{Applied, Millis, NodeId, Spec, Start};
 
 use super::error::ChainError;
 use super::io::{Effect, Loaded};
-use super::state::{Core, EvictionCheck, Running, Starting};
+use super::state::{Core, Running, Starting};
 use super::stored::consenter_metadata;
 use crate::consenters::{self, ClusterView, Relation};
 use crate::protocol::{self, millis};
 use crate::pull::Ahead;
 use crate::store::LogOwner;
 
-/// Number of election timeouts without a leader after which a node checks whether it was removed,
-/// and the shortest such time in milliseconds.
+/// Number of election timeouts without a leader or a message after which a node checks whether it was
+/// removed, and the shortest such time in milliseconds.
 const SUSPICION: u64 = 3;
 const MIN_SUSPICION: u64 = 1000;
 /// Shortest time between two checks whether a follower has become a consenter, milliseconds.
@@ -183,6 +183,7 @@ impl Core {
             false => Relation::Other,
         };
         self.engine = Some(Running { engine, protocol, recorded: false, relation });
+        self.eviction.heard = self.now.at;
         self.configure_pool();
         self.hold_kept();
         self.update_links();
@@ -240,21 +241,35 @@ impl Core {
     /// does not accept messages from consenters whose certificates were changed meanwhile. The
     /// blocks of other orderers show both (Fabric: `orderer/consensus/etcdraft/eviction.go`).
     pub(super) fn check_eviction_if_due(&mut self) {
-        let Some(running) = &self.engine else { return };
-        let Some(since) = running.engine.status().leaderless_since else { return };
-        let suspicion = self.election_timeout().saturating_mul(SUSPICION).max(MIN_SUSPICION);
-        let early = self.now.at.since(since) < suspicion || self.now.at < self.eviction.next;
-        if early || self.eviction.pending {
+        if self.next_eviction_check().is_none_or(|at| self.now.at < at) {
             return;
         }
-        self.eviction = EvictionCheck { pending: true, next: self.now.at.plus(suspicion) };
+        (self.eviction.pending, self.eviction.next) = (true, self.now.at.plus(self.suspicion()));
         let (from, trusted) = (self.chain_end(), self.published.clone());
         self.effects.push(Effect::CheckEviction { from, trusted });
     }
 
+    pub(super) fn next_eviction_check(&self) -> Option<Millis> {
+        self.lost_at().filter(|_| !self.eviction.pending).map(|at| at.max(self.eviction.next))
+    }
+
+    /// From when on this consenter counts as out of contact, unless something happens. A BFT node keeps
+    /// its leader until a quorum replaces that one, so silence counts as well.
+    fn lost_at(&self) -> Option<Millis> {
+        let status = self.engine.as_ref()?.engine.status();
+        let heard = (status.consenters.len() > 1).then_some(self.eviction.heard);
+        let since = status.leaderless_since.into_iter().chain(heard).min()?;
+        Some(since.plus(self.suspicion()))
+    }
+
+    fn suspicion(&self) -> u64 {
+        self.election_timeout().saturating_mul(SUSPICION).max(MIN_SUSPICION)
+    }
+
     pub(super) fn handle_eviction_check(&mut self, ahead: Option<Ahead>) {
         self.eviction.pending = false;
-        let (Some(node), None, Some(ahead)) = (self.node(), self.leader, ahead) else { return };
+        let lost = self.leader.is_none() || self.lost_at().is_some_and(|at| at <= self.now.at);
+        let (Some(node), true, Some(ahead)) = (self.node(), lost, ahead) else { return };
         let Ahead { newest, bundle } = ahead;
         let Ok(metadata) = consenter_metadata(&newest) else { return };
         let Ok(applied) = consenters::applied(&bundle, &metadata, 0) else { return };

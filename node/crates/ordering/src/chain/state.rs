@@ -62,6 +62,8 @@ pub(super) enum Starting {
 pub(super) struct EvictionCheck {
     pub pending: bool,
     pub next: Millis,
+    /// When another consenter sent its last message, or the engine started.
+    pub heard: Millis,
 }
 
 /// One channel.
@@ -166,7 +168,7 @@ impl Core {
             reconsider: true,
             next_role_check: now.at,
             starting: None,
-            eviction: EvictionCheck { pending: false, next: now.at },
+            eviction: EvictionCheck { pending: false, next: now.at, heard: now.at },
             later: None,
             linked: None,
             view: ClusterView::default(),
@@ -197,6 +199,7 @@ impl Core {
         match input {
             Input::Time => self.handle_time()?,
             Input::Message { from, message } => {
+                self.eviction.heard = now.at;
                 self.hear(from, &message);
                 self.receive(Event::Message { from, message })?;
             }
@@ -266,7 +269,11 @@ impl Core {
         let custody = self.custody.wakeup(self.now.at, self.leads_or_follows());
         let pool = self.pool.as_ref().and_then(Pool::wakeup);
         let expulsion = self.accused().map(|_| self.next_expulsion);
-        [engine, batch, self.stopping, role, custody, pool, expulsion].into_iter().flatten().min()
+        let eviction = self.next_eviction_check();
+        [engine, batch, self.stopping, role, custody, pool, expulsion, eviction]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Whether the core accepts [`Input::Submit`]. Envelopes stay in the queue, where they count,

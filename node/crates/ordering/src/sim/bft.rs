@@ -172,6 +172,27 @@ fn the_last_founder_has_no_vote_with_an_empty_disk() {
     }
 }
 
+/// The others neither send it anything nor accept its messages, and it has a leader all the time.
+#[test]
+fn a_consenter_that_is_removed_notices_it_and_follows() {
+    for (kind, removed, away) in
+        [(Kind::Bft, 0, true), (Kind::Bft, 3, true), (Kind::Stake, 2, false)]
+    {
+        let mut world = led_as(kind, 4);
+        if away {
+            world.crash(removed);
+        }
+        let (bundle, node) = (world.config.1.clone(), world.host(removed).node.clone());
+        let remove = |config: &mut _| fixture::change_bft_consenter(&bundle, config, &node, false);
+        assert!(world.broadcast(1, fixture::update(&bundle, remove), Class::ConfigUpdate));
+        world.run(3_000).unwrap();
+        world.start(removed);
+        world.transact(1);
+        world.run(10_000).unwrap();
+        assert_eq!(transactions(&world, removed), 2, "{kind:?}, host {removed}");
+    }
+}
+
 fn change_voting(world: &mut World, voting: Voting) {
     let bundle = world.config.1.clone();
     let update = fixture::update(&bundle, |config| fixture::change_voting(&bundle, config, voting));
