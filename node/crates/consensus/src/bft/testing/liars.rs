@@ -102,6 +102,9 @@ struct Liar {
     now: Millis,
     /// Messages that it sent.
     sent: Vec<Message>,
+    /// When it sent one of them again. Once a millisecond at most: every answer is an occasion for the
+    /// next, and a simulated network carries any number.
+    replayed: Millis,
     /// Reports that it received as the next leader.
     reports: Vec<SignedReport>,
     /// What it voted for.
@@ -116,7 +119,7 @@ impl Liar {
         let engine = restore(options, spec)?;
         let (sent, reports, extra) = (Vec::new(), Vec::new(), Vec::new());
         let voted = BTreeSet::new();
-        Ok(Self { engine, twin: None, lies, rng, now, sent, reports, voted, extra })
+        Ok(Self { engine, twin: None, lies, rng, now, sent, replayed: now, reports, voted, extra })
     }
 
     fn does(&self, lie: Lie) -> bool {
@@ -441,7 +444,9 @@ impl Engine for Liar {
                 }
             }
         }
-        if self.does(Lie::Replay) && !self.sent.is_empty() && self.chance(20) {
+        let may_replay = !self.sent.is_empty() && self.replayed < self.now;
+        if self.does(Lie::Replay) && may_replay && self.chance(20) {
+            self.replayed = self.now;
             let at = self.rng.range(0, self.sent.len() as u64) as usize;
             self.extra.push(self.sent[at].clone());
         }
