@@ -5,8 +5,8 @@ use super::violation::Violation;
 use crate::error::{EngineError, MessageError, Severity};
 use crate::units::NodeId;
 
-/// Checks an engine's error. It may refuse answers to requests of an earlier process, and messages of
-/// liars and of removed nodes.
+/// Checks an engine's error. It may refuse answers to requests of an earlier process, messages of liars
+/// and of removed nodes, and everything after its own removal.
 pub fn check(
     node: NodeId,
     error: &EngineError,
@@ -17,7 +17,7 @@ pub fn check(
         EngineError::BadMessage { from, reason } => {
             matches!(reason, MessageError::UnknownSender) || is_liar(*from)
         }
-        EngineError::CatchUpMismatch { .. } => true,
+        EngineError::CatchUpMismatch { .. } | EngineError::Evicted { .. } => true,
         other => other.severity() == Severity::Retry,
     };
     if rightly { Ok(()) } else { Err(Violation::Refused { node, error: format!("{error:?}") }) }
