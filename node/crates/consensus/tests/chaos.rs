@@ -47,6 +47,12 @@ fn bft_with_rotating_leaders_survives_every_seed() {
     survive(rotating_chaos, 20);
 }
 
+/// A former leader that entered a later view by a block sent the beginning of its own view again.
+#[test]
+fn a_seed_that_failed_in_a_campaign() {
+    explore(&smart_chaos(), 763).unwrap();
+}
+
 fn survive(chaos: fn() -> Chaos, count: u64) {
     let reports = seeds::explore(count, |seed| explore(&chaos(), seed));
     let many = reports.len() as u64 >= count;

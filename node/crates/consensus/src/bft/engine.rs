@@ -298,6 +298,7 @@ impl BftEngine {
         let unsure = promises.entrance.is_none() || smart;
         if slot.view > promises.view || slot.view == promises.view && unsure {
             let first = if slot.sequence == 0 { 1 } else { slot.sequence - decisions };
+            self.reports.begun.take_if(|_| slot.view > promises.view);
             promises.view = slot.view;
             promises.entrance = Some(Entrance { first, bound: None });
             self.wanted = self.wanted.max(slot.view);
