@@ -1,5 +1,5 @@
 //! Networks whose orderers may lie: with equal votes, and with votes weighted by stake. One of four
-//! orderers loses its volume, later another one lies, and transactions go on.
+//! orderers loses its volume, later another one lies, and transactions go on. Solo survives neither.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use anyhow::Context as _;
@@ -12,6 +12,7 @@ use weft_e2e::cluster::{Fixture, Namespace, tools};
 use weft_objects::names::{Group, annotation, port};
 use weft_types::ChannelId;
 
+const SOLO: &str = include_str!("../../examples/solo-network.yaml");
 const BFT: &str = include_str!("../../examples/bft-network.yaml");
 const STAKE: &str = include_str!("../../examples/stake-network.yaml");
 const ORGS: [&str; 2] = ["org1", "org2"];
@@ -31,22 +32,34 @@ async fn stakes_survive_a_lost_volume_and_a_liar() {
     survives("stake", STAKE).await;
 }
 
-async fn survives(network: &str, example: &str) {
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn solo_orders() {
+    submit(&start("solo", SOLO).await).await;
+}
+
+async fn start(network: &str, example: &str) -> Namespace {
     // A cluster runs contracts from images.
     let manifest = example.replace("command: [asset-contract]", "image: asset-contract:0.1.0");
-    let Fixture { namespace, .. } = Fixture::own(network, &manifest).await.unwrap();
+    Fixture::own(network, &manifest).await.unwrap().namespace
+}
+
+/// One transaction of Fabric's own client.
+async fn submit(namespace: &Namespace) {
     let service = Group::Organization("org1".to_owned()).service();
     let address = namespace.forward(Target::Service(service, port::PEER)).await.unwrap();
-    let submit = async || {
-        let peer = address.replace("127.0.0.1", "localhost");
-        namespace.submit_by_fabric_client("org1", &peer, "", CHANNEL).await.unwrap();
-    };
-    submit().await;
+    let peer = address.replace("127.0.0.1", "localhost");
+    namespace.submit_by_fabric_client("org1", &peer, "", CHANNEL).await.unwrap();
+}
+
+async fn survives(network: &str, example: &str) {
+    let namespace = start(network, example).await;
+    submit(&namespace).await;
     let load = ClusterLoad::start(&namespace, &ORGS, CHANNEL).await.unwrap();
     loses_its_volume(&namespace, network, &load).await;
     lies(&namespace, network, &load).await;
     changes_its_type(&namespace, network, &load).await;
-    submit().await;
+    submit(&namespace).await;
     load.finish(&PEERS).await.unwrap();
 }
 
