@@ -47,9 +47,9 @@ fn bft_with_rotating_leaders_survives_every_seed() {
     survive(rotating_chaos, 20);
 }
 
-/// A former leader that entered a later view by a block sent the beginning of its own view again.
+/// In this seed a former leader enters a later view by a block.
 #[test]
-fn a_seed_that_failed_in_a_campaign() {
+fn a_former_leader_does_not_begin_its_old_view_again() {
     explore(&smart_chaos(), 763).unwrap();
 }
 
