@@ -1,5 +1,6 @@
 //! The folder of a database: detects an existing one and creates a new one.
 
+use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
@@ -91,4 +92,20 @@ pub(crate) fn check_logs(path: &Path) -> Result<(), KvError> {
         }
     }
     Ok(())
+}
+
+/// Checks that no table is missing. RocksDB opens only a few at first, and would miss the others
+/// when they are read, perhaps years later.
+pub(crate) fn check_tables(path: &Path, db: &DB) -> Result<(), KvError> {
+    let tables = || -> Result<BTreeSet<PathBuf>, KvError> {
+        let live = db.live_files().map_err(|source| error::open(path, source))?;
+        Ok(live.iter().map(|table| path.join(table.name.trim_start_matches('/'))).collect())
+    };
+    let mut absent = tables()?;
+    absent.retain(|table| !table.exists());
+    // A compaction may have replaced some of them meanwhile.
+    match absent.intersection(&tables()?).next() {
+        Some(table) => Err(KvError::Corrupt { what: format!("{} is missing", table.display()) }),
+        None => Ok(()),
+    }
 }

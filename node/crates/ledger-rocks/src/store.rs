@@ -69,6 +69,7 @@ impl RocksKv {
         let record = Synced::open(path).map_err(|source| error::record(path, source))?;
         let db = DB::open_cf_descriptors(&options.database(Absent::Refuse), path, families)
             .map_err(|source| error::open(path, source))?;
+        folder::check_tables(path, &db)?;
         let synced = check_synced(path, &db, record)?;
         let database = Arc::new(Database { db });
         Ok(Arc::new(Self { database, synced, stopped: RwLock::new(None) }))

@@ -167,14 +167,15 @@ fn a_flipped_bit_in_a_header_loses_nothing_synced_in_silence() {
 
 /// Small buffers give several logs, tables and blobs.
 fn with_several_logs() -> TempDir {
-    let (work, left) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let work = TempDir::new().unwrap();
     let options = RocksOptions { write_buffer_bytes: 256 * 1024, ..RocksOptions::default() };
     let kv = RocksKv::open(work.path(), COLUMNS, options).unwrap();
     for number in 1..=250 {
         write(&*kv, number, Durability::Synced).unwrap();
     }
-    copy(work.path(), left.path());
-    left
+    // Closing keeps the logs, and ends the compactions that would change files under a copy.
+    drop(kv);
+    work
 }
 
 /// The end of a log that is not the newest one: what is behind it must not hide its loss.
@@ -259,6 +260,31 @@ fn a_missing_file_is_detected() {
         }
     }
     assert!(tried.iter().all(|count| *count > 1), "{tried:?}");
+}
+
+/// With few files open, RocksDB itself looks at hardly any table when it opens a store.
+#[test]
+fn a_missing_table_is_detected_among_many() {
+    let names_of_columns = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"];
+    let columns = names_of_columns.map(Column::new);
+    let options = || RocksOptions { open_files: 20, ..RocksOptions::default() };
+    let open = |dir: &TempDir| RocksKv::open(dir.path(), &columns, options());
+    let (whole, mut batch) = (TempDir::new().unwrap(), Batch::new());
+    for column in columns {
+        batch.put(column, "key", "value");
+    }
+    open(&whole).unwrap().write(batch, Durability::Synced).unwrap();
+    // Opening brings the log into tables.
+    drop(open(&whole).unwrap());
+    let mut tables = names(whole.path());
+    tables.retain(|name| name.ends_with(".sst"));
+    assert!(tables.len() >= columns.len(), "{tables:?}");
+    for table in tables {
+        let without = TempDir::new().unwrap();
+        copy(whole.path(), without.path());
+        fs::remove_file(without.path().join(&table)).unwrap();
+        assert!(open(&without).is_err_and(|error| error.is_corruption()), "{table}");
+    }
 }
 
 #[test]
