@@ -167,6 +167,12 @@ pub enum Event {
         /// The end of the ledger, which has the requested height.
         applied: Applied,
     },
+    /// The orderer has verified a longer chain with other consenters: after [`Action::LookAhead`], or
+    /// after a time without a leader. Ignored by engines that take a leader's word for it.
+    Outdated {
+        /// The number of blocks in that chain.
+        height: u64,
+    },
     /// The transport failed to send to this node (connection lost, queue full).
     Unreachable {
         /// The unreachable node.
@@ -255,11 +261,15 @@ pub enum Action {
     /// [`Event::CaughtUp`]. The engine delivers nothing until then. A later request replaces an
     /// earlier one and has a greater height; it is repeated after a restart.
     CatchUp {
-        /// The nodes that should have the blocks, best first.
+        /// The nodes that should have the blocks, best first; none if any may have them.
         from: Vec<NodeId>,
         /// The number of blocks that the ledger has to hold.
         height: u64,
     },
+    /// Consenters claim to be ahead, but too few to be believed: the rest may have been removed since.
+    /// Verify their blocks, and report [`Event::Outdated`] if so. Repeated while the doubt lasts, so
+    /// it may be dropped.
+    LookAhead,
     /// This node follows another leader than before.
     LeaderChanged {
         /// The leader, if known.

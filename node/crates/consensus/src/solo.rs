@@ -74,6 +74,7 @@ impl Engine for SoloEngine {
             Event::Tick
             | Event::Unreachable { .. }
             | Event::TransferLeadership { .. }
+            | Event::Outdated { .. }
             | Event::Suspected { .. } => Ok(()),
             Event::Propose(entry) => self.propose(entry),
             Event::Message { from, .. } => {

@@ -53,6 +53,12 @@ fn a_former_leader_does_not_begin_its_old_view_again() {
     explore(&smart_chaos(), 763).unwrap();
 }
 
+/// In this seed five consenters shrink to two while one of the two is away.
+#[test]
+fn a_consenter_catches_up_with_the_last_one_that_it_knows() {
+    explore(&rotating_chaos(), 481).unwrap();
+}
+
 fn survive(chaos: fn() -> Chaos, count: u64) {
     let reports = seeds::explore(count, |seed| explore(&chaos(), seed));
     let many = reports.len() as u64 >= count;

@@ -447,6 +447,10 @@ impl Engine for BftEngine {
                 .receive_message(from, message)
                 .map_err(|reason| EngineError::BadMessage { from, reason }),
             Event::CaughtUp { applied } => self.caught_up(applied),
+            Event::Outdated { height } => {
+                self.fetch_verified(height);
+                Ok(())
+            }
             Event::TransferLeadership { .. } => {
                 if self.leads() {
                     self.complain("it resigns");

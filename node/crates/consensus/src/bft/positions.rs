@@ -152,14 +152,26 @@ impl BftEngine {
         self.actions.push(Action::CatchUp { from, height });
     }
 
+    /// Fetches a chain that the orderer has verified, but for its last block: a liar may be alone with
+    /// that one, and withhold it.
+    pub(super) fn fetch_verified(&mut self, height: u64) {
+        let height = height.saturating_sub(1);
+        if height > self.catch_up.unwrap_or(self.applied.height) {
+            self.catch_up = Some(height);
+            self.actions.push(Action::CatchUp { from: Vec::new(), height });
+        }
+    }
+
+    /// Whether any consenter claims a greater number.
+    fn is_exceeded(&self, here: u64, numbers: &BTreeMap<NodeId, u64>) -> bool {
+        numbers.iter().any(|(node, number)| *number > here && self.voters.contains(*node))
+    }
+
     /// Whether any consenter claims to be ahead.
     pub(super) fn is_behind(&self) -> bool {
-        let ahead = |numbers: &BTreeMap<NodeId, u64>, here: u64| {
-            numbers.iter().any(|(node, number)| *number > here && self.voters.contains(*node))
-        };
         self.wanted > self.promises.view
-            || ahead(&self.views, self.promises.view)
-            || ahead(&self.sequences, self.applied.index)
+            || self.is_exceeded(self.promises.view, &self.views)
+            || self.is_exceeded(self.applied.index, &self.sequences)
             || self.may_be_behind()
     }
 
@@ -172,6 +184,9 @@ impl BftEngine {
     /// Sends again what may have been lost, and asks where the others are.
     pub(super) fn repeat(&mut self) {
         self.fetch_behind(1);
+        if self.catch_up.is_none() && self.is_exceeded(self.applied.index + 1, &self.sequences) {
+            self.actions.push(Action::LookAhead);
+        }
         self.ask_for_states();
         if self.promises.mute {
             return;

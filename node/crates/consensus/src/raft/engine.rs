@@ -139,7 +139,7 @@ impl RaftEngine {
                 Ok(())
             }
             Event::TransferLeadership { to } => self.transfer(to),
-            Event::Suspected { .. } => Ok(()),
+            Event::Suspected { .. } | Event::Outdated { .. } => Ok(()),
             answer => Err(answer.unsolicited()),
         }
     }

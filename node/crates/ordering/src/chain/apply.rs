@@ -22,7 +22,7 @@ use crate::consenters;
 use crate::pull::{ChainEnd, Pulled};
 use crate::store::LogOwner;
 
-fn number_of(block: &Block) -> BlockNumber {
+pub(super) fn number_of(block: &Block) -> BlockNumber {
     block.header.as_ref().map_or(0, |header| header.number)
 }
 
@@ -46,6 +46,7 @@ impl Core {
             Action::Send { to, message } => self.effects.push(Effect::Send { to, message }),
             Action::Deliver(delivered) => self.write(delivered)?,
             Action::CatchUp { height, .. } => self.catch_up(height)?,
+            Action::LookAhead => self.look_ahead(),
             Action::LeaderChanged { leader, term } => self.leader_changed(leader, term),
             Action::Leading { term } => {
                 if self.led.replace(term) != Some(term) {

@@ -4,8 +4,9 @@
 use tracing::{info, warn};
 use weft_config::Bundle;
 use weft_config::block::bundle_from_block;
-use weft_consensus::{Applied, Millis, NodeId, Spec, Start};
+use weft_consensus::{Applied, Event, Millis, NodeId, Spec, Start};
 
+use super::apply::number_of;
 use super::error::ChainError;
 use super::io::{Effect, Loaded};
 use super::state::{Core, Running, Starting};
@@ -241,7 +242,14 @@ impl Core {
     /// does not accept messages from consenters whose certificates were changed meanwhile. The
     /// blocks of other orderers show both (Fabric: `orderer/consensus/etcdraft/eviction.go`).
     pub(super) fn check_eviction_if_due(&mut self) {
-        if self.next_eviction_check().is_none_or(|at| self.now.at < at) {
+        if self.next_eviction_check().is_some_and(|at| at <= self.now.at) {
+            self.look_ahead();
+        }
+    }
+
+    /// Verifies the blocks that other orderers have beyond this chain, unless that was just done.
+    pub(super) fn look_ahead(&mut self) {
+        if self.eviction.pending || self.now.at < self.eviction.next {
             return;
         }
         (self.eviction.pending, self.eviction.next) = (true, self.now.at.plus(self.suspicion()));
@@ -266,20 +274,27 @@ impl Core {
         self.election_timeout().saturating_mul(SUSPICION).max(MIN_SUSPICION)
     }
 
-    pub(super) fn handle_eviction_check(&mut self, ahead: Option<Ahead>) {
+    pub(super) fn handle_eviction_check(&mut self, ahead: Option<Ahead>) -> Result<(), ChainError> {
         self.eviction.pending = false;
         let lost = self.leader.is_none() || self.lost_at().is_some_and(|at| at <= self.now.at);
-        let (Some(node), true, Some(ahead)) = (self.node(), lost, ahead) else { return };
-        let Ahead { newest, bundle } = ahead;
-        let Ok(metadata) = consenter_metadata(&newest) else { return };
-        let Ok(applied) = consenters::applied(&bundle, &metadata, 0) else { return };
+        let (Some(node), Some(Ahead { newest, bundle })) = (self.node(), ahead) else {
+            return Ok(());
+        };
+        let Ok(metadata) = consenter_metadata(&newest) else { return Ok(()) };
+        let height = number_of(&newest) + 1;
+        let Ok(applied) = consenters::applied(&bundle, &metadata, height) else { return Ok(()) };
         let changed =
             self.engine.as_ref().map(|running| running.protocol.engine()) != engine_of(&bundle);
         if applied.consenters.contains(node) && !changed {
             // Not removed, but the present leader may have another certificate.
             let view = ClusterView::new(&bundle, &applied.consenters);
             self.later = Some((bundle.sequence(), view));
-            return self.update_links();
+            self.update_links();
+            let same = self.linked.as_ref().is_some_and(|(known, _)| *known == applied.consenters);
+            return if same { Ok(()) } else { self.receive(Event::Outdated { height }) };
+        }
+        if !lost {
+            return Ok(());
         }
         info!(channel = %self.channel, changed, "the others went on while this node was out of contact");
         // As after a join with this block: the chain up to it still has to be fetched.
@@ -287,6 +302,7 @@ impl Core {
         self.join_block = Some(newest);
         self.onboards_as = Relation::Follower;
         self.leave_cluster();
+        Ok(())
     }
 
     /// This node's role; while it fetches blocks, its role by the join block.

@@ -213,7 +213,7 @@ impl Core {
             Input::Probed { ahead } => self.probed(ahead)?,
             Input::Pulled(ticket, pulled) => self.pulled(ticket, pulled)?,
             Input::PullEnded(ticket) => self.pull_ended(ticket)?,
-            Input::EvictionChecked(newest) => self.handle_eviction_check(newest),
+            Input::EvictionChecked(newest) => self.handle_eviction_check(newest)?,
             Input::Answered(ticket, answer) => self.answered(ticket, answer),
             Input::Reprocessed(submit, result) => self.reprocessed(submit, result),
             Input::Signed(ticket, signature) => {

@@ -193,6 +193,26 @@ fn a_consenter_that_is_removed_notices_it_and_follows() {
     }
 }
 
+/// One of the four that it knew is not enough to be believed; the blocks are.
+#[test]
+fn a_consenter_that_was_away_catches_up_with_the_last_one_that_it_knows() {
+    let mut world = led(4);
+    world.crash(3);
+    for removed in [2, 1] {
+        let (bundle, node) = (world.config.1.clone(), world.host(removed).node.clone());
+        let remove = |config: &mut _| fixture::change_bft_consenter(&bundle, config, &node, false);
+        assert!(world.broadcast(0, fixture::update(&bundle, remove), Class::ConfigUpdate));
+        world.run(3_000).unwrap();
+        assert_eq!(world.config.1.sequence(), bundle.sequence() + 1);
+        world.crash(removed);
+    }
+    world.start(3);
+    world.run(20_000).unwrap();
+    world.transact(0);
+    world.run(10_000).unwrap();
+    assert_eq!(transactions(&world, 3), 3);
+}
+
 fn change_voting(world: &mut World, voting: Voting) {
     let bundle = world.config.1.clone();
     let update = fixture::update(&bundle, |config| fixture::change_voting(&bundle, config, voting));

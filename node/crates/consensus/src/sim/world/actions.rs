@@ -71,6 +71,7 @@ impl World {
                 self.counts.catch_ups += 1;
                 self.begin_fetch(id, from, height);
             }
+            Action::LookAhead => self.look_ahead(id),
             Action::LeaderChanged { .. } => self.counts.leader_changes += 1,
             Action::Evicted => {
                 self.counts.evictions += 1;

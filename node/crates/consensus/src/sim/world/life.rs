@@ -9,6 +9,25 @@ use crate::sim::invariants::Violation;
 use crate::units::NodeId;
 
 impl World {
+    /// Tells a node of the longest chain in its reach, if that has other consenters.
+    pub(super) fn look_ahead(&mut self, id: NodeId) {
+        let sources = self.nodes.iter().filter(|(source, _)| self.has_more_for(**source, id));
+        let longest =
+            sources.filter_map(|(_, node)| node.disk.applied()).max_by_key(|end| end.height);
+        if let (Some(longest), Some(node)) = (longest, self.nodes.get_mut(&id))
+            && node.disk.applied().is_some_and(|own| own.consenters != longest.consenters)
+        {
+            node.inbox.push_back(Event::Outdated { height: longest.height });
+        }
+    }
+
+    fn has_more_for(&self, source: NodeId, id: NodeId) -> bool {
+        self.nodes.get(&source).is_some_and(|node| node.engine.is_some())
+            && !self.is_liar(source)
+            && self.cuts.are_linked(source, id)
+            && self.height_of(source) > self.height_of(id)
+    }
+
     pub(super) fn begin_fetch(&mut self, id: NodeId, from: Vec<NodeId>, height: u64) {
         if let Some(node) = self.nodes.get_mut(&id) {
             node.fetch = Some((from, height));
@@ -23,12 +42,8 @@ impl World {
         let Some(node) = self.nodes.get(&id) else { return };
         let (life, height) = (node.life, node.disk.height());
         let Some((from, target)) = node.fetch.clone() else { return };
-        let source = from.iter().find(|source| {
-            let up = self.nodes.get(source).is_some_and(|n| n.engine.is_some());
-            up && !self.is_liar(**source)
-                && self.cuts.are_linked(**source, id)
-                && self.height_of(**source) > height
-        });
+        let from = if from.is_empty() { self.ids() } else { from };
+        let source = from.iter().find(|source| self.has_more_for(**source, id));
         let blocks: Vec<Delivered> = match source.and_then(|source| self.nodes.get(source)) {
             Some(source) => source.disk.ledger().iter().skip(height as usize).cloned().collect(),
             None => Vec::new(),
