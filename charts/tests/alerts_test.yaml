@@ -63,6 +63,8 @@ tests:
       - {series: 'weft_operator_certificate_lifetime_seconds{namespace="n", name="past", certificate="signing"}', values: '7776000x60'}
       - {series: 'weft_operator_certificate_expiry_seconds{namespace="n", name="org1-ca", certificate="ca"}', values: '8640000x60'}
       - {series: 'weft_operator_certificate_lifetime_seconds{namespace="n", name="org1-ca", certificate="ca"}', values: '315360000x60'}
+      - {series: 'weft_operator_certificate_expiry_seconds{namespace="n", name="org1-ca", certificate="ca-root"}', values: '8640000x60'}
+      - {series: 'weft_operator_certificate_lifetime_seconds{namespace="n", name="org1-ca", certificate="ca-root"}', values: '315360000x60'}
       - {series: 'weft_identity_refused{job="weft-node", namespace="n", network="demo", organization="org1", node="near"}', values: '1x60'}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
@@ -72,6 +74,7 @@ tests:
           - {labels: 'ALERTS{alertname="CertificateExpiringSoon", alertstate="firing", severity="warning", namespace="n", name="minutes", certificate="tls"}', value: 1}
           - {labels: 'ALERTS{alertname="CertificateExpired", alertstate="firing", severity="critical", namespace="n", name="past", certificate="signing"}', value: 1}
           - {labels: 'ALERTS{alertname="CaExpiringSoon", alertstate="firing", severity="warning", namespace="n", name="org1-ca", certificate="ca"}', value: 1}
+          - {labels: 'ALERTS{alertname="CaExpiringSoon", alertstate="firing", severity="warning", namespace="n", name="org1-ca", certificate="ca-root"}', value: 1}
           - {labels: 'ALERTS{alertname="IdentityRefused", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", node="near"}', value: 1}
 
   - name: nodes without a pod are not scraped, and count as down

@@ -14,6 +14,7 @@
 pub mod cluster;
 pub mod load;
 mod network;
+pub mod page;
 pub mod proxy;
 
-pub use network::LocalNetwork;
+pub use network::{LocalNetwork, connection, programs};

@@ -1,12 +1,14 @@
 //! Transactions without end, and a record of those that were acknowledged.
 
+use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::sync::Mutex;
 use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::{bail, ensure};
+use futures::future::{FutureExt, try_join, try_join_all};
 use futures::stream::{self, StreamExt, TryStreamExt};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
@@ -114,9 +116,7 @@ async fn client(shared: Arc<Shared>, gateways: Vec<Gateway>, index: usize, pause
     while !shared.stop.load(Ordering::Relaxed) {
         let key = format!("load-{}", shared.next.fetch_add(1, Ordering::Relaxed));
         let gateway = &gateways[turn % gateways.len()];
-        let call = Call::new("asset", "Put", [key.clone(), key.clone()]);
-        let outcome = tokio::time::timeout(Duration::from_secs(15), gateway.submit(call)).await;
-        if matches!(outcome, Ok(Ok(_))) {
+        if put(gateway, &key).await.is_ok() {
             shared.lock().push(key);
             sleep(pause).await;
         } else {
@@ -124,6 +124,66 @@ async fn client(shared: Arc<Shared>, gateways: Vec<Gateway>, index: usize, pause
             sleep(Duration::from_millis(20)).await;
         }
     }
+}
+
+/// Clients as an application has them: each repeats a write until it is acknowledged, and after a
+/// failure reads its identity and the roots of TLS anew.
+pub struct Persistent;
+
+/// What became of the writes of [`Persistent`] clients.
+#[derive(Debug, Default)]
+pub struct Written {
+    /// The keys. All were acknowledged.
+    pub keys: Vec<String>,
+    /// Calls that failed and were repeated.
+    pub retries: usize,
+    /// The longest time that a write took, with its retries.
+    pub slowest: Duration,
+}
+
+impl Persistent {
+    /// Writes for as long as `work` takes. `connect` gives the client with a number its Gateway.
+    ///
+    /// # Errors
+    /// When a write is not acknowledged in spite of retries.
+    pub async fn during<T>(
+        pace: Pace,
+        connect: impl AsyncFn(usize) -> anyhow::Result<Gateway>,
+        work: impl Future<Output = T>,
+    ) -> anyhow::Result<(T, Written)> {
+        let (done, written) = (Cell::new(false), RefCell::new(Written::default()));
+        let client = async |index: usize| {
+            let mut gateway = connect(index).await?;
+            for count in (0u64..).take_while(|_| !done.get()) {
+                let (key, began) = (format!("persistent-{index}-{count}"), Instant::now());
+                while let Err(error) = put(&gateway, &key).await {
+                    ensure!(began.elapsed() < PATIENCE, "{key} is not committed: {error:#}");
+                    written.borrow_mut().retries += 1;
+                    sleep(Duration::from_millis(200)).await;
+                    gateway = connect(index).await.unwrap_or(gateway);
+                }
+                written.borrow_mut().add(key, began.elapsed());
+                sleep(pace.pause).await;
+            }
+            Ok(())
+        };
+        let work = work.inspect(|_| done.set(true)).map(Ok);
+        let (outcome, _) = try_join(work, try_join_all((0..pace.clients).map(client))).await?;
+        Ok((outcome, written.into_inner()))
+    }
+}
+
+impl Written {
+    fn add(&mut self, key: String, took: Duration) {
+        self.keys.push(key);
+        self.slowest = self.slowest.max(took);
+    }
+}
+
+async fn put(gateway: &Gateway, key: &str) -> anyhow::Result<()> {
+    let call = Call::new("asset", "Put", [key, key]);
+    tokio::time::timeout(Duration::from_secs(15), gateway.submit(call)).await??;
+    Ok(())
 }
 
 /// Checks that every key is there with its value, as one peer sees it.

@@ -5,20 +5,13 @@
 
 mod support;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use support::faults::{SOME, check, is_channel, leader};
+use support::faults::{SOME, check, faketime, is_channel, leader};
 use support::{BASIC, Node, eventually, http, node_named, now, spawn};
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::Load;
 use weft_types::Timestamp;
-
-/// The library that is loaded before the C library's clock.
-fn library() -> PathBuf {
-    let folders = std::fs::read_dir("/usr/lib").unwrap().flatten();
-    let mut libraries = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
-    libraries.find(|path| path.is_file()).expect("Debian's package libfaketime")
-}
 
 /// Sets how far the clock is from the true one, as faketime(1) has it.
 fn set(clock: &Path, offset: &str) {
@@ -43,7 +36,7 @@ async fn is_ahead(network: &LocalNetwork, node: &Node, hours: i64) -> bool {
 #[ignore = "needs root and packages of Debian: make faults"]
 async fn commits_go_on_when_a_clock_jumps() {
     let network = LocalNetwork::start(BASIC).await.unwrap();
-    let library = library().display().to_string();
+    let library = faketime().display().to_string();
     for name in [leader(&network).await, "peer0.org2"] {
         let node = node_named(&network, name);
         let clock = node.folder.join("clock");

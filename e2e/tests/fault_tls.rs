@@ -395,3 +395,26 @@ async fn a_peer_obeys_its_own_administrators_only() {
     let error = own.install(package).await.unwrap_err().to_string();
     assert!(!error.contains("access denied"), "its own may, but this is no package: {error}");
 }
+
+/// The participation API knows no channel's lists.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_administrator_who_is_revoked_in_the_msp_folder_manages_no_channel() {
+    let network = LocalNetwork::start(&BASIC.replace("replicas: 3", "replicas: 1")).await.unwrap();
+    network.kill("orderer0").await.unwrap();
+    let (node, ca) =
+        (node_named(&network, "orderer0"), authority(&network, ORDERING, RootUse::Tls));
+    let _child = spawn(&node, &[("WEFT_TLS_RELOAD_INTERVAL", "200ms")]);
+    let admin = user_tls(&network, ORDERING, "admin");
+    let serial = Certificate::from_der(&admin.chain()[0]).unwrap().serial().to_vec();
+    let client = http(&network, &node, Some(admin));
+    let url = format!("https://{}/participation/v1/channels", node.extra);
+    eventually("the node serves", async || client.get(&url).await.is_ok()).await;
+    let revoked = [RevokedCertificate { serial, revoked_at: now(), reason: None }];
+    let list = ca.issue_crl(&revoked, 1, now(), valid(&ca).not_after).unwrap();
+    std::fs::create_dir_all(node.folder.join("msp/crls")).unwrap();
+    std::fs::write(node.folder.join("msp/crls/tls.pem"), list.pem()).unwrap();
+    let says = async || {
+        client.get(&url).await.is_err_and(|error| error.to_string().contains("is revoked"))
+    };
+    eventually("the refusal", says).await;
+}

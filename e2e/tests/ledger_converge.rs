@@ -20,7 +20,7 @@ use weft_converge::{Access, Connections, LedgerError, NodeRef, init};
 use weft_e2e::LocalNetwork;
 use weft_local::access::{ADMIN, load_actor};
 use weft_local::layout::ORDERING;
-use weft_local::material::load_tls_root;
+use weft_local::material::load_tls_roots;
 use weft_local::nodes::{HOST, Node};
 use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::{
@@ -53,7 +53,7 @@ fn access(network: &LocalNetwork, nodes: &[Node], admins: &[&str]) -> Access {
     organizations.into_iter().fold(
         Access::new(Connections::default()),
         |access, (organization, msp_id)| {
-            let roots = vec![load_tls_root(&layout, organization).unwrap()];
+            let roots = load_tls_roots(&layout, organization).unwrap();
             let known = admins.contains(&organization);
             let admin = known.then(|| load_actor(&layout, organization, ADMIN, msp_id).unwrap());
             access.with_organization(organization, msp_id.clone(), roots, admin)

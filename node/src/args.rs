@@ -1,16 +1,86 @@
-//! The command line's arguments for a node.
+//! The command line's arguments for a node, and the settings that they lead to.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf, absolute};
 
+use anyhow::Context;
 use clap::Args;
+use tracing::warn;
+use weft_ops::logging::{self, LogHandle};
+use weft_settings::fabric::{self, FromFabric};
+use weft_settings::{Logging, Settings, ignored_overrides};
 
 /// The arguments of every kind of node.
 #[derive(Args)]
 pub struct NodeArgs {
-    /// The settings file. Relative paths in it start at its own folder.
+    /// The settings file. Relative paths in it start at its own folder. Without one, orderers and peers
+    /// read Fabric's orderer.yaml or core.yaml in $FABRIC_CFG_PATH, and Fabric's variables.
     #[arg(long, value_name = "FILE")]
-    pub config: PathBuf,
+    config: Option<PathBuf>,
     /// Print the settings after overrides, and exit.
     #[arg(long)]
-    pub print_config: bool,
+    print_config: bool,
+}
+
+/// Settings that were read, and not acted on yet.
+pub struct Loaded<T> {
+    settings: T,
+    /// Fabric's settings that mean nothing here.
+    without_effect: Vec<String>,
+    print: bool,
+}
+
+impl NodeArgs {
+    /// Reads the settings file.
+    pub fn load<T: Settings>(&self) -> anyhow::Result<Loaded<T>> {
+        let path = absolute(self.config.as_ref().context("name the settings with --config FILE")?)?;
+        let mut settings = T::load(&read(&path)?, std::env::vars())?;
+        settings.resolve_paths(path.parent().unwrap_or(&path));
+        Ok(Loaded { settings, without_effect: Vec::new(), print: self.print_config })
+    }
+
+    /// Reads the settings file, or without one Fabric's settings.
+    pub fn load_or_fabrics<T: FromFabric>(&self) -> anyhow::Result<Loaded<T>> {
+        if self.config.is_some() {
+            return self.load();
+        }
+        let folder =
+            absolute(Path::new(".").join(std::env::var_os("FABRIC_CFG_PATH").unwrap_or_default()))?;
+        let path = folder.join(T::FILE);
+        let text = if path.exists() { read(&path)? } else { String::new() };
+        let (mut settings, without_effect) =
+            fabric::load::<T>(&text, &Vec::from_iter(std::env::vars())).with_context(|| {
+                format!(
+                    "without --config, settings come from {} and {}_*",
+                    path.display(),
+                    T::PREFIX
+                )
+            })?;
+        settings.resolve_paths(&folder);
+        Ok(Loaded { settings, without_effect, print: self.print_config })
+    }
+}
+
+impl<T: Settings> Loaded<T> {
+    /// Sets logging up and reports what is ignored; `None` if the settings were only to be printed.
+    pub fn begin(
+        self,
+        logging_of: impl FnOnce(&T) -> &Logging,
+    ) -> anyhow::Result<Option<(T, LogHandle)>> {
+        if self.print {
+            print!("{}", serde_yaml::to_string(&self.settings)?);
+            return Ok(None);
+        }
+        let logging = logging::init(logging_of(&self.settings))?;
+        for name in ignored_overrides::<T>(std::env::vars()) {
+            warn!(%name, "the environment variable overrides no setting");
+        }
+        if !self.without_effect.is_empty() {
+            warn!(names = %self.without_effect.join(" "), "these settings of Fabric are without effect");
+        }
+        Ok(Some((self.settings, logging)))
+    }
+}
+
+fn read(path: &Path) -> anyhow::Result<String> {
+    std::fs::read_to_string(path).with_context(|| format!("failed to read {}", path.display()))
 }

@@ -11,9 +11,9 @@ use weft_base::report;
 use weft_crypto::Certificate;
 use weft_msp::{NodeMsp, Renewal, SigningIdentity};
 use weft_msp_folder::FolderError;
-use weft_ops::certificates::{Expiry, register_expiry, register_refused};
+use weft_ops::certificates::{Expiry, register_cas, register_expiry, register_refused};
 use weft_rpc::clock::now;
-use weft_rpc::tls::ReloadingTls;
+use weft_rpc::tls::{ReloadingTls, RootSet};
 use weft_settings::Msp as MspSettings;
 use weft_types::{MspId, Signer as _, Timestamp};
 
@@ -26,6 +26,8 @@ pub struct MspFolder {
     id: MspId,
     msp: Arc<NodeMsp>,
     refused: IntGauge,
+    /// The roots of the ports that follow its revocation lists.
+    ports: Vec<RootSet>,
     /// What was told of last, so that it is told once.
     told: Option<Told>,
 }
@@ -60,12 +62,28 @@ impl MspFolder {
             warn!(folder = %dir.display(), %reason, "the node's certificate is of no use");
         }
         let refused = register_refused(registry)?;
-        Ok(Self { dir, id, msp: Arc::new(msp), refused, told: None })
+        Ok(Self { dir, id, msp: Arc::new(msp), refused, ports: Vec::new(), told: None })
     }
 
     /// What is in use.
     pub fn msp(&self) -> &Arc<NodeMsp> {
         &self.msp
+    }
+
+    /// Makes ports refuse the TLS certificates that the folder revokes, now and later. Those for
+    /// administrators, contracts and operations learn nothing from channels.
+    pub fn revoking_at<'a>(mut self, ports: impl IntoIterator<Item = &'a ReloadingTls>) -> Self {
+        self.ports.extend(ports.into_iter().map(|tls| tls.client_roots().clone()));
+        self.revoke();
+        self
+    }
+
+    fn revoke(&self) {
+        let msps = self.msp.msps().current();
+        for port in &self.ports {
+            let lists = msps.iter().flat_map(|msp| msp.tls_revocation_lists());
+            port.set_revoked("msp", lists.cloned().collect());
+        }
     }
 
     /// Looks at the folder at an interval and takes over what changed; never with an interval of
@@ -121,6 +139,7 @@ impl MspFolder {
             info!(%folder, subject, serial, %ends, "signs with a renewed certificate");
         }
         if renewal.definition {
+            self.revoke();
             info!(%folder, "took over a changed MSP definition");
         }
     }
@@ -143,22 +162,38 @@ fn read(dir: &Path, id: &MspId) -> Result<Contents, FolderError> {
     weft_msp_folder::load(&target, id)
 }
 
-/// Shows when the certificates in use end.
+/// Shows when the certificates in use end, and their CAs.
 pub fn show_expiry(
     registry: &Registry,
     msp: &Arc<NodeMsp>,
     tls: &ReloadingTls,
 ) -> anyhow::Result<()> {
-    let (msp, tls) = (Arc::clone(msp), tls.clone());
+    let shared = || (Arc::clone(msp), tls.clone());
+    let (msp, tls) = shared();
+    register_cas(registry, move || cas(&msp, &tls))?;
+    let (msp, tls) = shared();
     let signing: Expiry =
         Box::new(move || Some(msp.identity().current().certificate().not_after()));
-    let tls: Expiry = Box::new(move || {
-        let identity = tls.identity()?;
-        let leaf = identity.chain().first()?;
-        Some(Certificate::from_der(leaf).ok()?.not_after())
-    });
+    let tls: Expiry = Box::new(move || Some(served(&tls)?.not_after()));
     register_expiry(registry, vec![("signing", signing), ("tls", tls)])?;
     Ok(())
+}
+
+fn served(tls: &ReloadingTls) -> Option<Certificate> {
+    Certificate::from_der(tls.identity()?.chain().first()?).ok()
+}
+
+fn cas(msp: &NodeMsp, tls: &ReloadingTls) -> Vec<(&'static str, String)> {
+    let (identity, served, msps) = (msp.identity().current(), served(tls), msp.msps().current());
+    let used = [
+        ("signing", identity.certificate().aki()),
+        ("tls", served.as_ref().and_then(Certificate::aki)),
+    ];
+    let trusted = msps.iter().flat_map(|msp| msp.cas()).map(|ca| ("trusted", ca.ski()));
+    used.into_iter()
+        .chain(trusted)
+        .filter_map(|(kind, id)| Some((kind, hex::encode(id?))))
+        .collect()
 }
 
 #[cfg(test)]

@@ -1,15 +1,17 @@
-//! `weft-node`: one node of a ledger network, an orderer or a peer.
+//! `weft-node`: one node of a ledger network, an orderer, a peer, a CA server or a remote signer.
 //!
 //! Reads a YAML file with overrides from the environment (`WEFT_…`), sets logging and the
 //! operations port up, starts the node and ends it in order on SIGTERM or SIGINT. Everything
 //! else is in the crates.
 
 mod args;
+mod ca;
 mod identity;
 mod orderer;
 mod peer;
 mod setup;
 mod shutdown;
+mod signer;
 mod stores;
 
 use std::process::ExitCode;
@@ -31,6 +33,10 @@ enum Command {
     Orderer(NodeArgs),
     /// Run a peer.
     Peer(NodeArgs),
+    /// Run a CA server with the REST API of Fabric CA.
+    Ca(NodeArgs),
+    /// Keep keys, and sign with them for nodes and users on other machines.
+    Signer(NodeArgs),
 }
 
 fn main() -> ExitCode {
@@ -50,6 +56,8 @@ fn start(command: Command) -> anyhow::Result<()> {
         match command {
             Command::Orderer(args) => orderer::run(args).await,
             Command::Peer(args) => peer::run(args).await,
+            Command::Ca(args) => ca::run(args).await,
+            Command::Signer(args) => signer::run(args).await,
         }
     })
 }

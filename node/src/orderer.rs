@@ -5,9 +5,9 @@ use std::sync::Arc;
 use anyhow::Context;
 use weft_ledger::kv::column::ORDERER_COLUMNS;
 use weft_ops::health::Health;
-use weft_ops::{logging, metrics};
+use weft_ops::metrics;
 use weft_orderer::{Orderer, OrdererParts, node};
-use weft_settings::{OrdererSettings, ignored_overrides};
+use weft_settings::OrdererSettings;
 
 use crate::args::NodeArgs;
 use crate::identity::{MspFolder, show_expiry};
@@ -17,16 +17,9 @@ use crate::stores::RocksStores;
 
 /// Runs an orderer until it is asked to end.
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
-    let text = setup::read(&args.config)?;
-    let mut settings = OrdererSettings::load(&text, std::env::vars())?;
-    settings.resolve_paths(&setup::base_of(&args.config)?);
-    if args.print_config {
-        print!("{}", serde_yaml::to_string(&settings)?);
-        return Ok(());
-    }
-    let logging = logging::init(&settings.logging)?;
+    let loaded = args.load_or_fabrics::<OrdererSettings>()?;
+    let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     setup::tighten(&settings.data_dir);
-    setup::warn_of_ignored(ignored_overrides::<OrdererSettings>(std::env::vars()));
     let build = setup::build_info("orderer");
     let registry = metrics::registry(&build)?;
     let health = Health::new();
@@ -39,11 +32,12 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let interval = settings.tls.reload_interval;
     let admins = node::admin_tls(&settings)?;
     let _watches = (!interval.is_zero()).then(|| (tls.watch(interval), admins.watch(interval)));
-    let _folder = folder.watch(interval);
     let starting = Starting::tell(&health);
     let shown = setup::operations(registry.clone(), health.clone(), logging, build);
     let port =
         OperationsPort::start(&settings.operations, &settings.tls, &settings.limits, shown).await?;
+    let ports = port.iter().flat_map(|port| &port.tls).chain([&tls, &admins]);
+    let _folder = folder.revoking_at(ports).watch(interval);
     let parts = OrdererParts {
         identity,
         tls,

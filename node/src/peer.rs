@@ -6,9 +6,9 @@ use anyhow::Context;
 use weft_channels::Stores as _;
 use weft_ledger::kv::column::PEER_COLUMNS;
 use weft_ops::health::Health;
-use weft_ops::{logging, metrics};
+use weft_ops::metrics;
 use weft_peer::peer::{Peer, PeerOptions, contract_tls};
-use weft_settings::{PeerSettings, ignored_overrides};
+use weft_settings::PeerSettings;
 
 use crate::args::NodeArgs;
 use crate::identity::{MspFolder, show_expiry};
@@ -18,16 +18,9 @@ use crate::stores::RocksStores;
 
 /// Runs a peer until it is asked to end.
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
-    let text = setup::read(&args.config)?;
-    let mut settings = PeerSettings::load(&text, std::env::vars())?;
-    settings.resolve_paths(&setup::base_of(&args.config)?);
-    if args.print_config {
-        print!("{}", serde_yaml::to_string(&settings)?);
-        return Ok(());
-    }
-    let logging = logging::init(&settings.logging)?;
+    let loaded = args.load_or_fabrics::<PeerSettings>()?;
+    let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     setup::tighten(&settings.data_dir);
-    setup::warn_of_ignored(ignored_overrides::<PeerSettings>(std::env::vars()));
     let build = setup::build_info("peer");
     let registry = metrics::registry(&build)?;
     let health = Health::new();
@@ -36,7 +29,6 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let tls = setup::tls(&settings.tls)?;
     show_expiry(&registry, folder.msp(), &tls)?;
     let (identity, local_msp) = (folder.msp().identity().clone(), folder.msp().msps().clone());
-    let _folder = folder.watch(settings.tls.reload_interval);
     let starting = Starting::tell(&health);
     let shown = setup::operations(registry.clone(), health.clone(), logging, build);
     let port =
@@ -45,6 +37,8 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let existing = stores.list().context("failed to list the ledgers")?;
     let contract_tls = contract_tls(&settings)
         .context("failed to load the authorities of contracts' certificates")?;
+    let ports = port.iter().flat_map(|port| &port.tls).chain([&tls, &contract_tls]);
+    let _folder = folder.revoking_at(ports).watch(settings.tls.reload_interval);
     let options = PeerOptions {
         tls,
         contract_tls,

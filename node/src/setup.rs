@@ -1,4 +1,4 @@
-//! What orderers and peers are set up with alike.
+//! What all kinds of nodes are set up with alike.
 
 use std::path::Path;
 
@@ -14,30 +14,13 @@ use weft_rpc::listen::Security;
 use weft_rpc::tls::{ReloadingTls, TlsFiles, WatchGuard};
 use weft_settings::{Limits, Operations as OperationsSettings, Tls};
 
-/// The folder from which a settings file's relative paths are taken.
-pub fn base_of(config: &Path) -> anyhow::Result<std::path::PathBuf> {
-    let path = std::path::absolute(config)
-        .with_context(|| format!("failed to find {}", config.display()))?;
-    Ok(path.parent().map(Path::to_owned).unwrap_or_default())
-}
-
-/// The text of a settings file.
-pub fn read(config: &Path) -> anyhow::Result<String> {
-    std::fs::read_to_string(config).with_context(|| format!("failed to read {}", config.display()))
-}
+use crate::shutdown::Signals;
 
 /// Takes the rights of others from what an earlier version left. A node whose volume does not
 /// permit that serves nevertheless.
 pub fn tighten(data_dir: &Path) {
     if let Err(error) = weft_ops::private::tighten(data_dir) {
         tracing::warn!(%error, "failed to make all files of the node its owner's alone");
-    }
-}
-
-/// Warns of variables that look like overrides and override nothing.
-pub fn warn_of_ignored(names: Vec<String>) {
-    for name in names {
-        tracing::warn!(%name, "the environment variable overrides no setting");
     }
 }
 
@@ -78,6 +61,8 @@ impl<'a> Starting<'a> {
 pub struct OperationsPort {
     stop: oneshot::Sender<()>,
     task: JoinHandle<()>,
+    /// Its certificate and roots, if it speaks TLS.
+    pub tls: Option<ReloadingTls>,
     /// Picks up renewed certificates of the port.
     _watch: Option<WatchGuard>,
 }
@@ -93,7 +78,11 @@ impl OperationsPort {
         if settings.listen.is_empty() {
             return Ok(None);
         }
-        let (security, watch) = security(settings, node_tls)?;
+        let (tls, interval) = (operations_tls(settings, node_tls)?, node_tls.reload_interval);
+        let watch = tls.as_ref().filter(|_| !interval.is_zero()).map(|tls| tls.watch(interval));
+        let security = tls
+            .as_ref()
+            .map_or(Security::Plain, |tls| Security::tls(tls, settings.tls.client_auth));
         let server = operations
             .bind(&settings.listen, HttpsOptions::from(limits), security)
             .await
@@ -104,7 +93,7 @@ impl OperationsPort {
             // Dropping the sender ends it as well.
             let _ = stopped.await;
         }));
-        Ok(Some(OperationsPort { stop, task, _watch: watch }))
+        Ok(Some(OperationsPort { stop, task, tls, _watch: watch }))
     }
 
     /// Ends the port; the last thing that a node does, so that its end can be watched.
@@ -114,13 +103,13 @@ impl OperationsPort {
     }
 }
 
-fn security(
+fn operations_tls(
     settings: &OperationsSettings,
     node: &Tls,
-) -> anyhow::Result<(Security, Option<WatchGuard>)> {
+) -> anyhow::Result<Option<ReloadingTls>> {
     let tls = &settings.tls;
     if !tls.enabled {
-        return Ok((Security::Plain, None));
+        return Ok(None);
     }
     let or = |own: &Path, other: &Path| {
         if own.as_os_str().is_empty() { other.to_owned() } else { own.to_owned() }
@@ -137,11 +126,16 @@ fn security(
         client_root_cas: roots,
         crls: node.crls.clone(),
     };
-    let reloading =
-        ReloadingTls::load(files).context("failed to load the TLS certificates of operations")?;
-    let interval = node.reload_interval;
-    let watch = (!interval.is_zero()).then(|| reloading.watch(interval));
-    Ok((Security::tls(&reloading, tls.client_auth), watch))
+    ReloadingTls::load(files).map(Some).context("failed to load the TLS certificates of operations")
+}
+
+/// Ends when the process is asked to.
+pub fn until_asked_to_end() -> anyhow::Result<impl Future<Output = ()>> {
+    let mut signals = Signals::listen()?;
+    Ok(async move {
+        let signal = signals.requested().await;
+        tracing::info!(signal, "ending");
+    })
 }
 
 /// What the operations port shows.

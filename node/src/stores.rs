@@ -24,19 +24,24 @@ pub struct RocksStores {
     options: RocksOptions,
 }
 
+/// The options of a store.
+pub fn options(storage: &Storage) -> RocksOptions {
+    RocksOptions {
+        block_cache_bytes: storage.block_cache_bytes,
+        write_buffer_bytes: storage.write_buffer_bytes,
+        // RocksDB reads -1 as "no limit".
+        open_files: match storage.max_open_files {
+            0 => -1,
+            limit => i32::try_from(limit).unwrap_or(i32::MAX),
+        },
+        ..RocksOptions::default()
+    }
+}
+
 impl RocksStores {
     /// Stores in `data_dir/channels`, each with these columns.
     pub fn new(data_dir: &Path, columns: &'static [Column], storage: &Storage) -> RocksStores {
-        let options = RocksOptions {
-            block_cache_bytes: storage.block_cache_bytes,
-            write_buffer_bytes: storage.write_buffer_bytes,
-            // RocksDB reads -1 as "no limit".
-            open_files: match storage.max_open_files {
-                0 => -1,
-                limit => i32::try_from(limit).unwrap_or(i32::MAX),
-            },
-            ..RocksOptions::default()
-        };
+        let options = options(storage);
         RocksStores { folder: data_dir.join("channels"), columns, options }
     }
 

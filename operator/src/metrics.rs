@@ -9,7 +9,7 @@ use prometheus::{
     HistogramOpts, HistogramVec, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
 };
 use weft_model::NodeKind;
-use weft_model::pki::RootUse;
+use weft_model::pki::{CaChain, RootUse};
 use weft_objects::names::{self, Group};
 use weft_types::Timestamp;
 
@@ -25,7 +25,7 @@ pub mod field {
     pub const RESULT: &str = "result";
     /// What was done.
     pub const VERB: &str = "verb";
-    /// `signing` or `tls`; of a CA `ca` or `tlsca`.
+    /// `signing` or `tls`; of a CA `ca` or `tlsca`, with `-intermediate` or `-root` for those above it.
     pub const CERTIFICATE: &str = "certificate";
     /// Name of a network.
     pub const NETWORK: &str = "network";
@@ -38,7 +38,16 @@ pub mod field {
 }
 
 /// The certificates of an identity, and those of CAs.
-const CERTIFICATES: [&str; 4] = ["signing", "tls", "ca", "tlsca"];
+const CERTIFICATES: [&str; 8] = [
+    "signing",
+    "tls",
+    "ca",
+    "ca-intermediate",
+    "ca-root",
+    "tlsca",
+    "tlsca-intermediate",
+    "tlsca-root",
+];
 
 /// An object, as metrics name it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -176,6 +185,23 @@ impl Metrics {
         self.lifetimes.with_label_values(&labels).set(life);
     }
 
+    /// The same of a CA, of its root, and of the first to expire between the two.
+    pub fn ca(&self, namespace: &str, group: &Group, use_: RootUse, chain: &CaChain) {
+        let between = chain.below_root().skip(1).min_by_key(|one| one.not_after());
+        let (name, root) = (group.ca(use_), chain.iter().skip(1).last());
+        for (place, one) in
+            [("", Some(chain.certificate())), ("-intermediate", between), ("-root", root)]
+        {
+            let which = format!("{}{place}", use_.label());
+            let Some(one) = one else {
+                self.forget_certificate([namespace, &name, &which]);
+                continue;
+            };
+            let life = one.not_after().since(one.not_before()).unwrap_or_default();
+            self.certificate(namespace, &name, &which, one.not_after(), life);
+        }
+    }
+
     /// The nodes of a group that should run.
     pub fn wanted(
         &self,
@@ -266,9 +292,13 @@ impl Metrics {
 impl Metrics {
     fn forget_certificates(&self, namespace: &str, name: &str) {
         for which in CERTIFICATES {
-            let _ = self.certificates.remove_label_values(&[namespace, name, which]);
-            let _ = self.lifetimes.remove_label_values(&[namespace, name, which]);
+            self.forget_certificate([namespace, name, which]);
         }
+    }
+
+    fn forget_certificate(&self, labels: [&str; 3]) {
+        let _ = self.certificates.remove_label_values(&labels);
+        let _ = self.lifetimes.remove_label_values(&labels);
     }
 }
 

@@ -8,7 +8,7 @@ groups:
       - alert: CertificateExpiringSoon
         expr: |
           (
-            min by (namespace, name, certificate) (weft_operator_certificate_expiry_seconds{certificate!~"ca|tlsca"})
+            min by (namespace, name, certificate) (weft_operator_certificate_expiry_seconds{certificate!~"(tls)?ca.*"})
               - time()
           )
             < on (namespace, name, certificate)
@@ -27,7 +27,7 @@ groups:
       - alert: CaExpiringSoon
         expr: |
           (
-            min by (namespace, name, certificate) (weft_operator_certificate_expiry_seconds{certificate=~"ca|tlsca"})
+            min by (namespace, name, certificate) (weft_operator_certificate_expiry_seconds{certificate=~"(tls)?ca.*"})
               - time()
           )
             < on (namespace, name, certificate)
@@ -37,10 +37,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The CA {{ $labels.name }} expires in {{ $value | humanizeDuration }}
+          summary: The {{ $labels.certificate }} certificate of the CA {{ $labels.name }} expires in {{ $value | humanizeDuration }}
           description: >-
-            Everything that it issued in namespace {{ $labels.namespace }} ends with it. The operator does not
-            renew CAs.
+            Everything that it issued in namespace {{ $labels.namespace }} ends with it. Roll it over, or
+            renew it.
           runbook_url: docs/runbooks/CaExpiringSoon.md
       - alert: CertificateExpired
         expr: min by (namespace, name, certificate) (weft_operator_certificate_expiry_seconds) - time() <= 0

@@ -37,6 +37,10 @@ operator:
   - apiGroups: [gateway.networking.k8s.io]
     resources: [tlsroutes]
     verbs: [get, list, create, patch, delete]
+  # Certificates of CAs, where a manifest names an issuer of cert-manager.
+  - apiGroups: [cert-manager.io]
+    resources: [certificaterequests]
+    verbs: [get, create, delete]
   # Readiness; an annotation that makes the kubelet bring a renewed Secret at once; restarts.
   - apiGroups: [""]
     resources: [pods]

@@ -21,7 +21,7 @@ scrape_configs:
       - role: pod
         selectors:
           - role: pod
-            label: app.kubernetes.io/managed-by=weft-operator,app.kubernetes.io/component in (orderer,peer)
+            label: app.kubernetes.io/managed-by=weft-operator,app.kubernetes.io/component in (orderer,peer,ca-server)
     relabel_configs:
       - source_labels: [__meta_kubernetes_pod_container_port_name]
         regex: operations
@@ -32,3 +32,4 @@ scrape_configs:
       - {source_labels: [__meta_kubernetes_pod_label_weft_dev_network], target_label: network}
       - {source_labels: [__meta_kubernetes_pod_label_weft_dev_organization], target_label: organization}
       - {source_labels: [__meta_kubernetes_pod_label_weft_dev_node], target_label: node}
+      - {source_labels: [__meta_kubernetes_pod_name], regex: '(.+-ca-server)-0', target_label: node}

@@ -19,7 +19,7 @@ spec:
     matchLabels:
       app.kubernetes.io/managed-by: weft-operator
     matchExpressions:
-      - {key: app.kubernetes.io/component, operator: In, values: [orderer, peer]}
+      - {key: app.kubernetes.io/component, operator: In, values: [orderer, peer, ca-server]}
   podMetricsEndpoints:
     - port: operations
       path: /metrics
@@ -35,5 +35,8 @@ spec:
         - sourceLabels: [__meta_kubernetes_pod_label_weft_dev_organization]
           targetLabel: organization
         - sourceLabels: [__meta_kubernetes_pod_label_weft_dev_node]
+          targetLabel: node
+        - sourceLabels: [__meta_kubernetes_pod_name]
+          regex: (.+-ca-server)-0
           targetLabel: node
 {{- end }}

@@ -95,6 +95,7 @@ impl Cluster {
 pub(crate) fn resource(kind: &str) -> ApiResource {
     let (group, version) = match kind {
         "StatefulSet" | "Deployment" => ("apps", "v1"),
+        "CertificateRequest" => ("cert-manager.io", "v1"),
         _ if KINDS.contains(&kind) => ("weft.dev", "v1alpha1"),
         _ => ("", "v1"),
     };

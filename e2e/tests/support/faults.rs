@@ -75,3 +75,10 @@ async fn metric(network: &LocalNetwork, name: &str, sample: &str) -> Option<f64>
     let line = text.lines().find(|line| line.starts_with(sample))?;
     line.rsplit_once(' ')?.1.parse().ok()
 }
+
+/// The library that is loaded before the C library's clock.
+pub fn faketime() -> std::path::PathBuf {
+    let folders = std::fs::read_dir("/usr/lib").unwrap().flatten();
+    let mut libraries = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
+    libraries.find(|path| path.is_file()).expect("Debian's package libfaketime")
+}

@@ -28,7 +28,7 @@ use weft_rpc::connect::{
 };
 use weft_rpc::https::{Client, ClientOptions};
 use weft_rpc::tls::{ReloadingTls, RootSet, TlsIdentity};
-use weft_settings::{OrdererSettings, PeerSettings};
+use weft_settings::{OrdererSettings, PeerSettings, Settings as _};
 use weft_testkit::org;
 use weft_types::{MspId, Nonce, Timestamp};
 

@@ -69,16 +69,9 @@ pub fn with_outside_hosts(context: &Context, mut nodes: Vec<Node>) -> Vec<Node> 
     nodes
 }
 
-/// How a node is dialled: at its Service's address, which needs no DNS and outlives pods, or by
-/// name while the address is not known.
+/// How a node is dialled.
 pub fn node_ref(context: &Context, node: &Node) -> NodeRef {
-    let service = find(&context.stores.services, &node.namespace, &node.name);
-    let address = service
-        .and_then(|service| service.spec.as_ref()?.cluster_ip.clone())
-        .filter(|address| !address.is_empty() && address != "None")
-        .unwrap_or_else(|| node.host());
-    // An IPv6 address is separated from its port by brackets (RFC 3986, 3.2.2).
-    let host = if address.contains(':') { format!("[{address}]") } else { address };
+    let host = context.stores.host_of(&node.namespace, &node.name);
     let at = |port: u16| format!("{host}:{port}");
     NodeRef {
         name: node.name.clone(),

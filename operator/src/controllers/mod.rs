@@ -27,6 +27,7 @@ pub mod organization;
 pub mod pods;
 pub mod refusal;
 pub mod report;
+mod rollover;
 pub mod snapshot;
 pub mod stores;
 pub mod triggers;

@@ -7,6 +7,7 @@
 
 use std::sync::Arc;
 
+use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
@@ -58,4 +59,19 @@ pub async fn trouble(context: &Context, workload: &Workload<'_>) -> Option<Strin
         }
     };
     Some(format!("{maker}: {text}"))
+}
+
+/// How many pods it should have.
+pub fn replicas(set: &StatefulSet) -> i32 {
+    set.spec.replicas.unwrap_or(1)
+}
+
+/// Whether the node serves with the template that its StatefulSet has.
+pub fn is_ready(set: &StatefulSet) -> bool {
+    let Some(status) = &set.status else { return false };
+    let seen = status.observed_generation == set.metadata.generation;
+    let current = status.update_revision.is_none()
+        || status.current_revision == status.update_revision
+        || status.updated_replicas == Some(1);
+    seen && current && replicas(set) == 1 && status.ready_replicas == Some(1)
 }

@@ -75,7 +75,9 @@ pub fn of(error: &ReconcileError) -> Finding {
             Finding::no(kind::CERTIFICATES, "Waiting", text)
         }
         GroupError::Ca(_) => Finding::no(kind::CERTIFICATES, "CaUnusable", text),
-        GroupError::Identity(_) => Finding::no(kind::CERTIFICATES, "NotIssued", text),
+        GroupError::Identity(_) | GroupError::Random(_) => {
+            Finding::no(kind::CERTIFICATES, "NotIssued", text)
+        }
         GroupError::Node(
             NodeError::Settings { .. } | NodeError::Resource(ResourceError::Pod { .. }),
         )

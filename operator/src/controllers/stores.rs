@@ -13,6 +13,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Resource, ResourceExt};
 use weft_api::{Chaincode, Channel, LedgerNetwork, Organization};
+use weft_objects::names::service_host;
 
 use crate::apply::Object;
 
@@ -46,6 +47,17 @@ pub struct Stores {
 }
 
 impl Stores {
+    /// Where a Service is dialled: at its address, which needs no DNS and outlives pods, or by name
+    /// while the address is not known.
+    pub fn host_of(&self, namespace: &str, service: &str) -> String {
+        let address = find(&self.services, namespace, service)
+            .and_then(|service| service.spec.as_ref()?.cluster_ip.clone())
+            .filter(|address| !address.is_empty() && address != "None")
+            .unwrap_or_else(|| service_host(service, namespace));
+        // An IPv6 address is separated from its port by brackets (RFC 3986, 3.2.2).
+        if address.contains(':') { format!("[{address}]") } else { address }
+    }
+
     /// The channels of a network.
     pub fn channels_of(&self, namespace: &str, network: &str) -> Vec<Arc<Channel>> {
         select(&self.channels, namespace, |one| one.spec.network_ref == network)

@@ -1,9 +1,9 @@
-//! `docs/node-settings.md`: every setting of an orderer and of a peer, from their types.
+//! `docs/node-settings.md`: every setting of each kind of node, from their types.
 
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
-use weft_settings::{OrdererSettings, PeerSettings, override_names};
+use weft_settings::{CaSettings, OrdererSettings, PeerSettings, SignerSettings, override_names};
 
 use super::page::{ReferenceError, banner};
 use super::table;
@@ -11,7 +11,7 @@ use super::table;
 const INTRODUCTION: &str = "\
 # Settings of the node
 
-`weft-node orderer --config FILE` and `weft-node peer --config FILE` read a YAML file of the
+`weft-node orderer --config FILE`, and likewise `peer`, `ca` and `signer`, read a YAML file of the
 settings below. A dotted path means nesting: `limits.maxConnections` is
 
 ```yaml
@@ -30,6 +30,8 @@ in a warning.
 
 In a manifest, `node.config` sets the same paths, such as `limits.maxConnections: \"64\"`.
 
+Without `--config`, orderers and peers read [Fabric's settings](migrate-from-fabric.md#fabrics-settings).
+
 ";
 
 /// The page on the settings.
@@ -41,6 +43,8 @@ pub fn node_settings() -> Result<String, ReferenceError> {
     page.push_str(INTRODUCTION);
     append_settings::<OrdererSettings>(&mut page, "Orderer")?;
     append_settings::<PeerSettings>(&mut page, "Peer")?;
+    append_settings::<CaSettings>(&mut page, "CA server")?;
+    append_settings::<SignerSettings>(&mut page, "Remote signer")?;
     page.truncate(page.trim_end().len());
     page.push('\n');
     Ok(page)
@@ -90,6 +94,10 @@ impl Walk<'_> {
             rows.push(self.row(name, schema, "")?);
             for (field, schema) in fields {
                 rows.push(self.row(&format!("{name}[].{field}"), schema, "")?);
+                let inner = self.resolve(schema).get("properties").and_then(Value::as_object);
+                for (inner, schema) in inner.into_iter().flatten() {
+                    rows.push(self.row(&format!("{name}[].{field}.{inner}"), schema, "")?);
+                }
             }
         }
         Ok(rows)

@@ -12,14 +12,14 @@ use super::operator::{NAMESPACE, Operator, apply_manifest, context};
 use super::runs::{Running, SMALL, bring_about, condition};
 
 /// The message of a condition.
-fn message(server: &ApiServer, kind: &str, name: &str, of: &str) -> String {
+pub fn message(server: &ApiServer, kind: &str, name: &str, of: &str) -> String {
     let object = server.object(kind, NAMESPACE, name).unwrap();
     let conditions = object["status"]["conditions"].as_array().unwrap();
     let found = conditions.iter().find(|one| one["type"] == of);
     found.unwrap_or_else(|| panic!("no {of}: {conditions:?}"))["message"].as_str().unwrap().into()
 }
 
-async fn settled(server: &ApiServer) {
+pub async fn settled(server: &ApiServer) {
     Operator::start(server).await.settle().await.unwrap();
 }
 

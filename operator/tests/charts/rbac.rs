@@ -40,6 +40,7 @@ const ALLOWED: &[(&str, &str, &str, &[&str])] = &[
         "tlsroutes",
         &["get", "list", "create", "patch", "delete"],
     ),
+    ("operator", "cert-manager.io", "certificaterequests", &["get", "create", "delete"]),
     ("operator", "", "pods", &["get", "list", "watch", "patch", "delete"]),
     ("operator", "", "events", &["create", "patch", "list"]),
     ("operator", "events.k8s.io", "events", &["create", "patch"]),

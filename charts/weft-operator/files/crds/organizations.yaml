@@ -65,6 +65,92 @@ spec:
                     required:
                     - name
                     type: object
+                  issuerRef:
+                    description: Who signs the certificates of managed CAs when they are made. They are roots when absent.
+                    nullable: true
+                    properties:
+                      group:
+                        description: Its API group; `cert-manager.io` when absent.
+                        nullable: true
+                        type: string
+                      kind:
+                        default: Issuer
+                        description: |-
+                          The kind of an issuer of cert-manager, such as `Issuer` or `ClusterIssuer`; or `Manual`: a
+                          person signs the requests that the status names.
+                        type: string
+                      name:
+                        description: Its name; none for `Manual`.
+                        maxLength: 253
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        type: string
+                    type: object
+                  revoked:
+                    description: |-
+                      Serial numbers of certificates to revoke, in hexadecimal. Removing one here does not undo it. A
+                      node or user whose certificate is revoked gets a new key.
+                    items:
+                      pattern: ^[0-9a-fA-F]{1,40}$
+                      type: string
+                    maxItems: 1000
+                    type: array
+                  rollover:
+                    description: Replaces both CAs while the network runs.
+                    nullable: true
+                    properties:
+                      generation:
+                        description: |-
+                          Raising it begins a roll-over; the first CAs are generation 0. For CAs of your own, name their
+                          new Secrets in the same change.
+                        format: int64
+                        maximum: 4294967295.0
+                        minimum: 0.0
+                        type: integer
+                      overlap:
+                        default: 24h
+                        description: |-
+                          The least time that applications get to fetch the new roots, and again to fetch their new
+                          certificates.
+                        pattern: ^([0-9]+([.][0-9]*)?(ns|us|µs|ms|s|m|h))+$
+                        type: string
+                    required:
+                    - generation
+                    type: object
+                  server:
+                    description: Runs a server with the REST API of Fabric CA, at which applications register and enroll users.
+                    nullable: true
+                    properties:
+                      affiliations:
+                        description: Affiliations that its registry begins with, such as `org1.department1`.
+                        items:
+                          pattern: ^[A-Za-z0-9_-]+([.][A-Za-z0-9_-]+)*$
+                          type: string
+                        maxItems: 200
+                        type: array
+                      allowRemoval:
+                        default: false
+                        description: Whether registrars may remove identities and affiliations.
+                        type: boolean
+                      hosts:
+                        description: Hosts besides its own by which the server is reached; its TLS certificate names them as well.
+                        items:
+                          maxLength: 253
+                          pattern: ^(([*][.])?[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*)$
+                          type: string
+                        maxItems: 20
+                        type: array
+                      nodeHosts:
+                        description: |-
+                          Hosts for which peers and orderers that run elsewhere may enroll TLS certificates, such as
+                          `*.org1.example`.
+                        items:
+                          maxLength: 253
+                          pattern: ^(([*][.])?[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*)$
+                          type: string
+                        maxItems: 20
+                        type: array
+                    type: object
                   tlsSecretRef:
                     description: |-
                       Secret with `tls.crt` and `tls.key` of the user's own CA for TLS; a managed CA is made
@@ -438,10 +524,23 @@ spec:
             description: The last observed state of an organization.
             nullable: true
             properties:
+              caExpiries:
+                additionalProperties:
+                  type: string
+                default: {}
+                description: When each root and intermediate CA of the MSP expires, RFC 3339, by its subject.
+                type: object
               caFingerprint:
-                description: 'SHA-256 of the identity CA''s certificate, hexadecimal: fixed once the CA is made.'
+                description: 'SHA-256 of the identity CA''s certificate, hexadecimal: fixed until a roll-over.'
                 nullable: true
                 type: string
+              caGeneration:
+                description: 'The generation of the CAs: that of the last roll-over, once it has begun.'
+                format: int64
+                maximum: 4294967295.0
+                minimum: 0.0
+                nullable: true
+                type: integer
               conditions:
                 description: '`Ready` and its parts.'
                 items:
@@ -512,7 +611,7 @@ spec:
                 nullable: true
                 type: string
               tlsCaFingerprint:
-                description: 'SHA-256 of the TLS CA''s certificate, hexadecimal: fixed once the CA is made.'
+                description: 'SHA-256 of the TLS CA''s certificate, hexadecimal: fixed until a roll-over.'
                 nullable: true
                 type: string
             type: object

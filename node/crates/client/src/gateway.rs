@@ -14,7 +14,7 @@ use weft_protos::gateway::{
     EvaluateRequest, SignedChaincodeEventsRequest, SignedCommitStatusRequest, SubmitRequest,
 };
 use weft_protos::orderer::SeekPosition;
-use weft_protos::peer::{ChaincodeAction, ProposalResponsePayload};
+use weft_protos::peer::{ChaincodeAction, ProposalResponsePayload, SignedProposal};
 use weft_rpc::clock::now;
 use weft_types::proposal::{BuiltSignedProposal, ProposalSpec};
 use weft_types::transaction::ParsedTransaction;
@@ -133,20 +133,31 @@ impl Gateway {
     pub async fn endorse(&self, call: Call) -> Result<(Envelope, Submitted), ClientError> {
         let organizations = call.organizations.clone();
         let proposal = self.propose(call)?;
-        let request = EndorseRequest {
-            transaction_id: proposal.tx_id.to_string(),
-            channel_id: self.channel_id.to_string(),
-            proposed_transaction: Some(proposal.signed),
-            endorsing_organizations: organizations,
-        };
-        let response = self.rpc().endorse(request).await.map_err(self.error("endorse"))?;
-        let mut envelope = response
-            .into_inner()
-            .prepared_transaction
-            .ok_or_else(|| ClientError::answer(self.address(), "no prepared transaction"))?;
+        let mut envelope = self.prepare(proposal.signed, &proposal.tx_id, organizations).await?;
         envelope.signature = self.signer.sign(&envelope.payload).map_err(ClientError::Sign)?;
         let result = self.result_of(&envelope)?;
         Ok((envelope, Submitted { tx_id: proposal.tx_id, result }))
+    }
+
+    /// Endorses a proposal of anybody's, and returns the transaction for its creator to sign.
+    ///
+    /// # Errors
+    /// [`ClientError`] with the endorsers' reasons.
+    pub async fn prepare(
+        &self,
+        proposal: SignedProposal,
+        tx_id: &TxId,
+        organizations: Vec<String>,
+    ) -> Result<Envelope, ClientError> {
+        let request = EndorseRequest {
+            transaction_id: tx_id.to_string(),
+            channel_id: self.channel_id.to_string(),
+            proposed_transaction: Some(proposal),
+            endorsing_organizations: organizations,
+        };
+        let response = self.rpc().endorse(request).await.map_err(self.error("endorse"))?;
+        let prepared = response.into_inner().prepared_transaction;
+        prepared.ok_or_else(|| ClientError::answer(self.address(), "no prepared transaction"))
     }
 
     /// Sends an endorsed transaction to the orderers.
@@ -179,10 +190,18 @@ impl Gateway {
     /// As [`Gateway::submit_async`], and [`ClientError::Invalid`].
     pub async fn submit(&self, call: Call) -> Result<Submitted, ClientError> {
         let submitted = self.submit_async(call).await?;
-        let (code, block) = self.commit_status(&submitted.tx_id).await?;
-        match code {
-            ValidationCode::Valid => Ok(submitted),
-            code => Err(ClientError::Invalid { tx_id: submitted.tx_id, block, code }),
+        self.committed(&submitted.tx_id).await?;
+        Ok(submitted)
+    }
+
+    /// Waits until the transaction is committed as valid.
+    ///
+    /// # Errors
+    /// [`ClientError::Invalid`] with its code.
+    pub async fn committed(&self, tx_id: &TxId) -> Result<(), ClientError> {
+        match self.commit_status(tx_id).await? {
+            (ValidationCode::Valid, _) => Ok(()),
+            (code, block) => Err(ClientError::Invalid { tx_id: *tx_id, block, code }),
         }
     }
 
@@ -237,7 +256,15 @@ impl Gateway {
     }
 
     fn propose(&self, call: Call) -> Result<BuiltSignedProposal, ClientError> {
-        let spec = ProposalSpec {
+        self.proposal(call)?.sign(self.signer.as_ref()).map_err(ClientError::Sign)
+    }
+
+    /// The proposal of a call, without a creator yet.
+    ///
+    /// # Errors
+    /// [`ClientError::Nonce`].
+    pub fn proposal(&self, call: Call) -> Result<ProposalSpec, ClientError> {
+        Ok(ProposalSpec {
             channel_id: Some(self.channel_id.clone()),
             chaincode: call.chaincode,
             args: call.args,
@@ -245,8 +272,7 @@ impl Gateway {
             is_init: call.is_init,
             timestamp: now(),
             nonce: nonce()?,
-        };
-        spec.sign(self.signer.as_ref()).map_err(ClientError::Sign)
+        })
     }
 
     fn result_of(&self, envelope: &Envelope) -> Result<Bytes, ClientError> {

@@ -14,9 +14,10 @@ use weft_protos::lifecycle::{
 use weft_protos::names::LIFECYCLE;
 use weft_protos::peer::CollectionConfigPackage;
 use weft_types::transaction::assemble_signed;
-use weft_types::{ChannelId, TxId, ValidationCode};
+use weft_types::{ChannelId, TxId};
 
 use crate::error::ClientError;
+use crate::gateway::Call;
 use crate::orderer::Orderer;
 use crate::peer::Peer;
 
@@ -35,6 +36,52 @@ pub struct Definition {
     pub init_required: bool,
     /// Collections of private data; none when absent.
     pub collections: Option<CollectionConfigPackage>,
+}
+
+const APPROVE: &str = "ApproveChaincodeDefinitionForMyOrg";
+const COMMIT: &str = "CommitChaincodeDefinition";
+
+impl Definition {
+    /// The call by which an organization approves it, with the package that its peers run.
+    pub fn approval(&self, package_id: Option<&str>) -> Call {
+        let source = match package_id {
+            Some(id) => SourceType::LocalPackage(Local { package_id: id.to_owned() }),
+            None => SourceType::Unavailable(Unavailable {}),
+        };
+        let args = ApproveChaincodeDefinitionForMyOrgArgs {
+            sequence: self.sequence,
+            name: self.name.clone(),
+            version: self.version.clone(),
+            validation_parameter: self.policy.clone(),
+            init_required: self.init_required,
+            collections: self.collections.clone(),
+            source: Some(ChaincodeSource { r#type: Some(source) }),
+            ..Default::default()
+        };
+        call(APPROVE, args.encode_to_vec())
+    }
+
+    /// The call that commits it.
+    pub fn commit(&self) -> Call {
+        let args = CommitChaincodeDefinitionArgs {
+            sequence: self.sequence,
+            name: self.name.clone(),
+            version: self.version.clone(),
+            validation_parameter: self.policy.clone(),
+            init_required: self.init_required,
+            collections: self.collections.clone(),
+            ..Default::default()
+        };
+        call(COMMIT, args.encode_to_vec())
+    }
+}
+
+fn call(function: &'static str, argument: Vec<u8>) -> Call {
+    Call {
+        chaincode: LIFECYCLE.to_owned(),
+        args: vec![function.into(), argument.into()],
+        ..Call::default()
+    }
 }
 
 /// The committed definition, if there is one.
@@ -89,22 +136,7 @@ pub async fn approve(
     definition: &Definition,
     package_id: Option<&str>,
 ) -> Result<TxId, ClientError> {
-    let source = match package_id {
-        Some(id) => SourceType::LocalPackage(Local { package_id: id.to_owned() }),
-        None => SourceType::Unavailable(Unavailable {}),
-    };
-    let args = ApproveChaincodeDefinitionForMyOrgArgs {
-        sequence: definition.sequence,
-        name: definition.name.clone(),
-        version: definition.version.clone(),
-        validation_parameter: definition.policy.clone(),
-        init_required: definition.init_required,
-        collections: definition.collections.clone(),
-        source: Some(ChaincodeSource { r#type: Some(source) }),
-        ..Default::default()
-    };
-    let args = args.encode_to_vec().into();
-    transact(peers, orderers, channel, "ApproveChaincodeDefinitionForMyOrg", args).await
+    transact(peers, orderers, channel, APPROVE, definition.approval(package_id)).await
 }
 
 /// The organizations, by MSP id, that have approved exactly this definition.
@@ -142,17 +174,7 @@ pub async fn commit(
     channel: &ChannelId,
     definition: &Definition,
 ) -> Result<TxId, ClientError> {
-    let args = CommitChaincodeDefinitionArgs {
-        sequence: definition.sequence,
-        name: definition.name.clone(),
-        version: definition.version.clone(),
-        validation_parameter: definition.policy.clone(),
-        init_required: definition.init_required,
-        collections: definition.collections.clone(),
-        ..Default::default()
-    };
-    let args = args.encode_to_vec().into();
-    transact(peers, orderers, channel, "CommitChaincodeDefinition", args).await
+    transact(peers, orderers, channel, COMMIT, definition.commit()).await
 }
 
 /// One transaction of `_lifecycle`: endorsed by all of `peers`, sent, and awaited at the first of
@@ -162,12 +184,12 @@ async fn transact(
     orderers: &[Orderer],
     channel: &ChannelId,
     function: &'static str,
-    args: Bytes,
+    call: Call,
 ) -> Result<TxId, ClientError> {
     let first =
         peers.first().ok_or_else(|| ClientError::answer("", "there is no peer to endorse"))?;
-    let args = vec![Bytes::from_static(function.as_bytes()), args];
-    let proposal = first.propose(Some(channel), LIFECYCLE, args)?;
+
+    let proposal = first.propose(Some(channel), LIFECYCLE, call.args)?;
     let mut responses = Vec::with_capacity(peers.len());
     for peer in peers {
         responses.push(peer.endorse(function, proposal.signed.clone()).await?);
@@ -175,8 +197,6 @@ async fn transact(
     let envelope = assemble_signed(&proposal.proposal, &responses, first.signer().as_ref())
         .map_err(ClientError::Assemble)?;
     Orderer::broadcast_to_any(orderers, &envelope).await?;
-    match first.gateway(channel).commit_status(&proposal.tx_id).await? {
-        (ValidationCode::Valid, _) => Ok(proposal.tx_id),
-        (code, block) => Err(ClientError::Invalid { tx_id: proposal.tx_id, block, code }),
-    }
+    first.gateway(channel).committed(&proposal.tx_id).await?;
+    Ok(proposal.tx_id)
 }

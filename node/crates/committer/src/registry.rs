@@ -467,6 +467,7 @@ impl ConfigListener for ChannelRoots {
             .flat_map(|pem| certificates_from_pem(&pem, &source).unwrap_or_default())
             .collect();
         for set in [self.0.server_roots(), self.0.client_roots()] {
+            set.set_revoked(&source, bundle.tls_revocation_lists());
             for refused in set.set(&source, roots.clone()) {
                 tracing::warn!(
                     { field::CHANNEL } = %bundle.channel_id(), index = refused.index,

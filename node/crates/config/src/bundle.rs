@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_crypto::Suite;
+use weft_crypto::{Certificate, Crl};
 use weft_msp::{
-    MspManager,
+    Msp, MspManager,
     policy::{PolicyManager, PolicyTree},
 };
 use weft_protos::common;
@@ -72,7 +73,8 @@ impl Bundle {
                 _ => return Err(ConfigError::UnexpectedGroup { path: reader.path }),
             }
         }
-        let msps = MspManager::new(msps.into_msps());
+        let of_level = |msp: Msp| if capabilities.ed25519() { msp } else { msp.without_ed25519() };
+        let msps = MspManager::new(msps.into_msps().map(of_level));
         let msps = Arc::new(msps.map_err(|source| ConfigError::Msps { source })?);
         let tree = PolicyTree::from(group);
         let policies = PolicyManager::new(keys::CHANNEL, &tree, Arc::clone(&msps))
@@ -181,6 +183,12 @@ impl Bundle {
         let certs =
             orgs.flat_map(|org| org.tls_root_certs().iter().chain(org.tls_intermediate_certs()));
         certs.cloned().collect()
+    }
+
+    /// The revocation lists of all organizations' TLS CAs, each with its CA.
+    #[must_use]
+    pub fn tls_revocation_lists(&self) -> Vec<(Certificate, Crl)> {
+        self.msps().iter().flat_map(|msp| msp.tls_revocation_lists()).cloned().collect()
     }
 }
 

@@ -111,6 +111,12 @@ impl Capabilities {
         self.has("V3_0")
     }
 
+    /// Channel: identities may have keys of Ed25519 (V3_0).
+    #[must_use]
+    pub fn ed25519(&self) -> bool {
+        self.has("V3_0")
+    }
+
     /// Orderer: the consensus type and its state may be changed (V1_4_2 and later).
     #[must_use]
     pub fn consensus_migration(&self) -> bool {

@@ -6,6 +6,7 @@
 //! - [`update`]: changes of it: computed, signed, authorized and applied;
 //! - [`transition`]: which configuration may follow another, above all for the consenter set;
 //! - [`genesis`]: the first configuration and the block that carries it;
+//! - [`configtx`]: the same from a profile of Fabric's `configtx.yaml`;
 //! - [`edit`]: common changes (an organization, a consenter, a batch size) on a copy of the tree;
 //! - [`block`]: config blocks, and the orderers' signatures on any block;
 //! - [`evidence`]: proof that a consenter signed two blocks;
@@ -22,6 +23,7 @@ pub mod application;
 pub mod block;
 pub mod bundle;
 pub mod capabilities;
+pub mod configtx;
 pub mod consensus;
 pub mod edit;
 mod element;

@@ -1,97 +1,138 @@
-//! The interface of a suite's key algorithm, and its errors.
+//! Kinds of keys. To add one, add a variant and follow the compiler through this file.
 
-use zeroize::Zeroizing;
+mod ecdsa;
+mod ed25519;
+mod vrf;
 
-use crate::{digest::Digest, pem::PemError};
+use x509_parser::x509::AlgorithmIdentifier;
 
-/// Which of the two valid signatures of a message, (r, s) and (r, n − s), are accepted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Malleability {
-    /// Only the one with the smaller s. The rule for all signatures on the ledger (Fabric:
-    /// bccsp/utils/ecdsa.go), because it makes a signature's bytes unique.
-    Refuse,
-    /// Both. The rule for certificates, requests and revocation lists: common tools write either.
-    Accept,
+use self::ecdsa::Curve;
+use crate::{
+    der,
+    scheme::Scheme,
+    signer::{KeyError, KeyPair, Verifier},
+    suite::Suite,
+};
+
+/// id-ecPublicKey, 1.2.840.10045.2.1.
+const EC_PUBLIC_KEY: &[u8] = &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01];
+/// secp256r1, 1.2.840.10045.3.1.7.
+const SECP256R1: &[u8] = &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07];
+/// secp384r1, 1.3.132.0.34.
+const SECP384R1: &[u8] = &[0x2b, 0x81, 0x04, 0x00, 0x22];
+
+/// A kind of key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+pub enum KeyAlgorithm {
+    /// ECDSA on NIST P-256.
+    #[default]
+    P256,
+    /// ECDSA on NIST P-384.
+    P384,
+    /// Ed25519 (RFC 8032).
+    Ed25519,
 }
 
-/// A suite's private key.
-pub(crate) trait SigningKey: Send + Sync {
-    /// The public key's bits in a SubjectPublicKeyInfo.
-    fn public_bits(&self) -> &[u8];
-    /// Signature over `message` (hashed by the suite's hash), in the suite's only accepted form.
-    fn sign(&self, message: &[u8]) -> Result<Vec<u8>, SignError>;
-    /// The output of the suite's verifiable random function for `input`, with a proof.
-    fn prove(&self, input: &[u8]) -> Result<(Digest, Vec<u8>), SignError>;
-    /// PKCS#8 PrivateKeyInfo.
-    fn to_pkcs8(&self) -> Result<Zeroizing<Vec<u8>>, KeyError>;
+impl KeyAlgorithm {
+    /// All kinds.
+    pub const ALL: [Self; 3] = [Self::P256, Self::P384, Self::Ed25519];
+
+    /// The suite of the channels on which such keys sign.
+    #[must_use]
+    pub const fn suite(self) -> Suite {
+        match self {
+            Self::P256 | Self::P384 | Self::Ed25519 => Suite::P256Sha256,
+        }
+    }
+
+    /// How it signs on the ledger: the hash is SHA-256 on every curve (Fabric: msp/identities.go).
+    #[must_use]
+    pub const fn ledger_scheme(self) -> Scheme {
+        match self {
+            Self::P256 | Self::P384 => Scheme::EcdsaSha256,
+            Self::Ed25519 => Scheme::Ed25519,
+        }
+    }
+
+    /// How it signs certificates, requests and revocation lists (RFC 5480, 4).
+    #[must_use]
+    pub const fn x509_scheme(self) -> Scheme {
+        match self {
+            Self::P256 => Scheme::EcdsaSha256,
+            Self::P384 => Scheme::EcdsaSha384,
+            Self::Ed25519 => Scheme::Ed25519,
+        }
+    }
+
+    /// The object identifiers of the algorithm and of its curve.
+    const fn oids(self) -> (&'static [u8], Option<&'static [u8]>) {
+        match self {
+            Self::P256 => (EC_PUBLIC_KEY, Some(SECP256R1)),
+            Self::P384 => (EC_PUBLIC_KEY, Some(SECP384R1)),
+            Self::Ed25519 => (Scheme::Ed25519.oid(), None),
+        }
+    }
+
+    /// DER of the AlgorithmIdentifier in a SubjectPublicKeyInfo (RFC 5480, 2.1.1; RFC 8410, 3).
+    pub(crate) fn identifier(self) -> Vec<u8> {
+        let (algorithm, curve) = self.oids();
+        der::sequence([algorithm].into_iter().chain(curve).map(der::oid))
+    }
+
+    /// The kind of the keys that carry this AlgorithmIdentifier.
+    pub(crate) fn of(identifier: &AlgorithmIdentifier<'_>) -> Option<Self> {
+        let curve = identifier.parameters.as_ref().map(|any| any.as_oid()).transpose().ok()?;
+        let oids = (identifier.algorithm.as_bytes(), curve.as_ref().map(|oid| oid.as_bytes()));
+        Self::ALL.into_iter().find(|one| one.oids() == oids)
+    }
+
+    pub(crate) fn generate(self) -> Result<KeyPair, KeyError> {
+        match self {
+            Self::P256 => Curve::P256.generate(),
+            Self::P384 => Curve::P384.generate(),
+            Self::Ed25519 => ed25519::generate(),
+        }
+    }
+
+    /// Reads a PKCS#8 PrivateKeyInfo or a SEC 1 ECPrivateKey; `None` if it is not of this kind.
+    pub(crate) fn read(self, der: &[u8]) -> Option<KeyPair> {
+        match self {
+            Self::P256 => Curve::P256.read(der),
+            Self::P384 => Curve::P384.read(der),
+            Self::Ed25519 => ed25519::read(der),
+        }
+    }
+
+    /// Reads the bits of a SubjectPublicKeyInfo.
+    pub(crate) fn verifier(self, bits: &[u8]) -> Result<Box<dyn Verifier>, KeyError> {
+        match self {
+            Self::P256 => Curve::P256.verifier(bits),
+            Self::P384 => Curve::P384.verifier(bits),
+            Self::Ed25519 => ed25519::verifier(bits),
+        }
+    }
 }
 
-/// A suite's public key, parsed once.
-pub(crate) trait VerifyingKey: Send + Sync {
-    /// Checks `signature` over `message`.
-    fn verify(
-        &self,
-        message: &[u8],
-        signature: &[u8],
-        malleability: Malleability,
-    ) -> Result<(), SignatureError>;
-    /// The output of the suite's verifiable random function for `input`, if the proof is valid.
-    fn random(&self, input: &[u8], proof: &[u8]) -> Result<Digest, SignatureError>;
+impl std::fmt::Display for KeyAlgorithm {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::P256 => "P-256",
+            Self::P384 => "P-384",
+            Self::Ed25519 => "Ed25519",
+        })
+    }
 }
 
-/// A key could not be made, read or written.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum KeyError {
-    /// The text around the key is not PEM.
-    #[error("failed to read a key")]
-    Pem(#[source] PemError),
-    /// The key is encrypted; keys are kept in plain files with tight permissions.
-    #[error("failed to read a private key: it is encrypted")]
-    Encrypted,
-    /// The bytes are not a private key of a known suite.
-    #[error("failed to read a private key: {reason}")]
-    Private {
-        /// The parser's message.
-        reason: String,
-    },
-    /// The bytes are not a public key of a known suite.
-    #[error("failed to read a public key: {reason}")]
-    Public {
-        /// The parser's message.
-        reason: String,
-    },
-    /// The public key is of an algorithm that no suite has.
-    #[error("failed to read a public key: algorithm {oid} is not supported")]
-    Algorithm {
-        /// Dotted object identifier of the key's algorithm.
-        oid: String,
-    },
-    /// No key could be generated.
-    #[error("failed to generate a key")]
-    Generate,
-    /// The key could not be written.
-    #[error("failed to encode a private key")]
-    Encode,
-}
-
-/// A signature could not be made.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum SignError {
-    /// The signature algorithm failed (no randomness, or an unusable key).
-    #[error("failed to sign")]
-    Failed,
-}
-
-/// A signature is invalid.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum SignatureError {
-    /// The signature is not DER of two numbers within the curve's order.
-    #[error("failed to verify a signature: it is malformed")]
-    Malformed,
-    /// The signature's second number is in the upper half (Fabric: bccsp/utils/ecdsa.go).
-    #[error("failed to verify a signature: s is above half the order of the curve")]
-    HighS,
-    /// The signature is of another key or another message.
-    #[error("failed to verify a signature: it does not match the key and the message")]
-    Mismatch,
+/// The only form of `signature` that the ledger accepts; `None` when it has that form already, or is
+/// no signature.
+///
+/// A certificate does not name its issuer's curve, but the size of the numbers does: r is a point's
+/// coordinate, and finding one of P-384 that fits P-256 takes 2^128 attempts.
+pub(crate) fn canonical(scheme: Scheme, signature: &[u8]) -> Option<Vec<u8>> {
+    match scheme {
+        Scheme::EcdsaSha256 | Scheme::EcdsaSha384 => {
+            Curve::P256.lowered(signature).or_else(|_| Curve::P384.lowered(signature)).ok()?
+        }
+        Scheme::Ed25519 => None,
+    }
 }

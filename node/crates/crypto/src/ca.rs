@@ -3,8 +3,9 @@
 //! The certificates equal those of openssl in `openssl x509 -text`: version 3, random serial
 //! numbers, subject and authority key identifiers, critical basic constraints and key usage.
 
+use std::time::Duration;
+
 use crate::{
-    algorithm::{KeyError, SignError},
     cert::{Certificate, CertificateError},
     crl::{Crl, CrlError},
     csr::{Csr, CsrError},
@@ -12,6 +13,7 @@ use crate::{
     key::{PrivateKey, PublicKey},
     name::{Name, NameError, SubjectAltName},
     random::{RandomError, random_bytes},
+    signer::{KeyError, SignError},
     time::{Timestamp, TimestampError},
     x509::{self, extension, extension_oid},
 };
@@ -102,6 +104,29 @@ pub struct Validity {
     pub not_after: Timestamp,
 }
 
+impl Validity {
+    /// How long before it is issued a certificate becomes valid: clocks differ.
+    const BACKDATE: Duration = Duration::from_secs(5 * 60);
+
+    /// That of a certificate which is issued `now`.
+    #[must_use]
+    pub fn starting(now: Timestamp, lifetime: Duration) -> Self {
+        Self {
+            not_before: now.saturating_sub(Self::BACKDATE),
+            not_after: now.saturating_add(lifetime),
+        }
+    }
+
+    /// The part in which `issuer` is valid too.
+    #[must_use]
+    pub fn within(self, issuer: &Certificate) -> Self {
+        Self {
+            not_before: self.not_before.max(issuer.not_before()),
+            not_after: self.not_after.min(issuer.not_after()),
+        }
+    }
+}
+
 /// The contents of a CA's certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CaProfile {
@@ -186,14 +211,21 @@ impl CertificateAuthority {
     /// [`CaError`] naming the part that cannot be written; [`CaError::PathLength`] when this CA may
     /// have none below it.
     pub fn new_intermediate(&self, key: PrivateKey, profile: &CaProfile) -> Result<Self, CaError> {
+        let certificate = self.issue_ca(key.public_key(), profile)?;
+        Ok(Self { certificate, key })
+    }
+
+    /// The certificate of a CA below this one, whose key is elsewhere.
+    ///
+    /// # Errors
+    /// As [`Self::new_intermediate`].
+    pub fn issue_ca(&self, key: &PublicKey, profile: &CaProfile) -> Result<Certificate, CaError> {
         if self.certificate.max_path_len() == Some(0) {
             let subject = self.certificate.subject_text().to_owned();
             return Err(CaError::PathLength { subject });
         }
-        let extensions = ca_extensions(profile, key.public_key(), &self.key_identifier());
-        let certificate =
-            self.sign(&profile.name, profile.validity, key.public_key(), extensions)?;
-        Ok(Self { certificate, key })
+        let extensions = ca_extensions(profile, key, &self.key_identifier());
+        self.sign(&profile.name, profile.validity, key, extensions)
     }
 
     /// A CA with an existing certificate and key, such as openssl's.
@@ -270,7 +302,7 @@ impl CertificateAuthority {
         ];
         let mut parts = vec![
             der::integer(1),
-            self.key.suite().signature_algorithm().to_vec(),
+            self.key.algorithm().x509_scheme().identifier(),
             self.certificate.subject().to_vec(),
             time(this_update)?,
             time(next_update)?,
@@ -346,7 +378,7 @@ impl ToBeSigned<'_> {
         let tbs = der::sequence([
             der::context_constructed(0, &der::integer(2)),
             der::unsigned_integer(&serial()?),
-            key.suite().signature_algorithm().to_vec(),
+            key.algorithm().x509_scheme().identifier(),
             self.issuer.to_vec(),
             der::sequence([time(not_before)?, time(not_after)?]),
             self.subject.to_vec(),

@@ -1,6 +1,6 @@
 //! Parsed certificates: their contents, and the check of their signatures.
 
-use std::{borrow::Cow, fmt, sync::Arc};
+use std::{borrow::Cow, collections::BTreeMap, fmt, sync::Arc};
 
 use x509_parser::{
     certificate::X509Certificate,
@@ -9,13 +9,15 @@ use x509_parser::{
 };
 
 use crate::{
-    algorithm::{KeyError, SignatureError},
+    algorithm::canonical,
+    constraints::NameConstraints,
     der,
     digest::Digest,
     key::PublicKey,
     name::SubjectAltName,
     pem::{self, PemError},
-    suite::{Malleability, Suite},
+    scheme::Scheme,
+    signer::{KeyError, SignatureError},
     time::Timestamp,
     x509,
 };
@@ -119,7 +121,7 @@ struct Inner {
     not_after: Timestamp,
     public_key: PublicKey,
     signature: Vec<u8>,
-    signature_suite: Result<Suite, String>,
+    scheme: Result<Scheme, String>,
     extensions: Extensions,
 }
 
@@ -132,9 +134,10 @@ struct Extensions {
     ski: Option<Vec<u8>>,
     aki: Option<Vec<u8>>,
     sans: Vec<SubjectAltName>,
+    constraints: NameConstraints,
     unknown_critical: Vec<String>,
     /// Dotted identifier and value of every extension.
-    raw: Vec<(String, Vec<u8>)>,
+    raw: BTreeMap<String, Vec<u8>>,
 }
 
 impl Certificate {
@@ -210,8 +213,8 @@ impl Certificate {
 
     /// `None` when the certificate has its canonical form.
     fn rewritten(&self) -> Option<Vec<u8>> {
-        let Inner { der, tbs, signature, signature_suite, .. } = &*self.0;
-        let canonical = signature_suite.as_ref().ok()?.canonical_signature(signature)?;
+        let Inner { der, tbs, signature, scheme, .. } = &*self.0;
+        let canonical = canonical(*scheme.as_ref().ok()?, signature)?;
         let end = der.len().checked_sub(der::bit_string(signature).len())?;
         let signed = der.get(tbs.start..end)?;
         Some(der::sequence([signed, &der::bit_string(&canonical)]))
@@ -329,8 +332,7 @@ impl Certificate {
     /// Value of the extension with the dotted identifier `oid`.
     #[must_use]
     pub fn extension(&self, oid: &str) -> Option<&[u8]> {
-        let found = self.0.extensions.raw.iter().find(|(id, _)| id == oid);
-        found.map(|(_, value)| value.as_slice())
+        self.0.extensions.raw.get(oid).map(Vec::as_slice)
     }
 
     /// Whether the subject is also the issuer by name (a root, when its own signature holds).
@@ -343,9 +345,7 @@ impl Certificate {
     /// issue to its own name.
     #[must_use]
     pub fn is_self_signed(&self) -> bool {
-        let own_suite =
-            self.0.signature_suite.as_ref().is_ok_and(|suite| *suite == self.0.public_key.suite());
-        self.is_self_issued() && own_suite && self.verify_signature(&self.0.public_key).is_ok()
+        self.is_self_issued() && self.verify_signature(&self.0.public_key).is_ok()
     }
 
     /// Checks that `issuer` signed this certificate: the names match byte for byte, `issuer` is a
@@ -364,20 +364,22 @@ impl Certificate {
         if !issuer.may_sign_certificates() {
             return Err(CertificateError::IssuerNotAuthority { subject: subject(), issuer: by() });
         }
-        let suite = self.0.signature_suite.as_ref().map_err(|oid| {
-            CertificateError::SignatureAlgorithm { subject: subject(), oid: oid.clone() }
-        })?;
-        let signature = if *suite == issuer.public_key().suite() {
-            self.verify_signature(issuer.public_key())
-        } else {
-            Err(SignatureError::Mismatch)
-        };
-        signature.map_err(|source| CertificateError::Signature { subject: subject(), source })
+        self.verify_signature(issuer.public_key())
     }
 
-    fn verify_signature(&self, key: &PublicKey) -> Result<(), SignatureError> {
-        let tbs = self.0.der.get(self.0.tbs.clone()).ok_or(SignatureError::Malformed)?;
-        key.verify_with(tbs, &self.0.signature, Malleability::Accept)
+    fn verify_signature(&self, key: &PublicKey) -> Result<(), CertificateError> {
+        let subject = || self.0.subject_text.clone();
+        let unknown = |oid| CertificateError::SignatureAlgorithm { subject: subject(), oid };
+        let scheme = self.0.scheme.clone().map_err(unknown)?;
+        let tbs = self.0.der.get(self.0.tbs.clone()).unwrap_or_default();
+        key.verify_as(scheme, tbs, &self.0.signature)
+            .map_err(|source| CertificateError::Signature { subject: subject(), source })
+    }
+
+    /// Whether this CA's name constraints (RFC 5280, 4.2.1.10) permit a name below it.
+    #[must_use]
+    pub fn permits(&self, name: &SubjectAltName) -> bool {
+        self.0.extensions.constraints.permit(name)
     }
 
     fn may_sign_certificates(&self) -> bool {
@@ -409,8 +411,7 @@ impl Inner {
             not_after: x509::timestamp(parsed.validity().not_after),
             public_key,
             signature: parsed.signature_value.data.to_vec(),
-            signature_suite: Suite::of_signature(algorithm)
-                .ok_or_else(|| algorithm.algorithm.to_id_string()),
+            scheme: Scheme::of(algorithm),
             extensions: Extensions::read(parsed.extensions())?,
         })
     }
@@ -432,10 +433,10 @@ fn tbs_range(
         .get(end..)
         .and_then(|after| after.split_at_checked(after.len().checked_sub(signature.len())?))
         .ok_or_else(|| malformed("the signed part is misplaced"))?;
-    let suite = Suite::of_signature(&parsed.signature_algorithm);
+    let scheme = Scheme::of(&parsed.signature_algorithm).ok();
     let exact = der::sequence([tbs, algorithm, &signature]) == der
         && rest == signature
-        && suite.is_none_or(|suite| algorithm == suite.signature_algorithm());
+        && scheme.is_none_or(|scheme| algorithm == scheme.identifier());
     if exact { Ok(head..end) } else { Err(malformed("not in the form that DER prescribes")) }
 }
 
@@ -460,11 +461,11 @@ impl Extensions {
         let mut out = Self::default();
         for extension in extensions {
             let oid = extension.oid.to_id_string();
-            if out.raw.iter().any(|(id, _)| *id == oid) {
+            if out.raw.contains_key(&oid) {
                 return Err(malformed(&format!("extension {oid} stands twice")));
             }
             out.take(extension, &oid)?;
-            out.raw.push((oid, extension.value.to_vec()));
+            out.raw.insert(oid, extension.value.to_vec());
         }
         Ok(out)
     }
@@ -496,6 +497,12 @@ impl Extensions {
             }
             ParsedExtension::SubjectAlternativeName(names) => {
                 self.sans = x509::alternative_names(&names.general_names);
+            }
+            ParsedExtension::NameConstraints(constraints) => {
+                self.constraints = NameConstraints::from(constraints);
+                if extension.critical && self.constraints.has_unknown_kind() {
+                    self.unknown_critical.push(oid.to_owned());
+                }
             }
             ParsedExtension::ParseError { error } => {
                 return Err(malformed(&format!("extension {oid}: {error}")));

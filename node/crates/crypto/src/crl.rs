@@ -7,10 +7,10 @@ use x509_parser::{
 };
 
 use crate::{
-    algorithm::SignatureError,
     cert::{Certificate, magnitude},
     pem::{self, PemError},
-    suite::{Malleability, Suite},
+    scheme::Scheme,
+    signer::SignatureError,
     time::Timestamp,
     x509,
 };
@@ -66,7 +66,7 @@ pub struct CrlEntry {
 }
 
 /// A revocation list.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Crl {
     der: Vec<u8>,
     tbs: Vec<u8>,
@@ -76,7 +76,7 @@ pub struct Crl {
     next_update: Option<Timestamp>,
     entries: BTreeMap<Vec<u8>, CrlEntry>,
     signature: Vec<u8>,
-    signature_suite: Result<Suite, String>,
+    scheme: Result<Scheme, String>,
 }
 
 impl Crl {
@@ -87,6 +87,16 @@ impl Crl {
     pub fn from_pem(text: &str) -> Result<Self, CrlError> {
         let der = pem::parse_first(text, pem::X509_CRL).map_err(CrlError::Pem)?;
         Self::from_der(&der)
+    }
+
+    /// Reads all `X509 CRL` blocks of `text`, in order.
+    ///
+    /// # Errors
+    /// [`CrlError`] when one cannot be read.
+    pub fn all_from_pem(text: &str) -> Result<Vec<Self>, CrlError> {
+        let blocks = pem::parse(text).map_err(CrlError::Pem)?;
+        let lists = blocks.iter().filter(|block| block.label == pem::X509_CRL);
+        lists.map(|block| Self::from_der(&block.contents)).collect()
     }
 
     /// Reads a list that is exactly `der`. The signature is not checked yet: see
@@ -114,8 +124,7 @@ impl Crl {
             next_update: parsed.next_update().map(x509::timestamp),
             entries: entries(parsed)?,
             signature: parsed.signature_value.data.to_vec(),
-            signature_suite: Suite::of_signature(algorithm)
-                .ok_or_else(|| algorithm.algorithm.to_id_string()),
+            scheme: Scheme::of(algorithm),
         })
     }
 
@@ -186,14 +195,11 @@ impl Crl {
         if !issuer.is_ca() || issuer.key_usage().is_some_and(|usage| !usage.crl_sign) {
             return Err(CrlError::IssuerNotAuthority { issuer: by() });
         }
-        match &self.signature_suite {
-            Ok(suite) if *suite == issuer.public_key().suite() => issuer
-                .public_key()
-                .verify_with(&self.tbs, &self.signature, Malleability::Accept)
-                .map_err(CrlError::Signature),
-            Ok(suite) => Err(CrlError::SignatureAlgorithm { oid: suite.name().to_owned() }),
-            Err(oid) => Err(CrlError::SignatureAlgorithm { oid: oid.clone() }),
-        }
+        let scheme = self.scheme.clone().map_err(|oid| CrlError::SignatureAlgorithm { oid })?;
+        issuer
+            .public_key()
+            .verify_as(scheme, &self.tbs, &self.signature)
+            .map_err(CrlError::Signature)
     }
 }
 

@@ -6,12 +6,12 @@ use x509_parser::{
 };
 
 use crate::{
-    algorithm::{KeyError, SignError, SignatureError},
     der,
     key::{PrivateKey, PublicKey},
     name::{Name, NameError, SubjectAltName},
     pem::{self, PemError},
-    suite::{Malleability, Suite},
+    scheme::Scheme,
+    signer::{KeyError, SignError, SignatureError},
     x509,
 };
 
@@ -61,7 +61,7 @@ pub struct Csr {
     sans: Vec<SubjectAltName>,
     public_key: PublicKey,
     signature: Vec<u8>,
-    signature_suite: Result<Suite, String>,
+    scheme: Result<Scheme, String>,
 }
 
 impl Csr {
@@ -126,8 +126,7 @@ impl Csr {
             sans: requested_names(parsed),
             public_key: PublicKey::from_spki(&info.subject_pki).map_err(CsrError::PublicKey)?,
             signature: parsed.signature_value.data.to_vec(),
-            signature_suite: Suite::of_signature(algorithm)
-                .ok_or_else(|| algorithm.algorithm.to_id_string()),
+            scheme: Scheme::of(algorithm),
         })
     }
 
@@ -136,16 +135,8 @@ impl Csr {
     /// # Errors
     /// [`CsrError::Signature`] or [`CsrError::SignatureAlgorithm`].
     pub fn verify(&self) -> Result<(), CsrError> {
-        let suite = self
-            .signature_suite
-            .as_ref()
-            .map_err(|oid| CsrError::SignatureAlgorithm { oid: oid.clone() })?;
-        if *suite != self.public_key.suite() {
-            return Err(CsrError::SignatureAlgorithm { oid: suite.name().to_owned() });
-        }
-        self.public_key
-            .verify_with(&self.info, &self.signature, Malleability::Accept)
-            .map_err(CsrError::Signature)
+        let scheme = self.scheme.clone().map_err(|oid| CsrError::SignatureAlgorithm { oid })?;
+        self.public_key.verify_as(scheme, &self.info, &self.signature).map_err(CsrError::Signature)
     }
 
     /// The request's bytes.

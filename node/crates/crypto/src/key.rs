@@ -6,10 +6,12 @@ use x509_parser::{prelude::FromDer as _, x509::SubjectPublicKeyInfo};
 use zeroize::Zeroizing;
 
 use crate::{
-    algorithm::{KeyError, Malleability, SignError, SignatureError, SigningKey, VerifyingKey},
+    algorithm::{KeyAlgorithm, canonical},
     der,
     digest::Digest,
     pem::{self, PemError},
+    scheme::Scheme,
+    signer::{KeyError, KeyPair, Malleability, SignError, SignatureError, Signer, Verifier},
     suite::Suite,
 };
 
@@ -17,30 +19,35 @@ use crate::{
 /// clone is dropped.
 #[derive(Clone)]
 pub struct PrivateKey {
-    inner: Arc<dyn SigningKey>,
+    inner: Arc<dyn Signer>,
     public: PublicKey,
 }
 
 impl PrivateKey {
-    /// A new random key of the default suite.
+    /// A new random key of P-256.
     ///
     /// # Errors
     /// [`KeyError::Generate`].
     pub fn generate() -> Result<Self, KeyError> {
-        Self::generate_for(Suite::default())
+        Self::generate_for(KeyAlgorithm::default())
     }
 
-    /// A new random key of `suite`.
+    /// A new random key of that kind.
     ///
     /// # Errors
     /// [`KeyError::Generate`].
-    pub fn generate_for(suite: Suite) -> Result<Self, KeyError> {
-        Self::new(suite, suite.generate()?)
+    pub fn generate_for(algorithm: KeyAlgorithm) -> Result<Self, KeyError> {
+        Self::new(algorithm, algorithm.generate()?)
     }
 
-    fn new(suite: Suite, inner: Box<dyn SigningKey>) -> Result<Self, KeyError> {
-        let public = PublicKey::from_bits(suite, inner.public_bits())?;
-        Ok(Self { inner: inner.into(), public })
+    fn new(algorithm: KeyAlgorithm, (inner, bits): KeyPair) -> Result<Self, KeyError> {
+        Ok(Self { inner: inner.into(), public: PublicKey::from_bits(algorithm, &bits)? })
+    }
+
+    /// The private key of `public` that `holder` keeps. Each of its signatures is verified: the key
+    /// behind a name can be replaced.
+    pub fn held_by(holder: impl Signer + 'static, public: PublicKey) -> Self {
+        Self { inner: Arc::new(Verified { holder, public: public.clone() }), public }
     }
 
     /// Reads the first private key in `text`: PKCS#8 (`PRIVATE KEY`) or SEC 1 (`EC PRIVATE KEY`,
@@ -65,8 +72,10 @@ impl PrivateKey {
     /// # Errors
     /// [`KeyError::Private`] when it is of no known suite.
     pub fn from_der(der: &[u8]) -> Result<Self, KeyError> {
-        let suite = Suite::default();
-        Self::new(suite, suite.signing_key(der)?)
+        let read = KeyAlgorithm::ALL.into_iter().find_map(|one| Some((one, one.read(der)?)));
+        let reason = || "it is not one of P-256, P-384 or Ed25519".to_owned();
+        let (algorithm, pair) = read.ok_or_else(|| KeyError::Private { reason: reason() })?;
+        Self::new(algorithm, pair)
     }
 
     /// The key as a PKCS#8 `PRIVATE KEY` block.
@@ -85,12 +94,27 @@ impl PrivateKey {
         self.inner.to_pkcs8()
     }
 
-    /// Signs `message`: ECDSA over its SHA-256, DER, low-S.
+    /// Signs `message` for the ledger: with ECDSA over its SHA-256, DER, low-S; or with Ed25519.
     ///
     /// # Errors
     /// [`SignError`].
     pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, SignError> {
-        self.inner.sign(message)
+        self.sign_as(self.algorithm().ledger_scheme(), message)
+    }
+
+    /// Signs `message` by one of the schemes of the key's [algorithm](KeyAlgorithm).
+    ///
+    /// # Errors
+    /// [`SignError`].
+    pub fn sign_as(&self, scheme: Scheme, message: &[u8]) -> Result<Vec<u8>, SignError> {
+        let signature = self.inner.sign(scheme, message)?;
+        Ok(canonical(scheme, &signature).unwrap_or(signature))
+    }
+
+    /// The kind of key.
+    #[must_use]
+    pub fn algorithm(&self) -> KeyAlgorithm {
+        self.public.algorithm()
     }
 
     /// This key's random number for `input`, and its proof: see [`PublicKey::random`].
@@ -114,6 +138,28 @@ impl PrivateKey {
     }
 }
 
+struct Verified<S> {
+    holder: S,
+    public: PublicKey,
+}
+
+impl<S: Signer> Signer for Verified<S> {
+    fn sign(&self, scheme: Scheme, message: &[u8]) -> Result<Vec<u8>, SignError> {
+        let signature = self.holder.sign(scheme, message)?;
+        self.public.verify_as(scheme, message, &signature).map_err(other_key)?;
+        Ok(signature)
+    }
+
+    fn prove(&self, input: &[u8]) -> Result<(Digest, Vec<u8>), SignError> {
+        let (_, proof) = self.holder.prove(input)?;
+        Ok((self.public.random(input, &proof).map_err(other_key)?, proof))
+    }
+}
+
+fn other_key(_: SignatureError) -> SignError {
+    SignError::Holder("its holder signs with another key".to_owned())
+}
+
 /// Shows the public half only.
 impl fmt::Debug for PrivateKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -126,10 +172,10 @@ impl fmt::Debug for PrivateKey {
 pub struct PublicKey(Arc<PublicInner>);
 
 struct PublicInner {
-    suite: Suite,
+    algorithm: KeyAlgorithm,
     bits: Vec<u8>,
     spki: Vec<u8>,
-    verifier: Box<dyn VerifyingKey>,
+    verifier: Box<dyn Verifier>,
 }
 
 impl PublicKey {
@@ -156,15 +202,19 @@ impl PublicKey {
     }
 
     pub(crate) fn from_spki(info: &SubjectPublicKeyInfo<'_>) -> Result<Self, KeyError> {
-        let suite = Suite::of_key(&info.algorithm)
+        let algorithm = KeyAlgorithm::of(&info.algorithm)
             .ok_or_else(|| KeyError::Algorithm { oid: info.algorithm.algorithm.to_id_string() })?;
-        Self::from_bits(suite, &info.subject_public_key.data)
+        Self::from_bits(algorithm, &info.subject_public_key.data)
     }
 
-    fn from_bits(suite: Suite, bits: &[u8]) -> Result<Self, KeyError> {
-        let verifier = suite.verifying_key(bits)?;
-        let spki = der::sequence([suite.key_algorithm(), &der::bit_string(bits)]);
-        Ok(Self(Arc::new(PublicInner { suite, bits: bits.to_vec(), spki, verifier })))
+    /// Reads the [bits](Self::bits) of a key.
+    ///
+    /// # Errors
+    /// [`KeyError::Public`].
+    pub fn from_bits(algorithm: KeyAlgorithm, bits: &[u8]) -> Result<Self, KeyError> {
+        let verifier = algorithm.verifier(bits)?;
+        let spki = der::sequence([algorithm.identifier(), der::bit_string(bits)]);
+        Ok(Self(Arc::new(PublicInner { algorithm, bits: bits.to_vec(), spki, verifier })))
     }
 
     /// Checks a signature of the ledger: over the SHA-256 of `message`, DER, low-S only.
@@ -172,7 +222,7 @@ impl PublicKey {
     /// # Errors
     /// [`SignatureError`] naming the violated rule.
     pub fn verify(&self, message: &[u8], signature: &[u8]) -> Result<(), SignatureError> {
-        self.0.verifier.verify(message, signature, Malleability::Refuse)
+        self.verify_with(message, signature, Malleability::Refuse)
     }
 
     /// Checks a signature; `rule` says whether both of its equivalent forms are accepted.
@@ -185,7 +235,26 @@ impl PublicKey {
         signature: &[u8],
         malleability: Malleability,
     ) -> Result<(), SignatureError> {
-        self.0.verifier.verify(message, signature, malleability)
+        self.0.verifier.verify(self.algorithm().ledger_scheme(), message, signature, malleability)
+    }
+
+    /// Checks a signature of the scheme that its message names, in either form.
+    ///
+    /// # Errors
+    /// [`SignatureError`] naming why the signature does not count.
+    pub fn verify_as(
+        &self,
+        scheme: Scheme,
+        message: &[u8],
+        signature: &[u8],
+    ) -> Result<(), SignatureError> {
+        self.0.verifier.verify(scheme, message, signature, Malleability::Accept)
+    }
+
+    /// The kind of key.
+    #[must_use]
+    pub fn algorithm(&self) -> KeyAlgorithm {
+        self.0.algorithm
     }
 
     /// The key's random number for `input` (a verifiable random function, RFC 9381). The key's
@@ -200,7 +269,7 @@ impl PublicKey {
     /// The key's suite.
     #[must_use]
     pub fn suite(&self) -> Suite {
-        self.0.suite
+        self.algorithm().suite()
     }
 
     /// DER SubjectPublicKeyInfo.
@@ -231,7 +300,7 @@ impl PublicKey {
 
 impl PartialEq for PublicKey {
     fn eq(&self, other: &Self) -> bool {
-        self.suite() == other.suite() && self.bits() == other.bits()
+        self.algorithm() == other.algorithm() && self.bits() == other.bits()
     }
 }
 
@@ -245,6 +314,6 @@ impl std::hash::Hash for PublicKey {
 
 impl fmt::Debug for PublicKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "PublicKey({}, {})", self.suite(), hex::encode(self.key_identifier()))
+        write!(f, "PublicKey({}, {})", self.algorithm(), hex::encode(self.key_identifier()))
     }
 }

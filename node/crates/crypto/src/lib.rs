@@ -8,13 +8,14 @@
 //! Whether a certificate is *trusted* (chains, validity at a time, revocation, roles) is decided in
 //! the `msp` crate.
 //!
-//! Algorithms are grouped in a [`Suite`]. P-256 with SHA-256 is the one suite today; every
-//! algorithm identifier and every primitive is reached through the suite, so that a second one (SM2
-//! with SM3) is an added variant and changes no caller.
+//! Hashes are reached through a [`Suite`] and keys through a [`KeyAlgorithm`], so that further ones
+//! (SM3, SM2) are added variants and change no caller. A [`PrivateKey`] signs through a [`Signer`],
+//! which may keep the key outside of the process.
 
 mod algorithm;
 pub mod ca;
 pub mod cert;
+mod constraints;
 pub mod crl;
 pub mod csr;
 pub mod der;
@@ -24,11 +25,13 @@ pub mod key;
 pub mod name;
 pub mod pem;
 pub mod random;
+mod scheme;
+mod signer;
 pub mod suite;
 pub mod time;
 mod x509;
 
-pub use algorithm::{KeyError, SignError, SignatureError};
+pub use algorithm::KeyAlgorithm;
 pub use ca::{
     ATTRIBUTES, CaError, CaProfile, CertificateAuthority, LeafProfile, LeafUsage,
     RevokedCertificate, Validity,
@@ -41,5 +44,7 @@ pub use hash::{Hasher, sha256, sha256_parts, tls_certificate_hash};
 pub use key::{PrivateKey, PublicKey};
 pub use name::{Name, SubjectAltName};
 pub use random::{RandomError, random_bytes};
+pub use scheme::Scheme;
+pub use signer::{KeyError, SignError, SignatureError, Signer};
 pub use suite::Suite;
 pub use time::{Timestamp, TimestampError};

@@ -103,6 +103,15 @@ impl SubjectAltName {
     }
 }
 
+impl std::fmt::Display for SubjectAltName {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Dns(text) | Self::Email(text) | Self::Uri(text) => f.write_str(text),
+            Self::Ip(address) => address.fmt(f),
+        }
+    }
+}
+
 fn text_name(tag: u8, text: &str) -> Result<Vec<u8>, NameError> {
     if text.is_empty() || !text.is_ascii() {
         return Err(NameError::Alternative { value: text.to_owned() });

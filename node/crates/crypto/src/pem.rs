@@ -95,7 +95,8 @@ fn read_block<'a>(
     label: &str,
     lines: &mut impl Iterator<Item = &'a str>,
 ) -> Result<Block, PemError> {
-    let mut body = Zeroizing::new(String::new());
+    // Room for any key: a buffer that grows leaves copies behind.
+    let mut body = Zeroizing::new(String::with_capacity(1024));
     let mut encrypted = false;
     for line in lines {
         if marker(line, "-----END ").is_some_and(|end| end == label) {

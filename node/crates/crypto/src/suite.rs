@@ -1,23 +1,16 @@
-//! Algorithm suites: a hash, a signature algorithm and a kind of key.
+//! Algorithm suites: the hash of a channel.
 
-mod p256;
+pub use crate::signer::Malleability;
+use crate::{digest::Digest, hash::Hasher};
 
-pub use crate::algorithm::Malleability;
-use crate::{
-    algorithm::{KeyError, SigningKey, VerifyingKey},
-    digest::Digest,
-    hash::Hasher,
-};
-use x509_parser::x509::AlgorithmIdentifier;
-
-/// A hash, a signature algorithm and a kind of key that are used together.
+/// A hash, and the [kinds of keys](crate::KeyAlgorithm) that are used with it.
 ///
 /// A channel's configuration names the suite of all hashes on its ledger; its members sign with
 /// keys of that suite. To add one, add a variant and follow the compiler through this file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 #[non_exhaustive]
 pub enum Suite {
-    /// ECDSA on NIST P-256 over SHA-256, signatures DER and low-S.
+    /// SHA-256. Keys are of P-256 by default, or of P-384 or Ed25519.
     #[default]
     P256Sha256,
 }
@@ -77,60 +70,6 @@ impl Suite {
     pub const fn name(self) -> &'static str {
         match self {
             Self::P256Sha256 => "P-256 with SHA-256",
-        }
-    }
-
-    /// DER of the AlgorithmIdentifier of the suite's public keys (SubjectPublicKeyInfo).
-    #[must_use]
-    pub const fn key_algorithm(self) -> &'static [u8] {
-        match self {
-            Self::P256Sha256 => p256::KEY_ALGORITHM,
-        }
-    }
-
-    /// DER of the AlgorithmIdentifier of the suite's signatures.
-    #[must_use]
-    pub const fn signature_algorithm(self) -> &'static [u8] {
-        match self {
-            Self::P256Sha256 => p256::SIGNATURE_ALGORITHM,
-        }
-    }
-
-    /// The only form of `signature` that the ledger accepts; `None` when it has that form already,
-    /// or is no signature of the suite.
-    pub(crate) fn canonical_signature(self, signature: &[u8]) -> Option<Vec<u8>> {
-        match self {
-            Self::P256Sha256 => p256::canonical(signature),
-        }
-    }
-
-    /// The suite whose keys carry this AlgorithmIdentifier.
-    pub(crate) fn of_key(algorithm: &AlgorithmIdentifier<'_>) -> Option<Self> {
-        p256::is_key_algorithm(algorithm).then_some(Self::P256Sha256)
-    }
-
-    /// The suite whose signatures carry this AlgorithmIdentifier.
-    pub(crate) fn of_signature(algorithm: &AlgorithmIdentifier<'_>) -> Option<Self> {
-        p256::is_signature_algorithm(algorithm).then_some(Self::P256Sha256)
-    }
-
-    pub(crate) fn generate(self) -> Result<Box<dyn SigningKey>, KeyError> {
-        match self {
-            Self::P256Sha256 => p256::Signing::generate(),
-        }
-    }
-
-    /// Reads a private key that is a PKCS#8 PrivateKeyInfo or the suite's own DER form.
-    pub(crate) fn signing_key(self, der: &[u8]) -> Result<Box<dyn SigningKey>, KeyError> {
-        match self {
-            Self::P256Sha256 => p256::Signing::from_der(der),
-        }
-    }
-
-    /// Reads a public key's bits of a SubjectPublicKeyInfo.
-    pub(crate) fn verifying_key(self, bits: &[u8]) -> Result<Box<dyn VerifyingKey>, KeyError> {
-        match self {
-            Self::P256Sha256 => p256::Verifying::from_point(bits),
         }
     }
 }

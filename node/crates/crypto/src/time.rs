@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-use time::OffsetDateTime;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
@@ -48,6 +48,13 @@ impl Timestamp {
     #[must_use]
     pub const fn from_seconds(seconds: i64) -> Self {
         Self { seconds, nanos: 0 }
+    }
+
+    /// Reads RFC 3339, such as `2026-01-31T12:00:00+01:00`.
+    #[must_use]
+    pub fn from_rfc3339(text: &str) -> Option<Self> {
+        let at = OffsetDateTime::parse(text, &Rfc3339).ok()?;
+        Self::new(at.unix_timestamp(), at.nanosecond()).ok()
     }
 
     /// The time of a system clock reading; times before 1970 become 1970.

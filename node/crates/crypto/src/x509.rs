@@ -10,10 +10,10 @@ use x509_parser::{
 };
 
 use crate::{
-    algorithm::SignError,
     der,
     key::PrivateKey,
     name::{NameError, SubjectAltName},
+    signer::SignError,
     time::Timestamp,
 };
 
@@ -90,7 +90,7 @@ pub(crate) fn alternative_names_extension(
 /// SIGNED ::= SEQUENCE { to-be-signed, AlgorithmIdentifier, BIT STRING }, the outer form of
 /// certificates, requests and revocation lists.
 pub(crate) fn signed(to_be_signed: &[u8], key: &PrivateKey) -> Result<Vec<u8>, SignError> {
-    let signature = key.sign(to_be_signed)?;
-    let algorithm = key.suite().signature_algorithm();
-    Ok(der::sequence([to_be_signed, algorithm, &der::bit_string(&signature)]))
+    let scheme = key.algorithm().x509_scheme();
+    let signature = key.sign_as(scheme, to_be_signed)?;
+    Ok(der::sequence([to_be_signed, &scheme.identifier(), &der::bit_string(&signature)]))
 }

@@ -312,7 +312,8 @@ fn a_request_of_ours_reads_as_one_of_openssl() {
     let signed_part = |name: &str| {
         let der =
             weft_crypto::pem::parse_first(&openssl.read(name), "CERTIFICATE REQUEST").unwrap();
-        let at = find(&der, key.suite().signature_algorithm());
+        // The AlgorithmIdentifier of ecdsa-with-SHA256 (RFC 5758, 3.2).
+        let at = find(&der, &[0x30, 10, 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2]);
         der[4..at].to_vec()
     };
     assert_eq!(signed_part("ours.pem"), signed_part("theirs.pem"));
@@ -368,9 +369,9 @@ fn an_organization_made_with_openssl_is_read_and_continued() {
 fn a_request_with_another_hash_is_told_apart() {
     let openssl = Openssl::new();
     openssl.run("ecparam -name prime256v1 -genkey -noout -out user.key");
-    openssl.run("req -new -sha384 -key user.key -subj /CN=alice -out user.csr");
+    openssl.run("req -new -sha512 -key user.key -subj /CN=alice -out user.csr");
     let request = Csr::from_pem(&openssl.read("user.csr")).unwrap();
-    let oid = "1.2.840.10045.4.3.3".to_owned();
+    let oid = "1.2.840.10045.4.3.4".to_owned();
     assert_eq!(request.verify(), Err(CsrError::SignatureAlgorithm { oid }));
 }
 

@@ -23,14 +23,36 @@ pub(crate) fn identity(data: &[u8]) {
     }
 }
 
+/// A certificate, as its own issuer.
+pub(crate) fn certificate(data: &[u8]) {
+    let Ok(certificate) = Certificate::from_der(data) else { return };
+    assert_eq!(certificate.der(), data);
+    assert_eq!(Certificate::from_pem(&certificate.pem()).as_ref(), Ok(&certificate));
+    let canonical =
+        Certificate::from_der(&certificate.canonical_der()).expect("both forms are read");
+    assert_eq!(canonical.canonical_fingerprint(), certificate.canonical_fingerprint());
+    let _ = certificate.verify_signed_by(&certificate);
+    let _ = certificate.sans().iter().filter(|name| certificate.permits(name)).count();
+}
+
+/// A revocation list. No CA of the channel has signed any.
+pub(crate) fn crl(data: &[u8]) {
+    let Ok(list) = Crl::from_der(data) else { return };
+    assert_eq!(Crl::from_pem(&list.pem()).as_ref(), Ok(&list));
+    assert!(
+        BUNDLE.msps().iter().flat_map(|msp| msp.cas()).all(|ca| list.verify_signed_by(ca).is_err())
+    );
+}
+
+/// A signing request.
+pub(crate) fn csr(data: &[u8]) {
+    let Ok(request) = Csr::from_der(data) else { return };
+    assert_eq!(Csr::from_pem(&request.pem()).expect("what was read").der(), data);
+    let _ = request.verify();
+}
+
 fn der(data: &[u8]) {
-    if let Ok(certificate) = Certificate::from_der(data) {
-        assert_eq!(certificate.der(), data);
-        let _ = certificate.is_self_signed();
-        let _ = certificate.subject_text();
-    }
-    let _ = Crl::from_der(data).map(|crl| crl.entries().len());
-    let _ = Csr::from_der(data).map(|csr| csr.verify().is_ok());
+    certificate(data);
     let _ = PublicKey::from_spki_der(data);
     let _ = PrivateKey::from_der(data);
 }

@@ -17,11 +17,13 @@ use std::alloc::System;
 use cap::Cap;
 
 pub mod bft;
+mod ca;
 mod certificates;
 pub mod chaincode;
 mod channel;
 mod consensus;
 mod discovery;
+mod files;
 pub mod fixture;
 mod gossip;
 mod grpc;
@@ -37,15 +39,21 @@ pub type Target = (&'static str, fn(&[u8]));
 pub const TARGETS: &[Target] = &[
     ("bft_step", bft::step),
     ("block", channel::block),
+    ("ca_request", ca::requests),
+    ("certificate", certificates::certificate),
     ("chaincode", chaincode::chaincode),
     ("config", channel::config),
     ("config_update", channel::config_update),
+    ("configtx", files::configtx),
     ("consensus_step", consensus::step),
+    ("crl", certificates::crl),
+    ("csr", certificates::csr),
     ("discovery", discovery::discovery),
     ("envelope", messages::envelope),
     ("gossip", gossip::gossip),
     ("identity", certificates::identity),
     ("msp", certificates::msp),
+    ("msp_folder", files::msp_folder),
     ("package", messages::package),
     ("participation", participation::participation),
     ("proposal", messages::proposal),

@@ -11,7 +11,8 @@ use std::{
 };
 
 use bytes::Bytes;
-use weft_crypto::{Certificate, CertificateError, KeyError, PrivateKey, pem};
+use weft_crypto::{Certificate, CertificateError, pem};
+use weft_keystore::KeystoreError;
 use weft_msp::{
     SigningIdentity,
     folder::{ConfigText, DefinitionError, FolderPems, entry, parse_config},
@@ -121,14 +122,14 @@ pub enum FolderError {
 }
 
 /// Why a file of the keystore does not hold the certificate's key.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, thiserror::Error)]
 pub enum KeyProblem {
     /// It is the key of another certificate.
     #[error("the key of another certificate")]
     Other,
-    /// The file holds no readable key.
-    #[error("{0}")]
-    Unreadable(KeyError),
+    /// The file neither holds nor names a usable key.
+    #[error("{}", weft_base::report(.0))]
+    Unreadable(KeystoreError),
 }
 
 fn listed(skipped: &[(PathBuf, KeyProblem)]) -> String {
@@ -197,7 +198,7 @@ pub fn load_signing_identity(dir: &Path, msp_id: &MspId) -> Result<SigningIdenti
     let path = dir.join(entry::KEYSTORE);
     let mut skipped = Vec::new();
     for file in files(&path)? {
-        let found = PrivateKey::from_pkcs8_pem(&read_text(&file)?);
+        let found = weft_keystore::open(&file);
         match found.map(|key| SigningIdentity::new(msp_id.clone(), certificate.clone(), key)) {
             Ok(Ok(identity)) => return Ok(identity),
             Ok(Err(_)) => skipped.push((file, KeyProblem::Other)),

@@ -3,7 +3,7 @@
 //! Paths between CAs are computed once, when an MSP is set up; a certificate is then checked
 //! against its issuer alone. The rules are those of Fabric (msp/mspimpl.go) and of the library
 //! underneath it (Go's crypto/x509): names match byte for byte, issuers are CAs whose key may sign
-//! certificates, path lengths hold, no critical extension is unknown, an extended key usage, if
+//! certificates, path lengths and name constraints hold, no critical extension is unknown, an extended key usage, if
 //! present, includes `serverAuth` or any, and the whole path is valid one second after the
 //! certificate's own validity starts.
 //!
@@ -63,6 +63,14 @@ pub enum ChainError {
     ExtendedKeyUsage {
         /// The certificate's subject.
         subject: String,
+    },
+    /// A CA above it may not certify one of its names.
+    #[error("failed to verify {subject:?}: the name constraints of a CA forbid {name}")]
+    NameConstraint {
+        /// The certificate's subject.
+        subject: String,
+        /// The name.
+        name: String,
     },
     /// A certificate in the list of CAs is not a CA's.
     #[error("failed to set up CA {subject:?}: its basic constraints do not say CA")]
@@ -208,7 +216,10 @@ impl Authorities {
                 Some(_) => {}
             }
         }
-        found.ok_or(failure)
+        let issuer = found.ok_or(failure)?;
+        let above = issuer.path.members.iter().filter_map(|index| self.list.get(*index));
+        check_names(certificate, above.map(|authority| &authority.certificate))?;
+        Ok(issuer)
     }
 
     fn path_for<'a>(&self, leaf: &Certificate, authority: &'a Authority) -> Option<&'a Path> {
@@ -263,6 +274,38 @@ fn check_usable(certificate: &Certificate) -> Result<(), ChainError> {
         }
         _ => Ok(()),
     }
+}
+
+/// Each CA, from the issuer to the root, constrains the names of all certificates below it.
+fn check_names<'a>(
+    leaf: &'a Certificate,
+    above: impl Iterator<Item = &'a Certificate>,
+) -> Result<(), ChainError> {
+    const ALTERNATIVE_NAMES: &str = "2.5.29.17";
+    const NAME_CONSTRAINTS: &str = "2.5.29.30";
+    let forbidden = |name| Err(ChainError::NameConstraint { subject: subject(leaf), name });
+    // It would evade every constraint (Fabric: msp/mspimpl.go, `verifyLegacyNameConstraints`).
+    let only_in_subject =
+        leaf.extension(ALTERNATIVE_NAMES).is_none() && leaf.subject_cn().is_some_and(is_host);
+    let mut names: Vec<_> = leaf.sans().iter().collect();
+    for ca in above {
+        if only_in_subject && ca.extension(NAME_CONSTRAINTS).is_some() {
+            return forbidden("a host as common name without alternative names".to_owned());
+        }
+        if let Some(name) = names.iter().find(|name| !ca.permits(name)) {
+            return forbidden(name.to_string());
+        }
+        names.extend(ca.sans());
+    }
+    Ok(())
+}
+
+fn is_host(name: &str) -> bool {
+    let is_label = |(index, label): (usize, &str)| {
+        let fits = label.bytes().all(|c| c.is_ascii_alphanumeric() || b"-_:".contains(&c));
+        (index, label) == (0, "*") || fits && !label.is_empty() && !label.starts_with('-')
+    };
+    name.strip_suffix('.').unwrap_or(name).split('.').enumerate().all(is_label)
 }
 
 fn check_self_signed(root: &Certificate) -> Result<(), ChainError> {

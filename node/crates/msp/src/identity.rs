@@ -156,6 +156,9 @@ pub enum IdentityError {
         /// Common name of the issuing CA.
         issuer: String,
     },
+    /// Its key is of Ed25519, which the channel does not take (Fabric: msp/mspimplsetup.go, `setupV3`).
+    #[error("a key of Ed25519 needs the channel capability V3_0")]
+    KeyAlgorithm,
     /// A revocation list names it.
     #[error("the certificate with serial number {serial} has been revoked")]
     Revoked {

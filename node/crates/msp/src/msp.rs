@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use weft_base::report;
-use weft_crypto::{Certificate, CertificateError, Crl, Suite};
+use weft_crypto::{Certificate, CertificateError, Crl, KeyAlgorithm, Suite};
 use weft_protos::{
     common::MspPrincipal,
     ext::{DecodeError, decode},
@@ -220,6 +220,8 @@ pub struct Msp {
     tls_roots: Vec<Certificate>,
     tls_intermediates: Vec<Certificate>,
     revocations: Revocations,
+    tls_lists: Vec<(Certificate, Crl)>,
+    takes_ed25519: bool,
     units: Units,
     admins: Vec<Certificate>,
     admin_ids: BTreeSet<IdentityId>,
@@ -249,6 +251,7 @@ impl Msp {
         })?;
         let admins = read.certificates("administrator", &config.admins)?;
         let admin_ids = admins.iter().map(Certificate::canonical_fingerprint).collect();
+        let tls_lists = revocation::signed_by(tls_roots.iter().chain(&tls_intermediates), &lists);
         let msp = Self {
             id,
             authorities,
@@ -257,6 +260,8 @@ impl Msp {
             tls_roots,
             tls_intermediates,
             revocations,
+            tls_lists,
+            takes_ed25519: true,
             units,
             admins,
             admin_ids,
@@ -277,6 +282,18 @@ impl Msp {
         let config: FabricMspConfig =
             decode("X.509 MSP definition", config.config.clone()).map_err(MspError::Decode)?;
         Self::new(&config)
+    }
+
+    /// The same in a channel without the capability V3_0: identities of Ed25519 are invalid.
+    #[must_use]
+    pub fn without_ed25519(self) -> Self {
+        Self { takes_ed25519: false, ..self }
+    }
+
+    /// The revocation lists that a CA of TLS signed, each with that CA.
+    #[must_use]
+    pub fn tls_revocation_lists(&self) -> &[(Certificate, Crl)] {
+        &self.tls_lists
     }
 
     /// The MSP's id.
@@ -307,6 +324,13 @@ impl Msp {
     #[must_use]
     pub fn tls_intermediate_certificates(&self) -> &[Certificate] {
         &self.tls_intermediates
+    }
+
+    /// The certificates of all its CAs.
+    pub fn cas(&self) -> impl Iterator<Item = &Certificate> {
+        [&self.roots, &self.intermediates, &self.tls_roots, &self.tls_intermediates]
+            .into_iter()
+            .flatten()
     }
 
     /// Certificates of the administrators that are listed.
@@ -406,6 +430,9 @@ impl Msp {
     fn judge(&self, certificate: &Certificate, issuer: Issuer<'_>) -> Result<(), IdentityError> {
         if certificate.is_ca() {
             return Err(IdentityError::IsAuthority);
+        }
+        if !self.takes_ed25519 && certificate.public_key().algorithm() == KeyAlgorithm::Ed25519 {
+            return Err(IdentityError::KeyAlgorithm);
         }
         if issuer.authority.is_inner {
             return Err(IdentityError::IssuerNotLeaf { issuer: issuer.authority.name() });

@@ -59,6 +59,16 @@ impl Revocations {
     }
 }
 
+/// The lists that one of `cas` signed, each with it.
+pub(crate) fn signed_by<'a>(
+    cas: impl Iterator<Item = &'a Certificate>,
+    lists: &[Crl],
+) -> Vec<(Certificate, Crl)> {
+    let pairs = cas.flat_map(|ca| lists.iter().map(move |list| (ca, list)));
+    let signed = pairs.filter(|(ca, list)| list.verify_signed_by(ca).is_ok());
+    signed.map(|(ca, list)| (ca.clone(), list.clone())).collect()
+}
+
 /// A serial number as tools print it.
 pub(crate) fn serial_text(certificate: &Certificate) -> String {
     hex::encode(certificate.serial())

@@ -276,7 +276,7 @@ fn folders_that_are_refused() {
             let other = PrivateKey::generate().unwrap();
             folder.put("keystore/key.pem", other.to_pkcs8_pem().unwrap());
         },
-        |e| matches!(e, FolderError::NoKey { skipped, .. } if skipped[0].1 == KeyProblem::Other),
+        |e| matches!(e, FolderError::NoKey { skipped, .. } if matches!(skipped[0].1, KeyProblem::Other)),
     );
     check(&|folder| folder.put("keystore/key.pem", "no key"), |e| {
         matches!(e, FolderError::NoKey { skipped, .. }

@@ -255,11 +255,58 @@ fn wrong_purpose_and_unknown_critical_extension() {
 #[test]
 fn authority_on_another_curve() {
     let openssl = Openssl::new();
-    openssl.run("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-384 -out ca.key");
+    openssl.run("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-521 -out ca.key");
     openssl.run("req -x509 -new -key ca.key -sha384 -days 10 -subj /CN=root -out ca.pem");
     openssl.copy("ca.pem", "msp/cacerts/ca.pem");
     let config =
         weft_msp_folder::load_definition(&openssl.msp(), &MspId::new("OrgMSP").unwrap()).unwrap();
     let error = Msp::new(&config).unwrap_err();
     assert!(matches!(error, MspError::Certificate { list: "root certificate", index: 0, .. }));
+}
+
+#[test]
+fn identities_of_p384_and_ed25519_are_members() {
+    for (kind, before_v3) in [
+        ("ec -pkeyopt ec_paramgen_curve:P-384", Ok(())),
+        ("ed25519", Err(IdentityError::KeyAlgorithm)),
+    ] {
+        let openssl = Openssl::new();
+        openssl.root();
+        openssl.put("msp/config.yaml", ROLES);
+        openssl.run(&format!(
+            "req -x509 -newkey {kind} -nodes -keyout ada.key -subj /OU=client/CN=ada -sha384 \
+             -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:false -out ada.pem"
+        ));
+        openssl.sign_as("ada");
+        let (msp, ada) = load(&openssl.msp());
+        let read = |msp: &Msp| msp.deserialize_identity(&ada.serialized_identity()).unwrap();
+        read(&msp).validate(now()).unwrap();
+        read(&msp).verify(b"message", &ada.sign(b"message").unwrap()).unwrap();
+        assert_eq!(read(&msp.without_ed25519()).validate(now()), before_v3);
+    }
+}
+
+#[test]
+fn the_name_constraints_of_a_ca_hold() {
+    let openssl = Openssl::new();
+    openssl.key("ca");
+    openssl.run("req -x509 -key ca.key -subj /CN=root -addext nameConstraints=permitted;DNS:org1.test -out ca.pem");
+    openssl.copy("ca.pem", "msp/cacerts/ca.pem");
+    openssl.put("msp/config.yaml", ROLES);
+    for (name, extensions, forbidden) in [
+        ("peer0", "subjectAltName=DNS:peer0.org1.test", None),
+        ("ada@org1", "keyUsage=digitalSignature", None),
+        ("peer0", "subjectAltName=DNS:peer0.org2.test", Some("peer0.org2.test")),
+        ("peer0.org2.test", "keyUsage=digitalSignature", Some("a host as common name")),
+    ] {
+        openssl.leaf("ca", "leaf", &format!("/OU=peer/CN={name}"), extensions);
+        openssl.sign_as("leaf");
+        let (msp, leaf) = load(&openssl.msp());
+        match (msp.deserialize_identity(&leaf.serialized_identity()), forbidden) {
+            (Ok(_), None) => {}
+            (Err(error), Some(name))
+                if weft_base::report(&error).contains(&format!("forbid {name}")) => {}
+            (read, _) => panic!("{name}: {read:?}"),
+        }
+    }
 }

@@ -1,10 +1,10 @@
-//! Gauges of the expiry of certificates in use, and of refused renewals.
+//! Gauges of the certificates in use, and of refused renewals.
 
 use std::collections::HashMap;
 
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::{Gauge, LabelPair, Metric, MetricFamily, MetricType};
-use prometheus::{IntGauge, Registry};
+use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
 use weft_types::Timestamp;
 
 const EXPIRY: &str = "weft_certificate_expiry_seconds";
@@ -39,6 +39,42 @@ pub fn register_refused(registry: &Registry) -> Result<IntGauge, prometheus::Err
     let gauge = IntGauge::new(REFUSED, REFUSED_HELP)?;
     registry.register(Box::new(gauge.clone()))?;
     Ok(gauge)
+}
+
+/// Registers `weft_certificate_ca_info`, by which a roll-over sees what a node has taken over. `cas`
+/// returns the kind of each certificate (`signing`, `tls`, `trusted`) with its CA's key identifier.
+///
+/// # Errors
+/// The registry's, when the name is taken.
+pub fn register_cas(
+    registry: &Registry,
+    cas: impl Fn() -> Vec<(&'static str, String)> + Send + Sync + 'static,
+) -> Result<(), prometheus::Error> {
+    registry.register(Box::new(CaCollector { empty: ca_gauges()?, cas }))
+}
+
+fn ca_gauges() -> Result<IntGaugeVec, prometheus::Error> {
+    let help = "1 for the CA of each certificate in use, and for each CA of the node's own MSP.";
+    IntGaugeVec::new(Opts::new("weft_certificate_ca_info", help), &[LABEL, "key_id"])
+}
+
+struct CaCollector<F> {
+    empty: IntGaugeVec,
+    cas: F,
+}
+
+impl<F: Fn() -> Vec<(&'static str, String)> + Send + Sync> Collector for CaCollector<F> {
+    fn desc(&self) -> Vec<&Desc> {
+        self.empty.desc()
+    }
+
+    fn collect(&self) -> Vec<MetricFamily> {
+        let Ok(gauges) = ca_gauges() else { return Vec::new() };
+        for (kind, key_id) in (self.cas)() {
+            gauges.with_label_values(&[kind, &key_id]).set(1);
+        }
+        gauges.collect()
+    }
 }
 
 struct ExpiryCollector {

@@ -16,7 +16,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use rustix::fs::Mode;
-use rustix::process::{geteuid, umask};
+use rustix::process::{Resource, Rlimit, geteuid, getrlimit, setrlimit, umask};
 
 /// Rights of the group and of others.
 const OTHERS: u32 = 0o077;
@@ -25,10 +25,13 @@ const OTHERS: u32 = 0o077;
 static STARTED_WITH: OnceLock<u32> = OnceLock::new();
 
 /// Makes all later files of this process private unless a mode is given. Call it at the start of
-/// the program, before there are threads.
+/// the program, before there are threads. A core dump would hold its keys: it leaves none.
 pub fn by_default() {
     let before = umask(Mode::from_raw_mode(OTHERS));
     STARTED_WITH.get_or_init(|| before.as_raw_mode());
+    let _ = setrlimit(Resource::Core, Rlimit { current: Some(0), ..getrlimit(Resource::Core) });
+    // A system that pipes dumps to a program ignores the limit: those get no memory (core(5)).
+    let _ = fs::write("/proc/self/coredump_filter", "0");
 }
 
 /// Mode of a file that is meant for others: determined by the user's umask.

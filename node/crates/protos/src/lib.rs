@@ -107,6 +107,11 @@ mod wire {
         package!("rwset");
     }
 
+    /// A remote signer (package `weft.signer`).
+    pub mod signer {
+        package!("weft.signer");
+    }
+
     /// Private data between endorsement and commit (package `transientstore`).
     pub mod transientstore {
         package!("transientstore");
@@ -117,5 +122,5 @@ pub use wire::orderer::{evidence, smartbft, stake};
 pub use wire::protos as peer;
 pub use wire::{
     common, discovery, etcdraft, gateway, gossip, kvrwset, lifecycle, msp, orderer, queryresult,
-    rwset, transientstore,
+    rwset, signer, transientstore,
 };

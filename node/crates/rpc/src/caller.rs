@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rustls_pki_types::{CertificateDer, UnixTime};
 use weft_crypto::pem::{self, CERTIFICATE};
-use weft_crypto::{Digest, sha256, tls_certificate_hash};
+use weft_crypto::{Certificate, Digest, Timestamp, sha256, tls_certificate_hash};
 
 use crate::holder::Holder;
 use crate::tls::{RootSet, TlsSession};
@@ -20,6 +20,7 @@ pub struct PeerCertificates {
     accepted: bool,
     hash: Option<Digest>,
     authority: Option<Digest>,
+    expires: Option<Timestamp>,
     session: TlsSession,
 }
 
@@ -28,7 +29,7 @@ impl PeerCertificates {
     pub fn new(chain: Vec<CertificateDer<'static>>) -> Self {
         let hash = chain.first().map(|leaf| tls_certificate_hash(leaf));
         let (accepted, session) = (hash.is_some(), TlsSession::default());
-        Self { accepted, presented: chain.into(), hash, authority: None, session }
+        Self { accepted, presented: chain.into(), hash, authority: None, expires: None, session }
     }
 
     /// The same certificates, presented in this session.
@@ -40,7 +41,14 @@ impl PeerCertificates {
     pub(crate) fn judged_by(self, roots: &RootSet, now: UnixTime) -> Self {
         let accepted = roots.verify_client(&self.presented, now).is_ok();
         let authority = accepted.then(|| roots.authority_of(&self.presented, now)).flatten();
-        Self { accepted, authority, ..self }
+        let leaf = self.presented.first().filter(|_| accepted);
+        let expires = leaf.and_then(|leaf| Some(Certificate::from_der(leaf).ok()?.not_after()));
+        Self { accepted, authority, expires, ..self }
+    }
+
+    /// Whether the client's certificate was accepted, and has expired since.
+    pub(crate) fn have_expired(&self, now: Timestamp) -> bool {
+        self.expires.is_some_and(|at| at.seconds() < now.seconds())
     }
 
     /// Whether the certificates still verify against `roots` as before.

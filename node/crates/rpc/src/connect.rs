@@ -150,6 +150,11 @@ impl Connector {
         Self { tls, options }
     }
 
+    /// The node's TLS material.
+    pub fn tls(&self) -> &ReloadingTls {
+        &self.tls
+    }
+
     /// A channel that connects on first use and reconnects after failures. Calls made while the
     /// server cannot be reached end with UNAVAILABLE and a [`ConnectError`] as source (see
     /// [`ConnectError::of_status`]). Must be called within a tokio runtime.
@@ -243,7 +248,9 @@ impl Connector {
             Roots::Node => self.tls.server_roots().clone(),
             Roots::Fixed(certificates) => RootSet::fixed(certificates.clone())?,
         };
-        let other = |identity| ReloadingTls::from_parts(identity, RootSet::new(), RootSet::new());
+        let other = |identity| {
+            ReloadingTls::from_parts(identity, self.tls.server_roots().clone(), RootSet::new())
+        };
         match &tls.client {
             ClientIdentity::Node => self.tls.client_config(&roots, alpn),
             ClientIdentity::Anonymous => other(None).client_config(&roots, alpn),

@@ -4,7 +4,7 @@
 //! its address, afterwards for its [`Holder`]. Clients without a valid certificate have a limit of
 //! their own, so that they never use up the connections of organizations. A connection is dropped
 //! when its TLS handshake, or the first bytes after it, take longer than the handshake timeout;
-//! when its client certificate verifies differently against changed roots; and when the listener closes all
+//! when its client certificate expires or verifies differently against changed roots; and when the listener closes all
 //! connections.
 
 mod connections;
@@ -46,6 +46,9 @@ const READY_QUEUE: usize = 64;
 const GREETING_BYTES: usize = 24;
 /// Delay after a failure to accept, such as a lack of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+/// How often open connections are checked for certificates that have expired.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Errors of setting up a listener.
 #[derive(Debug, thiserror::Error)]
@@ -315,12 +318,18 @@ impl Door {
 }
 
 /// Closes connections whose client certificate a changed root set judges differently: a client that
-/// lost its membership ends, and one that has become a member connects again as such.
+/// lost its membership ends, and one that has become a member connects again as such. So does one
+/// whose certificate has expired, if it has a renewed one.
 async fn drop_rejudged(roots: RootSet, open: Connections, ready: mpsc::Sender<ServerIo>) {
     let mut version = roots.subscribe();
     loop {
         let changed = tokio::select! {
             changed = version.changed() => changed,
+            () = sleep(EXPIRY_INTERVAL) => {
+                let now = crate::clock::now();
+                open.close_if(|certificates| certificates.have_expired(now));
+                continue;
+            }
             () = ready.closed() => return,
         };
         if changed.is_err() {

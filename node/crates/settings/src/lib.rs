@@ -1,4 +1,4 @@
-//! Settings of an orderer and of a peer.
+//! Settings of an orderer, a peer, a CA server and a remote signer.
 //!
 //! Owns the shape of the node's YAML file (camelCase keys, unknown keys refused), the defaults, the
 //! environment overrides and the checks between fields. It opens no file: the caller passes the
@@ -6,7 +6,7 @@
 //! reads.
 //!
 //! ```
-//! use weft_settings::PeerSettings;
+//! use weft_settings::{PeerSettings, Settings};
 //!
 //! let yaml = "
 //! msp: { id: Org1MSP, dir: /etc/weft/msp }
@@ -20,16 +20,20 @@
 //! # Ok::<(), weft_settings::SettingsError>(())
 //! ```
 
+mod ca;
 pub mod duration;
 mod error;
+pub mod fabric;
 mod load;
 mod orderer;
 mod peer;
 mod shared;
+mod signer;
 mod validate;
 
+pub use ca::{Bootstrap, Ca, CaSettings, IssuingPolicy};
 pub use error::{Problem, SettingsError};
-pub use load::{ignored_overrides, override_names};
+pub use load::{Settings, ignored_overrides, override_names};
 pub use orderer::{
     Batching, Cluster, OrdererLimits, OrdererSettings, Participation, RaftOverrides, Replication,
 };
@@ -41,3 +45,4 @@ pub use shared::{
     ClientAuth, Keepalive, Limits, LogFile, LogFormat, Logging, Msp, Operations, OperationsTls,
     Storage, Tls,
 };
+pub use signer::{SignerKey, SignerSettings};

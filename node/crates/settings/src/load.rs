@@ -5,35 +5,35 @@
 //! are separated by commas; lists of mappings have no variable. Other variables that begin with
 //! `WEFT_` are ignored: Kubernetes sets some for a Service whose name begins with `weft`.
 
+use std::path::Path;
+
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_yaml::{Mapping, Value};
 
-use crate::{OrdererSettings, PeerSettings, SettingsError};
+use crate::SettingsError;
 
 const PREFIX: &str = "WEFT_";
 
-impl OrdererSettings {
-    /// Reads settings from YAML, applies overrides from the environment and validates.
-    ///
-    /// # Errors
-    /// [`SettingsError`] names the field or variable at fault.
-    pub fn load(
-        yaml: &str,
-        env: impl Iterator<Item = (String, String)>,
-    ) -> Result<Self, SettingsError> {
-        let settings: Self = read(yaml, env)?;
-        settings.validate()?;
-        Ok(settings)
-    }
-}
+/// Lists of mappings have no form as one variable.
+const WITHOUT_VARIABLE: [&str; 3] = ["knownPeers", "cas", "keys"];
 
-impl PeerSettings {
+/// The settings of one kind of node.
+pub trait Settings: Default + Serialize + DeserializeOwned {
+    /// Checks every field.
+    ///
+    /// # Errors
+    /// [`SettingsError::Invalid`] with every problem found.
+    fn validate(&self) -> Result<(), SettingsError>;
+
+    /// Resolves relative paths against `base`, the directory of the settings file.
+    fn resolve_paths(&mut self, base: &Path);
+
     /// Reads settings from YAML, applies overrides from the environment and validates.
     ///
     /// # Errors
     /// [`SettingsError`] names the field or variable at fault.
-    pub fn load(
+    fn load(
         yaml: &str,
         env: impl Iterator<Item = (String, String)>,
     ) -> Result<Self, SettingsError> {
@@ -159,8 +159,9 @@ fn collect(value: &Value, path: &mut Vec<String>, found: &mut Vec<Override>) {
         return;
     };
     for (key, value) in fields {
-        // Lists of mappings have no form as one variable.
-        let Some(key) = key.as_str().filter(|key| *key != "knownPeers") else { continue };
+        let Some(key) = key.as_str().filter(|key| !WITHOUT_VARIABLE.contains(key)) else {
+            continue;
+        };
         path.push(key.to_owned());
         collect(value, path, found);
         path.pop();

@@ -6,14 +6,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::shared::{ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
-use crate::{OrdererSettings, PeerSettings, Problem, SettingsError};
+use crate::{
+    CaSettings, OrdererSettings, PeerSettings, Problem, Settings, SettingsError, SignerSettings,
+};
 
-impl OrdererSettings {
-    /// Checks every field.
-    ///
-    /// # Errors
-    /// [`SettingsError::Invalid`] with every problem found.
-    pub fn validate(&self) -> Result<(), SettingsError> {
+impl Settings for OrdererSettings {
+    fn validate(&self) -> Result<(), SettingsError> {
         let mut check = Check::default();
         check.msp(&self.msp);
         check.address("listen", &self.listen);
@@ -48,20 +46,15 @@ impl OrdererSettings {
         check.finish()
     }
 
-    /// Resolves relative paths against `base`, the directory of the settings file.
-    pub fn resolve_paths(&mut self, base: &Path) {
+    fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
         resolve(base, self.participation.root_cas.iter_mut());
     }
 }
 
-impl PeerSettings {
-    /// Checks every field.
-    ///
-    /// # Errors
-    /// [`SettingsError::Invalid`] with every problem found.
-    pub fn validate(&self) -> Result<(), SettingsError> {
+impl Settings for PeerSettings {
+    fn validate(&self) -> Result<(), SettingsError> {
         let mut check = Check::default();
         check.msp(&self.msp);
         check.address("listen", &self.listen);
@@ -100,10 +93,73 @@ impl PeerSettings {
         check.finish()
     }
 
-    /// Resolves relative paths against `base`, the directory of the settings file.
-    pub fn resolve_paths(&mut self, base: &Path) {
+    fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve(base, &mut self.chaincode.client_root_cas);
+        resolve_tls(base, &mut self.tls, &mut self.operations);
+    }
+}
+
+impl Settings for CaSettings {
+    fn validate(&self) -> Result<(), SettingsError> {
+        let mut check = Check::default();
+        check.address("listen", &self.listen);
+        if self.tls == Tls::default() {
+            check.filled("hosts", &self.hosts);
+        } else {
+            check.tls(&self.tls);
+        }
+        check.operations(&self.operations);
+        check.set("dataDir", &self.data_dir);
+        check.limits(&self.limits);
+        check.storage(&self.storage);
+        check.logging(&self.logging);
+        check.names("cas", self.cas.iter().map(|ca| ca.name.as_str()).collect());
+        for (index, ca) in self.cas.iter().enumerate() {
+            let at = |field| format!("cas[{index}].{field}");
+            check.set(&at("cert"), &ca.cert);
+            check.set(&at("key"), &ca.key);
+            if ca.tls_cert.as_os_str().is_empty() != ca.tls_key.as_os_str().is_empty() {
+                check.problem(&at("tlsKey"), "must be set together with tlsCert");
+            }
+            check.set(&at("bootstrap.secretFile"), &ca.bootstrap.secret_file);
+            check.duration(&at("policy.lifetime"), ca.policy.lifetime);
+            check.duration(&at("policy.caLifetime"), ca.policy.ca_lifetime);
+            check.duration(&at("policy.lockout"), ca.policy.lockout);
+            check.positive(&at("policy.maxAttempts"), ca.policy.max_attempts as usize);
+        }
+        check.finish()
+    }
+
+    fn resolve_paths(&mut self, base: &Path) {
+        resolve(base, [&mut self.data_dir, &mut self.logging.file.path]);
+        resolve_tls(base, &mut self.tls, &mut self.operations);
+        for ca in &mut self.cas {
+            resolve(base, [&mut ca.cert, &mut ca.key, &mut ca.tls_cert, &mut ca.tls_key]);
+            resolve(base, [&mut ca.request, &mut ca.bootstrap.secret_file]);
+        }
+    }
+}
+
+impl Settings for SignerSettings {
+    fn validate(&self) -> Result<(), SettingsError> {
+        let mut check = Check::default();
+        check.address("listen", &self.listen);
+        check.tls(&self.tls);
+        check.operations(&self.operations);
+        check.limits(&self.limits);
+        check.logging(&self.logging);
+        check.names("keys", self.keys.iter().map(|key| key.name.as_str()).collect());
+        for (index, key) in self.keys.iter().enumerate() {
+            check.set(&format!("keys[{index}].key"), &key.key);
+            check.filled(&format!("keys[{index}].clients"), &key.clients);
+        }
+        check.finish()
+    }
+
+    fn resolve_paths(&mut self, base: &Path) {
+        let keys = self.keys.iter_mut().map(|one| &mut one.key);
+        resolve(base, keys.chain([&mut self.logging.file.path]));
         resolve_tls(base, &mut self.tls, &mut self.operations);
     }
 }
@@ -151,6 +207,25 @@ impl Check {
     fn set(&mut self, path: &str, value: &Path) {
         if value.as_os_str().is_empty() {
             self.problem(path, "must be set");
+        }
+    }
+
+    fn filled<T>(&mut self, path: &str, list: &[T]) {
+        if list.is_empty() {
+            self.problem(path, "must have at least one entry");
+        }
+    }
+
+    /// The names of a list's entries. They may become those of folders.
+    fn names(&mut self, path: &str, names: Vec<&str>) {
+        self.filled(path, &names);
+        for (index, name) in names.iter().enumerate() {
+            let path = format!("{path}[{index}].name");
+            if !valid_host(name) || !name.starts_with(char::is_alphanumeric) {
+                self.problem(&path, "must be letters and digits, with inner dots and dashes");
+            } else if names.iter().take(index).any(|other| other == name) {
+                self.problem(&path, format!("{name:?} is there twice"));
+            }
         }
     }
 

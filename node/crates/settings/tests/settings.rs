@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use weft_settings::{
-    ClientAuth, LogFormat, OrdererSettings, PeerSettings, SettingsError, duration,
+    ClientAuth, LogFormat, OrdererSettings, PeerSettings, Settings as _, SettingsError, duration,
     ignored_overrides, override_names,
 };
 

@@ -11,6 +11,7 @@
 //! Field descriptions are written for `kubectl explain`.
 
 mod access;
+mod ca;
 mod chaincode;
 mod channel;
 pub mod container;
@@ -25,14 +26,13 @@ mod shared;
 mod status;
 
 pub use access::{GatewayOptions, ServiceOptions, ServiceType};
+pub use ca::{CaServerSpec, CaSpec, IssuerRef, RolloverSpec};
 pub use chaincode::{ChaincodeSpec, CollectionSpec};
 pub use channel::{ChannelSpec, PolicyOverrides};
 pub use network::{
     BftOptions, ConsensusType, LedgerNetworkSpec, OrderingSpec, RaftOptions, StakeOptions,
 };
-pub use organization::{
-    CaSpec, ExternalOrganization, OrganizationSpec, PeersSpec, UserRole, UserSpec,
-};
+pub use organization::{ExternalOrganization, OrganizationSpec, PeersSpec, UserRole, UserSpec};
 pub use pod::{PodOptions, PullPolicy, PullSecret, Verbatim};
 pub use rules::{NUMBER_OR_TEXT, RULES, Transition, transition};
 pub use schema::schema_of;

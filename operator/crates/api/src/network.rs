@@ -5,7 +5,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::organization::CaSpec;
+use crate::ca::CaSpec;
 use crate::patterns::{DURATION, MSP_ID};
 use crate::rules::{FIXED_ENGINE, fixed, numbers, rule};
 use crate::shared::{BatchSpec, CertificateSpec, CryptoSuite, DeletionPolicy, NodeSpec};

@@ -7,9 +7,10 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::ca::CaSpec;
 use crate::patterns::{HOST_PORT, MSP_ID, USER_NAME};
 use crate::rules::{by_name, fixed, numbers, rule};
-use crate::shared::{CertificateSpec, ConfigMapRef, DeletionPolicy, NodeSpec, SecretRef};
+use crate::shared::{CertificateSpec, ConfigMapRef, DeletionPolicy, NodeSpec};
 #[cfg(feature = "kube")]
 use crate::status::OrganizationStatus;
 
@@ -96,21 +97,6 @@ impl Default for PeersSpec {
 
 fn default_peers() -> u32 {
     1
-}
-
-/// Where an organization's two CAs (identities and TLS) come from, each by itself: one may be the
-/// user's own and the other one managed.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct CaSpec {
-    /// Secret with `tls.crt` and `tls.key` of the user's own CA for identities; a managed CA is
-    /// made once when absent, also beside a TLS CA of the user's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub identity_secret_ref: Option<SecretRef>,
-    /// Secret with `tls.crt` and `tls.key` of the user's own CA for TLS; a managed CA is made
-    /// once when absent, also beside an identity CA of the user's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub tls_secret_ref: Option<SecretRef>,
 }
 
 /// What a user's certificate allows.

@@ -30,8 +30,14 @@ pub const QUANTITY: &str =
     "^[+]?([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$";
 /// Log filter: levels, each for the modules before it (`weft-ops`, `logspec.rs`).
 pub const LOG_FILTER: &str = "^(([A-Za-z0-9_-]+((::|[.])[A-Za-z0-9_-]+)*(,[A-Za-z0-9_-]+((::|[.])[A-Za-z0-9_-]+)*)*=)?(off|error|fatal|panic|dpanic|warn|warning|info|debug|trace|OFF|ERROR|FATAL|PANIC|DPANIC|WARN|WARNING|INFO|DEBUG|TRACE)([:,]|$))+$";
+/// The serial number of a certificate.
+pub const SERIAL: &str = "^[0-9a-fA-F]{1,40}$";
+/// An affiliation of a CA server.
+pub const AFFILIATION: &str = "^[A-Za-z0-9_-]+([.][A-Za-z0-9_-]+)*$";
 
-const WORDS: [(&str, &str); 14] = [
+const WORDS: [(&str, &str); 16] = [
+    (SERIAL, "a serial number of at most 40 hexadecimal digits"),
+    (AFFILIATION, "names joined by dots, such as org1.department1"),
     (CHAINCODE_NAME, "letters and digits, with single dashes or underscores between them"),
     (CHAINCODE_VERSION, "letters, digits and any of _ . + -"),
     (COLLECTION_NAME, "letters, digits, dashes and underscores, the first not an underscore"),

@@ -40,12 +40,18 @@ pub struct LedgerNetworkStatus {
     /// `host:port` of each orderer, by name.
     #[serde(default)]
     pub endpoints: BTreeMap<String, String>,
-    /// SHA-256 of the ordering service's identity CA, hexadecimal: fixed once the CA is made.
+    /// SHA-256 of the ordering service's identity CA, hexadecimal: fixed until a roll-over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_fingerprint: Option<String>,
-    /// SHA-256 of the ordering service's TLS CA, hexadecimal: fixed once the CA is made.
+    /// SHA-256 of the ordering service's TLS CA, hexadecimal: fixed until a roll-over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_ca_fingerprint: Option<String>,
+    /// When each root and intermediate CA of the MSP expires, RFC 3339, by its subject.
+    #[serde(default)]
+    pub ca_expiries: BTreeMap<String, String>,
+    /// The generation of the CAs: that of the last roll-over, once it has begun.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_generation: Option<u32>,
     /// When the first certificate of the ordering service expires, RFC 3339.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soonest_expiry: Option<String>,
@@ -81,12 +87,18 @@ pub struct OrganizationStatus {
     /// When the organization's first certificate expires, RFC 3339.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soonest_expiry: Option<String>,
-    /// SHA-256 of the identity CA's certificate, hexadecimal: fixed once the CA is made.
+    /// SHA-256 of the identity CA's certificate, hexadecimal: fixed until a roll-over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_fingerprint: Option<String>,
-    /// SHA-256 of the TLS CA's certificate, hexadecimal: fixed once the CA is made.
+    /// SHA-256 of the TLS CA's certificate, hexadecimal: fixed until a roll-over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_ca_fingerprint: Option<String>,
+    /// When each root and intermediate CA of the MSP expires, RFC 3339, by its subject.
+    #[serde(default)]
+    pub ca_expiries: BTreeMap<String, String>,
+    /// The generation of the CAs: that of the last roll-over, once it has begun.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_generation: Option<u32>,
     /// A summary in one sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,

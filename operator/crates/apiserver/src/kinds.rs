@@ -49,6 +49,7 @@ pub const KINDS: &[Kind] = &[
     },
     with_spec(kind("policy", &["v1"], "poddisruptionbudgets", "PodDisruptionBudget")),
     with_spec(kind("gateway.networking.k8s.io", &["v1", "v1alpha2"], "tlsroutes", "TLSRoute")),
+    with_spec(kind("cert-manager.io", &["v1"], "certificaterequests", "CertificateRequest")),
     kind("coordination.k8s.io", &["v1"], "leases", "Lease"),
     kind("events.k8s.io", &["v1"], "events", "Event"),
     kind("", &["v1"], "events", "Event"),

@@ -77,6 +77,15 @@ pub async fn patiently<T>(what: &str, work: impl Future<Output = T>) -> T {
     }
 }
 
+/// The bytes of a file that the user named.
+///
+/// # Errors
+/// The system's, with the path.
+pub fn load(path: &Path) -> Result<Vec<u8>, CommandError> {
+    Ok(std::fs::read(path)
+        .map_err(|error| format!("failed to read {}: {error}", path.display()))?)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,15 +3,19 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
-use weft_api::UserRole;
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::answer::{CommandError, Output};
 use crate::bench::BenchArgs;
 use crate::block::{BlockArgs, TxArgs};
+use crate::ca::CaCommand;
 use crate::channel::InspectArgs;
+use crate::genesis::GenesisArgs;
+use crate::identity::IdentityCommand;
 use crate::invoke::{CallArgs, InvokeArgs};
 use crate::network::{DownArgs, UpArgs, ValidateArgs};
+use crate::offline::OfflineCommand;
+use crate::peer::{ChaincodeCommand, JoinArgs};
 use crate::profile::ProfileArgs;
 
 /// Runs permissioned ledger networks: on this machine from a manifest, and in a cluster.
@@ -110,16 +114,24 @@ pub enum Command {
     Query(CallArgs),
     /// Show a block: its transactions, what they read and write, and what came of them.
     Block(BlockArgs),
-    /// Show a transaction: the call, what it reads and writes, and what came of it.
-    Tx(TxArgs),
+    /// Show a transaction: the call, what it reads and writes, and what came of it. Or make one with a key that is kept offline.
+    Tx(TxCommand),
     /// Measure throughput and latency of the network on this machine.
     Bench(BenchArgs),
-    /// Show a channel's config, or sign a change of it.
+    /// Show a channel's config, sign a change of it, or have a peer join.
     #[command(subcommand)]
     Channel(ChannelCommand),
     /// Print what an SDK needs to use the network.
     ConnectionProfile(ProfileArgs),
-    /// Issue identities to users of a network in a cluster.
+    /// Define a chaincode on a network that was made by hand.
+    #[command(subcommand)]
+    Chaincode(ChaincodeCommand),
+    /// Make a genesis block from a profile of Fabric's configtx.yaml.
+    Genesis(GenesisArgs),
+    /// Replace the CAs of organizations.
+    #[command(subcommand)]
+    Ca(CaCommand),
+    /// Issue, list, revoke and export the identities of users.
     #[command(subcommand)]
     Identity(IdentityCommand),
     /// Print the log of a node or contract.
@@ -178,50 +190,16 @@ pub struct StatusArgs {
     pub all_namespaces: bool,
 }
 
-/// Commands on identities.
-#[derive(Debug, Subcommand)]
-pub enum IdentityCommand {
-    /// Add a user to an organization, and write its certificate and key to a folder.
-    Issue(IssueArgs),
-}
-
-/// Arguments of `identity issue`.
+/// Arguments of `tx`.
 #[derive(Debug, Args)]
-pub struct IssueArgs {
-    /// The organization: its name or MSP id.
-    #[arg(value_name = "ORG")]
-    pub org: String,
-    /// The user: at most 40 of a-z, 0-9 and inner dashes. The identity of an existing user is
-    /// only written to the folder.
-    #[arg(value_name = "NAME")]
-    pub user: String,
-    /// What the certificate allows; `client` for a new user when absent.
-    #[arg(long, value_enum)]
-    pub role: Option<Role>,
-    /// Folder to write; `ORG-user-NAME` when absent.
-    #[arg(long, value_name = "DIR")]
-    pub out: Option<PathBuf>,
-    /// How long to wait for the operator, in seconds.
-    #[arg(long, default_value_t = 60, value_name = "SECONDS")]
-    pub timeout: u64,
-}
-
-/// What a certificate allows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Role {
-    /// Sends transactions and queries.
-    Client,
-    /// Also approves chaincodes and signs changes of channels.
-    Admin,
-}
-
-impl From<Role> for UserRole {
-    fn from(role: Role) -> UserRole {
-        match role {
-            Role::Client => UserRole::Client,
-            Role::Admin => UserRole::Admin,
-        }
-    }
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+pub struct TxCommand {
+    /// A step of signing offline.
+    #[command(subcommand)]
+    pub offline: Option<OfflineCommand>,
+    /// The transaction to show otherwise.
+    #[command(flatten)]
+    pub show: TxArgs,
 }
 
 /// Arguments of `logs`.
@@ -300,6 +278,10 @@ pub enum ChannelCommand {
     Inspect(InspectArgs),
     /// Sign the pending change of a channel's config for an organization that runs elsewhere.
     SignUpdate(SignArgs),
+    /// Have the peer of Fabric's variables (CORE_PEER_ADDRESS, …) join a channel.
+    Join(JoinArgs),
+    /// List the channels that this peer has joined.
+    List,
 }
 
 #[cfg(test)]

@@ -34,8 +34,8 @@ pub struct BlockArgs {
 #[derive(Debug, Args)]
 pub struct TxArgs {
     /// Id of a committed transaction; or a file that holds an envelope, `-` for the standard input.
-    #[arg(value_name = "ID|FILE")]
-    transaction: TxSource,
+    #[arg(value_name = "ID|FILE", required = true)]
+    transaction: Option<TxSource>,
     /// Channel. When absent, the network's first one; in a cluster, the namespace's only one.
     #[arg(long, value_name = "ID")]
     channel: Option<String>,
@@ -113,7 +113,7 @@ pub async fn transaction(
     output: Output,
     reach: impl AsyncFnOnce(&Wanted) -> Result<Reached, CommandError>,
 ) -> Result<(), CommandError> {
-    let view = match args.transaction {
+    let view = match args.transaction.ok_or("name a transaction")? {
         TxSource::File(path) => in_file(&path, inspect::envelope)?,
         TxSource::Id(id) => {
             let reached = reach(&args.ask.about(args.channel)).await?;

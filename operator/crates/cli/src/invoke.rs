@@ -94,7 +94,7 @@ pub async fn query(
     returned::write(output, None, &result)
 }
 
-async fn prepare(
+pub(crate) async fn prepare(
     args: CallArgs,
     reach: impl AsyncFnOnce(&Wanted) -> Result<Reached, CommandError>,
 ) -> Result<(Reached, Call), CommandError> {

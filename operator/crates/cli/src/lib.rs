@@ -7,20 +7,27 @@
 //! Answers go to standard output, everything else to standard error. `-o json` makes every
 //! answer machine-readable. Exit code 0 is success, 1 a failure, 2 a wrong command line.
 
+mod amend;
 pub mod answer;
 pub mod args;
 mod bench;
 pub mod block;
+pub mod ca;
 pub mod call;
 pub mod channel;
 pub mod choice;
 pub mod cluster;
+pub mod genesis;
+pub mod identity;
 pub mod invoke;
 mod local;
 mod logs;
 pub mod network;
+pub mod offline;
+mod peer;
 pub mod profile;
 mod status;
+pub mod table;
 
 use std::process::ExitCode;
 
@@ -64,8 +71,12 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         return Err(cluster::hand_over());
     }
     let (dir, output) = (cli.dir, cli.output);
-    let reach =
-        async |wanted: &Wanted| -> Result<Reached, CommandError> { local::reach(&dir, wanted) };
+    let reach = async |wanted: &Wanted| -> Result<Reached, CommandError> {
+        match !dir.exists() && std::env::var_os(peer::MSP_PATH).is_some() {
+            true => peer::reach(wanted).await,
+            false => local::reach(&dir, wanted),
+        }
+    };
     match cli.command {
         Command::Up(args) => network::up(&dir, args, output).await,
         Command::Down(args) => network::down(&dir, args).await,
@@ -76,7 +87,16 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Invoke(args) => invoke::invoke(args, output, reach).await,
         Command::Query(args) => invoke::query(args, output, reach).await,
         Command::Block(args) => block::block(args, output, reach).await,
-        Command::Tx(args) => block::transaction(args, output, reach).await,
+        Command::Tx(args) => match args.offline {
+            Some(step) => offline::run(step, reach).await,
+            None => block::transaction(args.show, output, reach).await,
+        },
+        Command::Genesis(args) => genesis::genesis(args),
+        Command::Channel(ChannelCommand::Join(args)) => peer::join(args).await,
+        Command::Channel(ChannelCommand::List) => peer::list(output).await,
+        Command::Chaincode(command) => peer::chaincode(command).await,
+        Command::Identity(command) => amend::identity(&dir, command, output).await,
+        Command::Ca(command) => amend::ca(&dir, command).await,
         Command::Bench(args) => bench::bench(&dir, args, output).await,
         Command::Channel(ChannelCommand::Inspect(args)) => {
             channel::inspect(args, output, reach).await
@@ -97,7 +117,6 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
             Err(cluster::not_chosen("channel sign-update"))
         }
         Command::ConnectionProfile(_) => Err(cluster::not_chosen("connection-profile")),
-        Command::Identity(_) => Err(cluster::not_chosen("identity")),
         Command::Logs(args) => logs::logs(&dir, args).await,
         Command::Supervise => network::supervise(&dir).await,
         Command::Top(_) => Err(cluster::not_chosen("top")),

@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use weft_api::ConsensusType;
 use weft_client::{Connection, ConnectionSpec, Gateway};
-use weft_crypto::{Certificate, PrivateKey};
+use weft_crypto::Certificate;
 use weft_local::connection::{ChaincodeEntry, ConnectionFile, OrgEntry, UserEntry};
 use weft_local::files;
 use weft_local::layout::Layout;
 use weft_local::nodes::{self, HOST, Node};
 use weft_local::state::State;
 use weft_local::{LocalError, read_manifest};
-use weft_model::pki::RootUse;
 use weft_model::{Channel, Network, NodeKind, Organization};
 use weft_msp::SigningIdentity;
 use weft_rpc::tls::TlsIdentity;
@@ -21,7 +20,7 @@ use weft_types::{ChannelId, MspId};
 use crate::answer::CommandError;
 use crate::call::{Reached, Wanted};
 use crate::choice::{Contract, choose};
-use crate::profile::{PeerSource, Profile, ProfileArgs, Source};
+use crate::profile::{CaSource, PeerSource, Profile, ProfileArgs, Source};
 
 /// The peer and identity of a call: those of the network's connection file.
 ///
@@ -143,12 +142,20 @@ pub(super) fn profile(dir: &Path, args: &ProfileArgs) -> Result<Profile, Command
         msp_id: org.msp_id.to_string(),
         first,
         others: peers.collect(),
-        tls_roots: text(&layout.ca(&org.name, RootUse::Tls).join("ca.pem"))?,
+        ca: ca_server(&layout, org)?,
+        tls_roots: text(&layout.tls_roots(&org.name))?,
         chaincode: (channels.first())
             .and_then(|channel| Some(channel.chaincodes.first()?.name.clone())),
         channels: channels.iter().map(|channel| channel.id.to_string()).collect(),
         identity: identity.transpose()?,
     }))
+}
+
+fn ca_server(layout: &Layout, org: &Organization) -> Result<Option<CaSource>, CommandError> {
+    let mut all = ConnectionFile::load(layout)?.into_iter().flat_map(|file| file.cas);
+    let host = org.ca.server.as_ref().and_then(|spec| spec.hosts.first().cloned());
+    let found = all.find(|one| one.msp_id == org.msp_id.as_str());
+    Ok(found.map(|one| CaSource { name: one.ca_name, host, url: one.url }))
 }
 
 /// The ordering service of a channel, and a member who may send it envelopes.
@@ -206,7 +213,7 @@ pub(super) fn ordering(dir: &Path, channel: Option<&str>) -> Result<Ordering, Co
 }
 
 /// The network's folder, record and manifest.
-fn network(dir: &Path) -> Result<(Layout, State, Network), CommandError> {
+pub(super) fn network(dir: &Path) -> Result<(Layout, State, Network), CommandError> {
     let folder = std::path::absolute(dir)?;
     let layout = Layout::new(folder.clone());
     let state = State::load(&layout)?.ok_or(LocalError::NoNetwork { folder })?;
@@ -256,7 +263,7 @@ fn signer(msp_id: MspId, user: &UserEntry) -> Result<SigningIdentity, CommandErr
     Ok(SigningIdentity::new(
         msp_id,
         Certificate::from_pem(&text(&user.cert)?)?,
-        PrivateKey::from_pkcs8_pem(&text(&user.key)?)?,
+        weft_keystore::open(&user.key)?,
     )?)
 }
 

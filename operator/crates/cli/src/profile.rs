@@ -46,6 +46,8 @@ pub struct Source {
     pub first: PeerSource,
     /// Its other peers.
     pub others: Vec<PeerSource>,
+    /// Its CA server.
+    pub ca: Option<CaSource>,
     /// The roots of their TLS certificates, as PEM.
     pub tls_roots: String,
     /// Channels of which it is a member.
@@ -67,6 +69,17 @@ pub struct PeerSource {
     pub server_name: String,
 }
 
+/// A CA server as a client reaches it.
+#[derive(Clone, Debug)]
+pub struct CaSource {
+    /// The name of its CA.
+    pub name: String,
+    /// The first of `spec.ca.server.hosts`. Applications look a CA up by its host.
+    pub host: Option<String>,
+    /// `https://host:port`.
+    pub url: String,
+}
+
 /// The document.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -77,6 +90,8 @@ pub struct Profile {
     organizations: BTreeMap<String, Member>,
     channels: BTreeMap<String, ChannelPeers>,
     peers: BTreeMap<String, Endpoint>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    certificate_authorities: BTreeMap<String, CaEndpoint>,
     gateway: GatewayEntry,
     #[serde(skip_serializing_if = "Option::is_none")]
     identity: Option<IdentityEntry>,
@@ -88,9 +103,21 @@ struct Client {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
 struct Member {
     mspid: String,
     peers: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    certificate_authorities: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct CaEndpoint {
+    url: String,
+    ca_name: String,
+    #[serde(rename = "tlsCACerts")]
+    tls_ca_certs: Pem,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -170,7 +197,12 @@ impl Profile {
         });
         let peers: Vec<PeerSource> = std::iter::once(first).chain(others).collect();
         let names: Vec<String> = peers.iter().map(|peer| peer.name.clone()).collect();
-        let member = Member { mspid: msp_id.clone(), peers: names.clone() };
+        let cas = BTreeMap::from_iter(source.ca.map(|ca| ca_endpoint(ca, &tls_roots)));
+        let member = Member {
+            mspid: msp_id.clone(),
+            peers: names.clone(),
+            certificate_authorities: cas.keys().cloned().collect(),
+        };
         let endpoint = |peer: PeerSource| (peer.name.clone(), endpoint(peer, &tls_roots));
         Profile {
             name: network,
@@ -179,6 +211,7 @@ impl Profile {
             organizations: [(msp_id, member)].into(),
             channels: channels.into_iter().map(|channel| (channel, roles(&names))).collect(),
             peers: peers.into_iter().map(endpoint).collect(),
+            certificate_authorities: cas,
             gateway,
             identity,
         }
@@ -226,6 +259,11 @@ fn endpoint(peer: PeerSource, tls_roots: &str) -> Endpoint {
     }
 }
 
+fn ca_endpoint(CaSource { name, host, url }: CaSource, tls_roots: &str) -> (String, CaEndpoint) {
+    let tls_ca_certs = Pem { pem: tls_roots.to_owned() };
+    (host.unwrap_or_else(|| name.clone()), CaEndpoint { url, ca_name: name, tls_ca_certs })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -244,6 +282,7 @@ mod tests {
             msp_id: "Org1MSP".into(),
             first: peer(0),
             others: vec![peer(1)],
+            ca: None,
             tls_roots: "ROOT".into(),
             channels: vec!["supply".into()],
             chaincode: Some("asset".into()),

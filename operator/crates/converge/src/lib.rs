@@ -13,6 +13,8 @@
 //! | [`observe`] | the reported state of nodes: health, channels, heights, leader, certificate |
 //! | [`channel`] | a channel's genesis, joins and config |
 //! | [`chaincode`] | a chaincode's package, approvals and definition |
+//! | [`rollover`] | whether channels and nodes have followed a change of CAs |
+//! | [`revoked`] | what a CA server has revoked |
 //! | [`init`] | the first call of a contract that requires one |
 
 use std::time::Duration;
@@ -24,6 +26,8 @@ mod endorsers;
 mod error;
 pub mod init;
 pub mod observe;
+pub mod revoked;
+pub mod rollover;
 mod served;
 
 pub use access::{Access, Actor, Connections, NodeRef};

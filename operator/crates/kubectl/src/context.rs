@@ -1,7 +1,12 @@
 //! The cluster and namespace of a command, and a client for them.
 
+use kube::ResourceExt;
+use kube::api::{Patch, PatchParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use weft_cli::answer::CommandError;
 use weft_cli::args::ClusterArgs;
 use weft_types::Timestamp;
 
@@ -20,6 +25,19 @@ pub(crate) struct Context {
 }
 
 impl Context {
+    /// Merges fields into an object's spec, unless the object has changed since it was read. A list is
+    /// replaced as a whole.
+    pub(super) async fn patch<K>(&self, object: &K, spec: Value) -> Result<K, kube::Error>
+    where
+        K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
+        K: Clone + DeserializeOwned + std::fmt::Debug,
+    {
+        let patch =
+            json!({"metadata": {"resourceVersion": object.resource_version()}, "spec": spec});
+        let params = PatchParams { field_manager: Some(MANAGER.into()), ..Default::default() };
+        self.api().patch(&object.name_any(), &params, &Patch::Merge(patch)).await
+    }
+
     /// Reads the kubeconfig. Nothing is asked of the cluster yet.
     ///
     /// # Errors
@@ -57,6 +75,27 @@ async fn config(args: &ClusterArgs) -> Result<Config, ClusterError> {
             .map_err(|source| ClusterError::Context { context: context.clone(), source });
     }
     Config::infer().await.map_err(ClusterError::NoKubeconfig)
+}
+
+/// Runs a read and a [patch](Context::patch) again, a few times, if others change the object between.
+pub(super) async fn retrying<T>(
+    attempt: impl AsyncFn() -> Result<T, CommandError>,
+) -> Result<T, CommandError> {
+    let is_conflict = |error: &CommandError| matches!(error.downcast_ref(), Some(kube::Error::Api(status)) if status.code == 409);
+    for _ in 0..4 {
+        match attempt().await {
+            Err(error) if is_conflict(&error) => {}
+            done => return done.map_err(explained),
+        }
+    }
+    attempt().await.map_err(explained)
+}
+
+fn explained(error: CommandError) -> CommandError {
+    match error.downcast::<kube::Error>() {
+        Ok(error) => ClusterError::at("change the spec")(*error).into(),
+        Err(other) => other,
+    }
 }
 
 /// The present.

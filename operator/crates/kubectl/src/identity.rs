@@ -1,23 +1,18 @@
-//! `kubectl weft identity issue`: a user is added to its organization, and its keys are
-//! written to a folder once the operator has made them.
+//! `kubectl weft identity`: it changes an organization's spec, and reads the Secrets that the operator
+//! makes of it.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use kube::api::{Patch, PatchParams};
 use serde_json::json;
-use weft_api::{Organization, UserRole, UserSpec};
-use weft_cli::args::{IdentityCommand, IssueArgs, Role};
-use weft_cli::{CommandError, Output, patiently, put};
+use weft_api::{Organization, OrganizationSpec};
+use weft_cli::answer::{CommandError, Output, patiently};
+use weft_cli::identity::{self, IdentityCommand, IssueArgs, UserArgs};
 
-use super::context::{Context, MANAGER};
+use super::context::{Context, retrying};
 use super::error::ClusterError;
 use super::objects::Objects;
 use super::secret::{Identity, secret_name};
-
-/// Times that a patch is tried when others change the object meanwhile.
-const ATTEMPTS: u32 = 5;
 
 /// Runs the command.
 pub(crate) async fn run(
@@ -25,118 +20,70 @@ pub(crate) async fn run(
     command: IdentityCommand,
     output: Output,
 ) -> Result<(), CommandError> {
-    let IdentityCommand::Issue(args) = command;
-    let organization = ensure_user(context, &args).await?;
-    let waiting = wait(context, &organization, &args);
-    let identity = patiently("waiting for the operator to issue the identity", waiting).await?;
-    let name = secret_name(&organization, &args.user);
-    let folder = args.out.clone().unwrap_or_else(|| PathBuf::from(&name));
-    identity.write(&folder)?;
-    let certificate = identity.certificate()?;
-    let answer = json!({
-        "organization": organization.name_any(),
-        "mspId": organization.spec.msp_id,
-        "user": args.user,
-        "secret": name,
-        "folder": folder,
-        "subject": certificate.subject_text(),
-        "notAfter": certificate.not_after().to_string(),
-    });
-    match output.structured(&answer)? {
-        Some(text) => put(&text)?,
-        None => {
-            put(&format!("{}\n", folder.display()))?;
-            eprintln!("{}, valid until {}", certificate.subject_text(), certificate.not_after());
-            eprintln!(
-                "the operator renews the certificate in Secret {name}; run this again later to fetch it"
+    let read = async |UserArgs { org, user }: &UserArgs| {
+        let organization = managed(context, org).await?;
+        Identity::read(context, &organization, user)
+            .await
+            .map(|found| found.files(&organization, user))
+    };
+    match command {
+        IdentityCommand::Export(args) => read(&args.who).await?.export(&args, output),
+        IdentityCommand::Issue(args) => {
+            let UserArgs { org, user } = &args.export.who;
+            let organization = change(context, org, |spec| args.add_to(spec)).await?;
+            let issued = patiently(
+                "waiting for the operator to issue the identity",
+                wait(context, &organization, &args),
             );
+            issued.await?.files(&organization, user).export(&args.export, output)
         }
-    }
-    Ok(())
-}
-
-/// Adds the user to the organization's spec if necessary, and returns the organization.
-async fn ensure_user(context: &Context, args: &IssueArgs) -> Result<Organization, ClusterError> {
-    let mut attempt = 0;
-    loop {
-        attempt += 1;
-        let objects = Objects::read(context).await?;
-        let organization = objects.organization(&args.org)?;
-        let Some(users) = users_with(organization, &args.user, args.role)? else {
-            return Ok(organization.clone());
-        };
-        match add(context, organization, &users).await {
-            Ok(changed) => {
-                remind(organization, args);
-                return Ok(changed);
+        IdentityCommand::Revoke(who) => {
+            let identity = read(&who).await?;
+            change(context, &who.org, |spec| identity.revoke_in(spec)).await?;
+            eprintln!("the operator revokes the certificates of {} on all channels", who.user);
+            Ok(())
+        }
+        IdentityCommand::List { org } => {
+            let (organization, mut all) = (managed(context, &org).await?, Vec::new());
+            for user in identity::users(&organization.spec) {
+                let found = Identity::find(context, &organization, &user.name).await?;
+                all.extend(found.map(|found| found.files(&organization, &user.name)));
             }
-            // The object changed since it was read: read it again.
-            Err(kube::Error::Api(status)) if status.code == 409 && attempt < ATTEMPTS => {}
-            Err(error) => {
-                let name = organization.name_any();
-                return Err(ClusterError::at(format!("add the user to Organization {name}"))(
-                    error,
-                ));
-            }
+            identity::list(&all, output)
         }
     }
 }
 
-/// The resource version makes the API server refuse the patch when the list is not the one
-/// that was read any more; a merge patch replaces a list as a whole.
-async fn add(
-    context: &Context,
-    organization: &Organization,
-    users: &[UserSpec],
-) -> Result<Organization, kube::Error> {
-    let patch = json!({
-        "metadata": {"resourceVersion": organization.resource_version()},
-        "spec": {"users": users},
-    });
-    let params = PatchParams { field_manager: Some(MANAGER.into()), ..Default::default() };
-    context
-        .api::<Organization>()
-        .patch(&organization.name_any(), &params, &Patch::Merge(patch))
-        .await
-}
-
-fn remind(organization: &Organization, args: &IssueArgs) {
-    let name = organization.name_any();
-    eprintln!("added {} to spec.users of Organization {name}", args.user);
-    eprintln!(
-        "add it to your manifest as well, or the next apply of the manifest removes it again"
-    );
-}
-
-/// The users with the one that is wanted; `None` when it is among them.
-fn users_with(
-    organization: &Organization,
-    user: &str,
-    role: Option<Role>,
-) -> Result<Option<Vec<UserSpec>>, ClusterError> {
-    let name = organization.name_any();
-    if organization.spec.external.is_some() {
-        let wish = "issuing identities";
-        return Err(ClusterError::External { organization: name, wish });
-    }
-    let admin = UserSpec::new("admin", UserRole::Admin);
-    let users = &organization.spec.users;
-    let there = users.iter().chain([&admin]).find(|one| one.name == user);
-    match (there, role.map(UserRole::from)) {
-        (Some(one), Some(role)) if one.role != role => Err(ClusterError::Refused {
-            step: format!("issue an identity to {user} of {name}"),
-            message: format!(
-                "{user} already exists, with the role {:?}; choose another name, or change spec.users of Organization {name}",
-                one.role
-            ),
+/// An organization whose keys are in this cluster.
+async fn managed(context: &Context, org: &str) -> Result<Organization, ClusterError> {
+    let found = Objects::read(context).await?.organization(org)?.clone();
+    match found.spec.external {
+        Some(_) => Err(ClusterError::External {
+            organization: found.name_any(),
+            wish: "issuing identities",
         }),
-        (Some(_), _) => Ok(None),
-        (None, role) => {
-            let mut users = users.clone();
-            users.push(UserSpec::new(user, role.unwrap_or_default()));
-            Ok(Some(users))
-        }
+        None => Ok(found),
     }
+}
+
+/// Changes an organization's users and revocations, and returns it.
+async fn change(
+    context: &Context,
+    org: &str,
+    change: impl Fn(&mut OrganizationSpec) -> Result<(), CommandError>,
+) -> Result<Organization, CommandError> {
+    retrying(async || {
+        let before = managed(context, org).await?;
+        let mut spec = before.spec.clone();
+        change(&mut spec)?;
+        if spec == before.spec {
+            return Ok(before);
+        }
+        let after = context.patch(&before, json!({"users": spec.users, "ca": spec.ca})).await?;
+        identity::remind(&after.name_any(), &before.spec, &after.spec);
+        Ok(after)
+    })
+    .await
 }
 
 async fn wait(
@@ -146,7 +93,7 @@ async fn wait(
 ) -> Result<Identity, ClusterError> {
     let complete = async {
         loop {
-            let found = Identity::find(context, organization, &args.user).await?;
+            let found = Identity::find(context, organization, &args.export.who.user).await?;
             if let Some(identity) = found.filter(Identity::is_complete) {
                 return Ok(identity);
             }
@@ -159,7 +106,7 @@ async fn wait(
             what: format!(
                 "there is no Secret {}/{}",
                 context.namespace,
-                secret_name(organization, &args.user)
+                secret_name(organization, &args.export.who.user)
             ),
             seconds: args.timeout,
             because: because(context, organization).await,

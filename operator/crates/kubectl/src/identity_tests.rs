@@ -4,16 +4,17 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ObjectMeta;
 use weft_apiserver::{ApiServer, Fault, at_write};
+use weft_cli::identity::{ExportArgs, Role};
 
 use super::super::objects::tests::objects;
 use super::*;
 
-fn check(org: &str, user: &str, role: Option<Role>, expected: &str) {
-    let objects = objects();
-    let found = match users_with(objects.organization(org).unwrap(), user, role) {
-        Ok(None) => "there".to_owned(),
-        Ok(Some(users)) => {
-            let texts = users.iter().map(|one| format!("{} {:?}", one.name, one.role));
+async fn check(org: &str, user: &str, role: Option<Role>, expected: &str) {
+    let (server, args) = (server(), IssueArgs { role, ..args(user) });
+    let found = match change(&context(&server), org, |spec| args.add_to(spec)).await {
+        Ok(_) if server.writes().is_empty() => "there".to_owned(),
+        Ok(changed) => {
+            let texts = changed.spec.users.iter().map(|one| format!("{} {:?}", one.name, one.role));
             texts.collect::<Vec<_>>().join(", ")
         }
         Err(error) => error.to_string(),
@@ -21,34 +22,34 @@ fn check(org: &str, user: &str, role: Option<Role>, expected: &str) {
     assert_eq!(found, expected);
 }
 
-#[test]
-fn a_user_is_added_once() {
-    check("org1", "eve", None, "ada Client, bob Client, eve Client");
-    check("org1", "eve", Some(Role::Admin), "ada Client, bob Client, eve Admin");
-    check("org1", "ada", None, "there");
-    check("org1", "ada", Some(Role::Client), "there");
-    check("org1", "admin", Some(Role::Admin), "there");
-    check("org2", "eve", None, "eve Client");
+#[tokio::test]
+async fn a_user_is_added_once() {
+    check("org1", "eve", None, "ada Client, bob Client, eve Client").await;
+    check("org1", "eve", Some(Role::Admin), "ada Client, bob Client, eve Admin").await;
+    check("org1", "ada", None, "there").await;
+    check("org1", "ada", Some(Role::Client), "there").await;
+    check("org1", "admin", Some(Role::Admin), "there").await;
+    check("org2", "eve", None, "eve Client").await;
 }
 
-#[test]
-fn a_role_is_not_changed_by_the_way() {
+#[tokio::test]
+async fn a_role_is_not_changed_by_the_way() {
     check(
         "org1",
         "ada",
         Some(Role::Admin),
-        "failed to issue an identity to ada of org1: ada already exists, with the role Client; choose another name, or change spec.users of Organization org1",
-    );
+        "ada already exists, with the role Client; choose another name, or change spec.users of Org1MSP",
+    ).await;
 }
 
-#[test]
-fn an_external_organization_issues_its_own() {
+#[tokio::test]
+async fn an_external_organization_issues_its_own() {
     check(
         "partner",
         "eve",
         None,
         "organization \"partner\" is external: its keys and peers are elsewhere, so issuing identities is up to its own administrators",
-    );
+    ).await;
 }
 
 /// A server with the organizations of the test manifest.
@@ -65,7 +66,17 @@ fn context(server: &ApiServer) -> Context {
 }
 
 fn args(user: &str) -> IssueArgs {
-    IssueArgs { org: "Org1MSP".into(), user: user.into(), role: None, out: None, timeout: 1 }
+    let who = UserArgs { org: "Org1MSP".into(), user: user.into() };
+    IssueArgs {
+        export: ExportArgs { who, out: None, wallet: false },
+        role: None,
+        attributes: Vec::new(),
+        timeout: 1,
+    }
+}
+
+async fn ensure_user(context: &Context, args: &IssueArgs) -> Result<Organization, CommandError> {
+    change(context, "Org1MSP", |spec| args.add_to(spec)).await
 }
 
 fn users(server: &ApiServer) -> Vec<String> {
@@ -82,21 +93,13 @@ async fn a_clash_is_seen_and_the_user_added_to_what_is_there_then() {
     ensure_user(&context, &args("eve")).await.unwrap();
     // A command that read the object earlier does not remove eve again.
     let organization = stale.organization("org1").unwrap();
-    let mine = users_with(organization, "zed", None).unwrap().unwrap();
-    let error = add(&context, organization, &mine).await.unwrap_err();
+    let error = context.patch(organization, json!({"users": [{"name": "zed"}]})).await.unwrap_err();
     assert!(matches!(&error, kube::Error::Api(status) if status.code == 409), "{error}");
     assert_eq!(users(&server), ["ada", "bob", "eve"]);
     // The command reads again when that happens to it.
     server.fail(at_write(1, Fault::Refuse(409)));
     ensure_user(&context, &args("zed")).await.unwrap();
     assert_eq!(users(&server), ["ada", "bob", "eve", "zed"]);
-}
-
-#[tokio::test]
-async fn a_user_that_is_there_is_written_nowhere() {
-    let server = server();
-    ensure_user(&context(&server), &args("ada")).await.unwrap();
-    assert!(server.writes().is_empty());
 }
 
 #[tokio::test]

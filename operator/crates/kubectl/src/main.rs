@@ -7,6 +7,7 @@
 //! - [`pods`], [`forward`]: nodes' pods, and their ports brought to this machine.
 //! - [`invoke`]: a peer and an identity for a call. Every other file is a command.
 
+mod ca;
 mod channel;
 mod context;
 mod error;
@@ -22,7 +23,7 @@ mod redact;
 mod report;
 mod secret;
 mod status;
-mod table;
+mod times;
 mod top;
 
 use std::process::ExitCode;
@@ -55,7 +56,18 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Invoke(args) => call::invoke(args, output, reach).await,
         Command::Query(args) => call::query(args, output, reach).await,
         Command::Block(args) => block::block(args, output, reach).await,
-        Command::Tx(args) => block::transaction(args, output, reach).await,
+        Command::Tx(args) => match args.offline {
+            Some(step) => weft_cli::offline::run(step, reach).await,
+            None => block::transaction(args.show, output, reach).await,
+        },
+        Command::Genesis(args) => weft_cli::genesis::genesis(args),
+        Command::Channel(ChannelCommand::Join(_) | ChannelCommand::List) => {
+            Err(elsewhere("this command", "a cluster has objects of the kind Channel"))
+        }
+        Command::Chaincode(_) => {
+            Err(elsewhere("chaincode", "a cluster has objects of the kind Chaincode"))
+        }
+        Command::Ca(command) => ca::run(&open().await?, command).await,
         Command::Channel(ChannelCommand::Inspect(args)) => {
             weft_cli::channel::inspect(args, output, reach).await
         }

@@ -4,8 +4,9 @@
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 use weft_api::Organization;
-use weft_cli::profile::{PeerSource, Profile, ProfileArgs, Source};
+use weft_cli::profile::{CaSource, PeerSource, Profile, ProfileArgs, Source};
 use weft_cli::{CommandError, Output};
+use weft_model::node_settings::ca_name;
 use weft_objects::names::{self, Group, key, port};
 
 use super::context::Context;
@@ -68,11 +69,18 @@ fn source(
         pods: Vec::new(),
     })?;
     let channels = channels(objects, &name, args.channel.as_deref())?;
+    let ca_host = names::service_host(&group.ca_server(), &objects.namespace);
+    let ca = organization.spec.ca.server.as_ref().map(|spec| CaSource {
+        name: ca_name(&name),
+        host: spec.hosts.first().cloned(),
+        url: format!("https://{ca_host}:{}", port::CA),
+    });
     Ok(Source {
         network: organization.spec.network_ref.clone(),
         msp_id: organization.spec.msp_id.clone(),
         first,
         others: peers.collect(),
+        ca: ca.filter(|_| args.local_port.is_none()),
         tls_roots,
         chaincode: channels.first().and_then(|channel| first_contract(objects, channel)),
         channels,
@@ -175,6 +183,24 @@ mod tests {
             },
         });
         assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn a_ca_server_is_named_for_clients_in_the_cluster() {
+        let objects = objects();
+        let mut organization = objects.organization("org1").unwrap().clone();
+        organization.spec.ca.server = serde_json::from_str(r#"{"hosts": ["ca.example"]}"#).unwrap();
+        let cas = |port| {
+            let found = source(&objects, &organization, "ROOT".into(), &args("org1", None, port));
+            serde_json::json!(Profile::new(found.unwrap()))["certificateAuthorities"].take()
+        };
+        let expected = serde_json::json!({"ca.example": {
+            "url": "https://org1-ca-server.ledger.svc:7054",
+            "caName": "ca-org1",
+            "tlsCACerts": {"pem": "ROOT"},
+        }});
+        assert_eq!(cas(None), expected);
+        assert!(cas(Some(17051)).is_null());
     }
 
     #[test]

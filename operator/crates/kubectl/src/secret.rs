@@ -1,12 +1,11 @@
 //! The Secret with a user's identity: read, used to sign, and written as a folder.
 
-use std::path::Path;
-
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use weft_api::Organization;
+use weft_cli::identity;
 use weft_crypto::{Certificate, PrivateKey};
-use weft_local::files::{self, FileError};
+use weft_model::pki::Replaced;
 use weft_msp::SigningIdentity;
 use weft_objects::names::{Group, key};
 use weft_rpc::tls::TlsIdentity;
@@ -111,17 +110,15 @@ impl Identity {
         Ok((self.text(key::SIGN_CERT)?, self.text(key::SIGN_KEY)?))
     }
 
-    /// Writes the folder that Fabric's tools and `weft` read: `msp` and `tls`, for its owner alone.
-    ///
-    /// # Errors
-    /// [`FileError`] names the file.
-    pub(super) fn write(&self, folder: &Path) -> Result<(), FileError> {
-        for (from, to) in FOLDER {
-            if let Some(contents) = self.get(from) {
-                files::write(&folder.join(to), contents)?;
-            }
+    /// As the files that Fabric's tools and `weft` read.
+    pub(super) fn files(&self, organization: &Organization, user: &str) -> identity::Identity {
+        let file = |(from, to): (&str, &str)| Some((to.into(), self.text(from).ok()?));
+        identity::Identity {
+            organization: organization.name_any(),
+            msp_id: self.msp_id.clone(),
+            user: user.to_owned(),
+            files: FOLDER.into_iter().filter_map(file).collect(),
         }
-        Ok(())
     }
 
     fn get(&self, key: &str) -> Option<&[u8]> {
@@ -144,7 +141,7 @@ impl Identity {
 }
 
 /// Which key of the Secret becomes which file.
-const FOLDER: [(&str, &str); 10] = [
+const FOLDER: [(&str, &str); 11] = [
     (key::SIGN_CERT, "msp/signcerts/cert.pem"),
     (key::SIGN_KEY, "msp/keystore/key.pem"),
     (key::CA_CERTS, "msp/cacerts/ca.pem"),
@@ -155,6 +152,7 @@ const FOLDER: [(&str, &str); 10] = [
     (key::TLS_CERT, "tls/client.crt"),
     (key::TLS_KEY, "tls/client.key"),
     (key::TLS_CA_CERTS, "tls/ca.crt"),
+    (Replaced::FILE, Replaced::FILE),
 ];
 
 /// Name of the Secret of a user.
@@ -164,8 +162,6 @@ pub(super) fn secret_name(organization: &Organization, user: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt;
-
     use k8s_openapi::ByteString;
 
     use super::*;
@@ -180,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn the_folder_is_an_msp_for_its_owner_alone() {
+    fn the_folder_is_an_msp() {
         let whole = identity(&[
             key::SIGN_CERT,
             key::SIGN_KEY,
@@ -191,16 +187,11 @@ mod tests {
             key::CONFIG,
         ]);
         assert!(whole.is_complete());
-        let folder = tempfile::tempdir().unwrap();
-        whole.write(folder.path()).unwrap();
-        let mode = |path: &str| {
-            std::fs::metadata(folder.path().join(path))
-                .map(|file| file.permissions().mode() & 0o777)
-        };
-        for file in ["msp/keystore/key.pem", "tls/client.key", "msp/signcerts/cert.pem"] {
-            assert_eq!(mode(file).unwrap(), 0o600, "{file}");
-        }
-        assert!(mode("msp/intermediatecerts/ca.pem").is_err());
+        let files = whole.files(&crate::objects::tests::objects().organizations[0], "ada").files;
+        let file = |path: &str| files.get(std::path::Path::new(path)).map(String::as_str);
+        assert_eq!(file("msp/keystore/key.pem"), Some(key::SIGN_KEY));
+        assert_eq!(file("tls/ca.crt"), Some(key::TLS_CA_CERTS));
+        assert_eq!(file("msp/intermediatecerts/ca.pem"), None);
     }
 
     #[test]

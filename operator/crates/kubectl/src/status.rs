@@ -9,7 +9,7 @@ use weft_cli::{CommandError, Output, patiently, put};
 use super::context::{Context, now};
 use super::error::ClusterError;
 use super::objects::Objects;
-use super::{pods, table};
+use super::{pods, times};
 
 /// Prints the status of a namespace's networks.
 pub(crate) async fn status(
@@ -23,13 +23,13 @@ pub(crate) async fn status(
     }
     match output.structured(&views)? {
         Some(text) => put(&text),
-        None => put(&view::render(&views, table::seconds(now()))),
+        None => put(&view::render(&views, times::seconds(now()))),
     }
 }
 
 /// The status of a namespace as text.
 pub(super) fn text(objects: &Objects, pods: &[k8s_openapi::api::core::v1::Pod]) -> String {
-    view::render(&view::networks(objects, pods), table::seconds(now()))
+    view::render(&view::networks(objects, pods), times::seconds(now()))
 }
 
 async fn contexts(context: Context, all: bool) -> Result<Vec<Context>, ClusterError> {

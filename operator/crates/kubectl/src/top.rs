@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use k8s_openapi::api::core::v1::Pod;
 use serde::Serialize;
 use weft_cli::args::TopArgs;
+use weft_cli::table::Table;
 use weft_cli::{CommandError, Output, patiently, put};
 use weft_model::text::report;
 use weft_plan::exposition::{self, Sample};
@@ -15,7 +16,6 @@ use super::context::Context;
 use super::error::ClusterError;
 use super::metrics::Scraped;
 use super::pods;
-use super::table::Table;
 
 /// The value of the metric `consensus_role` at a channel's leader.
 const LEADER: u64 = 3;

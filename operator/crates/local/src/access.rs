@@ -19,7 +19,7 @@ pub const ADMIN: &str = "admin";
 /// Reaches nodes; knows each organization's TLS root and administrator.
 #[derive(Clone)]
 pub struct Access {
-    roots: BTreeMap<String, Certificate>,
+    roots: BTreeMap<String, Vec<Certificate>>,
     admins: BTreeMap<String, Actor>,
 }
 
@@ -34,7 +34,7 @@ impl Access {
     ) -> Result<Access, MaterialError> {
         let mut access = Access { roots: BTreeMap::new(), admins: BTreeMap::new() };
         for (name, material) in organizations {
-            access.roots.insert(name.clone(), material.tls_root().clone());
+            access.roots.insert(name.clone(), material.public_parts().tls_roots);
             let admin = load_actor(layout, name, ADMIN, &material.msp_id)?;
             access.admins.insert(name.clone(), admin);
         }
@@ -49,7 +49,7 @@ impl Access {
         let mut access = Access { roots: BTreeMap::new(), admins: BTreeMap::new() };
         let own = network.organizations.iter().map(|org| (org.name.as_str(), &org.msp_id));
         for (name, msp_id) in own.chain([(ORDERING, &network.ordering.msp_id)]) {
-            access.roots.insert(name.to_owned(), material::load_tls_root(layout, name)?);
+            access.roots.insert(name.to_owned(), material::load_tls_roots(layout, name)?);
             access.admins.insert(name.to_owned(), load_actor(layout, name, ADMIN, msp_id)?);
         }
         Ok(access)
@@ -113,7 +113,7 @@ impl Access {
         ConnectionSpec {
             address,
             server_name: None,
-            roots: self.roots.get(&node.organization).cloned().into_iter().collect(),
+            roots: self.roots.get(&node.organization).cloned().unwrap_or_default(),
             client: Some(actor.tls.clone()),
         }
     }

@@ -158,7 +158,7 @@ impl Runner {
     pub(super) fn ledger_access(&self) -> Access {
         let all = self.organizations.iter();
         all.fold(Access::new(Connections::default()), |access, (name, material)| {
-            let roots = vec![material.tls_root().clone()];
+            let roots = material.public_parts().tls_roots;
             let admin = self.access.admin(name).cloned();
             access.with_organization(name, material.msp_id.clone(), roots, admin)
         })

@@ -24,6 +24,25 @@ pub struct ConnectionFile {
     pub orgs: Vec<OrgEntry>,
     /// One entry for every orderer.
     pub orderers: Vec<OrdererEntry>,
+    /// The CA servers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cas: Vec<CaEntry>,
+}
+
+/// The CA server of an organization.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CaEntry {
+    /// The organization's MSP.
+    pub msp_id: String,
+    /// `https://host:port`.
+    pub url: String,
+    /// The name of its CA.
+    pub ca_name: String,
+    /// Roots of its TLS certificate, a PEM file.
+    pub tls_ca_cert: PathBuf,
+    /// File with the enrollment secret of the registrar `admin`.
+    pub password: PathBuf,
 }
 
 /// A chaincode on a channel.
@@ -110,13 +129,14 @@ impl ConnectionFile {
             channel: channel.map(|channel| channel.id.to_string()).unwrap_or_default(),
             chaincode: chaincode.map(|chaincode| chaincode.name.clone()).unwrap_or_default(),
             chaincode_all: network.channels.iter().flat_map(chaincodes).collect(),
+            cas: Vec::new(),
             orgs: entries(network, channel, nodes, layout),
             orderers: nodes
                 .iter()
                 .filter(|node| node.kind == NodeKind::Orderer)
                 .map(|node| OrdererEntry {
                     address: node.address(),
-                    tls_ca_cert: tls_root(layout, ORDERING),
+                    tls_ca_cert: layout.tls_roots(ORDERING),
                     tls_server_name: HOST.to_owned(),
                 })
                 .collect(),
@@ -193,15 +213,11 @@ fn entry(
         channels: channels.collect(),
         peer: peers.first()?.clone(),
         peers,
-        tls_ca_cert: tls_root(layout, &organization.name),
+        tls_ca_cert: layout.tls_roots(&organization.name),
         tls_server_name: HOST.to_owned(),
         user: keys(&user.name),
         admin: keys(super::access::ADMIN),
     })
-}
-
-fn tls_root(layout: &Layout, organization: &str) -> PathBuf {
-    layout.ca(organization, weft_model::pki::RootUse::Tls).join("ca.pem")
 }
 
 #[cfg(test)]

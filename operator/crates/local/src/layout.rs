@@ -7,7 +7,9 @@
 //!   connection.json    what a client program needs
 //!   supervisor.log     what the process that looks after a detached network says
 //!   ORGANIZATION/      `ordering`, or the name of an Organization
-//!     ca/ tlsca/       ca.pem and key.pem of the two roots
+//!     ca/ tlsca/       ca.pem and key.pem of the two roots; after a roll-over ca-1/ and tlsca-1/
+//!     tlscacerts.pem   the roots of TLS that are trusted now
+//!     ca-server/       ca.yaml, password, data/, ca.log
 //!     users/USER/      msp/ and tls/
 //!     nodes/NODE/      msp/, tls/, node.yaml, data/, node.log
 //!     contracts/NAME/  chaincode.log of its own program; certificate of one that registers
@@ -65,9 +67,19 @@ impl Layout {
         self.root.join("lock")
     }
 
-    /// One of an organization's two roots.
+    /// One of an organization's first two roots.
     pub fn ca(&self, organization: &str, use_: RootUse) -> PathBuf {
         self.root.join(organization).join(use_.label())
+    }
+
+    /// An organization.
+    pub fn organization(&self, organization: &str) -> PathBuf {
+        self.root.join(organization)
+    }
+
+    /// The roots of an organization's TLS certificates, in one file whose name outlasts roll-overs.
+    pub fn tls_roots(&self, organization: &str) -> PathBuf {
+        self.organization(organization).join("tlscacerts.pem")
     }
 
     /// A user of an organization.

@@ -6,6 +6,7 @@
 
 pub mod access;
 mod agreement;
+mod ca_server;
 mod chaincodes;
 mod channels;
 pub mod connection;
@@ -21,6 +22,7 @@ pub mod nodes;
 pub mod process;
 mod programs;
 pub mod progress;
+mod rollover;
 mod runner;
 mod sources;
 mod starting;

@@ -33,7 +33,29 @@ pub struct LocalManifest {
 /// # Errors
 /// As [`read_networks`], and for more or fewer networks than one.
 pub fn read_manifest(files: &[PathBuf]) -> Result<LocalManifest, LocalError> {
-    let (networks, Reading { manifest, others, .. }) = read_networks(files, Place::Machine)?;
+    only_network(read_networks(files, Place::Machine)?, files)
+}
+
+/// Checks a manifest that was read from `files` and then changed, by all rules of one that is read.
+pub(super) fn recheck(manifest: &Manifest, files: &[PathBuf]) -> Result<LocalManifest, LocalError> {
+    let mut reading = Reading::default();
+    let added = reading.add(to_yaml(manifest)?.as_bytes());
+    added.map_err(|source| LocalError::Manifest { path: describe(files).into(), source })?;
+    only_network(check(reading, files, Place::Machine)?, files)
+}
+
+pub(super) fn to_yaml(manifest: &Manifest) -> Result<String, LocalError> {
+    manifest.to_yaml().map_err(|error| LocalError::System {
+        step: "write the manifest as YAML",
+        source: error.into(),
+    })
+}
+
+fn only_network(
+    read: (Vec<Network>, Reading),
+    files: &[PathBuf],
+) -> Result<LocalManifest, LocalError> {
+    let (networks, Reading { manifest, others, .. }) = read;
     match <[Network; 1]>::try_from(networks) {
         Ok([network]) => Ok(LocalManifest { network, manifest, others }),
         Err(networks) => {
@@ -58,6 +80,14 @@ pub fn read_networks(
             reading.add(&bytes).map_err(|source| LocalError::Manifest { path, source })?;
         }
     }
+    check(reading, files, place)
+}
+
+fn check(
+    reading: Reading,
+    files: &[PathBuf],
+    place: Place,
+) -> Result<(Vec<Network>, Reading), LocalError> {
     let mut problems = model::misplaced(&reading.manifest, place);
     let networks = model::check(&reading).unwrap_or_else(|Problems(found)| {
         problems.splice(0..0, found);

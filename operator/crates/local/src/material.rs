@@ -5,146 +5,31 @@
 //! replaced. Leaves follow [`pki::due`]: issued when missing, renewed
 //! with the same key.
 
+mod error;
+pub(super) mod roots;
+
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use weft_api::UserSpec;
-use weft_crypto::{CaError, Certificate, CertificateError, KeyError, PrivateKey};
+use weft_crypto::{Certificate, Crl, PrivateKey};
 use weft_model::Certificates;
+use weft_model::pki::rollover::{self, CaRef, Rollover};
 use weft_model::pki::{self, CaChain, CaFault, Fresh, IssueError, Leaf, Reason, RootUse};
 use weft_msp::SigningIdentity;
-use weft_msp::folder::{self, FolderParts};
+use weft_msp::folder::{self, FolderParts, entry};
 use weft_package::PackageId;
-use weft_rpc::tls::{TlsError, TlsIdentity};
+use weft_rpc::tls::TlsIdentity;
 use weft_types::{MspId, Timestamp};
 
+pub use self::error::MaterialError;
+use self::roots::{find_root, write_root};
 use super::files::{self, FileError};
 use super::layout::Layout;
 use super::nodes::Node;
 use super::state::State;
-
-/// Keys or certificates that cannot be made or read.
-#[derive(Debug, thiserror::Error)]
-pub enum MaterialError {
-    /// A file.
-    #[error("failed to store keys and certificates")]
-    File(#[source] FileError),
-    /// A root was made earlier and is gone.
-    #[error(
-        "the CA in {} is gone: put its ca.pem and key.pem back from a backup; it is never replaced, because everything it signed would stop working",
-        folder.display()
-    )]
-    RootGone {
-        /// Where it was.
-        folder: PathBuf,
-    },
-    /// Only one of a root's two files is there.
-    #[error(
-        "the CA in {} has no {missing}: put it beside the other file; nothing takes its place, as the CA may be yours",
-        folder.display()
-    )]
-    RootHalf {
-        /// Where it is.
-        folder: PathBuf,
-        /// The file that is not there.
-        missing: &'static str,
-    },
-    /// A certificate cannot be read, and is not replaced.
-    #[error("failed to read the certificate {}; to have a new one issued, move it away", path.display())]
-    Certificate {
-        /// The file.
-        path: PathBuf,
-        /// Why.
-        #[source]
-        source: CertificateError,
-    },
-    /// A root is not the one that was made.
-    #[error(
-        "the CA in {} was altered: its fingerprint is {found}, expected {expected}; put the original back",
-        folder.display()
-    )]
-    RootAltered {
-        /// Where it is.
-        folder: PathBuf,
-        /// The value found there.
-        found: String,
-        /// What was recorded.
-        expected: String,
-    },
-    /// A root cannot be used.
-    #[error("failed to use the CA in {}", folder.display())]
-    Root {
-        /// Where.
-        folder: PathBuf,
-        /// Why.
-        #[source]
-        source: Box<CaFault>,
-    },
-    /// The two roots make up no MSP.
-    #[error("failed to make the MSP {msp_id} of the CAs of {name}")]
-    Rules {
-        /// Folder name of the organization.
-        name: String,
-        /// The MSP.
-        msp_id: MspId,
-        /// Why.
-        #[source]
-        source: Box<CaFault>,
-    },
-    /// A root cannot be made.
-    #[error("failed to make the CA in {}", folder.display())]
-    Make {
-        /// Where.
-        folder: PathBuf,
-        /// Why.
-        #[source]
-        source: IssueError,
-    },
-    /// A certificate cannot be issued.
-    #[error("failed to issue a certificate for {subject}")]
-    Issue {
-        /// Node or user.
-        subject: String,
-        /// Why.
-        #[source]
-        source: CaError,
-    },
-    /// A key cannot be made, read or written.
-    #[error("failed to set up the key of {subject}")]
-    Key {
-        /// Node, user or root.
-        subject: String,
-        /// Why.
-        #[source]
-        source: KeyError,
-    },
-    /// An MSP folder cannot be read back.
-    #[error("failed to read the MSP folder {}", folder.display())]
-    Msp {
-        /// Where.
-        folder: PathBuf,
-        /// Why.
-        #[source]
-        source: weft_msp_folder::FolderError,
-    },
-    /// A TLS certificate and key cannot be read back.
-    #[error("failed to read the TLS certificate of {subject}")]
-    Tls {
-        /// Node or user.
-        subject: String,
-        /// Why.
-        #[source]
-        source: TlsError,
-    },
-}
-
-impl From<FileError> for MaterialError {
-    fn from(source: FileError) -> Self {
-        MaterialError::File(source)
-    }
-}
 
 /// A certificate that was issued: what for, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -162,9 +47,16 @@ pub struct OrgMaterial {
     pub name: String,
     /// Its MSP.
     pub msp_id: MspId,
-    certificates: Certificates,
-    identity: CaChain,
-    tls: CaChain,
+    pub(super) certificates: Certificates,
+    /// For identities, and for TLS.
+    pub(super) issuing: [CaChain; 2],
+    /// The names of their folders.
+    pub(super) places: [String; 2],
+    /// The other two during a roll-over.
+    beside: Option<[CaChain; 2]>,
+    /// Whether a roll-over has ever begun.
+    rolled: bool,
+    revocation_lists: Vec<Crl>,
 }
 
 impl OrgMaterial {
@@ -184,31 +76,114 @@ impl OrgMaterial {
         leaves: Vec<Leaf>,
         now: Timestamp,
     ) -> Result<OrgMaterial, MaterialError> {
-        let root = |use_| {
-            let (folder, recorded) = (layout.ca(name, use_), state.cas.get(&record(name, use_)));
-            match find_root(&folder, recorded, now)? {
-                Some(root) => Ok(root),
-                None => pki::make_root(msp_id, use_, now, &certificates)
-                    .map_err(|source| MaterialError::Make { folder, source }),
+        let (folder, last) = (layout.organization(name), state.rollovers.get(name));
+        let recorded = |use_| state.cas.get(&record(name, use_));
+        let (issuing, places) = match last.map(Rollover::issuing) {
+            Some(refs) => (referred(&folder, refs, now)?, refs.clone().map(|one| one.place)),
+            None => {
+                let roots = generation(&folder, msp_id, 0, recorded, &certificates, now)?;
+                (roots, RootUse::ALL.map(|use_| use_.label_of(0)))
             }
         };
-        let (identity, tls) = (root(RootUse::Identity)?, root(RootUse::Tls)?);
-        let (name, msp_id) = (name.to_owned(), msp_id.clone());
-        let material = OrgMaterial { name, msp_id, certificates, identity, tls };
-        let is_new = |use_| !state.cas.contains_key(&record(&material.name, use_));
-        if is_new(RootUse::Tls) {
-            pki::check_issuer(&material.tls, leaves, now, &certificates).map_err(|source| {
-                let folder = layout.ca(&material.name, RootUse::Tls);
-                MaterialError::Root { folder, source: Box::new(source) }
-            })?;
+        let beside = last.and_then(Rollover::beside).map(|(refs, at)| referred(&folder, refs, at));
+        let mut material = OrgMaterial {
+            name: name.to_owned(),
+            msp_id: msp_id.clone(),
+            certificates,
+            issuing,
+            places,
+            beside: beside.transpose()?,
+            rolled: last.is_some(),
+            revocation_lists: Vec::new(),
+        };
+        if RootUse::ALL.map(recorded).contains(&None) {
+            material.check(&folder, leaves, now)?;
         }
-        if is_new(RootUse::Identity) || is_new(RootUse::Tls) {
-            let (name, msp_id) = (material.name.clone(), material.msp_id.clone());
-            pki::define_msp(&msp_id, &material.public_parts()).map_err(|source| {
-                MaterialError::Rules { name, msp_id, source: Box::new(source) }
-            })?;
-        }
+        // Before the first run there is no such folder.
+        let published = material
+            .msp_folder(layout)
+            .join(entry::CRLS)
+            .exists()
+            .then(|| material.msp_config(layout));
+        let lists = published.transpose()?.unwrap_or_default().revocation_list;
+        let lists =
+            lists.iter().filter_map(|pem| Crl::from_pem(&String::from_utf8_lossy(pem)).ok());
+        material.revoke(lists.collect(), &[], now)?;
         Ok(material)
+    }
+
+    /// Checks that nodes accept the MSP, and what its CAs issue.
+    fn check(&self, folder: &Path, leaves: Vec<Leaf>, now: Timestamp) -> Result<(), MaterialError> {
+        let ([_, tls], [_, place]) = (&self.issuing, &self.places);
+        pki::check_issuer(tls, leaves, now, &self.certificates).map_err(|source| {
+            MaterialError::Root { folder: folder.join(place), source: source.into() }
+        })?;
+        pki::define_msp(&self.msp_id, &self.public_parts())
+            .map(drop)
+            .map_err(|fault| self.refused(fault))
+    }
+
+    fn refused(&self, fault: CaFault) -> MaterialError {
+        MaterialError::Rules {
+            name: self.name.clone(),
+            msp_id: self.msp_id.clone(),
+            source: fault.into(),
+        }
+    }
+
+    /// Adds to its [revocation lists](pki::revocation_lists); whether they changed.
+    pub(super) fn revoke(
+        &mut self,
+        lists: Vec<Crl>,
+        serials: &[String],
+        now: Timestamp,
+    ) -> Result<bool, MaterialError> {
+        let cas = self.issuing.iter().chain(self.beside.iter().flatten());
+        let lists = pki::revocation_lists(
+            cas,
+            &[self.revocation_lists.clone(), lists].concat(),
+            serials,
+            now,
+        );
+        let lists = lists.map_err(|fault| self.refused(fault))?;
+        Ok(std::mem::replace(&mut self.revocation_lists, lists) != self.revocation_lists)
+    }
+
+    /// The record of a roll-over that begins now. The next roots are the user's own, or are made.
+    pub(super) fn roll_over(
+        &self,
+        layout: &Layout,
+        next: u32,
+        leaves: Vec<Leaf>,
+        now: Timestamp,
+    ) -> Result<Rollover, MaterialError> {
+        let folder = layout.organization(&self.name);
+        let mut then = OrgMaterial {
+            issuing: generation(&folder, &self.msp_id, next, |_| None, &self.certificates, now)?,
+            places: RootUse::ALL.map(|use_| use_.label_of(next)),
+            beside: Some(self.issuing.clone()),
+            ..self.clone()
+        };
+        rollover::check_overlap(&self.issuing[0], &then.issuing[0])
+            .map_err(|fault| self.refused(fault))?;
+        then.revoke(Vec::new(), &[], now)?;
+        then.check(&folder, leaves, now)?;
+        then.write_roots(layout)?;
+        Ok(Rollover::begin(next, self.refs(), then.refs(), now))
+    }
+
+    fn refs(&self) -> [CaRef; 2] {
+        [0, 1].map(|at| CaRef {
+            place: self.places[at].clone(),
+            fingerprint: pki::fingerprint(self.issuing[at].certificate()),
+        })
+    }
+
+    fn write_roots(&self, layout: &Layout) -> Result<(), MaterialError> {
+        let mut roots = self.places.iter().zip(&self.issuing);
+        roots.try_for_each(|(place, root)| {
+            write_root(&layout.organization(&self.name).join(place), root)
+        })
     }
 
     /// Writes the roots that are new, and records all. Writes the MSP without keys to
@@ -217,14 +192,12 @@ impl OrgMaterial {
     /// # Errors
     /// [`MaterialError`] where files cannot be written.
     pub fn keep(&self, layout: &Layout, state: &mut State) -> Result<(), MaterialError> {
-        for (use_, root) in [(RootUse::Identity, &self.identity), (RootUse::Tls, &self.tls)] {
-            let folder = layout.ca(&self.name, use_);
-            if !folder.join(CERTIFICATE).exists() {
-                write_root(&folder, root)?;
-            }
-            state.cas.insert(record(&self.name, use_), pki::fingerprint(root.certificate()));
+        self.write_roots(layout)?;
+        for (use_, root) in RootUse::ALL.into_iter().zip(self.refs()) {
+            state.cas.insert(record(&self.name, use_), root.fingerprint);
         }
-        write_folder(&self.msp_folder(layout), &self.public_parts())
+        self.write_tls_roots(&layout.tls_roots(&self.name))?;
+        self.write_msp(&self.msp_folder(layout))
     }
 
     /// Folder of the MSP without keys.
@@ -243,11 +216,6 @@ impl OrgMaterial {
         let folder = self.msp_folder(layout);
         weft_msp_folder::load_definition(&folder, &self.msp_id)
             .map_err(|source| MaterialError::Msp { folder, source })
-    }
-
-    /// The root of TLS certificates.
-    pub fn tls_root(&self) -> &Certificate {
-        self.tls.root()
     }
 
     /// A node's certificates: issues what is due and returns what was issued.
@@ -284,18 +252,17 @@ impl OrgMaterial {
         now: Timestamp,
     ) -> Result<Vec<Issued>, MaterialError> {
         let msp = folder.join("msp");
-        let mut issued = Vec::new();
-        let signcert = msp.join("signcerts/cert.pem");
-        let signkey = msp.join("keystore/key.pem");
-        if let Some(fresh) = self.ensure_leaf(identity, &signcert, &signkey, now)? {
-            let Fresh { certificate, key, reason } = fresh;
-            let signer = Some((certificate, key));
-            let parts = FolderParts { signer, ..self.public_parts() };
-            write_folder(&msp, &parts)?;
-            issued.push(Issued { subject: identity.common_name.clone(), reason });
+        let (cert, key) = (msp.join("signcerts/cert.pem"), msp.join("keystore/key.pem"));
+        let signing = self.ensure_leaf(identity, &cert, &key, now)?;
+        // A folder from elsewhere stays as it is for as long as the MSP does.
+        if signing.is_some()
+            || self.rolled
+            || !self.revocation_lists.is_empty()
+            || !msp.join(entry::CA_CERTS).exists()
+        {
+            self.write_msp(&msp)?;
         }
-        issued.extend(self.ensure_tls(tls, paths, now)?);
-        Ok(issued)
+        Ok(signing.into_iter().chain(self.ensure_tls(tls, paths, now)?).collect())
     }
 
     fn ensure_tls(
@@ -304,23 +271,11 @@ impl OrgMaterial {
         paths: &TlsPaths,
         now: Timestamp,
     ) -> Result<Option<Issued>, MaterialError> {
-        let Some(fresh) = self.ensure_leaf(tls, &paths.cert, &paths.key, now)? else {
-            return Ok(None);
-        };
-        let Fresh { certificate, key, reason } = fresh;
-        let subject = format!("{} (TLS)", tls.common_name);
-        let pem = key
-            .to_pkcs8_pem()
-            .map_err(|source| MaterialError::Key { subject: subject.clone(), source })?;
-        files::write(&paths.root, self.tls.root().pem().as_bytes())?;
-        if !paths.key.exists() {
-            files::write(&paths.key, pem.as_bytes())?;
+        let issued = self.ensure_leaf(tls, &paths.cert, &paths.key, now)?;
+        if issued.is_some() || self.rolled || !paths.root.exists() {
+            self.write_tls_roots(&paths.root)?;
         }
-        // With those between it and the root, as connections show it.
-        let chain = std::iter::once(&certificate).chain(self.tls.below_root());
-        let chain: String = chain.map(Certificate::pem).collect();
-        files::write(&paths.cert, chain.as_bytes())?;
-        Ok(Some(Issued { subject, reason }))
+        Ok(issued)
     }
 
     /// The certificate of a contract that registers with the organization's peers: issues it when
@@ -344,57 +299,147 @@ impl OrgMaterial {
             let wrapped = STANDARD.encode(pem);
             let mut name = path.clone().into_os_string();
             name.push(".base64");
-            let beside = PathBuf::from(name);
-            if files::read(&beside)?.as_deref() != Some(wrapped.as_bytes()) {
-                files::write(&beside, wrapped.as_bytes())?;
-            }
+            update(Path::new(&name), &wrapped)?;
         }
         Ok(issued)
     }
 
-    /// The certificate and key to write, when one is due; the key that is there is kept. So is a
-    /// certificate that was issued elsewhere, whatever it says.
+    /// Issues a certificate when it is due; the key that is there is kept, unless it is revoked. A
+    /// certificate that was issued elsewhere is kept too, whatever it says, until its CA goes.
     fn ensure_leaf(
         &self,
         leaf: &Leaf,
         cert: &Path,
-        key: &Path,
+        path: &Path,
         now: Timestamp,
-    ) -> Result<Option<Fresh>, MaterialError> {
-        let subject = || leaf.common_name.clone();
-        let ca = match leaf.root {
-            RootUse::Identity => self.identity.issuer(),
-            RootUse::Tls => self.tls.issuer(),
+    ) -> Result<Option<Issued>, MaterialError> {
+        let [identity, tls] = &self.issuing;
+        let (ca, subject) = match leaf.root {
+            RootUse::Identity => (identity, leaf.common_name.clone()),
+            RootUse::Tls => (tls, format!("{} (TLS)", leaf.common_name)),
         };
-        let key_error = |source| MaterialError::Key { subject: subject(), source };
-        let key = match files::read_text(key)? {
-            Some(pem) => Some(PrivateKey::from_pkcs8_pem(&pem).map_err(key_error)?),
-            None => None,
-        };
-        let issuer = ca.certificate();
         let found = read_certificate(cert)?;
-        let is_ours = |found: &Certificate| {
-            found.verify_signed_by(issuer).is_ok()
-                && found.subject_cn() == Some(leaf.common_name.as_str())
-        };
-        if found.as_ref().is_some_and(|found| !is_ours(found)) {
+        if found.as_ref().is_some_and(|found| !self.is_ours(found, leaf, ca)) {
             return Ok(None);
         }
+        let key = path.exists().then(|| weft_keystore::open(path));
+        let key = key.transpose().map_err(MaterialError::key(path))?;
         let current = pki::usable(found, key.as_ref());
-        let Some(reason) = pki::due(leaf, current.as_ref(), issuer, now, &self.certificates) else {
-            return Ok(None);
-        };
-        pki::issue(leaf, key, ca, reason, now, &self.certificates).map(Some).map_err(|error| {
-            match error {
-                IssueError::Key(source) => key_error(source),
-                IssueError::Issue(source) => MaterialError::Issue { subject: subject(), source },
-            }
-        })
+        let is_revoked =
+            current.as_ref().is_some_and(|one| pki::is_revoked(&self.revocation_lists, one));
+        let (reason, key) =
+            match pki::due(leaf, current.as_ref(), ca.certificate(), now, &self.certificates) {
+                // A key in a token is for its owner to replace.
+                _ if is_revoked && key.as_ref().is_some_and(is_held) => return Ok(None),
+                _ if is_revoked => (Reason::Revoked, None),
+                Some(reason) => (reason, key),
+                None => return Ok(None),
+            };
+        let is_new = key.is_none();
+        let Fresh { certificate, key, reason } =
+            pki::issue(leaf, key, ca.issuer(), reason, now, &self.certificates).map_err(
+                |error| match error {
+                    IssueError::Key(source) => MaterialError::key(path)(source),
+                    IssueError::Issue(source) => {
+                        MaterialError::Issue { subject: subject.clone(), source }
+                    }
+                },
+            )?;
+        if let Some(old) = &current {
+            record_replaced(cert, old, now)?;
+        }
+        if is_new {
+            files::write(path, key.to_pkcs8_pem().map_err(MaterialError::key(path))?.as_bytes())?;
+        }
+        // Connections show those between it and the root as well.
+        let above = ca.below_root().filter(|_| leaf.root == RootUse::Tls).map(Certificate::pem);
+        update(cert, &(certificate.pem() + &above.collect::<String>()))?;
+        Ok(Some(Issued { subject, reason }))
     }
 
-    fn public_parts(&self) -> FolderParts {
-        pki::msp_parts(&self.identity, &self.tls)
+    fn is_ours(&self, found: &Certificate, leaf: &Leaf, ca: &CaChain) -> bool {
+        let is_from = |ca: &CaChain| found.verify_signed_by(ca.certificate()).is_ok();
+        match found.subject_cn() == Some(leaf.common_name.as_str()) {
+            true => is_from(ca) || self.rolled,
+            false => self.beside.iter().flatten().any(is_from),
+        }
     }
+
+    /// The certificates and lists of the MSP.
+    pub(super) fn public_parts(&self) -> FolderParts {
+        let of = |[identity, tls]: &[CaChain; 2]| pki::msp_parts(identity, tls);
+        let parts = self.beside.iter().map(of).fold(of(&self.issuing), rollover::overlapping);
+        FolderParts { revocation_lists: self.revocation_lists.clone(), ..parts }
+    }
+
+    fn write_tls_roots(&self, path: &Path) -> Result<(), FileError> {
+        update(
+            path,
+            &self.public_parts().tls_roots.iter().map(Certificate::pem).collect::<String>(),
+        )
+    }
+
+    /// Writes the public part of an MSP folder. After a roll-over it has no other CAs and lists.
+    fn write_msp(&self, folder: &Path) -> Result<(), MaterialError> {
+        let all = folder::layout(&self.public_parts()).map_err(MaterialError::key(folder))?;
+        all.iter().try_for_each(|file| update(&folder.join(&file.path), &file.contents))?;
+        let lists = [
+            entry::CA_CERTS,
+            entry::INTERMEDIATE_CERTS,
+            entry::TLS_CA_CERTS,
+            entry::TLS_INTERMEDIATE_CERTS,
+            entry::CRLS,
+        ];
+        let found =
+            lists.iter().filter_map(|list| folder.join(list).read_dir().ok()).flatten().flatten();
+        for path in found.map(|entry| entry.path()).filter(|_| self.rolled) {
+            if !all.iter().any(|file| path.ends_with(&file.path)) {
+                std::fs::remove_file(&path).map_err(|source| FileError {
+                    action: "delete",
+                    path,
+                    source,
+                })?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn is_held(key: &PrivateKey) -> bool {
+    key.to_pkcs8_der().is_err()
+}
+
+/// The two roots of a generation: read, or made in memory where there is none.
+fn generation<'a>(
+    folder: &Path,
+    msp_id: &MspId,
+    generation: u32,
+    recorded: impl Fn(RootUse) -> Option<&'a String>,
+    certificates: &Certificates,
+    now: Timestamp,
+) -> Result<[CaChain; 2], MaterialError> {
+    let [identity, tls] = RootUse::ALL.map(|use_| {
+        let folder = folder.join(use_.label_of(generation));
+        match find_root(&folder, recorded(use_), now)? {
+            Some(root) => Ok(root),
+            None => pki::make_root(pki::ca_name(msp_id, use_, generation), now, certificates)
+                .map_err(|source| MaterialError::Make { folder, source }),
+        }
+    });
+    Ok([identity?, tls?])
+}
+
+/// The two roots that a roll-over's record names.
+fn referred(
+    folder: &Path,
+    refs: &[CaRef; 2],
+    at: Timestamp,
+) -> Result<[CaChain; 2], MaterialError> {
+    let [identity, tls] = refs.each_ref().map(|CaRef { place, fingerprint }| {
+        let folder = folder.join(place);
+        find_root(&folder, Some(fingerprint), at)?.ok_or(MaterialError::RootGone { folder })
+    });
+    Ok([identity?, tls?])
 }
 
 /// The first certificate of a file, or `None` when there is no such file.
@@ -450,23 +495,22 @@ pub fn certificates(folder: &Path) -> Result<Vec<Certificate>, MaterialError> {
     Ok(found)
 }
 
-/// The root of an organization's TLS certificates, read back to be used.
+/// The roots of an organization's TLS certificates, read back to be used.
 ///
 /// # Errors
 /// [`MaterialError`] when it is missing or cannot be read.
-pub fn load_tls_root(layout: &Layout, organization: &str) -> Result<Certificate, MaterialError> {
-    let folder = layout.ca(organization, RootUse::Tls);
-    let Some(pem) = files::read_text(&folder.join(CERTIFICATE))? else {
-        return Err(MaterialError::RootGone { folder });
-    };
-    let read = Certificate::all_from_pem(&pem).map_err(CaFault::Certificates);
-    read.and_then(|mut chain| chain.pop().ok_or(CaFault::Empty))
-        .map_err(|source| MaterialError::Root { folder, source: Box::new(source) })
+pub fn load_tls_roots(
+    layout: &Layout,
+    organization: &str,
+) -> Result<Vec<Certificate>, MaterialError> {
+    let path = layout.tls_roots(organization);
+    let pem = std::fs::read_to_string(&path).map_err(|source| FileError {
+        action: "read",
+        path: path.clone(),
+        source,
+    })?;
+    Certificate::all_from_pem(&pem).map_err(|source| MaterialError::Certificate { path, source })
 }
-
-/// The files of a CA.
-const CERTIFICATE: &str = "ca.pem";
-const KEY: &str = "key.pem";
 
 struct TlsPaths {
     cert: PathBuf,
@@ -493,68 +537,24 @@ fn record(organization: &str, use_: RootUse) -> String {
     format!("{organization}/{}", use_.label())
 }
 
-/// The root in a folder: the recorded one or, without a record, the user's own. It is the same after a
-/// crash between the writing of a new root and of its record.
-fn find_root(
-    folder: &Path,
-    recorded: Option<&String>,
-    now: Timestamp,
-) -> Result<Option<CaChain>, MaterialError> {
-    let folder = || folder.to_owned();
-    let root = read_root(&folder(), now)?;
-    match (&root, recorded) {
-        (Some(root), Some(expected)) => {
-            let (found, expected) = (pki::fingerprint(root.certificate()), expected.clone());
-            if found != expected {
-                return Err(MaterialError::RootAltered { folder: folder(), found, expected });
-            }
-        }
-        (None, Some(_)) => return Err(MaterialError::RootGone { folder: folder() }),
-        (_, None) => {}
+/// An unchanged file is left alone: running again changes nothing.
+fn update(path: &Path, text: &str) -> Result<(), FileError> {
+    match files::read(path)?.as_deref() == Some(text.as_bytes()) {
+        true => Ok(()),
+        false => files::write(path, text.as_bytes()),
     }
-    Ok(root)
 }
 
-fn read_root(folder: &Path, now: Timestamp) -> Result<Option<CaChain>, MaterialError> {
-    let half = |missing| Err(MaterialError::RootHalf { folder: folder.to_owned(), missing });
-    let certificate = files::read_text(&folder.join(CERTIFICATE))?;
-    let (certificate, key) = match (certificate, files::read_text(&folder.join(KEY))?) {
-        (Some(certificate), Some(key)) => (certificate, key),
-        (Some(_), None) => return half(KEY),
-        (None, Some(_)) => return half(CERTIFICATE),
-        (None, None) => return Ok(None),
+/// Remembers the certificate that was at `cert`, beside the folders `msp` and `tls` of its holder.
+fn record_replaced(cert: &Path, old: &Certificate, now: Timestamp) -> Result<(), FileError> {
+    let mut folders = cert.ancestors().take(3);
+    let Some(folder) = folders.find(|one| one.ends_with("msp") || one.ends_with("tls")) else {
+        return Ok(());
     };
-    CaChain::read(&certificate, "", &key, now).map(Some).map_err(|source| MaterialError::Root {
-        folder: folder.to_owned(),
-        source: Box::new(source),
-    })
-}
-
-fn write_root(folder: &Path, root: &CaChain) -> Result<(), MaterialError> {
-    let subject = || folder.display().to_string();
-    let key = root.issuer().key().to_pkcs8_pem();
-    let key = key.map_err(|source| MaterialError::Key { subject: subject(), source })?;
-    // Both or none: half of it would be taken for the user's.
-    let certificate = root.certificate().pem();
-    let files = [(KEY, key.as_bytes()), (CERTIFICATE, certificate.as_bytes())];
-    Ok(files::write_folder(folder, &files)?)
-}
-
-fn write_folder(folder: &Path, parts: &FolderParts) -> Result<(), MaterialError> {
-    let all = folder::layout(parts)
-        .map_err(|source| MaterialError::Key { subject: folder.display().to_string(), source })?;
-    for file in all {
-        let path = folder.join(&file.path);
-        // A key that is there is this one, perhaps in the user's own form.
-        if file.private && path.exists() {
-            continue;
-        }
-        // Unchanged files are left alone: running again changes nothing.
-        if files::read(&path)?.as_deref() != Some(file.contents.as_bytes()) {
-            files::write(&path, file.contents.as_bytes())?;
-        }
-    }
-    Ok(())
+    let path = folder.with_file_name(pki::Replaced::FILE);
+    let mut replaced = pki::Replaced::read(files::read_text(&path)?.as_deref());
+    replaced.add(old, now);
+    update(&path, &replaced.text())
 }
 
 #[cfg(test)]

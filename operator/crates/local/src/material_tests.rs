@@ -167,8 +167,10 @@ fn a_ca_of_the_users_may_stand_below_a_root() {
         files::write(&folder.join("key.pem"), key.as_bytes()).unwrap();
     }
     let material = place.ensure(now).unwrap();
-    assert_eq!(material.tls_root().pem(), root);
-    assert_eq!(load_tls_root(&place.layout, "org1").unwrap(), *material.tls_root());
+    assert_eq!(
+        load_tls_roots(&place.layout, "org1").unwrap(),
+        [Certificate::from_pem(&root).unwrap()]
+    );
     let config = material.msp_config(&place.layout).unwrap();
     assert_eq!(
         (&config.root_certs[0], &config.intermediate_certs[0]),
@@ -216,9 +218,9 @@ fn certificates_that_were_issued_elsewhere_are_never_replaced() {
     let (cert, key) = (msp.join("signcerts/cert.pem"), msp.join("keystore/key.pem"));
     let late = now.saturating_add(Duration::from_secs(89 * 24 * 3600));
     for (ca, name, with_key) in [
-        (material.identity.issuer(), "User1@org1.example.com", true),
-        (other.identity.issuer(), "user1@org1", true),
-        (other.identity.issuer(), "user1@org1", false),
+        (material.issuing[0].issuer(), "User1@org1.example.com", true),
+        (other.issuing[0].issuer(), "user1@org1", true),
+        (other.issuing[0].issuer(), "user1@org1", false),
     ] {
         let [mut leaf, _] = pki::user_leaves("user1", pki::Role::Client, "org1");
         leaf.common_name = name.to_owned();

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use weft_model::node_settings::{NodeSettingsError, with_overrides};
 use weft_model::pki::{Leaf, RootUse};
 use weft_model::{Network, NodeKind, Organization};
-use weft_settings::{OrdererSettings, PeerSettings};
+use weft_settings::{OrdererSettings, PeerSettings, Settings as _};
 use weft_types::MspId;
 
 use super::layout::{Layout, ORDERING};
@@ -35,6 +35,8 @@ pub struct Node {
     pub extra: u16,
     /// Its folder.
     pub folder: PathBuf,
+    /// The file with the present roots of the orderers' TLS certificates.
+    pub ordering_roots: PathBuf,
     /// Hosts besides this machine's by which it is reached.
     pub hosts: Vec<String>,
     /// Log filter, when the manifest names one.
@@ -161,6 +163,10 @@ impl Node {
         settings.chaincode.listen = listen(self.extra);
         // Contracts are always the organization's own, whichever clients the node accepts.
         settings.chaincode.client_root_cas = vec![self.tls_root()];
+        settings.tls.client_root_cas = vec![self.tls_root()];
+        settings.operations.tls.client_root_cas = vec![self.tls_root()];
+        // A genesis block does not have the roots to which the orderers have rolled over since.
+        settings.tls.root_cas.push(self.ordering_roots.clone());
         settings.logging.file.path = self.log();
         if let Some(level) = &self.log_level {
             settings.logging.spec.clone_from(level);
@@ -249,6 +255,7 @@ fn orderer(
         operations: ports.port("operations", "operations.listen")?,
         extra: ports.port("participation", "participation.listen")?,
         folder: layout.node(ORDERING, &name),
+        ordering_roots: layout.tls_roots(ORDERING),
         hosts: spec.hosts.clone(),
         log_level: spec.log_level.clone(),
         overrides: ports.overrides,
@@ -273,6 +280,7 @@ fn peer(
         operations: ports.port("operations", "operations.listen")?,
         extra: ports.port("chaincode", "chaincode.listen")?,
         folder: layout.node(&organization.name, &name),
+        ordering_roots: layout.tls_roots(ORDERING),
         hosts: spec.hosts.clone(),
         log_level: spec.log_level.clone(),
         overrides: ports.overrides,
@@ -313,7 +321,7 @@ impl Ports<'_> {
     }
 }
 
-fn listen(port: u16) -> String {
+pub(super) fn listen(port: u16) -> String {
     format!("127.0.0.1:{port}")
 }
 

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use weft_api::ChaincodeSpec;
+use weft_api::{CaSpec, ChaincodeSpec};
 use weft_model::manifest::{Manifest, Object};
-use weft_model::pki::{self, Role};
+use weft_model::pki::{self, Leaf, Role};
 use weft_model::{Chaincode, Channel, Network, NodeKind, fixed};
 use weft_types::Timestamp;
 
@@ -20,12 +20,12 @@ use super::error::{LocalError, Unready};
 use super::files;
 use super::layout::{Layout, ORDERING};
 use super::lock::Lock;
-use super::manifest::{LocalManifest, check_changes, folder_of, read_manifest};
+use super::manifest::{LocalManifest, check_changes, folder_of, read_manifest, recheck, to_yaml};
 use super::material::{Issued, OrgMaterial};
 use super::nodes::{self, Node};
 use super::process::ProcessId;
 use super::programs;
-use super::progress::{Progress, Step};
+use super::progress::{Progress, Silent, Step};
 use super::state::{State, Supervisor};
 
 /// What to bring up, and where.
@@ -65,7 +65,41 @@ impl Runner {
     /// # Errors
     /// [`LocalError`] naming the field, file or certificate.
     pub fn prepare(options: &UpOptions, progress: Arc<dyn Progress>) -> Result<Runner, LocalError> {
-        let LocalManifest { network, manifest, others } = read_manifest(&options.manifest)?;
+        Self::of(read_manifest(&options.manifest)?, options, progress)
+    }
+
+    /// The same for the network in `folder`, with a change of the manifest that it was last brought up
+    /// from.
+    ///
+    /// # Errors
+    /// As [`prepare`](Self::prepare), and those of `change`.
+    pub fn amend<E: From<LocalError>>(
+        folder: &Path,
+        weft: &Path,
+        progress: Arc<dyn Progress>,
+        change: impl FnOnce(&mut Manifest, &State) -> Result<(), E>,
+    ) -> Result<Runner, E> {
+        let (layout, folder) = (Layout::new(absolute(folder)?), folder.to_owned());
+        let state = State::load(&layout).map_err(LocalError::from)?;
+        let state = state.ok_or_else(|| LocalError::NoNetwork { folder: folder.clone() })?;
+        let files = vec![layout.manifest()];
+        let mut manifest = read_manifest(&files)?.manifest;
+        change(&mut manifest, &state)?;
+        let options = UpOptions {
+            manifest: files,
+            manifest_folder: Some(state.manifest_folder),
+            folder,
+            weft: weft.to_owned(),
+        };
+        Ok(Self::of(recheck(&manifest, &options.manifest)?, &options, progress)?)
+    }
+
+    fn of(
+        read: LocalManifest,
+        options: &UpOptions,
+        progress: Arc<dyn Progress>,
+    ) -> Result<Runner, LocalError> {
+        let LocalManifest { network, manifest, others } = read;
         for other in others {
             progress.note(&format!("{other} is not of weft.dev and left out"));
         }
@@ -88,21 +122,11 @@ impl Runner {
         state.manifest_folder.clone_from(&manifest_folder);
         let step = Step::begin(progress.as_ref(), "certificates");
         let now = now();
-        let (nodes, organizations) = survey(&network, &layout, &mut state, now)?;
+        let (nodes, organizations, issued) = certify(&network, &layout, &mut state, now)?;
         let leaving = nodes::leaving_orderers(&network, &layout, &mut state)?;
-        for material in organizations.values() {
-            material.keep(&layout, &mut state)?;
-        }
-        // Recorded before anything is signed with them.
-        state.save(&layout)?;
-        let issued = issue(&network, &layout, &nodes, &organizations, now)?;
         step.end(issued_summary(&issued));
         let access = Access::new(&layout, &organizations)?;
-        let text = manifest.to_yaml().map_err(|error| LocalError::System {
-            step: "write the manifest as YAML",
-            source: error.into(),
-        })?;
-        files::write(&layout.manifest(), text.as_bytes())?;
+        files::write(&layout.manifest(), to_yaml(&manifest)?.as_bytes())?;
         Ok(Runner {
             manifest_folder,
             weft: options.weft.clone(),
@@ -127,12 +151,46 @@ impl Runner {
     /// [`LocalError::Unready`] with everything that is not ready; others naming the file or program
     /// without which nothing goes on.
     pub async fn bring_up(&mut self) -> Result<ConnectionFile, LocalError> {
-        let connection = ConnectionFile::new(&self.network, &self.nodes, &self.layout);
-        let done = self.advance().await;
+        let mut connection = ConnectionFile::new(&self.network, &self.nodes, &self.layout);
+        connection.cas = self.start_ca_servers().await?;
+        let done = self.settle().await;
         connection.save(&self.layout)?;
         self.state.save(&self.layout)?;
         let unready = done?;
         if unready.is_empty() { Ok(connection) } else { Err(LocalError::Unready(unready)) }
+    }
+
+    /// Each phase of a roll-over takes another round.
+    async fn settle(&mut self) -> Result<Vec<Unready>, LocalError> {
+        let mut unready = self.advance().await?;
+        while unready.is_empty() && self.roll_over().await? {
+            // The phases are told, not the same steps again.
+            let progress = std::mem::replace(&mut self.progress, Arc::new(Silent));
+            let followed = self.follow_phase().await;
+            self.progress = progress;
+            unready = followed?;
+        }
+        Ok(unready)
+    }
+
+    async fn follow_phase(&mut self) -> Result<Vec<Unready>, LocalError> {
+        self.certify()?;
+        self.start_ca_servers().await?;
+        self.advance().await
+    }
+
+    /// Has all files follow a changed record or changed revocation lists.
+    pub(super) fn certify(&mut self) -> Result<(), LocalError> {
+        self.now = now();
+        (_, self.organizations, _) =
+            certify(&self.network, &self.layout, &mut self.state, self.now)?;
+        self.access = Access::new(&self.layout, &self.organizations)?;
+        Ok(())
+    }
+
+    /// What the manifest says about the CAs of an organization.
+    pub(super) fn ca_spec(&self, organization: &str) -> &CaSpec {
+        ca_spec(&self.network, organization)
     }
 
     async fn advance(&mut self) -> Result<Vec<Unready>, LocalError> {
@@ -239,7 +297,7 @@ impl Runner {
     }
 }
 
-fn now() -> Timestamp {
+pub(super) fn now() -> Timestamp {
     Timestamp::from_system_time(std::time::SystemTime::now())
 }
 
@@ -271,6 +329,37 @@ fn keep_private(layout: &Layout) -> Result<(), LocalError> {
     })
 }
 
+type Organizations = BTreeMap<String, OrgMaterial>;
+
+/// Writes roots and MSPs, and issues what is due.
+fn certify(
+    network: &Network,
+    layout: &Layout,
+    state: &mut State,
+    now: Timestamp,
+) -> Result<(Vec<Node>, Organizations, Vec<Issued>), LocalError> {
+    let (nodes, organizations) = survey(network, layout, state, now)?;
+    for material in organizations.values() {
+        material.keep(layout, state)?;
+    }
+    // Recorded before anything is signed with them.
+    state.save(layout)?;
+    let issued = issue(network, layout, &nodes, &organizations, now)?;
+    Ok((nodes, organizations, issued))
+}
+
+fn ca_spec<'a>(network: &'a Network, organization: &str) -> &'a CaSpec {
+    network.organization(organization).map_or(&network.ordering.ca, |one| &one.ca)
+}
+
+/// The certificates that an organization's CAs must be able to issue.
+pub(super) fn leaves(nodes: &[Node], organization: &str) -> Vec<Leaf> {
+    let own = nodes.iter().filter(|node| node.organization == organization);
+    own.flat_map(Node::leaves)
+        .chain(pki::user_leaves(super::access::ADMIN, Role::Admin, organization))
+        .collect()
+}
+
 /// The nodes and roots that the network should have, each checked. Nothing is written.
 fn survey(
     network: &Network,
@@ -285,10 +374,16 @@ fn survey(
     for (name, msp_id, certificates) in
         own.chain([(ORDERING, &ordering.msp_id, ordering.certificates)])
     {
-        let own = nodes.iter().filter(|node| node.organization == name);
-        let admin = pki::user_leaves(super::access::ADMIN, Role::Admin, name);
-        let leaves = own.flat_map(Node::leaves).chain(admin).collect();
-        let material = OrgMaterial::find(layout, state, name, msp_id, certificates, leaves, now)?;
+        let mut material = OrgMaterial::find(
+            layout,
+            state,
+            name,
+            msp_id,
+            certificates,
+            leaves(&nodes, name),
+            now,
+        )?;
+        material.revoke(Vec::new(), &ca_spec(network, name).revoked, now)?;
         organizations.insert(name.to_owned(), material);
     }
     Ok((nodes, organizations))

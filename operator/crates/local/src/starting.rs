@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, TcpListener};
+use std::path::Path;
 use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
@@ -74,13 +75,7 @@ impl Runner {
             .settings()
             .map_err(|source| LocalError::Settings { node: node.name.clone(), source })?;
         let file = node.settings_file();
-        let changed = files::read_text(&file)?.as_deref() != Some(settings.as_str());
-        if changed {
-            files::write(&file, settings.as_bytes())?;
-            if let Some(process) = self.state.processes.get(&node.name).copied() {
-                process.stop(&node.name, STOP_PATIENCE).await?;
-            }
-        }
+        self.configure(&node.name, &file, &settings).await?;
         let program = Program {
             name: node.name.clone(),
             command: vec![
@@ -97,6 +92,22 @@ impl Runner {
             await_ports(node).await;
         }
         self.ensure_process(&node.name, program).await
+    }
+
+    /// Writes a program's settings, and stops it if it runs with others.
+    pub(super) async fn configure(
+        &self,
+        name: &str,
+        file: &Path,
+        settings: &str,
+    ) -> Result<(), LocalError> {
+        if files::read_text(file)?.as_deref() != Some(settings) {
+            files::write(file, settings.as_bytes())?;
+            if let Some(process) = self.state.processes.get(name).copied() {
+                process.stop(name, STOP_PATIENCE).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Waits until a node reports to be well and its second port is open, which may come later.
@@ -132,7 +143,9 @@ impl Runner {
 
     /// Stops nodes that the manifest no longer has. Their ledgers stay on disk.
     pub(super) async fn stop_removed_nodes(&mut self) -> Result<(), LocalError> {
-        let wanted: BTreeSet<String> = self.nodes.iter().map(|node| node.name.clone()).collect();
+        let mut wanted: BTreeSet<String> =
+            self.nodes.iter().map(|node| node.name.clone()).collect();
+        wanted.extend(self.ca_servers());
         let keep = |name: &str| wanted.contains(name) || name.starts_with("chaincode/");
         self.stop_others(keep).await
     }

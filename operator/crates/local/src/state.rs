@@ -11,6 +11,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use weft_model::pki::rollover::Rollover;
 use weft_model::{Chaincode, Channel, Fixed, Organization};
 
 use super::files::{self, FileError};
@@ -117,6 +118,9 @@ pub struct State {
     /// SHA-256 of each root's certificate, hexadecimal, by `organization/ca` or `…/tlsca`.
     #[serde(default, rename = "authorities")]
     pub cas: BTreeMap<String, String>,
+    /// The last roll-over of each organization that had one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub rollovers: BTreeMap<String, Rollover>,
     /// Ports by node and purpose, such as `orderer0/grpc`.
     #[serde(default)]
     pub ports: BTreeMap<String, u16>,

@@ -17,7 +17,7 @@ use super::logs;
 use super::process::{ProcessId, Program};
 use super::programs::{self, LOOK, STOP_PATIENCE};
 use super::progress::{Progress, Silent};
-use super::runner::{Runner, UpOptions, absolute};
+use super::runner::{Runner, absolute};
 use super::sources::Sources;
 use super::starting::stop_all;
 use super::state::{Started, State, Supervisor};
@@ -137,7 +137,7 @@ impl Supervision<'_> {
         }
         if Instant::now() >= self.renewal {
             self.renewal = Instant::now() + RENEWAL;
-            self.renew(&state).await;
+            self.renew().await;
         }
         Ok(None)
     }
@@ -202,14 +202,16 @@ impl Supervision<'_> {
     }
 
     /// Runs `weft up` again: it renews certificates, also in the channels' configs.
-    async fn renew(&self, state: &State) {
-        let options = UpOptions {
-            manifest: vec![self.layout.manifest()],
-            manifest_folder: Some(state.manifest_folder.clone()),
-            folder: self.layout.root().to_owned(),
-            weft: self.weft.to_owned(),
+    async fn renew(&self) {
+        let renewed = async {
+            let prepared = Runner::amend::<LocalError>(
+                self.layout.root(),
+                self.weft,
+                Arc::new(Silent),
+                |_, _| Ok(()),
+            );
+            prepared?.bring_up().await
         };
-        let renewed = async { Runner::prepare(&options, Arc::new(Silent))?.bring_up().await };
         if let Err(error) = renewed.await {
             self.progress.note(&report(&error));
         }
@@ -358,7 +360,7 @@ mod tests {
         std::fs::write(&manifest, include_str!("../../../../examples/basic.yaml")).unwrap();
         let weft = folder.path().join("weft");
         std::fs::write(folder.path().join("weft-node"), "").unwrap();
-        let options = UpOptions {
+        let options = crate::UpOptions {
             manifest: vec![manifest],
             manifest_folder: None,
             folder: folder.path().join("net"),

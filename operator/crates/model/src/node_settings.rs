@@ -3,9 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use weft_settings::{Limits, OrdererSettings, PeerSettings, SettingsError, override_names};
+use weft_api::CaServerSpec;
+use weft_settings::{
+    Bootstrap, Ca, IssuingPolicy, Limits, OrdererSettings, PeerSettings, Settings as _,
+    SettingsError, override_names,
+};
 
-use crate::network::NodeKind;
+use crate::network::{Certificates, NodeKind};
 
 /// Settings that a node cannot do without; the manifest's runner knows the real ones.
 const LEAST: &str = "{msp: {id: A, dir: msp}, externalAddress: 'node:1', dataDir: data, \
@@ -105,4 +109,24 @@ fn faults_of(
 pub fn max_message_bytes(overrides: &BTreeMap<String, String>) -> u64 {
     let set = overrides.get("limits.maxMessageBytes").and_then(|text| text.parse().ok());
     set.unwrap_or(Limits::default().max_message_bytes as u64)
+}
+
+/// The CA of an organization's server, without its files. It has the name that Fabric's samples expect.
+pub fn served_ca(organization: &str, spec: &CaServerSpec, certificates: &Certificates) -> Ca {
+    Ca {
+        name: ca_name(organization),
+        bootstrap: Bootstrap { affiliations: spec.affiliations.clone(), ..Bootstrap::default() },
+        policy: IssuingPolicy {
+            lifetime: certificates.duration,
+            allow_removal: spec.allow_removal,
+            hosts: spec.node_hosts.clone(),
+            ..IssuingPolicy::default()
+        },
+        ..Ca::default()
+    }
+}
+
+/// The name by which requests choose the CA of an organization's server.
+pub fn ca_name(organization: &str) -> String {
+    format!("ca-{organization}")
 }

@@ -8,7 +8,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::json;
@@ -23,11 +22,11 @@ use weft_types::{MspId, Timestamp};
 use crate::network::{Certificates, NodeKind};
 
 mod chain;
+mod revocation;
+pub mod rollover;
 
 pub use chain::{CaChain, CaFault, define_msp, msp_parts};
-
-/// How long before it is issued a certificate becomes valid: clocks differ.
-const BACKDATE: Duration = Duration::from_secs(5 * 60);
+pub use revocation::{MAX_REVOKED, Replaced, is_revoked, revocation_lists, serial_of};
 
 /// Which of an organization's two roots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -39,6 +38,17 @@ pub enum RootUse {
 }
 
 impl RootUse {
+    /// Both, in the order of every pair of CAs.
+    pub const ALL: [RootUse; 2] = [RootUse::Identity, RootUse::Tls];
+
+    /// [`label`](Self::label), and after a roll-over the CA's generation: `tlsca-2`.
+    pub fn label_of(self, generation: u32) -> String {
+        match generation {
+            0 => self.label().to_owned(),
+            _ => format!("{}-{generation}", self.label()),
+        }
+    }
+
     /// Its CA in user-facing text.
     pub fn name(self) -> &'static str {
         match self {
@@ -56,23 +66,18 @@ impl RootUse {
     }
 }
 
+/// The subject of a managed CA. Each generation has its own: some TLS libraries try only the first
+/// root of a name.
+pub fn ca_name(msp_id: &MspId, use_: RootUse, generation: u32) -> Name {
+    let name = Name::common(format!("{}.{msp_id}", use_.label_of(generation)));
+    Name { organization: Some(msp_id.to_string()), ..name }
+}
+
 /// The profile of a managed root, valid from shortly before `now`.
-pub fn root_profile(
-    msp_id: &MspId,
-    use_: RootUse,
-    now: Timestamp,
-    certificates: &Certificates,
-) -> CaProfile {
+pub fn root_profile(name: Name, now: Timestamp, certificates: &Certificates) -> CaProfile {
     CaProfile {
-        name: Name {
-            organization: Some(msp_id.to_string()),
-            units: Vec::new(),
-            common_name: format!("{}.{msp_id}", use_.label()),
-        },
-        validity: Validity {
-            not_before: now.saturating_sub(BACKDATE),
-            not_after: now.saturating_add(certificates.ca_duration),
-        },
+        name,
+        validity: Validity::starting(now, certificates.ca_duration),
         // A root that issues leaves only: CAs below it are the user's own.
         max_path_len: None,
     }
@@ -157,10 +162,7 @@ impl Leaf {
                 RootUse::Identity => LeafUsage::Identity,
                 RootUse::Tls => LeafUsage::Tls,
             },
-            validity: Validity {
-                not_before: now.saturating_sub(BACKDATE).max(issuer.not_before()),
-                not_after: now.saturating_add(certificates.duration).min(issuer.not_after()),
-            },
+            validity: Validity::starting(now, certificates.duration).within(issuer),
             attributes: self.attributes(),
         }
     }
@@ -242,6 +244,8 @@ pub enum Reason {
     /// It is older than the renewed certificate of its CA: an MSP with the renewed certificate
     /// alone finds no path for it.
     IssuerRenewed,
+    /// It is revoked; its key is replaced as well.
+    Revoked,
 }
 
 impl fmt::Display for Reason {
@@ -250,6 +254,7 @@ impl fmt::Display for Reason {
             Reason::Missing => "there was none",
             Reason::Expiring => "it was about to expire",
             Reason::OtherIssuer => "another CA had signed it",
+            Reason::Revoked => "it was revoked",
             Reason::Hosts => "it did not name every host or package",
             Reason::Subject => "it stated another name or role",
             Reason::Attributes => "it stated other attributes",
@@ -357,13 +362,12 @@ pub fn issue(
 /// # Errors
 /// [`IssueError`] when the key or certificate cannot be made.
 pub fn make_root(
-    msp_id: &MspId,
-    use_: RootUse,
+    name: Name,
     now: Timestamp,
     certificates: &Certificates,
 ) -> Result<CaChain, IssueError> {
     let key = PrivateKey::generate().map_err(IssueError::Key)?;
-    let profile = root_profile(msp_id, use_, now, certificates);
+    let profile = root_profile(name, now, certificates);
     CertificateAuthority::new_root(key, &profile).map(CaChain::from).map_err(IssueError::Issue)
 }
 

@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use proptest::prelude::*;
 
 use super::*;
@@ -14,7 +16,7 @@ fn certificates() -> Certificates {
 
 fn root(now: Timestamp, name: &str) -> CertificateAuthority {
     let msp_id = MspId::new(name).unwrap();
-    let profile = root_profile(&msp_id, RootUse::Tls, now, &certificates());
+    let profile = root_profile(ca_name(&msp_id, RootUse::Tls, 0), now, &certificates());
     CertificateAuthority::new_root(PrivateKey::generate().unwrap(), &profile).unwrap()
 }
 
@@ -115,7 +117,7 @@ fn an_identity_from_before_the_renewal_of_its_ca_is_issued_again() {
     let now = Timestamp::from_seconds(1_800_000_000);
     let (old, later) = (root(now, "Org1MSP"), now.saturating_add(Duration::from_secs(DAY)));
     let msp_id = MspId::new("Org1MSP").unwrap();
-    let profile = root_profile(&msp_id, RootUse::Tls, later, &certificates());
+    let profile = root_profile(ca_name(&msp_id, RootUse::Tls, 0), later, &certificates());
     let new = CertificateAuthority::new_root(old.key().clone(), &profile).unwrap();
     for (root, expected) in [(RootUse::Identity, Some(Reason::IssuerRenewed)), (RootUse::Tls, None)]
     {

@@ -49,6 +49,7 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
         for (secret, folder, is_set) in [
             ("identitySecretRef", "ca", ca.identity_secret_ref.is_some()),
             ("tlsSecretRef", "tlsca", ca.tls_secret_ref.is_some()),
+            ("issuerRef", "ca", ca.issuer_ref.is_some()),
         ] {
             if is_set {
                 let instead = format!(

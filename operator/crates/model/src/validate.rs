@@ -241,7 +241,7 @@ impl Checker {
             certificates: certificates?,
             node,
             external: spec.external.clone(),
-            ca: spec.ca.clone(),
+            ca: self.ca(&object, "spec.ca", &spec.ca),
         })
     }
 

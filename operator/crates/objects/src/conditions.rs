@@ -24,6 +24,10 @@ pub mod kind {
     pub const COMMITTED: &str = "Committed";
     /// The Gateway that the spec names leads to the nodes. Only where it names one.
     pub const ROUTES: &str = "RoutesReady";
+    /// The CAs are of the generation that the spec asks for.
+    pub const ROLLED_OVER: &str = "RolledOver";
+    /// The CA server answers.
+    pub const CA_SERVER: &str = "CaServerReady";
     /// The spec can be applied; `False` when a step was refused.
     pub const PROGRESSING: &str = "Progressing";
 }

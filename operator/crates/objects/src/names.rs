@@ -5,7 +5,10 @@
 //!
 //! | for | object | name |
 //! | --- | --- | --- |
-//! | group | CA Secrets | `NAME-ca`, `NAME-tlsca` |
+//! | group | CA Secrets | `NAME-ca`, `NAME-tlsca`; after a roll-over `NAME-ca-GENERATION` |
+//! | group | key and signing request of a CA that another one signs (Secret) | `CA-request` |
+//! | group | record of the last roll-over (Secret) | `NAME-rollover` |
+//! | group | CA server: Service, StatefulSet, settings, volume, registrar (Secret) | `NAME-ca-server` |
 //! | group | MSP without keys (ConfigMap) | `NAME-msp` |
 //! | group | identity of a user (Secret) | `NAME-user-USER` |
 //! | group | certificate of a contract that registers (Secret) | `NAME-contract-CHAINCODE` |
@@ -84,6 +87,10 @@ pub mod annotation {
     pub const CA_FINGERPRINT: &str = "weft.dev/ca-fingerprint";
     /// On a ConfigMap with an MSP: fingerprint of the CA for TLS.
     pub const TLS_CA_FINGERPRINT: &str = "weft.dev/tls-ca-fingerprint";
+    /// On a ConfigMap with an MSP: the Secrets of both CAs, separated by a comma.
+    pub const CA_SECRETS: &str = "weft.dev/ca-secrets";
+    /// On a ConfigMap with an MSP: the record of the roll-over that it follows from.
+    pub const ROLLOVER: &str = "weft.dev/rollover";
     /// On a node's pod template: any value; a new one restarts the node.
     pub const RESTARTED_AT: &str = "weft.dev/restarted-at";
 }
@@ -101,6 +108,8 @@ pub mod component {
     pub const CHAINCODE: &str = "chaincode";
     /// A CA.
     pub const CA: &str = "authority";
+    /// A CA server.
+    pub const CA_SERVER: &str = "ca-server";
     /// A user's identity.
     pub const USER: &str = "user";
     /// The certificate with which a contract registers.
@@ -129,6 +138,10 @@ pub mod port {
     pub const PEER_CHAINCODE: u16 = 7052;
     /// A peer's operations.
     pub const PEER_OPERATIONS: u16 = 9443;
+    /// A CA server's REST API.
+    pub const CA: u16 = 7054;
+    /// A CA server's operations.
+    pub const CA_OPERATIONS: u16 = 9443;
     /// Where a contract's program listens.
     pub const CHAINCODE: u16 = 9999;
     /// The operator's own metrics and health.
@@ -184,6 +197,16 @@ pub mod key {
     pub const TLS_INTERMEDIATE_CERTS: &str = "tlsintermediatecerts.pem";
     /// Identity Secret and MSP ConfigMap: the MSP's `config.yaml` (NodeOUs).
     pub const CONFIG: &str = "config.yaml";
+    /// Identity Secret and MSP ConfigMap: revocation lists; absent while nothing is revoked.
+    pub const CRLS: &str = "crls.pem";
+    /// Request Secret: the signing request of a CA.
+    pub const CA_REQUEST: &str = "tls.csr";
+    /// CA Secret: the root, where [`CA_CERT`] ends below it, as cert-manager writes it.
+    pub const CA_ROOT: &str = "ca.crt";
+    /// Roll-over Secret: the record, JSON.
+    pub const ROLLOVER: &str = "rollover.json";
+    /// Registrar Secret: the enrollment secret of `admin`.
+    pub const PASSWORD: &str = "password";
     /// MSP ConfigMap: the MSP id.
     pub const MSP_ID: &str = "mspId";
     /// Settings ConfigMap: the node's settings.
@@ -204,6 +227,8 @@ pub mod path {
     pub const SETTINGS: &str = "/etc/weft/settings";
     /// The identity Secret: `msp` and `tls` below it.
     pub const IDENTITY: &str = "/etc/weft/identity";
+    /// A peer's view of the ordering service's MSP ConfigMap.
+    pub const ORDERING: &str = "/etc/weft/ordering";
     /// The volume.
     pub const DATA: &str = "/var/lib/weft";
 }
@@ -244,9 +269,24 @@ impl Group {
         format!("{}-{index}", self.service())
     }
 
-    /// The Secret of a CA.
+    /// The Secret of a first CA.
     pub fn ca(&self, root: RootUse) -> String {
-        format!("{}-{}", self.name(), root.label())
+        self.ca_of(root, 0)
+    }
+
+    /// The Secret of a CA of that generation.
+    pub fn ca_of(&self, root: RootUse, generation: u32) -> String {
+        format!("{}-{}", self.name(), root.label_of(generation))
+    }
+
+    /// The Secret with the record of its last roll-over.
+    pub fn rollover(&self) -> String {
+        format!("{}-rollover", self.name())
+    }
+
+    /// Every object of its CA server.
+    pub fn ca_server(&self) -> String {
+        format!("{}-ca-server", self.name())
     }
 
     /// The ConfigMap with the MSP, without keys.

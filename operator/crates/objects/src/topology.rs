@@ -4,10 +4,10 @@ use weft_api::NodeSpec;
 use weft_model::node_settings::{self, NodeSettingsError};
 use weft_model::pki::{Leaf, RootUse};
 use weft_model::{Network, NodeKind, Organization};
-use weft_settings::{OrdererSettings, PeerSettings};
+use weft_settings::{OrdererSettings, PeerSettings, Settings as _};
 use weft_types::MspId;
 
-use crate::names::{self, Group, path, port};
+use crate::names::{self, Group, key, path, port};
 
 /// A node that a network should have.
 #[derive(Clone, Debug, PartialEq)]
@@ -163,6 +163,10 @@ impl Node {
         settings.chaincode.listen = everywhere(port::PEER_CHAINCODE);
         // Contracts are always the organization's own, whichever clients the node accepts.
         settings.chaincode.client_root_cas.clone_from(&settings.tls.root_cas);
+        settings.tls.client_root_cas.clone_from(&settings.tls.root_cas);
+        settings.operations.tls.client_root_cas.clone_from(&settings.tls.root_cas);
+        // A genesis block does not have the roots to which the orderers have rolled over since.
+        settings.tls.root_cas.push(format!("{}/{}", path::ORDERING, key::TLS_CA_CERTS).into());
         self.set_logging(&mut settings.logging);
         settings
     }

@@ -18,9 +18,9 @@ use weft_objects::topology::Node;
 use super::error::GroupError;
 use super::identities::{self, Identities};
 use super::objects::Objects;
-use super::{routes, sweep};
+use super::{routes, server, sweep};
 use crate::controllers::context::Context;
-use crate::controllers::pods::{self, Workload};
+use crate::controllers::pods::{self, Workload, is_ready, replicas};
 use crate::controllers::stores::{find, select};
 
 /// A group's objects after they were applied. Only [`apply`] makes it.
@@ -95,6 +95,7 @@ pub async fn apply(
     if let Some(quorum) = spec.quorum {
         context.metrics.needed(place, quorum.of(spec.nodes.len()));
     }
+    server::apply(context, &spec, &cas.pair, &cas.secrets).await?;
     let routes = routes::apply(context, &spec, &planned.routes).await;
     Ok(Objects { spec, cas, stage: Applied { identities, nodes, removed, routes, _by_apply: () } })
 }
@@ -173,20 +174,6 @@ fn template_of(live: Option<&StatefulSet>, planned: &ByTurn, hibernated: bool) -
         Some(live) if planned.has_template_of(live) => Template::Current,
         Some(_) => Template::Outdated,
     }
-}
-
-fn replicas(set: &StatefulSet) -> i32 {
-    set.spec.replicas.unwrap_or(1)
-}
-
-/// Whether the node serves with the template that its StatefulSet has.
-fn is_ready(set: &StatefulSet) -> bool {
-    let Some(status) = &set.status else { return false };
-    let seen = status.observed_generation == set.metadata.generation;
-    let current = status.update_revision.is_none()
-        || status.current_revision == status.update_revision
-        || status.updated_replicas == Some(1);
-    seen && current && replicas(set) == 1 && status.ready_replicas == Some(1)
 }
 
 /// Annotates the node's pods with the hash of its identity. The kubelet reads Secrets again in rounds

@@ -1,22 +1,28 @@
 //! The two CAs of a group, made exactly once, and its MSP without keys.
 //!
-//! A CA Secret is created and never written again. The proof that it exists is the fingerprint in
-//! the status and, should a status be lost, the one beside the published MSP.
+//! The proof that a CA exists is the fingerprint in the status and, should a status be lost, the one
+//! beside the published MSP. During a roll-over it is that one's record.
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use weft_model::pki::{self, RootUse};
+use kube::ResourceExt;
+use weft_crypto::Crl;
+use weft_model::pki::RootUse;
+use weft_model::pki::rollover::{CaRef, Phase, Rollover};
+use weft_model::text::report;
+use weft_objects::conditions::{Finding, kind};
 use weft_objects::group::{GroupSpec, Recorded};
-use weft_objects::identity::{Ca, CaError, CaPair, Decision, Held, Origin, SecretData, bundle};
+use weft_objects::identity::ca::decide;
+use weft_objects::identity::{Ca, CaError, CaPair, Decision, Held, Origin, bundle};
 use weft_objects::names::{annotation, component, key};
 use weft_objects::resources::labels;
-use weft_objects::topology::Node;
 use weft_types::Timestamp;
 
 use super::error::GroupError;
-use crate::apply::Created;
+use super::secrets::Secrets;
+use super::{rollover, server};
 use crate::controllers::context::Context;
 use crate::controllers::stores::find;
 use crate::events::Note;
@@ -26,185 +32,229 @@ use crate::events::Note;
 pub struct Cas {
     /// The CAs.
     pub pair: CaPair,
+    /// Their Secrets.
+    pub secrets: [String; 2],
     /// Their fingerprints, for the status.
     pub recorded: Recorded,
+    /// The last roll-over.
+    pub rollover: Option<Rollover>,
+    /// Why the next one cannot begin.
+    pub held_up: Option<Finding>,
+    /// Whether the CA server answers, if there is one.
+    pub server: Option<Finding>,
     /// What was done, for Events.
     pub notes: Vec<Note>,
 }
 
-/// Reads the CAs, makes those that were never made, and publishes the MSP.
+/// Reads the CAs, makes those that were never made, begins a roll-over that is due, and publishes the
+/// MSP.
 ///
 /// # Errors
 /// [`GroupError::Ca`] for one that is gone, altered or unusable: then nothing may be issued or
 /// rolled out.
 pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupError> {
-    let published = find(&context.stores.config_maps, &spec.namespace, &spec.group.msp());
-    let published = published.as_deref();
+    let published =
+        find(&context.stores.config_maps, &spec.namespace, &spec.group.msp()).unwrap_or_default();
+    let bundle = published.data.clone().unwrap_or_default();
     // The API server refuses the change, but not a new object in place of a deleted one.
-    let made = published.and_then(|map| map.data.as_ref()?.get(key::MSP_ID).cloned());
-    if let Some(was) = made.filter(|was| was != spec.msp_id.as_str()) {
-        return Err(GroupError::MspId { was, wanted: spec.msp_id.clone() });
+    if let Some(was) = bundle.get(key::MSP_ID).filter(|was| *was != spec.msp_id.as_str()) {
+        return Err(GroupError::MspId { was: was.clone(), wanted: spec.msp_id.clone() });
     }
-    let mut notes = Vec::new();
-    let identity = one(context, spec, RootUse::Identity, published, &mut notes).await?;
-    let tls = one(context, spec, RootUse::Tls, published, &mut notes).await?;
-    for (use_, ca) in [(RootUse::Identity, &identity), (RootUse::Tls, &tls)] {
-        let (first, ends) = (ca.certificate().not_before(), ca.ends());
-        let (name, life) = (spec.group.ca(use_), ends.since(first).unwrap_or_default());
-        context.metrics.certificate(&spec.namespace, &name, use_.label(), ends, life);
-    }
+    let (secrets, now) = (Secrets { context, spec }, context.now());
+    let mut reader = Reader { secrets, bundle: &bundle, notes: Vec::new() };
+    let mut rollover =
+        rollover::read(secrets, published.annotations().get(annotation::ROLLOVER)).await?;
+    let issuing = issuing(spec, rollover.as_ref(), published.annotations());
+    let [identity, tls] = reader.pair(&issuing, now).await?;
     let recorded =
         Recorded { identity: Some(identity.fingerprint()), tls: Some(tls.fingerprint()) };
-    let pair = CaPair::new(spec.msp_id.clone(), identity, tls, spec.certificates)
-        .map_err(GroupError::Identity)?;
-    publish(context, spec, &pair, &recorded).await?;
-    Ok(Cas { pair, recorded, notes })
+    let mut pair = CaPair::new(spec.msp_id.clone(), identity, tls, spec.certificates)?;
+
+    let mut held_up = None;
+    if let Some(generation) = Rollover::due(rollover.as_ref(), &spec.ca) {
+        match reader.begin(generation, &issuing, &pair).await {
+            Ok(begun) => rollover = Some(begun),
+            // The present CAs go on renewing.
+            Err(error) => held_up = Some(Finding::no(kind::ROLLED_OVER, "Waiting", report(&error))),
+        }
+    }
+    if let Some((beside, valid_at)) = rollover.as_ref().and_then(Rollover::beside) {
+        pair = pair.beside(reader.pair(&beside.each_ref().map(Source::from), valid_at).await?)?;
+    }
+    let mut lists = bundle::revocation_lists(&bundle).unwrap_or_default();
+    lists.extend(lists_of_admin(context, spec).unwrap_or_default());
+    let server = server::ask(context, spec, &pair, &mut lists).await;
+    let pair = pair.revoking(&lists, &spec.ca.revoked, now)?;
+    let secrets = issuing.map(|source| source.secret);
+    let cas = Cas { pair, secrets, recorded, rollover, held_up, server, notes: reader.notes };
+    publish(context, spec, &cas).await?;
+    Ok(cas)
 }
 
-async fn one(
-    context: &Context,
+/// Another copy of the revocation lists: a deleted ConfigMap must not undo a revocation.
+fn lists_of_admin(context: &Context, spec: &GroupSpec) -> Option<Vec<Crl>> {
+    let secret = find(&context.stores.secrets, &spec.namespace, &spec.group.user("admin"))?;
+    Crl::all_from_pem(str::from_utf8(&secret.data.as_ref()?.get(key::CRLS)?.0).ok()?).ok()
+}
+
+/// Where a CA is to be found.
+struct Source {
+    secret: String,
+    /// The generation as which it is made if there never was one; `None` for the user's own.
+    managed: Option<u32>,
+    recorded: Option<String>,
+}
+
+impl From<&CaRef> for Source {
+    fn from(CaRef { place, fingerprint }: &CaRef) -> Self {
+        Self { secret: place.clone(), managed: None, recorded: Some(fingerprint.clone()) }
+    }
+}
+
+/// The CAs of a generation, as the spec names them.
+fn named(spec: &GroupSpec, generation: u32) -> [Source; 2] {
+    [(RootUse::Identity, &spec.ca.identity_secret_ref), (RootUse::Tls, &spec.ca.tls_secret_ref)]
+        .map(|(use_, own)| Source {
+            secret: own
+                .as_ref()
+                .map_or_else(|| spec.group.ca_of(use_, generation), |own| own.name.clone()),
+            managed: own.is_none().then_some(generation),
+            recorded: None,
+        })
+}
+
+/// The CAs that issue now. `beside` are the annotations of the published MSP.
+fn issuing(
     spec: &GroupSpec,
-    use_: RootUse,
-    published: Option<&ConfigMap>,
-    notes: &mut Vec<Note>,
-) -> Result<Ca, GroupError> {
-    let own = match use_ {
-        RootUse::Identity => &spec.ca.identity_secret_ref,
-        RootUse::Tls => &spec.ca.tls_secret_ref,
-    };
-    let managed = spec.group.ca(use_);
-    let (secret, origin) = match own {
-        Some(reference) => (reference.name.as_str(), Origin::User),
-        None => (managed.as_str(), Origin::Managed),
-    };
-    let recorded = recorded(spec, use_, published);
-    let bundle = published.and_then(|one| one.data.as_ref());
-    let published = bundle.map(|data| bundle::published(data, use_)).unwrap_or_default();
-    let data = read(context, spec, secret).await?;
-    let held = Held {
-        secret,
-        origin,
-        data: data.as_ref(),
-        recorded: recorded.as_deref(),
-        published: &published,
-    };
-    match weft_objects::identity::ca::decide(&held, context.now()).map_err(GroupError::Ca)? {
-        Decision::Use(ca) => Ok(ca),
-        Decision::Adopt(ca) => {
-            if use_ == RootUse::Tls {
-                check_issued(spec, secret, &ca, context.now())?;
+    last: Option<&Rollover>,
+    beside: &BTreeMap<String, String>,
+) -> [Source; 2] {
+    if let Some(running) = last.filter(|last| last.phase != Phase::Done) {
+        return running.issuing().each_ref().map(Source::from);
+    }
+    let mut sources = named(spec, last.map_or(0, |last| last.generation));
+    let records = [
+        (&spec.recorded.identity, annotation::CA_FINGERPRINT),
+        (&spec.recorded.tls, annotation::TLS_CA_FINGERPRINT),
+    ];
+    for (source, (status, annotation)) in sources.iter_mut().zip(records) {
+        source.recorded = status.as_ref().or(beside.get(annotation)).cloned();
+    }
+    // A status may be older than the roll-over.
+    for (source, (old, new)) in
+        sources.iter_mut().zip(last.iter().flat_map(|last| last.old.iter().zip(&last.new)))
+    {
+        if source.recorded.as_ref().is_none_or(|recorded| *recorded == old.fingerprint) {
+            source.recorded = Some(new.fingerprint.clone());
+        }
+    }
+    // A spec that asks for a roll-over names the next CAs.
+    let before = Rollover::due(last, &spec.ca).and(beside.get(annotation::CA_SECRETS));
+    for (source, secret) in sources.iter_mut().zip(before.iter().flat_map(|both| both.split(','))) {
+        secret.clone_into(&mut source.secret);
+    }
+    sources
+}
+
+struct Reader<'a> {
+    secrets: Secrets<'a>,
+    bundle: &'a BTreeMap<String, String>,
+    notes: Vec<Note>,
+}
+
+impl Reader<'_> {
+    async fn pair(
+        &mut self,
+        [identity, tls]: &[Source; 2],
+        at: Timestamp,
+    ) -> Result<[Ca; 2], GroupError> {
+        let identity = match self.one(RootUse::Identity, identity, at).await {
+            // Whoever signs gets both requests at once.
+            unsigned @ Err(GroupError::Ca(CaError::Unsigned { .. })) => unsigned,
+            read => Ok(read?),
+        };
+        let tls = self.one(RootUse::Tls, tls, at).await;
+        Ok([identity?, tls?])
+    }
+
+    async fn one(
+        &mut self,
+        use_: RootUse,
+        source: &Source,
+        at: Timestamp,
+    ) -> Result<Ca, GroupError> {
+        let (secrets, data) = (self.secrets, self.secrets.read(&source.secret).await?);
+        let held = Held {
+            secret: &source.secret,
+            origin: source.managed.map_or(Origin::User, |_| Origin::Managed),
+            data: data.as_ref(),
+            recorded: source.recorded.as_deref(),
+            published: &bundle::published(self.bundle, use_),
+        };
+        let name = format!("the {} of {}", use_.name(), secrets.spec.msp_id);
+        match decide(&held, at)? {
+            Decision::Use(ca) => Ok(ca),
+            Decision::Adopt(ca) => Ok(secrets.check(use_, &source.secret, &ca).map(|()| ca)?),
+            Decision::Renewed(ca) => {
+                self.notes.push(Note::normal("CaRenewed", format!("{name} was renewed")));
+                Ok(ca)
             }
-            Ok(ca)
+            Decision::Make => {
+                let ca = secrets.make(use_, source.managed.unwrap_or_default()).await?;
+                self.notes.push(Note::normal("CaCreated", format!("created {name}")));
+                Ok(ca)
+            }
         }
-        Decision::Renewed(ca) => {
-            let text = format!("the {} of {} was renewed", use_.name(), spec.msp_id);
-            notes.push(Note::normal("CaRenewed", text));
-            Ok(ca)
-        }
-        Decision::Make => make(context, spec, use_, secret, notes).await,
+    }
+
+    /// Gets the next CAs, and records the roll-over to them if nodes accept all four in one MSP.
+    async fn begin(
+        &mut self,
+        generation: u32,
+        present: &[Source; 2],
+        pair: &CaPair,
+    ) -> Result<Rollover, GroupError> {
+        let Secrets { context, spec } = self.secrets;
+        let next = named(spec, generation);
+        let cas = self.pair(&next, context.now()).await?;
+        let refs = |sources: &[Source; 2], cas: [&Ca; 2]| {
+            [0, 1].map(|at| CaRef {
+                place: sources[at].secret.clone(),
+                fingerprint: cas[at].fingerprint(),
+            })
+        };
+        let (old, new) =
+            (refs(present, [pair.identity(), pair.tls()]), refs(&next, cas.each_ref()));
+        let lists = bundle::revocation_lists(self.bundle).unwrap_or_default();
+        pair.clone().beside(cas)?.revoking(&lists, &spec.ca.revoked, context.now())?;
+        let begun = Rollover::begin(generation, old, new, context.now());
+        rollover::record(context, spec, &begun).await?;
+        Ok(begun)
     }
 }
 
-/// Checks that nodes accept what a CA for TLS issues to the group.
-fn check_issued(spec: &GroupSpec, secret: &str, ca: &Ca, now: Timestamp) -> Result<(), GroupError> {
-    let group = spec.group.name();
-    let users = spec.users.iter().flat_map(|user| pki::leaves_of(user, &group));
-    let leaves = spec.nodes.iter().flat_map(Node::leaves).chain(users);
-    pki::check_issuer(ca.chain(), leaves, now, &spec.certificates)
-        .map_err(|source| GroupError::Ca(CaError::Unusable { secret: secret.to_owned(), source }))
-}
-
-/// Reads a CA Secret. The cache may lag behind what was made a moment ago: a Secret counts as missing
-/// only when the API server says so.
-async fn read(
-    context: &Context,
-    spec: &GroupSpec,
-    name: &str,
-) -> Result<Option<SecretData>, GroupError> {
-    let seen = find(&context.stores.secrets, &spec.namespace, name);
-    let secret = match seen {
-        Some(secret) => Some(Secret::clone(&secret)),
-        None => context.applier.get::<Secret>(&spec.namespace, name).await?,
-    };
-    Ok(secret.and_then(|secret| secret.data))
-}
-
-async fn make(
-    context: &Context,
-    spec: &GroupSpec,
-    use_: RootUse,
-    name: &str,
-    notes: &mut Vec<Note>,
-) -> Result<Ca, GroupError> {
-    let now = context.now();
-    let made = Ca::make(&spec.msp_id, use_, &spec.certificates, now).map_err(GroupError::Ca)?;
-    let secret = Secret {
-        // No owner: it outlives its organization, unless the deletion policy is `Delete`.
-        metadata: ObjectMeta {
-            name: Some(name.to_owned()),
-            namespace: Some(spec.namespace.clone()),
-            labels: Some(labels::for_part(&spec.group, &spec.network, component::CA)),
-            ..ObjectMeta::default()
-        },
-        type_: Some("kubernetes.io/tls".to_owned()),
-        data: Some(made.data),
-        ..Secret::default()
-    };
-    match context.applier.create(&secret).await? {
-        Created::New(_) => {
-            let text = format!("created the {} of {}", use_.name(), spec.msp_id);
-            notes.push(Note::normal("CaCreated", text));
-            Ok(made.ca)
-        }
-        // Another writer was faster: its CA counts.
-        Created::Existing(existing) => {
-            Ca::read(name, &existing.data.unwrap_or_default(), now).map_err(GroupError::Ca)
-        }
+async fn publish(context: &Context, spec: &GroupSpec, cas: &Cas) -> Result<(), GroupError> {
+    for use_ in RootUse::ALL {
+        context.metrics.ca(&spec.namespace, &spec.group, use_, cas.pair.ca(use_).chain());
     }
-}
-
-fn annotation_of(use_: RootUse) -> &'static str {
-    match use_ {
-        RootUse::Identity => annotation::CA_FINGERPRINT,
-        RootUse::Tls => annotation::TLS_CA_FINGERPRINT,
-    }
-}
-
-fn recorded(spec: &GroupSpec, use_: RootUse, published: Option<&ConfigMap>) -> Option<String> {
-    let status = match use_ {
-        RootUse::Identity => spec.recorded.identity.clone(),
-        RootUse::Tls => spec.recorded.tls.clone(),
-    };
-    let beside = || {
-        let annotations = published?.metadata.annotations.as_ref()?;
-        annotations.get(annotation_of(use_)).cloned()
-    };
-    status.or_else(beside)
-}
-
-async fn publish(
-    context: &Context,
-    spec: &GroupSpec,
-    cas: &CaPair,
-    recorded: &Recorded,
-) -> Result<(), GroupError> {
-    let fingerprints = [(RootUse::Identity, &recorded.identity), (RootUse::Tls, &recorded.tls)];
-    let annotations: BTreeMap<String, String> = fingerprints
-        .into_iter()
-        .filter_map(|(use_, value)| Some((annotation_of(use_).to_owned(), value.clone()?)))
-        .collect();
+    let annotations = [
+        (annotation::CA_FINGERPRINT, cas.pair.identity().fingerprint()),
+        (annotation::TLS_CA_FINGERPRINT, cas.pair.tls().fingerprint()),
+        (annotation::CA_SECRETS, cas.secrets.join(",")),
+    ];
+    let record = cas.rollover.as_ref().map(|last| (annotation::ROLLOVER, rollover::json(last)));
+    let annotations = annotations.into_iter().chain(record);
     let map = ConfigMap {
         metadata: ObjectMeta {
             name: Some(spec.group.msp()),
             namespace: Some(spec.namespace.clone()),
             labels: Some(labels::for_part(&spec.group, &spec.network, component::MSP)),
-            annotations: Some(annotations),
+            annotations: Some(annotations.map(|(name, value)| (name.to_owned(), value)).collect()),
             owner_references: Some(vec![spec.owner.clone()]),
             ..ObjectMeta::default()
         },
-        data: Some(bundle::bundle(cas)),
+        data: Some(bundle::bundle(&cas.pair)),
         ..ConfigMap::default()
     };
-    context.write(&map).await?;
-    Ok(())
+    Ok(context.write(&map).await?)
 }

@@ -11,7 +11,7 @@ use crate::apply::ApplyError;
 pub enum GroupError {
     /// A CA cannot be used.
     #[error(transparent)]
-    Ca(CaError),
+    Ca(#[from] CaError),
     /// The MSP exists under another id, which certificates and channels hold.
     #[error(
         "spec: an MSP id cannot change: the MSP was made as {was}; set it back from {wanted} to {was}"
@@ -24,7 +24,10 @@ pub enum GroupError {
     },
     /// A certificate cannot be issued.
     #[error(transparent)]
-    Identity(IdentityError),
+    Identity(#[from] IdentityError),
+    /// A registrar's secret cannot be drawn.
+    #[error(transparent)]
+    Random(#[from] weft_crypto::RandomError),
     /// The objects of a node cannot be built.
     #[error(transparent)]
     Node(NodeError),

@@ -19,7 +19,10 @@ mod error;
 pub mod existing;
 pub mod identities;
 pub mod objects;
+pub mod rollover;
 pub mod routes;
+mod secrets;
+mod server;
 pub mod status;
 pub mod sweep;
 

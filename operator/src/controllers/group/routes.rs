@@ -72,7 +72,7 @@ async fn in_version<const STABLE: bool>(
 }
 
 /// Whether there is no such kind: a list without objects is no error.
-fn is_not_served(error: &ApplyError) -> bool {
+pub(super) fn is_not_served(error: &ApplyError) -> bool {
     let ApplyError::Request { source, .. } = error else { return false };
     matches!(source.as_ref(), kube::Error::Api(status) if status.code == 404)
 }

@@ -1,5 +1,7 @@
 //! Status: the conditions that organizations and ordering services have in common.
 
+use std::collections::BTreeMap;
+
 use weft_model::NodeKind;
 use weft_objects::conditions::{Finding, kind};
 
@@ -44,4 +46,11 @@ pub fn progress(objects: &Objects<Applied>) -> Option<Finding> {
     let because = nodes.rollout.because.as_deref().unwrap_or("one node at a time");
     let text = format!("{waiting} change next: {because}");
     Some(Finding { kind: kind::PROGRESSING, status: None, reason: "RollingOut", message: text })
+}
+
+/// When each CA of the MSP expires, by its subject. Of two with one subject, the later end counts.
+pub fn ca_expiries(objects: &Objects<Applied>) -> BTreeMap<String, String> {
+    let mut cas: Vec<_> = objects.cas.pair.parts().cas().collect();
+    cas.sort_by_key(|ca| ca.not_after());
+    cas.into_iter().map(|ca| (ca.subject_text().to_owned(), rfc3339(ca.not_after()))).collect()
 }

@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Secret, Service};
+use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Resource, ResourceExt};
 use weft_api::DeletionPolicy;
 use weft_model::pki::RootUse;
 use weft_objects::group::{GroupSpec, labels_of};
-use weft_objects::names::{Group, label};
+use weft_objects::names::{Group, component, label};
 use weft_objects::resources::labels::{in_group, label_of};
 
 use super::error::GroupError;
@@ -29,6 +30,7 @@ pub async fn orphans(context: &Context, spec: &GroupSpec) -> Result<Vec<String>,
         .collect();
     context.delete_where(namespace, |one: &ConfigMap| is_orphan(spec, &names, one)).await?;
     context.delete_where(namespace, |one: &Secret| is_orphan(spec, &names, one)).await?;
+    context.delete_where(namespace, |one: &NetworkPolicy| is_orphan(spec, &names, one)).await?;
     let services = context.select(namespace, |one: &Service| is_orphan(spec, &names, one));
     // A node may have another Service for callers from outside.
     let names_node =
@@ -59,15 +61,17 @@ pub async fn retained(
     network: &str,
     group: &Group,
 ) -> Result<(), GroupError> {
-    let (organization, component) = labels_of(group);
-    context
-        .delete_where(namespace, |one: &PersistentVolumeClaim| {
-            in_group(one, network, organization, component)
-        })
-        .await?;
-    context
-        .delete_where(namespace, |one: &Secret| in_group(one, network, organization, component))
-        .await?;
+    let (organization, nodes) = labels_of(group);
+    for component in [nodes, component::CA_SERVER, component::CA] {
+        context
+            .delete_where(namespace, |one: &PersistentVolumeClaim| {
+                in_group(one, network, organization, component)
+            })
+            .await?;
+        context
+            .delete_where(namespace, |one: &Secret| in_group(one, network, organization, component))
+            .await?;
+    }
     for use_ in [RootUse::Identity, RootUse::Tls] {
         context.applier.delete::<Secret>(namespace, &group.ca(use_)).await?;
     }

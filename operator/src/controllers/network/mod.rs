@@ -60,7 +60,8 @@ pub async fn reconcile(
         validate::ordering_service(context, object, &snapshot, network, &orderers, &retained);
     let (objects, leaving) =
         ordering_service(context, &snapshot, network, &orderers, &retained, spec).await?;
-    let report = status::report(context, object, &snapshot, &objects, leaving.waiting);
+    let rollover = super::rollover::advance(context, &snapshot, &objects).await?;
+    let report = status::report(context, object, &snapshot, &objects, rollover, leaving.waiting);
     Ok(report::conclude(context, object.as_ref(), report).await?)
 }
 

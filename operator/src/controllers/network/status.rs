@@ -31,6 +31,7 @@ pub(super) fn report(
     object: &LedgerNetwork,
     snapshot: &Snapshot,
     objects: &Objects<Applied>,
+    rollover: Option<Finding>,
     waiting: Option<String>,
 ) -> Report<LedgerNetworkStatus> {
     let Objects { spec, cas, stage } = objects;
@@ -44,6 +45,7 @@ pub(super) fn report(
         select(&context.stores.chaincodes, namespace, |one| is_here(&one.spec.channel_ref));
     let mut parts = vec![group::certificates(objects), group::nodes(objects)];
     parts.extend(progress(context, object, objects, waiting));
+    parts.extend(cas.server.clone());
     // One wrong object is no reason to hold up those who wait for the network: each has a `Ready` of
     // its own.
     let mut others = vec![
@@ -52,12 +54,13 @@ pub(super) fn report(
         config(&channels),
         members(kind::CHAINCODES, "chaincodes", &chaincodes),
     ];
-    others.extend(stage.routes.clone());
+    others.extend(stage.routes.iter().cloned().chain(rollover));
     let late = others.iter().find(|one| one.status != Some(true));
     let all_well = late.is_none() && parts.iter().all(|part| part.status == Some(true));
     let again = report::until(context.now(), stage.identities.renew_at);
     // A hibernating network resumes by an annotation, which is watched.
-    let calm = if all_well || spec.hibernated { QUIET } else { SOON };
+    // No watch shows what a CA server revokes.
+    let calm = if all_well && cas.server.is_none() || spec.hibernated { QUIET } else { SOON };
     let orderers = counted(stage.nodes.wanted as usize, "orderer");
     let ready = match late {
         Some(late) => format!("{orderers} ready; {}", late.message),
@@ -84,6 +87,8 @@ pub(super) fn report(
             soonest_expiry: stage.identities.soonest.map(report::rfc3339),
             ca_fingerprint: cas.recorded.identity.clone(),
             tls_ca_fingerprint: cas.recorded.tls.clone(),
+            ca_expiries: group::ca_expiries(objects),
+            ca_generation: cas.rollover.as_ref().map(|last| last.generation),
             ..status_of(object)
         },
         parts,

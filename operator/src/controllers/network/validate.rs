@@ -33,6 +33,7 @@ pub(super) fn ordering_service(
         ca: network.ordering.ca.clone(),
         users: vec![UserSpec::new("admin", UserRole::Admin)],
         contracts: Vec::new(),
+        node: network.ordering.node.clone(),
         nodes: endpoints::with_outside_hosts(context, nodes),
         quorum: Some(network.ordering.consensus.quorum()),
         renewal: Renewal::ByTurn { free },

@@ -51,7 +51,9 @@ pub async fn reconcile(
         Err(finding) => Report::held(organization.as_ref(), finding, QUIET),
         Ok(Member::External(member)) => external(context, organization, member).await?,
         Ok(Member::Managed(spec)) => {
-            status::report(context, organization, &managed(context, *spec).await?)
+            let objects = managed(context, *spec).await?;
+            let rollover = super::rollover::advance(context, &snapshot, &objects).await?;
+            status::report(context, organization, &objects, rollover)
         }
     };
     Ok(report::conclude(context, organization.as_ref(), report).await?)

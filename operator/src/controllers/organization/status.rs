@@ -27,16 +27,19 @@ pub(super) fn report(
     context: &Context,
     organization: &Organization,
     objects: &Objects<Applied>,
+    rollover: Option<Finding>,
 ) -> Report<OrganizationStatus> {
     let Objects { spec, cas, stage } = objects;
     let parts: Vec<Finding> = [group::certificates(objects), group::nodes(objects)]
         .into_iter()
         .chain(group::progress(objects))
+        .chain(cas.server.clone())
         .collect();
-    let others: Vec<Finding> = stage.routes.iter().cloned().collect();
+    let others: Vec<Finding> = stage.routes.iter().cloned().chain(rollover).collect();
     let all_well = parts.iter().chain(&others).all(|part| part.status == Some(true));
     // A hibernating organization resumes by an annotation, which is watched.
-    let calm = if all_well || spec.hibernated { QUIET } else { SOON };
+    // No watch shows what a CA server revokes.
+    let calm = if all_well && cas.server.is_none() || spec.hibernated { QUIET } else { SOON };
     let renewal = report::until(context.now(), stage.identities.renew_at);
     let removed = stage.removed.iter();
     let removed = removed.map(|name| Note::normal("PeerRemoved", format!("removed {name}")));
@@ -48,6 +51,8 @@ pub(super) fn report(
             soonest_expiry: stage.identities.soonest.map(report::rfc3339),
             ca_fingerprint: cas.recorded.identity.clone(),
             tls_ca_fingerprint: cas.recorded.tls.clone(),
+            ca_expiries: group::ca_expiries(objects),
+            ca_generation: cas.rollover.as_ref().map(|last| last.generation),
             endpoints: endpoints(spec),
             ..status_of(organization)
         },

@@ -55,6 +55,7 @@ pub(super) fn member<'a>(
         ca: member.ca.clone(),
         users: member.users.clone(),
         contracts: contracts::of_member(&context.stores, snapshot, &member.name),
+        node: member.node.clone(),
         nodes: endpoints::with_outside_hosts(context, (0..member.peers).map(node).collect()),
         quorum: None,
         renewal: Renewal::Together,

@@ -73,7 +73,9 @@ impl BlockSource for Orderers {
         orderer: &ServerEndpoint,
         seek: Seek,
     ) -> Result<BlockStream, SourceError> {
-        let endpoint = Endpoint::with_roots(&orderer.address, orderer.roots.clone());
+        // A peer that is behind has a config from before the orderers' roots were rolled over.
+        let roots = [orderer.roots.clone(), self.connector.tls().roots_of_files()].concat();
+        let endpoint = Endpoint::with_roots(&orderer.address, roots);
         let transport = self.connector.connect(&endpoint).await;
         let transport = transport.map_err(|error| SourceError::Connect(error.into()))?;
         let request = self.request(channel, seek)?;

@@ -65,6 +65,8 @@ pub struct ChannelProfile {
     pub capabilities: BTreeSet<String>,
     /// Policies of the root group; Readers, Writers and Admins are required.
     pub policies: Policies,
+    /// Orderers' addresses for the whole channel, which V3_0 no longer allows; none by default.
+    pub orderer_addresses: Vec<Endpoint>,
     /// The ordering service.
     pub orderer: OrdererProfile,
     /// The organizations that transact; `None` for a channel that only orders.
@@ -164,6 +166,7 @@ impl ChannelProfile {
             suite: Suite::default(),
             capabilities,
             policies: group_policies(),
+            orderer_addresses: Vec::new(),
             orderer,
             application,
         }
@@ -281,6 +284,15 @@ fn channel_group(profile: &ChannelProfile) -> Result<ConfigGroup, GenesisError> 
         &common::BlockDataHashingStructure { width: FLAT_WIDTH },
     );
     put_capabilities(&mut group, &profile.capabilities);
+    if !profile.orderer_addresses.is_empty() {
+        let value = endpoints(&profile.orderer_addresses).encode_to_vec().into();
+        let value = common::ConfigValue {
+            version: 0,
+            value,
+            mod_policy: "/Channel/Orderer/Admins".to_owned(),
+        };
+        group.values.insert(keys::ORDERER_ADDRESSES.into(), value);
+    }
     group.groups.insert(keys::ORDERER.into(), orderer_group(&profile.orderer)?);
     if let Some(application) = &profile.application {
         group.groups.insert(keys::APPLICATION.into(), application_group(application)?);

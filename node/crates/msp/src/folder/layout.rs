@@ -108,6 +108,13 @@ fn config_file(parts: &FolderParts) -> Option<FolderFile> {
 }
 
 impl FolderParts {
+    /// The certificates of all CAs.
+    pub fn cas(&self) -> impl Iterator<Item = &Certificate> {
+        [&self.roots, &self.intermediates, &self.tls_roots, &self.tls_intermediates]
+            .into_iter()
+            .flatten()
+    }
+
     /// The text of `config.yaml`; without units there is no such file.
     #[must_use]
     pub fn config_text(&self) -> Option<String> {

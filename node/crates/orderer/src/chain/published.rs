@@ -136,6 +136,7 @@ impl Published {
         }
         let source = root_source(&self.id);
         for set in [self.context.tls.server_roots(), self.context.tls.client_roots()] {
+            set.set_revoked(&source, self.bundle.load().tls_revocation_lists());
             for refused in set.set(&source, roots.clone()) {
                 debug!(channel = %self.id, reason = refused.reason, "skipped a TLS CA");
             }

@@ -125,6 +125,11 @@ impl ReloadingTls {
         &self.shared.server_roots
     }
 
+    /// The trusted CAs of servers that are in the node's own files.
+    pub fn roots_of_files(&self) -> Vec<CertificateDer<'static>> {
+        self.shared.server_roots.of_source(FILES)
+    }
+
     /// The trusted CAs of clients. Sources can be added, such as those of a channel.
     pub fn client_roots(&self) -> &RootSet {
         &self.shared.client_roots
@@ -225,7 +230,10 @@ impl ReloadingTls {
             .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])
             .map_err(|source| TlsError::Protocol { source })?
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(ServerVerifier::new(roots.clone())))
+            .with_custom_certificate_verifier(Arc::new(ServerVerifier::new(
+                roots.clone(),
+                self.server_roots().clone(),
+            )))
             .with_client_cert_resolver(self.shared.identity.clone());
         config.resumption = Resumption::disabled();
         config.alpn_protocols = alpn.protocols();

@@ -12,7 +12,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, Der, TrustAnchor, UnixTime};
 use tokio::sync::watch;
-use weft_crypto::{Digest, Suite};
+use weft_crypto::{Certificate, Crl, Digest, Suite, der};
 
 use webpki::{EndEntityCert, KeyUsage};
 
@@ -48,6 +48,7 @@ struct Shared {
 struct Sources {
     roots: BTreeMap<String, Vec<CertificateDer<'static>>>,
     crls: Vec<CertificateRevocationListDer<'static>>,
+    revoked: BTreeMap<String, Vec<(Certificate, Crl)>>,
 }
 
 /// `None` while the set is empty: no certificate is trusted.
@@ -56,6 +57,37 @@ pub(crate) struct Verifiers {
     pub server: Option<Arc<dyn ServerCertVerifier>>,
     pub client: Option<Arc<dyn ClientCertVerifier>>,
     anchors: Option<Arc<RootCertStore>>,
+    revoked: Vec<(Certificate, Crl)>,
+}
+
+impl Verifiers {
+    /// Refuses a chain with a certificate that its CA revoked in [`RootSet::set_revoked`].
+    pub(crate) fn check_revoked(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+    ) -> Result<(), rustls::Error> {
+        let is_revoked =
+            |one: &CertificateDer<'_>| self.revoked.iter().any(|list| revokes(list, one));
+        match is_revoked(leaf) || intermediates.iter().any(is_revoked) {
+            true => Err(rustls::CertificateError::Revoked.into()),
+            false => Ok(()),
+        }
+    }
+}
+
+/// TLS also takes keys that the ledger does not, such as RSA: their certificates are known by their
+/// issuer's name and their number alone.
+fn revokes((ca, list): &(Certificate, Crl), certificate: &CertificateDer<'_>) -> bool {
+    let is_listed = EndEntityCert::try_from(certificate).is_ok_and(|one| {
+        let serial = one.serial();
+        let entry = list.entry(serial).or_else(|| list.entry(serial.strip_prefix(&[0])?));
+        entry.is_some() && der::sequence([one.issuer()]) == list.issuer()
+    });
+    is_listed
+        && Certificate::from_der(certificate)
+            .ok()
+            .is_none_or(|one| one.verify_signed_by(ca).is_ok())
 }
 
 impl Default for RootSet {
@@ -108,9 +140,26 @@ impl RootSet {
         refused
     }
 
+    /// Replaces the revocation lists of a source, each with the CA that signed it. They are kept from
+    /// the TLS library, which finds a list by its issuer's name: one member of a channel could lock
+    /// out another by a CA of the same name.
+    pub fn set_revoked(&self, source: &str, lists: Vec<(Certificate, Crl)>) {
+        let mut sources = self.shared.sources.lock();
+        if sources.revoked.get(source).map_or(&[][..], Vec::as_slice) != lists {
+            sources.revoked.insert(source.to_owned(), lists);
+            self.rebuild(&sources);
+        }
+    }
+
+    /// The certificates of one source.
+    pub(crate) fn of_source(&self, source: &str) -> Vec<CertificateDer<'static>> {
+        self.shared.sources.lock().roots.get(source).cloned().unwrap_or_default()
+    }
+
     /// Removes a source, if it exists.
     pub fn remove(&self, source: &str) {
         let mut sources = self.shared.sources.lock();
+        sources.revoked.remove(source);
         if sources.roots.remove(source).is_some() {
             self.rebuild(&sources);
         }
@@ -191,7 +240,8 @@ impl RootSet {
         else {
             return Err(unknown);
         };
-        verifier.verify_client_cert(leaf, intermediates, now).map(|_| ())
+        verifier.verify_client_cert(leaf, intermediates, now)?;
+        self.verifiers().check_revoked(leaf, intermediates)
     }
 
     pub(crate) fn verifiers(&self) -> arc_swap::Guard<Arc<Verifiers>> {
@@ -202,10 +252,14 @@ impl RootSet {
     fn rebuild(&self, sources: &Sources) {
         let mut store = RootCertStore::empty();
         for certificate in distinct(sources) {
+            // A channel's intermediate CAs are anchors too, which no client has to show.
+            if sources.revoked.values().flatten().any(|list| revokes(list, certificate)) {
+                continue;
+            }
             // Filtered before, so a second refusal only repeats the first.
             let _ = store.add(certificate.clone());
         }
-        self.shared.verifiers.store(Arc::new(verifiers(Arc::new(store), &sources.crls)));
+        self.shared.verifiers.store(Arc::new(verifiers(Arc::new(store), sources)));
         self.shared.version.send_modify(|version| *version += 1);
     }
 }
@@ -239,10 +293,8 @@ fn sort_out(
 
 /// An empty set or unusable lists (checked when set) have no verifier: all certificates are
 /// refused.
-fn verifiers(
-    store: Arc<RootCertStore>,
-    crls: &[CertificateRevocationListDer<'static>],
-) -> Verifiers {
+fn verifiers(store: Arc<RootCertStore>, sources: &Sources) -> Verifiers {
+    let (crls, revoked) = (&sources.crls, sources.revoked.values().flatten().cloned().collect());
     let server = WebPkiServerVerifier::builder_with_provider(store.clone(), provider())
         .with_crls(crls.iter().cloned())
         .allow_unknown_revocation_status()
@@ -255,7 +307,7 @@ fn verifiers(
         .clear_root_hint_subjects()
         .build();
     let server = server.ok().map(|verifier| verifier as _);
-    Verifiers { server, client: client.ok(), anchors: Some(anchors) }
+    Verifiers { server, client: client.ok(), anchors: Some(anchors), revoked }
 }
 
 fn check_crls(crls: &[CertificateRevocationListDer<'static>]) -> Result<(), TlsError> {

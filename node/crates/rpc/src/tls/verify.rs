@@ -26,6 +26,8 @@ pub(crate) struct ClientVerifier {
 #[derive(Debug)]
 pub(crate) struct ServerVerifier {
     roots: RootSet,
+    /// What the node knows to be revoked counts under an endpoint's own roots too.
+    of_node: RootSet,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -36,8 +38,8 @@ impl ClientVerifier {
 }
 
 impl ServerVerifier {
-    pub(crate) fn new(roots: RootSet) -> Self {
-        Self { roots, algorithms: provider().signature_verification_algorithms }
+    pub(crate) fn new(roots: RootSet, of_node: RootSet) -> Self {
+        Self { roots, of_node, algorithms: provider().signature_verification_algorithms }
     }
 }
 
@@ -63,6 +65,7 @@ impl ClientCertVerifier for ClientVerifier {
         }
         let verifier = self.roots.verifiers().client.clone();
         let verifier = verifier.ok_or(CertificateError::UnknownIssuer)?;
+        self.roots.verifiers().check_revoked(end_entity, intermediates)?;
         verifier.verify_client_cert(end_entity, intermediates, now)
     }
 
@@ -100,6 +103,7 @@ impl ServerCertVerifier for ServerVerifier {
     ) -> Result<ServerCertVerified, Error> {
         let verifier = self.roots.verifiers().server.clone();
         let verifier = verifier.ok_or(CertificateError::UnknownIssuer)?;
+        self.of_node.verifiers().check_revoked(end_entity, intermediates)?;
         verifier.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
     }
 

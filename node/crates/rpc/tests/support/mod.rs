@@ -30,7 +30,7 @@ use weft_rpc::server::{GrpcOptions, GrpcServer};
 use weft_rpc::tls::{CertificateDer, ReloadingTls, RootSet, TlsIdentity};
 use weft_settings::Limits;
 
-pub struct Ca(CertifiedIssuer<'static, KeyPair>);
+pub struct Ca(pub CertifiedIssuer<'static, KeyPair>);
 
 pub struct Leaf {
     pub cert: String,

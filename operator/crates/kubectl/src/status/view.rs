@@ -6,12 +6,13 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde::Serialize;
 use weft_api::{Chaincode, Channel, ChannelStatus, Condition, LedgerNetwork, Organization};
+use weft_cli::table::Table;
 use weft_objects::conditions::kind;
 use weft_objects::names::{Group, component};
 
 use super::super::objects::{Objects, contract};
 use super::super::pods;
-use super::super::table::{Table, parse, span, when};
+use super::super::times::{parse, span, when};
 
 /// A network and everything that names it.
 #[derive(Clone, Debug, Serialize)]

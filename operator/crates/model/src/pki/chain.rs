@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustls_pki_types::{CertificateDer, UnixTime};
 use webpki::{ALL_VERIFICATION_ALGS, EndEntityCert, KeyUsage, anchor_from_trusted_cert};
 use weft_crypto::{
-    CaError, Certificate, CertificateAuthority, CertificateError, KeyError, LeafProfile,
+    CaError, Certificate, CertificateAuthority, CertificateError, CrlError, KeyError, LeafProfile,
     PrivateKey, SubjectAltName, pem,
 };
 use weft_msp::folder::{self, DefinitionError, FolderParts, NodeOus};
@@ -21,13 +21,11 @@ use weft_types::{MspId, Timestamp};
 const ROOT_ISSUES: &str = "cacerts/ca.pem";
 const INTERMEDIATE_ISSUES: &str = "intermediatecerts/ca.pem";
 
-/// Identifiers of keys that no suite has, as they stand in certificates (RFC 5480, 8017, 8410).
-const OTHER_KEYS: [(&[u8], &str); 5] = [
-    (&[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x22], "ECDSA on P-384"),
+/// Identifiers of keys that no suite has, as they stand in certificates (RFC 5480, 8017).
+const OTHER_KEYS: [(&[u8], &str); 3] = [
     (&[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x23], "ECDSA on P-521"),
     (&[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x0a], "ECDSA on secp256k1"),
     (&[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01], "RSA"),
-    (&[0x06, 0x03, 0x2b, 0x65, 0x70], "Ed25519"),
 ];
 
 /// Why a CA cannot be used.
@@ -40,7 +38,9 @@ pub enum CaFault {
     #[error("failed to read its certificates")]
     Certificates(#[source] CertificateError),
     /// A key is not on the curve that nodes use.
-    #[error("its certificates must have keys of ECDSA on P-256: certificate {index} has {found}")]
+    #[error(
+        "its certificates must have keys of P-256, P-384 or Ed25519: certificate {index} has {found}"
+    )]
     Algorithm {
         /// Which certificate, from 1.
         index: usize,
@@ -104,6 +104,17 @@ pub enum CaFault {
         /// When it becomes valid.
         not_before: Timestamp,
     },
+    /// Nodes would ignore its revocation lists.
+    #[error("failed to revoke")]
+    Revocation(#[source] CrlError),
+    /// Of the old and the new CA of a roll-over, one is above the other.
+    #[error(
+        "{subject:?} cannot issue identities while a CA below it is in the MSP: roll over to a CA under another root"
+    )]
+    Nested {
+        /// The upper one.
+        subject: String,
+    },
     /// The roles of the MSP cannot be tied to the CA.
     #[error("failed to define the roles of its MSP")]
     Units(#[source] DefinitionError),
@@ -160,6 +171,26 @@ impl CaChain {
         key: &str,
         now: Timestamp,
     ) -> Result<CaChain, CaFault> {
+        // A certificate names the algorithm of a key that cannot be read.
+        parse(certificates)?;
+        Self::with_key(
+            certificates,
+            roots,
+            PrivateKey::from_pkcs8_pem(key).map_err(CaFault::Key)?,
+            now,
+        )
+    }
+
+    /// The same with a key that may be held elsewhere.
+    ///
+    /// # Errors
+    /// [`CaFault`] when it cannot issue now.
+    pub fn with_key(
+        certificates: &str,
+        roots: &str,
+        key: PrivateKey,
+        now: Timestamp,
+    ) -> Result<CaChain, CaFault> {
         let mut above = parse(certificates)?;
         if let Some(last) = above.last().filter(|last| !last.is_self_signed()) {
             let root = parse(roots)?.into_iter().find(|root| last.verify_signed_by(root).is_ok());
@@ -168,7 +199,6 @@ impl CaChain {
         if above.is_empty() {
             return Err(CaFault::Empty);
         }
-        let key = PrivateKey::from_pkcs8_pem(key).map_err(CaFault::Key)?;
         let issuer = CertificateAuthority::new(above.remove(0), key).map_err(CaFault::Unusable)?;
         let ca = CaChain { issuer, above };
         ca.check_links()?;

@@ -133,10 +133,9 @@ fn a_chain_is_taken_up_to_its_root() {
 fn a_key_of_another_algorithm_is_named() {
     let openssl = Openssl::new();
     for (algorithm, expected) in [
-        ("EC -pkeyopt ec_paramgen_curve:P-384", "certificate 1 has ECDSA on P-384"),
+        ("EC -pkeyopt ec_paramgen_curve:P-521", "certificate 1 has ECDSA on P-521"),
         ("EC -pkeyopt ec_paramgen_curve:secp256k1", "certificate 1 has ECDSA on secp256k1"),
         ("RSA", "certificate 1 has RSA"),
-        ("ED25519", "certificate 1 has Ed25519"),
     ] {
         openssl.key("root", algorithm);
         openssl.certify("root", None, CA);
@@ -144,5 +143,5 @@ fn a_key_of_another_algorithm_is_named() {
     }
     openssl.key("ca", P256);
     openssl.certify("ca", Some("root"), CA);
-    openssl.refused(&["ca", "root"], "certificate 2 has Ed25519");
+    openssl.refused(&["ca", "root"], "certificate 2 has RSA");
 }

@@ -1,5 +1,6 @@
 //! Collects the problems of a manifest.
 
+use weft_api::CaSpec;
 use weft_base::report;
 
 use crate::problem::{ObjectId, Problem, Remedy};
@@ -39,5 +40,17 @@ impl Checker {
         result: Result<T, impl std::error::Error + 'static>,
     ) -> Option<T> {
         result.map_err(|error| self.problem(object, field, report(&error))).ok()
+    }
+
+    /// The CAs of an organization or an ordering service.
+    pub(super) fn ca(&mut self, object: &ObjectId, field: &str, spec: &CaSpec) -> CaSpec {
+        if spec.issuer_ref.as_ref().is_some_and(|one| one.name.is_none() && !one.is_manual()) {
+            self.problem(
+                object,
+                format!("{field}.issuerRef.name"),
+                "must be set, unless the kind is Manual",
+            );
+        }
+        spec.clone()
     }
 }

@@ -49,7 +49,7 @@ impl Checker {
             replicas: ordering.replicas,
             stakes,
             certificates: certificates?,
-            ca: ordering.ca.clone(),
+            ca: self.ca(object, "spec.ordering.ca", &ordering.ca),
             node,
         })
     }

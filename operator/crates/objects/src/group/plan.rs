@@ -200,8 +200,9 @@ fn node(
         image: node_image.to_owned(),
         settings_hash: build::settings_hash(&settings),
         hibernated: spec.hibernated,
-        intermediates: !cas.identity().intermediates().is_empty(),
-        tls_intermediates: !cas.tls().intermediates().is_empty(),
+        intermediates: !cas.parts().intermediates.is_empty(),
+        tls_intermediates: !cas.parts().tls_intermediates.is_empty(),
+        revocation_lists: !cas.parts().revocation_lists.is_empty(),
         restarted_at: existing.sets.get(&node.name).and_then(|set| restarted_at(set)),
     };
     let set = build::stateful_set(node, &options, &spec.owner).map_err(NodeError::Resource)?;

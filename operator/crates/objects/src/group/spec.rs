@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::Resource;
-use weft_api::{CaSpec, DeletionPolicy, UserSpec};
+use weft_api::{CaSpec, DeletionPolicy, NodeSpec, UserSpec};
 use weft_model::{Certificates, Quorum};
 use weft_package::PackageId;
 use weft_types::MspId;
@@ -33,6 +33,8 @@ pub struct GroupSpec {
     pub users: Vec<UserSpec>,
     /// Contracts that register with its peers.
     pub contracts: Vec<Contract>,
+    /// How its nodes and its CA server run.
+    pub node: NodeSpec,
     /// Its nodes.
     pub nodes: Vec<Node>,
     /// How many of them have to take part, if they are orderers.
@@ -70,7 +72,7 @@ impl GroupSpec {
     /// Whether an object belongs to one of the group's nodes, users or contracts.
     pub fn owns<K: Resource>(&self, object: &K) -> bool {
         let (organization, nodes) = labels_of(&self.group);
-        [nodes, component::USER, component::CONTRACT]
+        [nodes, component::USER, component::CONTRACT, component::CA_SERVER]
             .into_iter()
             .any(|component| in_group(object, &self.network, organization, component))
     }
@@ -84,7 +86,8 @@ impl GroupSpec {
         let users = self.users.iter().map(|user| group.user(&user.name));
         let contracts = self.contracts.iter().map(|one| group.contract(&one.chaincode));
         let shared = [group.service(), group.headless()];
-        nodes.chain(users).chain(contracts).chain(shared).collect()
+        let server = self.ca.server.as_ref().map(|_| group.ca_server());
+        nodes.chain(users).chain(contracts).chain(shared).chain(server).collect()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use weft_crypto::{Certificate, CertificateError};
+use weft_crypto::{Certificate, CertificateError, Crl, CrlError};
 use weft_model::pki::RootUse;
 use weft_msp::folder::{self, DefinitionError, FolderParts};
 use weft_msp::{Msp, MspError};
@@ -17,13 +17,14 @@ use crate::names::key;
 const MAX_CERTIFICATES: usize = 5;
 
 /// What a bundle may hold.
-const KEYS: [&str; 6] = [
+const KEYS: [&str; 7] = [
     key::MSP_ID,
     key::CA_CERTS,
     key::INTERMEDIATE_CERTS,
     key::TLS_CA_CERTS,
     key::TLS_INTERMEDIATE_CERTS,
     key::CONFIG,
+    key::CRLS,
 ];
 
 /// Why a bundle cannot be used.
@@ -74,6 +75,9 @@ pub enum BundleError {
     /// The organizational units cannot be read.
     #[error("failed to read {} of the bundle", key::CONFIG)]
     Config(#[source] DefinitionError),
+    /// A revocation list cannot be read.
+    #[error("failed to read {} of the bundle", key::CRLS)]
+    Crl(#[source] CrlError),
     /// It is not a valid MSP.
     #[error("failed to set up the MSP of the bundle")]
     Msp(#[source] Box<MspError>),
@@ -119,6 +123,7 @@ pub fn parse(data: &BTreeMap<String, String>) -> Result<(MspId, FabricMspConfig)
         intermediates: certificates(data, key::INTERMEDIATE_CERTS)?,
         tls_roots: required(data, key::TLS_CA_CERTS)?,
         tls_intermediates: certificates(data, key::TLS_INTERMEDIATE_CERTS)?,
+        revocation_lists: revocation_lists(data)?,
         node_ous: config.node_ous,
         recognized_units: config.recognized_units,
         ..FolderParts::default()
@@ -126,6 +131,14 @@ pub fn parse(data: &BTreeMap<String, String>) -> Result<(MspId, FabricMspConfig)
     let definition = folder::define(&parts, &msp_id).map_err(BundleError::Config)?;
     Msp::new(&definition).map_err(|source| BundleError::Msp(Box::new(source)))?;
     Ok((msp_id, definition))
+}
+
+/// The revocation lists of a bundle.
+///
+/// # Errors
+/// [`BundleError::Crl`].
+pub fn revocation_lists(data: &BTreeMap<String, String>) -> Result<Vec<Crl>, BundleError> {
+    Crl::all_from_pem(data.get(key::CRLS).map_or("", String::as_str)).map_err(BundleError::Crl)
 }
 
 /// Checks all keys, unknown ones too: this error comes before any other.

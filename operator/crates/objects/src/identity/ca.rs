@@ -6,10 +6,10 @@ use std::fmt;
 
 pub use error::CaError;
 use k8s_openapi::ByteString;
-use weft_crypto::{Certificate, CertificateAuthority};
+use weft_crypto::{Certificate, CertificateAuthority, Csr, Name, PrivateKey};
 use weft_model::Certificates;
-use weft_model::pki::{self, CaChain, RootUse};
-use weft_types::{MspId, Timestamp};
+use weft_model::pki::{self, CaChain, IssueError};
+use weft_types::Timestamp;
 
 use super::{SecretData, text};
 use crate::names::key;
@@ -17,10 +17,6 @@ use crate::names::key;
 /// How many certificates from before renewals stay in an MSP, so that frequent renewals of one
 /// that lives long do not fill it.
 const MAX_EARLIER: usize = 3;
-/// The key of the root where the chain under [`key::CA_CERT`] ends below it, as cert-manager writes
-/// it.
-const ROOT: &str = "ca.crt";
-
 /// A CA, and the certificates that it had before renewals. `Debug` does not show the key.
 #[derive(Clone)]
 pub struct Ca {
@@ -125,26 +121,33 @@ impl Ca {
     /// Makes a managed root.
     ///
     /// # Errors
-    /// [`CaError::Make`], [`CaError::WriteKey`].
-    pub fn make(
-        msp_id: &MspId,
-        use_: RootUse,
-        certificates: &Certificates,
-        now: Timestamp,
-    ) -> Result<Made, CaError> {
-        let chain = pki::make_root(msp_id, use_, now, certificates)
-            .map_err(|source| CaError::Make { msp_id: msp_id.clone(), use_, source })?;
-        let pem = chain.issuer().key().to_pkcs8_pem().map_err(|source| CaError::WriteKey {
-            msp_id: msp_id.clone(),
-            use_,
-            source,
-        })?;
+    /// [`CaError::Make`].
+    pub fn make(name: Name, certificates: &Certificates, now: Timestamp) -> Result<Made, CaError> {
+        let failed = |source| CaError::Make { name: name.common_name.clone(), source };
+        let chain = pki::make_root(name.clone(), now, certificates).map_err(failed)?;
+        let pem = chain.issuer().key().to_pkcs8_pem().map_err(IssueError::Key).map_err(failed)?;
         let data = SecretData::from([
             (key::CA_CERT.to_owned(), ByteString(chain.certificate().pem().into_bytes())),
             (key::CA_KEY.to_owned(), ByteString(pem.as_bytes().to_vec())),
         ]);
         let ca = Ca { chain, earlier: Vec::new() };
         Ok(Made { ca, data })
+    }
+
+    /// The key and the signing request of a CA that another one is to sign.
+    ///
+    /// # Errors
+    /// [`CaError::Make`].
+    pub fn request(name: &Name) -> Result<SecretData, CaError> {
+        let failed = |source| CaError::Make { name: name.common_name.clone(), source };
+        let private = PrivateKey::generate().map_err(IssueError::Key).map_err(failed)?;
+        let pem = private.to_pkcs8_pem().map_err(IssueError::Key).map_err(failed)?;
+        let request = Csr::create(&private, name, &[]).map_err(weft_crypto::CaError::Request);
+        let request = request.map_err(IssueError::Issue).map_err(failed)?;
+        Ok(SecretData::from([
+            (key::CA_REQUEST.to_owned(), ByteString(request.pem().into_bytes())),
+            (key::CA_KEY.to_owned(), ByteString(pem.as_bytes().to_vec())),
+        ]))
     }
 
     /// Reads a CA from the data of a Secret: the issuing certificate, followed by those above it up
@@ -159,7 +162,7 @@ impl Ca {
             std::str::from_utf8(&value.0)
                 .map_err(|_| CaError::NotText { secret: secret.to_owned(), key })
         };
-        let roots = text(data, ROOT).unwrap_or_default();
+        let roots = text(data, key::CA_ROOT).unwrap_or_default();
         let chain = CaChain::read(part(key::CA_CERT)?, roots, part(key::CA_KEY)?, now)
             .map_err(|source| CaError::Unusable { secret: secret.to_owned(), source })?;
         Ok(Ca { chain, earlier: Vec::new() })
@@ -178,12 +181,6 @@ impl Ca {
     /// SHA-256 of the issuing certificate, hexadecimal.
     pub fn fingerprint(&self) -> String {
         pki::fingerprint(self.certificate())
-    }
-
-    /// When it ends: with the first certificate of its chain to expire.
-    pub fn ends(&self) -> Timestamp {
-        let ends = self.chain.iter().map(Certificate::not_after);
-        ends.fold(self.certificate().not_after(), Ord::min)
     }
 
     /// The CA without the certificates that it had before.

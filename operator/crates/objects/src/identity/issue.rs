@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::ByteString;
 use weft_crypto::{Certificate, PrivateKey};
-use weft_model::pki::{self, Fresh, Leaf, Reason, RootUse};
+use weft_model::pki::{self, Fresh, Leaf, Reason, Replaced, RootUse};
 use weft_package::PackageId;
 use weft_types::Timestamp;
 
@@ -96,7 +96,11 @@ impl CaPair {
         let [identity, tls] = leaves;
         let identity = self.half(identity, current, false, now)?;
         let tls = self.half(tls, current, hold == Hold::Tls, now)?;
-        let data = self.data(&identity, &tls);
+        let mut data = self.data(&identity, &tls);
+        let replaced = replaced(current, identity.issued.iter().chain(&tls.issued), now).text();
+        if !replaced.is_empty() {
+            data.insert(Replaced::FILE.to_owned(), ByteString(replaced.into_bytes()));
+        }
         Ok(Ensured {
             data: differs(current, &data).then_some(data),
             expires: vec![
@@ -143,12 +147,16 @@ impl CaPair {
         hold: bool,
         now: Timestamp,
     ) -> Result<Half, IdentityError> {
-        let (cert_name, key_name) = names(leaf.root);
+        let (_, key_name) = names(leaf.root);
         let issuer = self.ca(leaf.root).issuer().certificate();
         let key = read_key(leaf, key_name, current)?;
-        let found = text(current, cert_name).and_then(|pem| Certificate::from_pem(pem).ok());
-        let found = pki::usable(found, key.as_ref());
-        let reason = pki::due(leaf, found.as_ref(), issuer, now, self.certificates());
+        let found = pki::usable(read_certificate(current, leaf.root), key.as_ref());
+        let (reason, key) = match &found {
+            Some(one) if pki::is_revoked(&self.parts().revocation_lists, one) => {
+                (Some(Reason::Revoked), None)
+            }
+            _ => (pki::due(leaf, found.as_ref(), issuer, now, self.certificates()), key),
+        };
         let stored = current.get(key_name).map(|pem| pem.0.clone()).unwrap_or_default();
         match (reason, found) {
             (None, Some(certificate)) => {
@@ -211,7 +219,7 @@ impl CaPair {
     }
 
     fn contract_data(&self, tls: &Half, package: &PackageId) -> SecretData {
-        let roots: String = self.tls().roots().iter().map(Certificate::pem).collect();
+        let roots: String = self.parts().tls_roots.iter().map(Certificate::pem).collect();
         let chain = self.tls_chain(tls);
         let data = [
             (key::CONTRACT_ROOTS, roots.into_bytes()),
@@ -248,6 +256,22 @@ fn names(which: RootUse) -> (&'static str, &'static str) {
     }
 }
 
+fn read_certificate(current: &SecretData, which: RootUse) -> Option<Certificate> {
+    Certificate::from_pem(text(current, names(which).0)?).ok()
+}
+
+fn replaced<'a>(
+    current: &SecretData,
+    by: impl Iterator<Item = &'a Issued>,
+    now: Timestamp,
+) -> Replaced {
+    let mut replaced = Replaced::read(text(current, Replaced::FILE));
+    for old in by.filter_map(|new| read_certificate(current, new.which)) {
+        replaced.add(&old, now);
+    }
+    replaced
+}
+
 /// `None` when there is none.
 fn read_key(
     leaf: &Leaf,
@@ -271,7 +295,7 @@ fn read_key(
 /// that others added do not count.
 fn differs(current: &SecretData, wanted: &SecretData) -> bool {
     wanted.iter().any(|(name, value)| current.get(name) != Some(value))
-        || [key::INTERMEDIATE_CERTS, key::TLS_INTERMEDIATE_CERTS]
+        || [key::INTERMEDIATE_CERTS, key::TLS_INTERMEDIATE_CERTS, key::CRLS]
             .iter()
             .any(|name| current.contains_key(*name) && !wanted.contains_key(*name))
 }

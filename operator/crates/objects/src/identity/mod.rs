@@ -41,10 +41,11 @@ use crate::names::key;
 pub type SecretData = BTreeMap<String, ByteString>;
 
 /// The public parts of an identity Secret, in the order of their keys.
-const PUBLIC_KEYS: [&str; 7] = [
+const PUBLIC_KEYS: [&str; 8] = [
     key::CA_CERTS,
     key::SIGN_CERT,
     key::CONFIG,
+    key::CRLS,
     key::INTERMEDIATE_CERTS,
     key::TLS_CERT,
     key::TLS_CA_CERTS,

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use weft_crypto::Certificate;
+use weft_crypto::{Certificate, Crl};
 use weft_model::Certificates;
-use weft_model::pki::{self, RootUse};
+use weft_model::pki::{self, RootUse, rollover};
 use weft_msp::folder::{FolderParts, NodeOus};
 use weft_protos::msp::FabricMspConfig;
-use weft_types::MspId;
+use weft_types::{MspId, Timestamp};
 
 use super::ca::Ca;
 use super::error::IdentityError;
@@ -20,6 +20,9 @@ pub struct CaPair {
     identity: Ca,
     tls: Ca,
     certificates: Certificates,
+    /// The other two during a roll-over.
+    beside: Vec<Ca>,
+    parts: FolderParts,
     definition: FabricMspConfig,
 }
 
@@ -35,13 +38,50 @@ impl CaPair {
         tls: Ca,
         certificates: Certificates,
     ) -> Result<CaPair, IdentityError> {
-        let definition = definition_of(&msp_id, &identity, &tls);
-        if let Ok(definition) = definition {
-            return Ok(CaPair { msp_id, identity, tls, certificates, definition });
-        }
-        let (identity, tls) = (identity.without_earlier(), tls.without_earlier());
-        let definition = definition_of(&msp_id, &identity, &tls)?;
-        Ok(CaPair { msp_id, identity, tls, certificates, definition })
+        let (identity, tls) = match definition_of(&msp_id, &parts(&identity, &tls)) {
+            Ok(_) => (identity, tls),
+            Err(_) => (identity.without_earlier(), tls.without_earlier()),
+        };
+        let parts = parts(&identity, &tls);
+        let definition = definition_of(&msp_id, &parts)?;
+        Ok(CaPair { msp_id, identity, tls, certificates, beside: Vec::new(), parts, definition })
+    }
+
+    /// The same, with an MSP that trusts the other two CAs of a roll-over as well.
+    ///
+    /// # Errors
+    /// [`IdentityError::Msp`] when the four cannot be in one MSP.
+    pub fn beside(self, [identity, tls]: [Ca; 2]) -> Result<CaPair, IdentityError> {
+        rollover::check_overlap(self.identity.chain(), identity.chain())
+            .map_err(|source| IdentityError::Msp { msp_id: self.msp_id.clone(), source })?;
+        let parts = rollover::overlapping(self.parts.clone(), parts(&identity, &tls));
+        CaPair { beside: vec![identity, tls], ..self }.with(parts)
+    }
+
+    /// The same with [revocation lists](pki::revocation_lists).
+    ///
+    /// # Errors
+    /// [`IdentityError::Msp`] when a CA cannot revoke.
+    pub fn revoking(
+        self,
+        known: &[Crl],
+        serials: &[String],
+        now: Timestamp,
+    ) -> Result<CaPair, IdentityError> {
+        let cas = [&self.identity, &self.tls].into_iter().chain(&self.beside).map(Ca::chain);
+        let revocation_lists = pki::revocation_lists(cas, known, serials, now)
+            .map_err(|source| IdentityError::Msp { msp_id: self.msp_id.clone(), source })?;
+        let parts = FolderParts { revocation_lists, ..self.parts.clone() };
+        self.with(parts)
+    }
+
+    fn with(self, parts: FolderParts) -> Result<CaPair, IdentityError> {
+        Ok(CaPair { definition: definition_of(&self.msp_id, &parts)?, parts, ..self })
+    }
+
+    /// The certificates and lists of the MSP.
+    pub fn parts(&self) -> &FolderParts {
+        &self.parts
     }
 
     /// The MSP's id.
@@ -79,13 +119,14 @@ impl CaPair {
 
     /// The parts of a group's MSP by key, each list in one text; what is empty is absent.
     pub(super) fn public_parts(&self) -> BTreeMap<&'static str, String> {
-        let parts = parts(&self.identity, &self.tls);
+        let parts = &self.parts;
         let text = |list: &[Certificate]| list.iter().map(Certificate::pem).collect::<String>();
         let all = [
             (key::CA_CERTS, text(&parts.roots)),
             (key::INTERMEDIATE_CERTS, text(&parts.intermediates)),
             (key::TLS_CA_CERTS, text(&parts.tls_roots)),
             (key::TLS_INTERMEDIATE_CERTS, text(&parts.tls_intermediates)),
+            (key::CRLS, parts.revocation_lists.iter().map(Crl::pem).collect()),
             (key::CONFIG, parts.config_text().unwrap_or_default()),
         ];
         all.into_iter().filter(|(_, value)| !value.is_empty()).collect()
@@ -93,12 +134,8 @@ impl CaPair {
 }
 
 /// The MSP of the two, as nodes accept it.
-fn definition_of(
-    msp_id: &MspId,
-    identity: &Ca,
-    tls: &Ca,
-) -> Result<FabricMspConfig, IdentityError> {
-    pki::define_msp(msp_id, &parts(identity, tls))
+fn definition_of(msp_id: &MspId, parts: &FolderParts) -> Result<FabricMspConfig, IdentityError> {
+    pki::define_msp(msp_id, parts)
         .map_err(|source| IdentityError::Msp { msp_id: msp_id.clone(), source })
 }
 

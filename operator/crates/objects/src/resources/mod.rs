@@ -17,11 +17,15 @@
 //! | [`network_policy`] | who may reach a group's nodes |
 //! | [`route`] | TLSRoutes that lead from a Gateway to a group's nodes |
 //! | [`chaincode`] | Deployment, Service and NetworkPolicy of a contract's program |
+//! | [`ca_server`] | all objects of a group's CA server |
+//! | [`certificate_request`] | what asks cert-manager to sign a CA |
 //! | [`genesis`] | genesis block of a channel (ConfigMap) |
 //!
 //! [`security`] holds the security contexts of all pods, and [`restricted`] checks pods against
 //! the Pod Security Standard of that name.
 
+pub mod ca_server;
+pub mod certificate_request;
 pub mod chaincode;
 pub mod genesis;
 pub mod group;

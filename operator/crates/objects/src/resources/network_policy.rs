@@ -83,7 +83,7 @@ fn peer_rules(network: &str) -> Vec<NetworkPolicyIngressRule> {
 }
 
 /// Pods that may read metrics and health.
-fn operations() -> Vec<NetworkPolicyPeer> {
+pub(super) fn operations() -> Vec<NetworkPolicyPeer> {
     let scraped = namespaces(selector(one(label::SCRAPE, "true")));
     let prometheus = anywhere(selector(one(label::NAME, PROMETHEUS)));
     vec![operator(), scraped, prometheus]
@@ -119,7 +119,7 @@ pub(super) fn allow(port: u16, from: Vec<NetworkPolicyPeer>) -> NetworkPolicyIng
 }
 
 /// Opens a port to everyone, callers outside of the cluster included.
-fn open(port: u16) -> NetworkPolicyIngressRule {
+pub(super) fn open(port: u16) -> NetworkPolicyIngressRule {
     NetworkPolicyIngressRule {
         from: None,
         ports: Some(vec![NetworkPolicyPort {

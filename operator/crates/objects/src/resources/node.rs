@@ -9,7 +9,8 @@ use k8s_openapi::api::core::v1::{
     VolumeResourceRequirements,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
+use weft_api::StorageSpec;
 use weft_model::node_settings::NodeSettingsError;
 
 use super::group::annotations;
@@ -72,10 +73,14 @@ pub fn access(node: &Node, owner: &OwnerReference) -> Option<Service> {
 /// The claim of the node's volume. It has no owner: the deletion policy decides whether it is
 /// deleted with its network or organization; by default it stays.
 pub fn volume(node: &Node) -> PersistentVolumeClaim {
-    let storage = node.spec.storage.clone().unwrap_or_default();
+    let metadata = meta(&node.name, &node.namespace, labels::for_node(node), None);
+    claim(metadata, node.spec.storage.clone().unwrap_or_default())
+}
+
+pub(super) fn claim(metadata: ObjectMeta, storage: StorageSpec) -> PersistentVolumeClaim {
     let size = storage.size.unwrap_or_else(|| DEFAULT_STORAGE.to_owned());
     PersistentVolumeClaim {
-        metadata: meta(&node.name, &node.namespace, labels::for_node(node), None),
+        metadata,
         spec: Some(PersistentVolumeClaimSpec {
             access_modes: Some(vec!["ReadWriteOnce".to_owned()]),
             resources: Some(VolumeResourceRequirements {

@@ -14,19 +14,20 @@ use weft_model::NodeKind;
 
 use super::ports::{port_name, port_numbers};
 use super::{ResourceError, TCP, labels, options, security, selector};
-use crate::names::{annotation, key, path};
+use crate::names::{Group, annotation, key, path};
 use crate::topology::Node;
 
 const CONTAINER: &str = "node";
 const SETTINGS: &str = "settings";
 const IDENTITY: &str = "identity";
+const ORDERING: &str = "ordering";
 const DATA: &str = "data";
 /// Seconds that a node has to stop: it answers pending calls and closes its stores.
 const TERMINATION_SECONDS: i64 = 30;
 /// Where the kubelet takes the last words of a container that failed from: the end of its log.
 pub(super) const LAST_WORDS: &str = "FallbackToLogsOnError";
 /// Read access for owner and group alone: the files hold keys.
-const KEY_MODE: i32 = 0o440;
+pub(super) const KEY_MODE: i32 = 0o440;
 
 /// How a node runs now, besides what its spec says.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,6 +45,8 @@ pub struct RunOptions {
     /// Whether its identity Secret holds intermediates of TLS certificates
     /// ([`key::TLS_INTERMEDIATE_CERTS`]).
     pub tls_intermediates: bool,
+    /// Whether its identity Secret holds revocation lists ([`key::CRLS`]).
+    pub revocation_lists: bool,
     /// Value of [`annotation::RESTARTED_AT`]: a new one restarts the node.
     pub restarted_at: Option<String>,
 }
@@ -77,15 +80,81 @@ pub(super) fn template(
 }
 
 fn spec(node: &Node, options: &RunOptions) -> PodSpec {
-    PodSpec {
-        affinity: Some(apart(node)),
-        automount_service_account_token: Some(false),
-        containers: vec![container(node, options)],
-        enable_service_links: Some(false),
-        security_context: Some(security::pod()),
-        termination_grace_period_seconds: Some(TERMINATION_SECONDS),
-        volumes: Some(volumes(node, options)),
-        ..PodSpec::default()
+    let secret = SecretVolumeSource {
+        default_mode: Some(KEY_MODE),
+        items: Some(identity(options)),
+        secret_name: Some(node.identity()),
+        ..SecretVolumeSource::default()
+    };
+    let ordering =
+        (ORDERING, path::ORDERING, config_map(Group::Ordering(node.network.clone()).msp()));
+    let program = Program {
+        name: &node.name,
+        command: node.kind.word(),
+        image: node.spec.image.as_ref().unwrap_or(&options.image),
+        ports: &port_numbers(node.kind),
+        resources: resources(node),
+        identity: Volume { secret: Some(secret), ..Volume::default() },
+        more: (node.kind == NodeKind::Peer).then_some(ordering),
+    };
+    PodSpec { affinity: Some(apart(node)), ..program.pod() }
+}
+
+/// What differs between the pods that run `weft-node`.
+pub(super) struct Program<'a> {
+    /// Of its settings and its volume claim.
+    pub name: &'a str,
+    pub command: &'a str,
+    pub image: &'a str,
+    pub ports: &'a [(&'a str, u16)],
+    pub resources: ResourceRequirements,
+    /// Its keys, at [`path::IDENTITY`].
+    pub identity: Volume,
+    /// Name, path and source of another volume.
+    pub more: Option<(&'a str, &'a str, Volume)>,
+}
+
+impl Program<'_> {
+    pub(super) fn pod(self) -> PodSpec {
+        let claim =
+            PersistentVolumeClaimVolumeSource { claim_name: self.name.to_owned(), read_only: None };
+        let volumes = [
+            (SETTINGS, path::SETTINGS, config_map(self.name.to_owned())),
+            (IDENTITY, path::IDENTITY, self.identity),
+            (
+                DATA,
+                path::DATA,
+                Volume { persistent_volume_claim: Some(claim), ..Volume::default() },
+            ),
+        ];
+        let (volumes, mounts) = volumes.into_iter().chain(self.more).map(mounted).unzip();
+        let settings = format!("{}/{}", path::SETTINGS, key::SETTINGS);
+        let container = Container {
+            name: CONTAINER.to_owned(),
+            image: Some(self.image.to_owned()),
+            image_pull_policy: Some("IfNotPresent".to_owned()),
+            args: Some(vec![self.command.to_owned(), "--config".to_owned(), settings]),
+            ports: Some(
+                self.ports.iter().map(|(name, port)| container_port(name, *port)).collect(),
+            ),
+            resources: Some(self.resources),
+            security_context: Some(security::container()),
+            startup_probe: Some(startup()),
+            readiness_probe: Some(readiness()),
+            liveness_probe: Some(liveness()),
+            termination_message_policy: Some(LAST_WORDS.to_owned()),
+            volume_mounts: Some(mounts),
+            ..Container::default()
+        };
+        PodSpec {
+            automount_service_account_token: Some(false),
+            containers: vec![container],
+            enable_service_links: Some(false),
+            security_context: Some(security::pod()),
+            termination_grace_period_seconds: Some(TERMINATION_SECONDS),
+            volumes: Some(volumes),
+            ..PodSpec::default()
+        }
     }
 }
 
@@ -110,30 +179,6 @@ fn apart(node: &Node) -> Affinity {
     }
 }
 
-fn container(node: &Node, options: &RunOptions) -> Container {
-    let image = node.spec.image.as_ref().unwrap_or(&options.image);
-    let settings = format!("{}/{}", path::SETTINGS, key::SETTINGS);
-    Container {
-        name: CONTAINER.to_owned(),
-        image: Some(image.clone()),
-        image_pull_policy: Some("IfNotPresent".to_owned()),
-        args: Some(vec![node.kind.word().to_owned(), "--config".to_owned(), settings]),
-        ports: Some(container_ports(node.kind)),
-        resources: Some(resources(node)),
-        security_context: Some(security::container()),
-        startup_probe: Some(startup()),
-        readiness_probe: Some(readiness()),
-        liveness_probe: Some(liveness()),
-        termination_message_policy: Some(LAST_WORDS.to_owned()),
-        volume_mounts: Some(mounts()),
-        ..Container::default()
-    }
-}
-
-fn container_ports(kind: NodeKind) -> Vec<ContainerPort> {
-    port_numbers(kind).into_iter().map(|(name, port)| container_port(name, port)).collect()
-}
-
 /// A container's port of that name.
 pub(super) fn container_port(name: &str, port: u16) -> ContainerPort {
     ContainerPort {
@@ -149,11 +194,16 @@ fn resources(node: &Node) -> ResourceRequirements {
         NodeKind::Orderer => "512Mi",
         NodeKind::Peer => "1Gi",
     };
-    node.spec.resources.clone().unwrap_or_else(|| ResourceRequirements {
+    node.spec.resources.clone().unwrap_or_else(|| limited_to(memory))
+}
+
+/// Small requests, and a limit of memory.
+pub(super) fn limited_to(memory: &str) -> ResourceRequirements {
+    ResourceRequirements {
         requests: Some(quantities([("cpu", "50m"), ("memory", "64Mi")])),
         limits: Some(quantities([("memory", memory)])),
         ..ResourceRequirements::default()
-    })
+    }
 }
 
 /// Amounts by name.
@@ -205,56 +255,27 @@ fn healthy() -> Probe {
     }
 }
 
-fn mounts() -> Vec<VolumeMount> {
-    let mount = |name: &str, path: &str, read_only: Option<bool>| VolumeMount {
-        name: name.to_owned(),
-        mount_path: path.to_owned(),
-        read_only,
-        ..VolumeMount::default()
-    };
-    vec![
-        mount(SETTINGS, path::SETTINGS, Some(true)),
-        mount(IDENTITY, path::IDENTITY, Some(true)),
-        mount(DATA, path::DATA, None),
-    ]
+fn config_map(name: String) -> Volume {
+    let source = ConfigMapVolumeSource { name, ..ConfigMapVolumeSource::default() };
+    Volume { config_map: Some(source), ..Volume::default() }
 }
 
-fn volumes(node: &Node, options: &RunOptions) -> Vec<Volume> {
-    vec![
-        Volume {
-            name: SETTINGS.to_owned(),
-            config_map: Some(ConfigMapVolumeSource {
-                name: node.name.clone(),
-                ..ConfigMapVolumeSource::default()
-            }),
-            ..Volume::default()
-        },
-        Volume {
-            name: IDENTITY.to_owned(),
-            secret: Some(SecretVolumeSource {
-                default_mode: Some(KEY_MODE),
-                items: Some(identity(options)),
-                secret_name: Some(node.identity()),
-                ..SecretVolumeSource::default()
-            }),
-            ..Volume::default()
-        },
-        Volume {
-            name: DATA.to_owned(),
-            persistent_volume_claim: Some(PersistentVolumeClaimVolumeSource {
-                claim_name: node.name.clone(),
-                ..PersistentVolumeClaimVolumeSource::default()
-            }),
-            ..Volume::default()
-        },
-    ]
+fn mounted((name, path, source): (&str, &str, Volume)) -> (Volume, VolumeMount) {
+    let mount = VolumeMount {
+        name: name.to_owned(),
+        mount_path: path.to_owned(),
+        read_only: (name != DATA).then_some(true),
+        ..VolumeMount::default()
+    };
+    (Volume { name: name.to_owned(), ..source }, mount)
 }
 
 /// The identity Secret laid out as the folders that a node reads (Fabric:
 /// `msp/configbuilder.go`). The Secret is mounted as a whole, not by sub-path, because only then
 /// does the kubelet put renewed certificates into the running pod.
 fn identity(options: &RunOptions) -> Vec<KeyToPath> {
-    let intermediates = [
+    let optional = [
+        (options.revocation_lists, key::CRLS, "msp/crls/crl.pem"),
         (options.intermediates, key::INTERMEDIATE_CERTS, "msp/intermediatecerts/ca.pem"),
         (options.tls_intermediates, key::TLS_INTERMEDIATE_CERTS, "msp/tlsintermediatecerts/ca.pem"),
     ];
@@ -268,7 +289,7 @@ fn identity(options: &RunOptions) -> Vec<KeyToPath> {
         (key::TLS_KEY, "tls/server.key"),
         (key::TLS_CA_CERTS, "tls/ca.crt"),
     ];
-    let present = intermediates.into_iter().filter(|(present, ..)| *present);
+    let present = optional.into_iter().filter(|(present, ..)| *present);
     let items = always.into_iter().chain(present.map(|(_, key, path)| (key, path)));
     items
         .map(|(key, path)| KeyToPath {

@@ -1,8 +1,6 @@
 //! Errors of CAs.
 
-use weft_crypto::KeyError;
-use weft_model::pki::{CaFault, IssueError, RootUse};
-use weft_types::MspId;
+use weft_model::pki::{CaFault, IssueError};
 
 /// Why a CA cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -25,7 +23,7 @@ pub enum CaError {
     },
     /// The Secret holds another CA than before.
     #[error(
-        "the CA in Secret {secret} was altered: its fingerprint is {found}, expected {expected}; put the original back, or a renewal of it with the same name and key"
+        "the CA in Secret {secret} was altered: its fingerprint is {found}, expected {expected}; put the original back, or a renewal of it with the same name and key; to move to another CA, roll over"
     )]
     Altered {
         /// Name of the Secret.
@@ -61,26 +59,27 @@ pub enum CaError {
         source: CaFault,
     },
     /// A managed CA cannot be made.
-    #[error("failed to make the {} of {msp_id}", use_.label())]
+    #[error("failed to make the CA {name}")]
     Make {
-        /// The MSP.
-        msp_id: MspId,
-        /// Which of its two.
-        use_: RootUse,
+        /// Its common name.
+        name: String,
         /// What is wrong.
         #[source]
         source: IssueError,
     },
-    /// A made CA's key cannot be written.
-    #[error("failed to write the key of the {} of {msp_id}", use_.label())]
-    WriteKey {
-        /// The MSP.
-        msp_id: MspId,
-        /// Which of its two.
-        use_: RootUse,
-        /// What is wrong.
-        #[source]
-        source: KeyError,
+    /// The CA above has not signed yet.
+    #[error("the CA {secret} waits for its certificate: {why}")]
+    Unsigned {
+        /// Name of the Secret that is to hold it.
+        secret: String,
+        /// Who has to do what.
+        why: String,
+    },
+    /// The record of a roll-over is damaged.
+    #[error("failed to read the roll-over in Secret {secret}: put it back from a backup")]
+    Rollover {
+        /// Name of the Secret.
+        secret: String,
     },
 }
 
@@ -89,7 +88,9 @@ impl CaError {
     pub fn is_waiting(&self) -> bool {
         matches!(
             self,
-            CaError::Missing { .. } | CaError::Unusable { source: CaFault::NotYetValid { .. }, .. }
+            CaError::Missing { .. }
+                | CaError::Unsigned { .. }
+                | CaError::Unusable { source: CaFault::NotYetValid { .. }, .. }
         )
     }
 }

@@ -125,13 +125,16 @@ fn what_is_wrong_with_a_bundle_is_reported() {
     let six: String = (0..6).map(|_| good["cacerts.pem"].as_str()).collect();
     let other = root("other").certificate().pem();
     let broken = "-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n";
-    let cases: [(Data, Check); 14] = [
+    let cases: [(Data, Check); 15] = [
         (without("mspId"), |e| matches!(e, BundleError::NoKey { key: "mspId" })),
         (without("cacerts.pem"), |e| matches!(e, BundleError::NoKey { key: "cacerts.pem" })),
         (without("tlscacerts.pem"), |e| matches!(e, BundleError::NoKey { key: "tlscacerts.pem" })),
         (with("cacerts.pem", ""), |e| matches!(e, BundleError::NoKey { .. })),
         (with("mspId", "no id"), |e| matches!(e, BundleError::MspId(_))),
-        (with("crls.pem", ""), |e| matches!(e, BundleError::Unknown { key } if key == "crls.pem")),
+        (with("more.pem", ""), |e| matches!(e, BundleError::Unknown { key } if key == "more.pem")),
+        (with("crls.pem", &broken.replace("CERTIFICATE", "X509 CRL")), |e| {
+            matches!(e, BundleError::Crl(_))
+        }),
         (with("cacerts.pem", broken), |e| matches!(e, BundleError::Certificate { .. })),
         (with("cacerts.pem", &six), |e| matches!(e, BundleError::TooMany { count: 6, .. })),
         (with("config.yaml", "["), |e| matches!(e, BundleError::Config(_))),

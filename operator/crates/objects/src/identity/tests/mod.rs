@@ -33,6 +33,10 @@ fn msp_id() -> MspId {
     MspId::new("Org1MSP").unwrap()
 }
 
+fn name_of(use_: RootUse) -> Name {
+    weft_model::pki::ca_name(&msp_id(), use_, 0)
+}
+
 fn key() -> PrivateKey {
     PrivateKey::generate().unwrap()
 }
@@ -84,7 +88,7 @@ fn held(data: &SecretData) -> Held<'_> {
 }
 
 fn managed(use_: RootUse, now: Timestamp) -> Ca {
-    Ca::make(&msp_id(), use_, &certificates(), now).unwrap().ca
+    Ca::make(name_of(use_), &certificates(), now).unwrap().ca
 }
 
 fn cas() -> CaPair {

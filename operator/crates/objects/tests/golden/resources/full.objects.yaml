@@ -837,7 +837,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: ae5cd00f35ccde76b43afb3716107db8dc37469706ef9c96f65063992954e482
+    weft.dev/template-hash: 45f045ff9a382896cde655bf2dec5a707c42864e894e6e7f915daa25984a68f1
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: maker
@@ -954,6 +954,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/weft
           name: data
+        - mountPath: /etc/weft/ordering
+          name: ordering
+          readOnly: true
       enableServiceLinks: false
       securityContext:
         fsGroup: 65532
@@ -996,6 +999,9 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: maker-peer-0
+      - configMap:
+          name: trade-orderer-msp
+        name: ordering
   updateStrategy:
     type: RollingUpdate
 ---
@@ -1093,7 +1099,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 78140163e08a1eaddfba379689859af79d273a1b9a48c87f72d171ba3eb3e034
+    weft.dev/template-hash: 22905e5b53abdbd1209168be200857cfc394558348f83ae55ce7ac82b54a38cf
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: buyer
@@ -1213,6 +1219,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/weft
           name: data
+        - mountPath: /etc/weft/ordering
+          name: ordering
+          readOnly: true
       enableServiceLinks: false
       securityContext:
         fsGroup: 65532
@@ -1255,6 +1264,9 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: buyer-peer-0
+      - configMap:
+          name: trade-orderer-msp
+        name: ordering
   updateStrategy:
     type: RollingUpdate
 ---

@@ -667,7 +667,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 1a2268cc1fd918da97e9bac5b2a3904f9c0c804d7ee0ea72c3eb54a348d6cd90
+    weft.dev/template-hash: d40a760d8b0a51597aad9da6fa73622302f5968b5b98796df74139261fb84dc9
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: org1
@@ -786,6 +786,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/weft
           name: data
+        - mountPath: /etc/weft/ordering
+          name: ordering
+          readOnly: true
       enableServiceLinks: false
       securityContext:
         fsGroup: 65532
@@ -824,6 +827,9 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: org1-peer-0
+      - configMap:
+          name: basic-orderer-msp
+        name: ordering
   updateStrategy:
     type: RollingUpdate
 ---

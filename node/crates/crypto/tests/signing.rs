@@ -131,20 +131,20 @@ fn openssl_and_we_verify_each_others_signatures() {
 #[test]
 fn unusable_keys_are_refused_by_name() {
     let openssl = Openssl::new();
-    openssl.run("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-384 -out p384.pem");
+    openssl.run("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-521 -out p521.pem");
     openssl.run("genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out rsa.pem");
     openssl.run("ecparam -name prime256v1 -genkey -noout -out plain.pem");
     openssl.run("pkcs8 -topk8 -passout pass:x -in plain.pem -out encrypted.pem");
     openssl.run("ec -aes128 -passout pass:x -in plain.pem -out legacy.pem");
-    openssl.run("pkey -in p384.pem -pubout -out p384.pub");
+    openssl.run("pkey -in p521.pem -pubout -out p521.pub");
     openssl.run("pkey -in rsa.pem -pubout -out rsa.pub");
     let private = |name| PrivateKey::from_pkcs8_pem(&openssl.read(name)).unwrap_err();
-    assert!(matches!(private("p384.pem"), KeyError::Private { .. }));
+    assert!(matches!(private("p521.pem"), KeyError::Private { .. }));
     assert!(matches!(private("rsa.pem"), KeyError::Private { .. }));
     assert_eq!(private("encrypted.pem"), KeyError::Encrypted);
     assert_eq!(private("legacy.pem"), KeyError::Encrypted);
     let public = |name| PublicKey::from_spki_pem(&openssl.read(name)).unwrap_err();
-    assert_eq!(public("p384.pub"), KeyError::Algorithm { oid: "1.2.840.10045.2.1".to_owned() });
+    assert_eq!(public("p521.pub"), KeyError::Algorithm { oid: "1.2.840.10045.2.1".to_owned() });
     assert_eq!(public("rsa.pub"), KeyError::Algorithm { oid: "1.2.840.113549.1.1.1".to_owned() });
     let missing = KeyError::Pem(PemError::Missing { label: "PRIVATE KEY" });
     assert_eq!(PrivateKey::from_pkcs8_pem("no key").unwrap_err(), missing);

@@ -1,0 +1,13 @@
+//! The CA server: files, TLS and HTTP around what [`weft_enrolling`] decides.
+
+mod error;
+mod files;
+mod metrics;
+mod service;
+mod tls;
+
+pub use error::StartError;
+pub use files::open;
+pub use service::router;
+pub use tls::SelfIssued;
+pub use weft_enrolling::{Authority, COLUMNS};

@@ -1,0 +1,66 @@
+//! The TLS certificate that a server issues to itself. It exists in memory alone.
+
+use std::time::Duration;
+
+use weft_blocking::blocking;
+use weft_crypto::{
+    Certificate, LeafProfile, LeafUsage, Name, PrivateKey, SubjectAltName, Validity,
+};
+use weft_enrolling::Issuer;
+use weft_rpc::clock::now;
+use weft_rpc::tls::{ReloadingTls, RootSet, TlsIdentity};
+
+use crate::error::StartError;
+
+const RENEWAL: Duration = Duration::from_secs(3600);
+const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
+
+/// A certificate for some hosts, from one of the server's own CAs.
+#[derive(Debug)]
+pub struct SelfIssued {
+    /// The CA.
+    pub issuer: Issuer,
+    /// The hosts.
+    pub hosts: Vec<String>,
+}
+
+impl SelfIssued {
+    /// Issues it, and renews it for as long as the runtime lives.
+    ///
+    /// # Errors
+    /// [`StartError::Tls`].
+    pub fn start(self) -> Result<ReloadingTls, StartError> {
+        let first = self.issue().map_err(StartError::Tls)?;
+        let tls = ReloadingTls::from_parts(Some(first), RootSet::new(), RootSet::new());
+        tokio::spawn(self.renew(tls.clone()));
+        Ok(tls)
+    }
+
+    async fn renew(self, tls: ReloadingTls) {
+        loop {
+            tokio::time::sleep(RENEWAL).await;
+            match blocking(|| self.issue()).await {
+                Ok(identity) => tls.set_identity(identity),
+                Err(error) => tracing::warn!(%error, "kept the TLS certificate in use"),
+            }
+        }
+    }
+
+    fn issue(&self) -> Result<TlsIdentity, Box<dyn std::error::Error + Send + Sync>> {
+        let (ca, key) = (&self.issuer.ca, PrivateKey::generate()?);
+        let profile = LeafProfile {
+            name: Name::common("CA server"),
+            sans: self.hosts.iter().map(|host| SubjectAltName::host(host)).collect(),
+            usage: LeafUsage::Tls,
+            validity: Validity::starting(now(), LIFETIME).within(ca.certificate()),
+            attributes: Vec::new(),
+        };
+        let mut chain = ca.issue(key.public_key(), &profile)?.pem();
+        chain.extend(self.issuer.chain().filter(|one| !one.is_self_signed()).map(Certificate::pem));
+        Ok(TlsIdentity::from_pem(
+            chain.as_bytes(),
+            key.to_pkcs8_pem()?.as_bytes(),
+            "the CA server",
+        )?)
+    }
+}

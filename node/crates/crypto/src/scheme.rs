@@ -1,0 +1,77 @@
+//! Signature algorithms, as X.509 names them.
+
+use std::borrow::Cow;
+
+use aws_lc_rs::digest;
+use x509_parser::x509::AlgorithmIdentifier;
+
+use crate::der;
+
+/// A signature algorithm with its hash. That of ECDSA says nothing about the curve.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Scheme {
+    /// ecdsa-with-SHA256 (RFC 5758, 3.2).
+    EcdsaSha256,
+    /// ecdsa-with-SHA384 (RFC 5758, 3.2).
+    EcdsaSha384,
+    /// Ed25519 (RFC 8410, 3).
+    Ed25519,
+}
+
+impl Scheme {
+    /// All schemes.
+    pub const ALL: [Self; 3] = [Self::EcdsaSha256, Self::EcdsaSha384, Self::Ed25519];
+
+    /// Its name in its RFC.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::EcdsaSha256 => "ecdsa-with-SHA256",
+            Self::EcdsaSha384 => "ecdsa-with-SHA384",
+            Self::Ed25519 => "Ed25519",
+        }
+    }
+
+    /// What the key's primitive takes: the message's hash, or for Ed25519 the message.
+    #[must_use]
+    pub fn input(self, message: &[u8]) -> Cow<'_, [u8]> {
+        let hash = |algorithm| digest::digest(algorithm, message).as_ref().to_vec().into();
+        match self {
+            Self::EcdsaSha256 => hash(&digest::SHA256),
+            Self::EcdsaSha384 => hash(&digest::SHA384),
+            Self::Ed25519 => message.into(),
+        }
+    }
+
+    /// The signature that is sent, from the two halves of equal length that the primitive returns.
+    #[must_use]
+    pub fn encode(self, raw: &[u8]) -> Vec<u8> {
+        let (r, s) = raw.split_at(raw.len() / 2);
+        match self {
+            Self::EcdsaSha256 | Self::EcdsaSha384 => {
+                der::sequence([r, s].map(der::unsigned_integer))
+            }
+            Self::Ed25519 => raw.to_vec(),
+        }
+    }
+
+    /// DER of its AlgorithmIdentifier, which has no parameters.
+    pub(crate) fn identifier(self) -> Vec<u8> {
+        der::sequence([der::oid(self.oid())])
+    }
+
+    /// The scheme of an AlgorithmIdentifier; the dotted identifier of an unknown one.
+    pub(crate) fn of(identifier: &AlgorithmIdentifier<'_>) -> Result<Self, String> {
+        let oid = &identifier.algorithm;
+        let known = Self::ALL.into_iter().find(|scheme| scheme.oid() == oid.as_bytes());
+        known.ok_or_else(|| oid.to_id_string())
+    }
+
+    pub(crate) const fn oid(self) -> &'static [u8] {
+        match self {
+            Self::EcdsaSha256 => &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02],
+            Self::EcdsaSha384 => &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x03],
+            Self::Ed25519 => &[0x2b, 0x65, 0x70],
+        }
+    }
+}

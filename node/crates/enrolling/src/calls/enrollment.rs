@@ -1,0 +1,165 @@
+//! `cainfo`, `enroll` and `reenroll`. A signing request gives the key, and for a node its hosts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use weft_crypto::{
+    CaProfile, Certificate, Csr, LeafProfile, LeafUsage, Name, SubjectAltName, Timestamp, Validity,
+};
+use weft_settings::IssuingPolicy;
+
+use crate::authentication::Call;
+use crate::authority::{Authority, Issuer};
+use crate::error::{Refusal, allow};
+use crate::identity::Identity;
+use crate::registry::Issued;
+use crate::request::number;
+use crate::rights::INTERMEDIATE_CA;
+
+/// The version of Fabric CA whose API this is. Its Java client chooses the form of tokens by it.
+const API_VERSION: &str = "1.5.0";
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Enrollment {
+    certificate_request: String,
+    profile: String,
+    /// In place of those in the signing request.
+    hosts: Vec<String>,
+    /// In place of the attributes that certificates state by default.
+    attr_reqs: Option<Vec<Wanted>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Wanted {
+    name: String,
+    optional: bool,
+}
+
+pub(crate) fn info(authority: &Authority, _: Timestamp) -> Result<Value, Refusal> {
+    Ok(describe(authority, &authority.issuer))
+}
+
+fn describe(authority: &Authority, issuer: &Issuer) -> Value {
+    json!({
+        "CAName": authority.name,
+        "CAChain": STANDARD.encode(issuer.chain().map(Certificate::pem).collect::<String>()),
+        "IssuerPublicKey": "",
+        "IssuerRevocationPublicKey": "",
+        "Version": API_VERSION,
+    })
+}
+
+pub(crate) fn issue(call: &mut Call<'_>) -> Result<Value, Refusal> {
+    let (authority, caller) = (call.authority, call.caller());
+    let asked: Enrollment = call.request.fields()?;
+    let request = Csr::from_pem(&asked.certificate_request)?;
+    request.verify()?;
+    if request.subject_cn() != Some(&caller.id) {
+        return Err(Refusal::CommonName(caller.id.clone()));
+    }
+    check_room(call)?;
+    let issuer = if asked.profile == "tls" { &authority.tls_issuer } else { &authority.issuer };
+    let (policy, key) = (&authority.policy, request.public_key());
+    let validity =
+        |lifetime| issuer.chain().fold(Validity::starting(call.now, lifetime), Validity::within);
+    let leaf = LeafProfile {
+        name: subject(caller),
+        sans: Vec::new(),
+        usage: LeafUsage::Identity,
+        validity: validity(policy.lifetime),
+        attributes: attributes(caller, asked.attr_reqs.as_deref())?,
+    };
+    let certificate = match asked.profile.as_str() {
+        "" => issuer.ca.issue(key, &leaf)?,
+        "tls" => {
+            let sans = hosts(policy, caller, &asked.hosts, &request)?;
+            issuer.ca.issue(key, &LeafProfile { sans, usage: LeafUsage::Tls, ..leaf })?
+        }
+        "ca" => {
+            caller.needs(INTERMEDIATE_CA)?;
+            let validity = validity(policy.ca_lifetime);
+            issuer
+                .ca
+                .issue_ca(key, &CaProfile { name: leaf.name, validity, max_path_len: Some(0) })?
+        }
+        other => {
+            return Err(Refusal::Malformed(format!(
+                "the profile is tls, ca or none, not '{other}'"
+            )));
+        }
+    };
+    let issued = Issued {
+        owner: caller.id.clone(),
+        serial: number(&hex::encode(certificate.serial())),
+        aki: number(&hex::encode(certificate.aki().unwrap_or_default())),
+        pem: certificate.pem(),
+        expires: certificate.not_after().seconds(),
+        revoked: None,
+        reason: None,
+    };
+    call.registry.put_certificate(&issued);
+    Ok(json!({"Cert": STANDARD.encode(issued.pem), "ServerInfo": describe(authority, issuer)}))
+}
+
+/// One member must not fill the disk, nor the lists that revoke others. A registrar could register more.
+fn check_room(call: &Call<'_>) -> Result<(), Refusal> {
+    let (caller, most) = (call.caller(), call.authority.policy.max_certificates);
+    if caller.is_registrar().is_ok() {
+        return Ok(());
+    }
+    let all = call.registry.certificates(Some(&caller.id))?;
+    allow(all.iter().filter(|one| call.now.seconds() <= one.expires).count() < most, || {
+        format!("'{}' has {most} certificates (policy.maxCertificates)", caller.id)
+    })
+}
+
+fn subject(identity: &Identity) -> Name {
+    let units = [identity.kind.as_str()].into_iter().chain(identity.affiliation.parts());
+    Name { units: units.map(str::to_owned).collect(), ..Name::common(&identity.id) }
+}
+
+/// The value of the extension that contracts read (fabric-ca: `lib/attrmgr`).
+fn attributes(identity: &Identity, wanted: Option<&[Wanted]>) -> Result<Vec<u8>, Refusal> {
+    let mut all = identity.all_attributes();
+    all.retain(|one| {
+        wanted.map_or(one.ecert, |wanted| wanted.iter().any(|it| it.name == one.name))
+    });
+    let stated: BTreeMap<_, _> = all.into_iter().map(|one| (one.name, one.value)).collect();
+    match wanted.into_iter().flatten().find(|one| !one.optional && !stated.contains_key(&one.name))
+    {
+        Some(missing) => Err(Refusal::NotFound("attribute", missing.name.clone())),
+        None => Ok(json!({ "attrs": stated }).to_string().into()),
+    }
+}
+
+/// Clients ask for their machine's name unbidden, so those who may have no hosts are not refused. Nobody
+/// gets a URI: that is how a contract proves its package.
+fn hosts(
+    policy: &IssuingPolicy,
+    identity: &Identity,
+    named: &[String],
+    request: &Csr,
+) -> Result<Vec<SubjectAltName>, Refusal> {
+    let mut hosts: BTreeSet<_> = match named {
+        _ if !policy.host_types.contains(&identity.kind) => return Ok(Vec::new()),
+        [] => request.sans().iter().cloned().collect(),
+        named => named.iter().map(|host| SubjectAltName::host(host)).collect(),
+    };
+    hosts.retain(|name| matches!(name, SubjectAltName::Dns(_) | SubjectAltName::Ip(_)));
+    for host in hosts.iter().map(ToString::to_string) {
+        let fits = |pattern: &String| match pattern.strip_prefix('*') {
+            Some(ending) => host.ends_with(ending),
+            None => host == *pattern,
+        };
+        let is_plain = host.bytes().all(|c| c.is_ascii_alphanumeric() || b"*.-_:".contains(&c));
+        allow(is_plain && policy.hosts.iter().any(fits), || {
+            format!("this CA does not certify the host '{host}'")
+        })?;
+    }
+    Ok(hosts.into_iter().collect())
+}

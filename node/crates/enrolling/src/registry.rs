@@ -1,0 +1,205 @@
+//! A CA's identities, affiliations and certificates in a key-value store. A name is only ever a key:
+//! there is no query that it could become part of.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use parking_lot::{Mutex, MutexGuard};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use weft_ledger::kv::{Batch, Column, Direction, Durability, KeyRange, Kv, KvError, Record, Value};
+
+use crate::affiliation::Affiliation;
+use crate::error::Refusal;
+use crate::identity::Identity;
+
+type Table<'a, T> = Column<&'a str, Json<T>>;
+
+const META: Column = Column::new("meta");
+/// The version of the forms below, written with the first registrar.
+const FORMAT: Record<u64> = Record::new(META, "format");
+const VERSION: u64 = 1;
+/// By enrollment id.
+const IDENTITIES: Table<Identity> = Column::new("identities");
+/// By name.
+const AFFILIATIONS: Table<Affiliation> = Column::new("affiliations");
+/// By enrollment id, a zero byte, which no id has, and serial number.
+const CERTIFICATES: Table<Issued> = Column::new("certificates");
+/// The enrollment id, by serial number.
+const OWNERS: Table<String> = Column::new("owners");
+/// The revoked certificates once more, by serial number.
+const REVOKED: Table<Issued> = Column::new("revoked");
+
+/// The columns of a registry's store.
+pub const COLUMNS: &[Column] =
+    &[META, IDENTITIES.raw(), AFFILIATIONS.raw(), CERTIFICATES.raw(), OWNERS.raw(), REVOKED.raw()];
+
+struct Json<T>(T);
+
+impl<T: Serialize + DeserializeOwned> Value for Json<T> {
+    fn to_stored(&self) -> Bytes {
+        // Text, numbers and lists always have a JSON form.
+        serde_json::to_vec(&self.0).unwrap_or_default().into()
+    }
+
+    fn from_stored(stored: Bytes) -> Result<Self, &'static str> {
+        serde_json::from_slice(&stored).map(Self).map_err(|_| "JSON")
+    }
+}
+
+/// A certificate that the CA issued. Times are seconds since 1970.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Issued {
+    pub owner: String,
+    pub serial: String,
+    pub aki: String,
+    pub pem: String,
+    pub expires: i64,
+    pub revoked: Option<i64>,
+    /// RFC 5280, 5.3.1.
+    pub reason: Option<u8>,
+}
+
+/// The store of one CA.
+pub(crate) struct Registry(Mutex<Arc<dyn Kv>>);
+
+impl Registry {
+    pub(crate) fn new(store: Arc<dyn Kv>) -> Self {
+        Self(Mutex::new(store))
+    }
+
+    /// Waits until no other transaction is open.
+    pub(crate) fn begin(&self) -> Transaction<'_> {
+        Transaction { store: self.0.lock(), batch: Batch::new(), changes: Vec::new() }
+    }
+}
+
+/// Reads the registry as it was at the beginning, and collects changes. Dropping it discards them.
+pub(crate) struct Transaction<'a> {
+    store: MutexGuard<'a, Arc<dyn Kv>>,
+    batch: Batch,
+    changes: Vec<String>,
+}
+
+impl Transaction<'_> {
+    /// Returns when the changes are on disk, with each in words.
+    pub(crate) fn commit(self) -> Result<Vec<String>, KvError> {
+        if !self.batch.is_empty() {
+            self.store.write(self.batch, Durability::Synced)?;
+        }
+        Ok(self.changes)
+    }
+
+    fn get<'k, T: Serialize + DeserializeOwned>(
+        &self,
+        table: Table<'k, T>,
+        key: &'k str,
+    ) -> Result<Option<T>, KvError> {
+        Ok(table.get(&**self.store, key)?.map(|Json(value)| value))
+    }
+
+    fn scan<T: Serialize + DeserializeOwned>(
+        &self,
+        table: Table<T>,
+        range: KeyRange,
+    ) -> Result<Vec<T>, KvError> {
+        let found = table.scan(&**self.store, &range, Direction::Forward, usize::MAX)?;
+        Ok(found.into_iter().map(|(_, Json(value))| value).collect())
+    }
+
+    pub(crate) fn is_new(&self) -> Result<bool, KvError> {
+        match FORMAT.get(&**self.store)? {
+            None => Ok(true),
+            Some(VERSION) => Ok(false),
+            Some(other) => {
+                Err(KvError::Corrupt { what: format!("format {other} is of a later version") })
+            }
+        }
+    }
+
+    pub(crate) fn mark_format(&mut self) {
+        self.batch.put_record(FORMAT, VERSION);
+    }
+
+    pub(crate) fn find_identity(&self, id: &str) -> Result<Option<Identity>, KvError> {
+        self.get(IDENTITIES, id)
+    }
+
+    pub(crate) fn identity(&self, id: &str) -> Result<Identity, Refusal> {
+        self.find_identity(id)?.ok_or_else(|| Refusal::NotFound("identity", id.to_owned()))
+    }
+
+    pub(crate) fn identities(&self, within: &Affiliation) -> Result<Vec<Identity>, KvError> {
+        let mut all = self.scan(IDENTITIES, KeyRange::all())?;
+        all.retain(|one| within.contains(&one.affiliation));
+        Ok(all)
+    }
+
+    /// `done` is a verb for the audit log.
+    pub(crate) fn put_identity(&mut self, identity: &Identity, done: &str) {
+        self.changes.push(format!("{done} {} {}", identity.kind, identity.id));
+        self.batch.put(IDENTITIES, &*identity.id, Json(identity.clone()));
+    }
+
+    pub(crate) fn delete_identity(&mut self, id: &str) {
+        self.changes.push(format!("removed {id}"));
+        self.batch.delete(IDENTITIES, id);
+    }
+
+    pub(crate) fn has_affiliation(&self, name: &Affiliation) -> Result<bool, KvError> {
+        Ok(name.parent().is_none() || self.get(AFFILIATIONS, name.as_str())?.is_some())
+    }
+
+    pub(crate) fn check_affiliation(&self, name: &Affiliation) -> Result<(), Refusal> {
+        let missing = || Refusal::NotFound("affiliation", name.to_string());
+        self.has_affiliation(name)?.then_some(()).ok_or_else(missing)
+    }
+
+    pub(crate) fn affiliations(&self, within: &Affiliation) -> Result<Vec<Affiliation>, KvError> {
+        let mut all = self.scan(AFFILIATIONS, KeyRange::all())?;
+        all.retain(|one| within.contains(one));
+        Ok(all)
+    }
+
+    /// With those above it.
+    pub(crate) fn put_affiliation(&mut self, name: &Affiliation) {
+        self.changes.push(format!("added affiliation {name}"));
+        let path = std::iter::successors(Some(name.clone()), Affiliation::parent);
+        for one in path.filter(|one| one.parent().is_some()) {
+            self.batch.put(AFFILIATIONS, one.as_str(), Json(one.clone()));
+        }
+    }
+
+    pub(crate) fn delete_affiliation(&mut self, name: &Affiliation) {
+        self.changes.push(format!("removed affiliation {name}"));
+        self.batch.delete(AFFILIATIONS, name.as_str());
+    }
+
+    pub(crate) fn certificate(&self, serial: &str) -> Result<Option<Issued>, KvError> {
+        let Some(owner) = self.get(OWNERS, serial)? else { return Ok(None) };
+        self.get(CERTIFICATES, &format!("{owner}\0{serial}"))
+    }
+
+    /// Those of one owner, or all.
+    pub(crate) fn certificates(&self, owner: Option<&str>) -> Result<Vec<Issued>, KvError> {
+        self.scan(
+            CERTIFICATES,
+            owner.map_or_else(KeyRange::all, |id| KeyRange::prefix(format!("{id}\0"))),
+        )
+    }
+
+    pub(crate) fn revoked(&self) -> Result<Vec<Issued>, KvError> {
+        self.scan(REVOKED, KeyRange::all())
+    }
+
+    pub(crate) fn put_certificate(&mut self, issued: &Issued) {
+        let Issued { owner, serial, revoked, .. } = issued;
+        let done = if revoked.is_some() { "revoked" } else { "issued" };
+        self.changes.push(format!("{done} certificate {serial} of {owner}"));
+        self.batch.put(CERTIFICATES, &*format!("{owner}\0{serial}"), Json(issued.clone()));
+        self.batch.put(OWNERS, &**serial, Json(owner.clone()));
+        if revoked.is_some() {
+            self.batch.put(REVOKED, &**serial, Json(issued.clone()));
+        }
+    }
+}

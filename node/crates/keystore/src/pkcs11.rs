@@ -1,0 +1,141 @@
+//! Keys in a PKCS#11 token, named by RFC 7512.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use cryptoki::context::{CInitializeArgs, CInitializeFlags, Pkcs11};
+use cryptoki::error::{Error, RvError};
+use cryptoki::mechanism::Mechanism;
+use cryptoki::mechanism::eddsa::{EddsaParams, EddsaSignatureScheme};
+use cryptoki::object::{Attribute, AttributeType, ObjectClass, ObjectHandle};
+use cryptoki::session::{Session, UserType};
+use parking_lot::Mutex;
+use weft_crypto::{Digest, KeyAlgorithm, PrivateKey, PublicKey, Scheme, SignError, Signer, Suite};
+
+use crate::error::KeystoreError;
+use crate::uri::{Uri, read_secret};
+
+/// A process initializes each module once.
+static MODULES: Mutex<BTreeMap<PathBuf, Pkcs11>> = Mutex::new(BTreeMap::new());
+/// Hashes of the PINs that tokens refused. A token locks itself after a few attempts.
+static REFUSED: Mutex<BTreeSet<Digest>> = Mutex::new(BTreeSet::new());
+
+struct TokenKey {
+    module: Pkcs11,
+    token: String,
+    /// Label, id or both; the private and the public key have the same.
+    name: Vec<Attribute>,
+    pin: PathBuf,
+    /// A session signs one message at a time: there are as many as were ever needed at once.
+    idle: Mutex<Vec<(Session, ObjectHandle)>>,
+}
+
+pub(crate) fn open(mut uri: Uri<'_>) -> Result<PrivateKey, KeystoreError> {
+    let name =
+        [uri.optional("object").map(Attribute::Label), uri.optional("id").map(Attribute::Id)];
+    let name = name.into_iter().flatten().collect();
+    let (token, pin, path) =
+        (uri.text("token")?, uri.path("pin-source")?, uri.path("module-path")?);
+    uri.optional("type");
+    uri.finish()?;
+    let key = TokenKey { module: module(&path)?, token, name, pin, idle: Mutex::default() };
+    let (session, private) = key.connect()?;
+    let public = key.public_key(&session)?;
+    key.idle.lock().push((session, private));
+    Ok(PrivateKey::held_by(key, public))
+}
+
+fn module(path: &Path) -> Result<Pkcs11, Error> {
+    let mut modules = MODULES.lock();
+    if let Some(module) = modules.get(path) {
+        return Ok(module.clone());
+    }
+    let module = Pkcs11::new(path)?;
+    modules.insert(path.to_owned(), module.clone());
+    Ok(module)
+}
+
+impl TokenKey {
+    /// A new session. The token may be in another slot than before, and have another PIN.
+    fn connect(&self) -> Result<(Session, ObjectHandle), KeystoreError> {
+        let mut refused = REFUSED.lock();
+        match self.module.initialize(CInitializeArgs::new(CInitializeFlags::OS_LOCKING_OK)) {
+            Ok(()) | Err(Error::Pkcs11(RvError::CryptokiAlreadyInitialized, _)) => {}
+            Err(error) => return Err(error.into()),
+        }
+        let has_it = |slot: &_| {
+            self.module.get_token_info(*slot).is_ok_and(|token| token.label() == self.token)
+        };
+        let slot = self.module.get_slots_with_token()?.into_iter().find(has_it);
+        let missing = || KeystoreError::Token(format!("there is no token {:?}", self.token));
+        let session = self.module.open_ro_session(slot.ok_or_else(missing)?)?;
+
+        let pin = read_secret(&self.pin)?;
+        let pin = pin.trim_end_matches(['\r', '\n']);
+        let attempt = Suite::default().hash_parts([&self.token, "\0", pin]);
+        if refused.contains(&attempt) {
+            return Err(KeystoreError::Pin(self.pin.clone()));
+        }
+        match session.login(UserType::User, Some(&pin.into())) {
+            Ok(()) | Err(Error::Pkcs11(RvError::UserAlreadyLoggedIn, _)) => {}
+            Err(Error::Pkcs11(RvError::PinIncorrect, _)) => {
+                refused.insert(attempt);
+                return Err(KeystoreError::Pin(self.pin.clone()));
+            }
+            Err(error) => return Err(error.into()),
+        }
+        let key = self.find(&session, ObjectClass::PRIVATE_KEY)?;
+        Ok((session, key))
+    }
+
+    fn find(&self, session: &Session, class: ObjectClass) -> Result<ObjectHandle, KeystoreError> {
+        match session.find_objects(&[&self.name[..], &[Attribute::Class(class)]].concat())?[..] {
+            [only] => Ok(only),
+            ref found => {
+                let (token, count) = (&self.token, found.len());
+                Err(KeystoreError::Token(format!(
+                    "{count} objects {class} in {token:?} match the URI, not one"
+                )))
+            }
+        }
+    }
+
+    fn public_key(&self, session: &Session) -> Result<PublicKey, KeystoreError> {
+        let handle = self.find(session, ObjectClass::PUBLIC_KEY)?;
+        let point = match session.get_attributes(handle, &[AttributeType::EcPoint])?.pop() {
+            Some(Attribute::EcPoint(point)) => point,
+            _ => Vec::new(),
+        };
+        // The standard wraps the point in an OCTET STRING, and some tokens do not.
+        let read = |bits| {
+            KeyAlgorithm::ALL.into_iter().find_map(|kind| PublicKey::from_bits(kind, bits).ok())
+        };
+        let key = point.get(2..).and_then(read).or_else(|| read(&point));
+        key.ok_or_else(|| {
+            KeystoreError::Token("the key is not one of P-256, P-384 or Ed25519".to_owned())
+        })
+    }
+}
+
+impl Signer for TokenKey {
+    fn sign(&self, scheme: Scheme, message: &[u8]) -> Result<Vec<u8>, SignError> {
+        let mechanism = match scheme {
+            Scheme::EcdsaSha256 | Scheme::EcdsaSha384 => Mechanism::Ecdsa,
+            Scheme::Ed25519 => Mechanism::Eddsa(EddsaParams::new(EddsaSignatureScheme::Pure)),
+        };
+        let input = scheme.input(message);
+        let sign = |(session, key): (Session, ObjectHandle)| {
+            let raw = session.sign(&mechanism, key, &input)?;
+            self.idle.lock().push((session, key));
+            Ok::<_, KeystoreError>(scheme.encode(&raw))
+        };
+        let idle = self.idle.lock().pop();
+        match idle.map(sign) {
+            Some(Ok(signature)) => return Ok(signature),
+            // A token that was restarted or unplugged has ended all sessions.
+            Some(Err(_)) => self.idle.lock().clear(),
+            None => {}
+        }
+        Ok(sign(self.connect()?)?)
+    }
+}

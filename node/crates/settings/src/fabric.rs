@@ -1,0 +1,377 @@
+//! Settings in Fabric's words: `orderer.yaml` with `ORDERER_*`, and `core.yaml` with `CORE_*`.
+//!
+//! Both are brought to the names of the variables first, as Fabric matches keys whatever their case.
+//! Those with a meaning here become overrides of Weft's settings; the others are reported.
+
+use std::collections::BTreeMap;
+
+use serde_yaml::Value;
+
+use crate::{
+    KnownPeer, OrdererSettings, PeerSettings, Problem, Settings, SettingsError, override_names,
+};
+
+/// Settings that Fabric has a file for.
+pub trait FromFabric: Settings {
+    /// The file, in the folder `FABRIC_CFG_PATH`.
+    const FILE: &str;
+    /// The first word of the variables.
+    const PREFIX: &str;
+
+    /// Takes the values that have a meaning here.
+    fn take(values: &mut Values);
+}
+
+/// Reads Fabric's file, which may be empty, then its variables, then Weft's. Also returns the names of
+/// those of Fabric's settings that are without effect.
+///
+/// # Errors
+/// [`SettingsError`] names the setting at fault.
+pub fn load<T: FromFabric>(
+    yaml: &str,
+    env: &[(String, String)],
+) -> Result<(T, Vec<String>), SettingsError> {
+    let whole = |source| SettingsError::Yaml { path: T::FILE.to_owned(), source };
+    let mut document: Value = serde_yaml::from_str(yaml).map_err(whole)?;
+    document.apply_merge().map_err(whole)?;
+    let mut values = Values::default();
+    flatten(T::PREFIX.to_owned(), &document, &mut values.left);
+    let is_fabrics = |name: &str| {
+        name.split('_').next() == Some(T::PREFIX) || name.starts_with("FABRIC_LOGGING_")
+    };
+    values.left.extend(env.iter().filter(|(name, _)| is_fabrics(name)).cloned());
+    values.left.retain(|_, value| !value.is_empty());
+
+    T::take(&mut values);
+    values.take_shared(T::PREFIX);
+    if !values.problems.is_empty() {
+        return Err(SettingsError::Invalid(values.problems));
+    }
+    let names = override_names::<T>().into_iter();
+    let overrides =
+        names.filter_map(|(name, path)| Some((name, values.taken.get(path.as_str())?.1.clone())));
+    let known = (!values.known_peers.is_empty()).then_some(("knownPeers", &values.known_peers));
+    let yaml = serde_yaml::to_string(&BTreeMap::from_iter(known)).map_err(whole)?;
+    match T::load(&yaml, overrides.chain(env.iter().cloned())) {
+        Ok(settings) => Ok((settings, values.left.into_keys().collect())),
+        Err(error) => Err(values.in_fabrics_words(error)),
+    }
+}
+
+fn flatten(name: String, value: &Value, found: &mut BTreeMap<String, String>) {
+    let Value::Mapping(fields) = value else {
+        found.insert(name, text(value));
+        return;
+    };
+    for (key, value) in fields {
+        flatten(format!("{name}_{}", text(key).to_uppercase()), value, found);
+    }
+}
+
+fn text(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        Value::Sequence(items) => items.iter().map(text).collect::<Vec<_>>().join(","),
+        other => serde_yaml::to_string(other).unwrap_or_default().trim().to_owned(),
+    }
+}
+
+/// Fabric's settings on their way to Weft's.
+#[derive(Default)]
+pub struct Values {
+    /// By the name of the variable.
+    left: BTreeMap<String, String>,
+    /// By the path of Weft's setting: Fabric's name, and the value.
+    taken: BTreeMap<&'static str, (String, String)>,
+    /// Fabric's name of the settings that it did not set.
+    absent: BTreeMap<&'static str, String>,
+    /// A setting that no variable of Weft stands for.
+    known_peers: Vec<KnownPeer>,
+    problems: Vec<Problem>,
+}
+
+impl Values {
+    fn map(&mut self, name: &str, path: &'static str, meaning: impl FnOnce(String) -> String) {
+        match self.left.remove(name) {
+            Some(value) => self.set(name, path, meaning(value)),
+            None => drop(self.absent.insert(path, name.to_owned())),
+        }
+    }
+
+    fn set(&mut self, name: &str, path: &'static str, value: String) {
+        self.taken.insert(path, (name.to_owned(), value));
+    }
+
+    /// Settings with the same meaning in both.
+    fn rename(&mut self, prefix: &str, names: &[(&str, &'static str)]) {
+        for (name, path) in names {
+            self.map(&format!("{prefix}_{name}"), path, |value| value);
+        }
+    }
+
+    /// An orderer's variable has a list as `[a, b]`, a peer's as `a b`.
+    fn list(&mut self, name: &str, path: &'static str) {
+        self.map(name, path, |value| value.replace(['[', ']', ' '], ","));
+    }
+
+    /// A value that is no boolean is passed on, and refused there.
+    fn client_auth(&mut self, name: &str, path: &'static str) {
+        self.map(name, path, |value| match value.to_lowercase().as_str() {
+            "true" | "1" => "required".to_owned(),
+            "false" | "0" => "optional".to_owned(),
+            _ => value,
+        });
+    }
+
+    fn or(&mut self, name: &str, default: &str) -> String {
+        self.left.remove(name).unwrap_or_else(|| default.to_owned())
+    }
+
+    /// A setting of which Weft has one value, and without which the node would be another one.
+    fn require(&mut self, name: &str, only: &str, why: &str) {
+        if !self.or(name, only).eq_ignore_ascii_case(only) {
+            let reason = format!("must be {only}: {why}");
+            self.problems.push(Problem { path: name.to_owned(), reason });
+        }
+    }
+
+    fn take_security(&mut self, prefix: &str, client_roots: &str) {
+        self.require(&format!("{prefix}_TLS_ENABLED"), "true", "nodes always use TLS");
+        let instead = "for a key in a token, put its PKCS#11 URI into the MSP's keystore";
+        self.require(&format!("{prefix}_BCCSP_DEFAULT"), "SW", instead);
+        self.client_auth(&format!("{prefix}_TLS_CLIENTAUTHREQUIRED"), "tls.clientAuth");
+        // Fabric opens them only then, and its sample names a file that need not exist.
+        if self.value("tls.clientAuth") == "required" {
+            self.list(&format!("{prefix}_TLS_{client_roots}"), "tls.clientRootCas");
+        }
+    }
+
+    fn value(&self, path: &str) -> String {
+        self.taken.get(path).map(|(_, value)| value.clone()).unwrap_or_default()
+    }
+
+    /// The organization's other peers. A peer that has none names itself.
+    fn take_bootstrap(&mut self) {
+        let (own, msp_id) = (self.value("externalAddress"), self.value("msp.id"));
+        let listen = self.value("listen").replace("0.0.0.0", "127.0.0.1");
+        for address in self.or("CORE_PEER_GOSSIP_BOOTSTRAP", "").split([' ', ',']) {
+            if !["", &own, &listen].contains(&address) {
+                self.known_peers
+                    .push(KnownPeer { address: address.to_owned(), msp_id: msp_id.clone() });
+            }
+        }
+    }
+
+    fn take_shared(&mut self, prefix: &str) {
+        let operations = format!("{prefix}_OPERATIONS");
+        self.rename(
+            &operations,
+            &[("LISTENADDRESS", "operations.listen"), ("TLS_ENABLED", "operations.tls.enabled")],
+        );
+        self.client_auth(
+            &format!("{operations}_TLS_CLIENTAUTHREQUIRED"),
+            "operations.tls.clientAuth",
+        );
+        self.rename("FABRIC_LOGGING", &[("SPEC", "logging.spec")]);
+        if self.left.get("FABRIC_LOGGING_FORMAT").is_some_and(|format| format == "json") {
+            self.rename("FABRIC_LOGGING", &[("FORMAT", "logging.format")]);
+        }
+    }
+
+    fn in_fabrics_words(&self, mut error: SettingsError) -> SettingsError {
+        let taken = |path: &str| self.taken.get(path).map(|(name, _)| name);
+        match &mut error {
+            SettingsError::Override { variable, path, .. } => {
+                if let Some(name) = taken(path) {
+                    variable.clone_from(name);
+                }
+            }
+            SettingsError::Invalid(problems) => {
+                for Problem { path, .. } in problems {
+                    if let Some(name) = taken(path).or(self.absent.get(path.as_str())) {
+                        *path = format!("{name} ({path})");
+                    }
+                }
+            }
+            SettingsError::Yaml { .. } => {}
+        }
+        error
+    }
+}
+
+/// Fabric's nodes may name no address of their own but the one that they listen at.
+fn dialable(address: String) -> String {
+    address.strip_prefix("0.0.0.0:").map(|port| format!("localhost:{port}")).unwrap_or(address)
+}
+
+impl FromFabric for OrdererSettings {
+    const FILE: &str = "orderer.yaml";
+    const PREFIX: &str = "ORDERER";
+
+    fn take(values: &mut Values) {
+        const HOST: &str = "ORDERER_GENERAL_LISTENADDRESS";
+        let (host, port) =
+            (values.or(HOST, "127.0.0.1"), values.or("ORDERER_GENERAL_LISTENPORT", "7050"));
+        values.set(HOST, "listen", format!("{host}:{port}"));
+        values.set(HOST, "externalAddress", dialable(format!("{host}:{port}")));
+        values.set(
+            "ORDERER_FILELEDGER_LOCATION",
+            "dataDir",
+            "/var/hyperledger/production/orderer".to_owned(),
+        );
+        values.take_security("ORDERER_GENERAL", "CLIENTROOTCAS");
+        values.require("ORDERER_GENERAL_BOOTSTRAPMETHOD", "none", "there is no system channel");
+        values.list("ORDERER_GENERAL_TLS_ROOTCAS", "tls.rootCas");
+        values.list("ORDERER_ADMIN_TLS_CLIENTROOTCAS", "participation.rootCas");
+        values.list("ORDERER_OPERATIONS_TLS_CLIENTROOTCAS", "operations.tls.clientRootCas");
+        values.rename(
+            "ORDERER",
+            &[
+                ("GENERAL_LOCALMSPID", "msp.id"),
+                ("GENERAL_LOCALMSPDIR", "msp.dir"),
+                ("GENERAL_TLS_CERTIFICATE", "tls.cert"),
+                ("GENERAL_TLS_PRIVATEKEY", "tls.key"),
+                ("GENERAL_MAXRECVMSGSIZE", "limits.maxMessageBytes"),
+                ("GENERAL_AUTHENTICATION_TIMEWINDOW", "limits.timeWindow"),
+                ("GENERAL_CLUSTER_SENDBUFFERSIZE", "cluster.sendBuffer"),
+                ("GENERAL_CLUSTER_DIALTIMEOUT", "cluster.dialTimeout"),
+                ("GENERAL_CLUSTER_RPCTIMEOUT", "cluster.rpcTimeout"),
+                ("FILELEDGER_LOCATION", "dataDir"),
+                ("ADMIN_LISTENADDRESS", "participation.listen"),
+                ("OPERATIONS_TLS_CERTIFICATE", "operations.tls.cert"),
+                ("OPERATIONS_TLS_PRIVATEKEY", "operations.tls.key"),
+                ("CONSENSUS_TICKINTERVALOVERRIDE", "raft.tickInterval"),
+            ],
+        );
+    }
+}
+
+impl FromFabric for PeerSettings {
+    const FILE: &str = "core.yaml";
+    const PREFIX: &str = "CORE";
+
+    fn take(values: &mut Values) {
+        values.set("CORE_PEER_FILESYSTEMPATH", "dataDir", "/var/hyperledger/production".to_owned());
+        values.map("CORE_PEER_GOSSIP_EXTERNALENDPOINT", "externalAddress", dialable);
+        if !values.taken.contains_key("externalAddress") {
+            values.map("CORE_PEER_ADDRESS", "externalAddress", dialable);
+        }
+        values.take_security("CORE_PEER", "CLIENTROOTCAS_FILES");
+        values.require("CORE_LEDGER_STATE_STATEDATABASE", "goleveldb", "there are no rich queries");
+        values.map("CORE_CHAINCODE_MODE", "chaincode.development", |mode| {
+            (mode == "dev").to_string()
+        });
+        values.list("CORE_OPERATIONS_TLS_CLIENTROOTCAS_FILES", "operations.tls.clientRootCas");
+        values.rename(
+            "CORE",
+            &[
+                ("PEER_LOCALMSPID", "msp.id"),
+                ("PEER_MSPCONFIGPATH", "msp.dir"),
+                ("PEER_LISTENADDRESS", "listen"),
+                ("PEER_CHAINCODELISTENADDRESS", "chaincode.listen"),
+                ("PEER_TLS_CERT_FILE", "tls.cert"),
+                ("PEER_TLS_KEY_FILE", "tls.key"),
+                ("PEER_TLS_ROOTCERT_FILE", "tls.rootCas"),
+                ("PEER_FILESYSTEMPATH", "dataDir"),
+                ("PEER_MAXRECVMSGSIZE", "limits.maxMessageBytes"),
+                ("PEER_AUTHENTICATION_TIMEWINDOW", "limits.timeWindow"),
+                ("PEER_GATEWAY_ENABLED", "gateway.enabled"),
+                ("PEER_GATEWAY_ENDORSEMENTTIMEOUT", "gateway.endorsementTimeout"),
+                ("PEER_GATEWAY_BROADCASTTIMEOUT", "gateway.broadcastTimeout"),
+                ("PEER_DISCOVERY_ENABLED", "discovery.enabled"),
+                ("PEER_DISCOVERY_ORGMEMBERSALLOWEDACCESS", "discovery.orgMembersAllowedAccess"),
+                ("PEER_VALIDATORPOOLSIZE", "validation.workers"),
+                ("PEER_GOSSIP_PVTDATA_PULLRETRYTHRESHOLD", "privateData.pullTimeout"),
+                ("PEER_GOSSIP_PVTDATA_PUSHACKTIMEOUT", "privateData.pushTimeout"),
+                ("PEER_GOSSIP_PVTDATA_RECONCILESLEEPINTERVAL", "privateData.reconcileInterval"),
+                ("CHAINCODE_EXECUTETIMEOUT", "chaincode.executeTimeout"),
+                ("LEDGER_STATE_TOTALQUERYLIMIT", "ledger.totalQueryLimit"),
+                ("LEDGER_HISTORY_ENABLEHISTORYDATABASE", "ledger.history"),
+                ("OPERATIONS_TLS_CERT_FILE", "operations.tls.cert"),
+                ("OPERATIONS_TLS_KEY_FILE", "operations.tls.key"),
+            ],
+        );
+        values.take_bootstrap();
+        // The clients' CAs may be those of other organizations, which must not vouch for contracts.
+        values.set(
+            "CORE_PEER_TLS_ROOTCERT_FILE",
+            "chaincode.clientRootCas",
+            values.value("tls.rootCas"),
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::ClientAuth;
+
+    const CORE: &str = "peer: {localMspId: A, mspConfigPath: msp, address: '0.0.0.0:7051', id: p, \
+        tls: {cert: {file: c}, key: {file: k}, rootcert: {file: r}, clientRootCAs: {files: [a, b]}}}";
+
+    fn with<T: FromFabric>(yaml: &str, env: &[(&str, &str)]) -> Result<(T, Vec<String>), String> {
+        let env: Vec<_> =
+            env.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+        load(yaml, &env).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn fabrics_variables_override_its_file_and_ours_both() {
+        let env = [
+            ("CORE_PEER_LOCALMSPID", "B"),
+            ("WEFT_MSP_DIR", "ours"),
+            ("CORE_PEER_MSPCONFIGPATH", "theirs"),
+            ("CORE_PEER_TLS_CLIENTAUTHREQUIRED", "True"),
+            ("CORE_CHAINCODE_MODE", "dev"),
+            ("CORE_VM_ENDPOINT", "unix:///docker.sock"),
+            ("CORE_PEER_GOSSIP_BOOTSTRAP", "localhost:7051 other:7051"),
+            ("COREPACK_HOME", "/"),
+        ];
+        let (peer, ignored) = with::<PeerSettings>(CORE, &env).unwrap();
+        assert_eq!((&*peer.msp.id, &*peer.msp.dir), ("B", Path::new("ours")));
+        assert_eq!(peer.external_address, "localhost:7051");
+        assert_eq!(peer.tls.client_root_cas, ["a", "b"].map(Path::new));
+        assert_eq!(
+            (peer.tls.client_auth, peer.chaincode.development),
+            (ClientAuth::Required, true)
+        );
+        assert_eq!(ignored, ["CORE_PEER_ID", "CORE_VM_ENDPOINT"]);
+        assert_eq!(peer.chaincode.client_root_cas, [Path::new("r")]);
+        assert_eq!(
+            peer.known_peers,
+            [KnownPeer { address: "other:7051".into(), msp_id: "B".into() }]
+        );
+        assert!(with::<PeerSettings>(CORE, &[]).unwrap().0.tls.client_root_cas.is_empty());
+    }
+
+    #[test]
+    fn an_error_names_fabrics_variable() {
+        for (name, value) in [
+            ("CORE_PEER_TLS_ENABLED", "false"),
+            ("CORE_PEER_BCCSP_DEFAULT", "PKCS11"),
+            ("CORE_PEER_TLS_CLIENTAUTHREQUIRED", "perhaps"),
+            ("CORE_PEER_LISTENADDRESS", "nowhere"),
+            ("CORE_PEER_LOCALMSPID", ""),
+        ] {
+            let error = with::<PeerSettings>(CORE, &[(name, value)]).unwrap_err();
+            assert!(error.contains(name), "{error}");
+        }
+    }
+
+    #[test]
+    fn every_path_is_a_setting() {
+        fn check<T: FromFabric>() {
+            let mut values = Values::default();
+            T::take(&mut values);
+            values.take_shared(T::PREFIX);
+            for path in values.absent.keys().chain(values.taken.keys()) {
+                assert!(override_names::<T>().iter().any(|(_, known)| known == path), "{path}");
+            }
+        }
+        check::<OrdererSettings>();
+        check::<PeerSettings>();
+    }
+}

@@ -1,0 +1,109 @@
+//! The CAs of an organization or an ordering service.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::patterns::{AFFILIATION, DURATION, HOST, OBJECT_NAME, SERIAL};
+use crate::shared::SecretRef;
+
+/// Where an organization's two CAs (identities and TLS) come from, each by itself: one may be the
+/// user's own and the other one managed.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct CaSpec {
+    /// Secret with `tls.crt` and `tls.key` of the user's own CA for identities; a managed CA is
+    /// made once when absent, also beside a TLS CA of the user's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity_secret_ref: Option<SecretRef>,
+    /// Secret with `tls.crt` and `tls.key` of the user's own CA for TLS; a managed CA is made
+    /// once when absent, also beside an identity CA of the user's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls_secret_ref: Option<SecretRef>,
+    /// Who signs the certificates of managed CAs when they are made. They are roots when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issuer_ref: Option<IssuerRef>,
+    /// Replaces both CAs while the network runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollover: Option<RolloverSpec>,
+    /// Serial numbers of certificates to revoke, in hexadecimal. Removing one here does not undo it. A
+    /// node or user whose certificate is revoked gets a new key.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1000), inner(regex(pattern = SERIAL)))]
+    pub revoked: Vec<String>,
+    /// Runs a server with the REST API of Fabric CA, at which applications register and enroll users.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server: Option<CaServerSpec>,
+}
+
+/// The CA above the managed ones.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct IssuerRef {
+    /// The kind of an issuer of cert-manager, such as `Issuer` or `ClusterIssuer`; or `Manual`: a
+    /// person signs the requests that the status names.
+    #[serde(default = "default_kind")]
+    pub kind: String,
+    /// Its name; none for `Manual`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = OBJECT_NAME), length(max = 253))]
+    pub name: Option<String>,
+    /// Its API group; `cert-manager.io` when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+}
+
+impl IssuerRef {
+    /// Whether a person signs.
+    #[must_use]
+    pub fn is_manual(&self) -> bool {
+        self.kind == "Manual"
+    }
+}
+
+fn default_kind() -> String {
+    "Issuer".to_owned()
+}
+
+/// The roll-over of both CAs: the new ones are trusted, then they issue, then the old ones are dropped.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct RolloverSpec {
+    /// Raising it begins a roll-over; the first CAs are generation 0. For CAs of your own, name their
+    /// new Secrets in the same change.
+    pub generation: u32,
+    /// The least time that applications get to fetch the new roots, and again to fetch their new
+    /// certificates.
+    #[serde(default = "RolloverSpec::default_overlap")]
+    #[schemars(regex(pattern = DURATION))]
+    pub overlap: String,
+}
+
+impl RolloverSpec {
+    /// The overlap of a spec that names none.
+    #[must_use]
+    pub fn default_overlap() -> String {
+        "24h".to_owned()
+    }
+}
+
+/// A CA server. Its first registrar is `admin`, with a secret that is generated.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct CaServerSpec {
+    /// Hosts besides its own by which the server is reached; its TLS certificate names them as well.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 20), inner(regex(pattern = HOST), length(max = 253)))]
+    pub hosts: Vec<String>,
+    /// Affiliations that its registry begins with, such as `org1.department1`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 200), inner(regex(pattern = AFFILIATION)))]
+    pub affiliations: Vec<String>,
+    /// Hosts for which peers and orderers that run elsewhere may enroll TLS certificates, such as
+    /// `*.org1.example`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 20), inner(regex(pattern = HOST), length(max = 253)))]
+    pub node_hosts: Vec<String>,
+    /// Whether registrars may remove identities and affiliations.
+    #[serde(default)]
+    pub allow_removal: bool,
+}

@@ -1,0 +1,134 @@
+//! `weft identity` and `weft ca` on this machine: they change the network's own copy of its manifest,
+//! and bring that up.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use weft_api::OrganizationSpec;
+use weft_local::layout::{Layout, ORDERING};
+use weft_local::progress::Terminal;
+use weft_local::state::State;
+use weft_local::{Runner, leave_supervisor, read_manifest};
+use weft_model::manifest::{Manifest, Object};
+use weft_model::pki::rollover::Phase;
+
+use crate::answer::{CommandError, Output, load};
+use crate::ca::CaCommand;
+use crate::identity::{self, Identity, IdentityCommand, UserArgs};
+use crate::local::{self, unknown};
+
+/// Carries out a command on identities.
+pub(super) async fn identity(
+    dir: &Path,
+    command: IdentityCommand,
+    output: Output,
+) -> Result<(), CommandError> {
+    let (layout, ..) = local::network(dir)?;
+    match command {
+        IdentityCommand::List { org } => identity::list(&identities(&layout, &org)?, output),
+        IdentityCommand::Export(args) => find(&layout, &args.who)?.export(&args, output),
+        IdentityCommand::Issue(args) => {
+            change(dir, &args.export.who.org, |spec| args.add_to(spec)).await?;
+            find(&layout, &args.export.who)?.export(&args.export, output)
+        }
+        IdentityCommand::Revoke(who) => {
+            change(dir, &who.org, |spec| find(&layout, &who)?.revoke_in(spec)).await
+        }
+    }
+}
+
+/// Carries out a command on CAs.
+pub(super) async fn ca(
+    dir: &Path,
+    CaCommand::Rollover(args): CaCommand,
+) -> Result<(), CommandError> {
+    amend(dir, |manifest, state| {
+        for org in &args.orgs {
+            let mut services = manifest.networks.iter_mut().map(|one| &mut one.spec.ordering);
+            let (name, spec) = match services.find(|one| org == ORDERING || *org == one.msp_id) {
+                Some(ordering) => (ORDERING, &mut ordering.ca),
+                None => {
+                    organization(manifest, org).map(|one| (one.name.as_str(), &mut one.spec.ca))?
+                }
+            };
+            let last = state.rollovers.get(name).map(|last| (last.generation, last.phase));
+            let (begun, phase) = last.unwrap_or((0, Phase::Done));
+            spec.rollover = Some(args.spec(spec, begun, phase == Phase::Done, "0s"));
+        }
+        Ok(())
+    })
+    .await
+}
+
+async fn amend(
+    dir: &Path,
+    change: impl FnOnce(&mut Manifest, &State) -> Result<(), CommandError>,
+) -> Result<(), CommandError> {
+    let weft = std::env::current_exe()?;
+    let done = async {
+        Ok(Runner::amend(dir, &weft, Arc::new(Terminal), change)?.bring_up().await.map(drop)?)
+    }
+    .await;
+    leave_supervisor(dir, &weft).await?;
+    done
+}
+
+async fn change(
+    dir: &Path,
+    org: &str,
+    change: impl FnOnce(&mut OrganizationSpec) -> Result<(), CommandError>,
+) -> Result<(), CommandError> {
+    let mut changed = None;
+    amend(dir, |manifest, _| {
+        let Object { name, spec } = organization(manifest, org)?;
+        let before = spec.clone();
+        change(spec)?;
+        changed = Some((name.clone(), before, spec.clone()));
+        Ok(())
+    })
+    .await?;
+    if let Some((name, before, after)) = changed {
+        identity::remind(&name, &before, &after);
+    }
+    Ok(())
+}
+
+fn organization<'a>(
+    manifest: &'a mut Manifest,
+    org: &str,
+) -> Result<&'a mut Object<OrganizationSpec>, CommandError> {
+    let all = &mut manifest.organizations;
+    let error = unknown("organization", org, all.iter().map(|one| one.name.as_str()));
+    all.iter_mut().find(|one| one.name == org || one.spec.msp_id == org).ok_or(error)
+}
+
+fn identities(layout: &Layout, org: &str) -> Result<Vec<Identity>, CommandError> {
+    let mut manifest = read_manifest(&[layout.manifest()])?.manifest;
+    let Object { name, spec } = organization(&mut manifest, org)?;
+    let read = |user: String| {
+        let files = files_below(&layout.user(name, &user))?;
+        Ok(Identity { organization: name.clone(), msp_id: spec.msp_id.clone(), user, files })
+    };
+    identity::users(spec).into_iter().map(|user| read(user.name)).collect()
+}
+
+fn find(layout: &Layout, UserArgs { org, user }: &UserArgs) -> Result<Identity, CommandError> {
+    let all = identities(layout, org)?;
+    let error = unknown("user", user, all.iter().map(|one| one.user.as_str()));
+    all.into_iter().find(|one| one.user == *user).ok_or(error)
+}
+
+fn files_below(folder: &Path) -> Result<BTreeMap<PathBuf, String>, CommandError> {
+    let (mut files, mut open) = (BTreeMap::new(), vec![folder.to_owned()]);
+    while let Some(path) = open.pop() {
+        match path.read_dir() {
+            Ok(entries) => open.extend(entries.flatten().map(|entry| entry.path())),
+            Err(_) => {
+                _ = files
+                    .insert(path.strip_prefix(folder)?.to_owned(), String::from_utf8(load(&path)?)?)
+            }
+        }
+    }
+    Ok(files)
+}

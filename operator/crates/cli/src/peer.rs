@@ -1,0 +1,147 @@
+//! Commands for a network that was made by hand, and the peer that Fabric's variables name.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use clap::{Args, Subcommand};
+use prost::Message as _;
+use weft_client::lifecycle::{self, Definition};
+use weft_client::{Connection, ConnectionSpec, Peer};
+use weft_crypto::Certificate;
+use weft_protos::common::Block;
+use weft_rpc::tls::TlsIdentity;
+use weft_types::{ChannelId, MspId};
+
+use crate::answer::{CommandError, Output, load, put};
+use crate::call::{Reached, Wanted};
+
+/// The variable with the user's MSP folder.
+pub(super) const MSP_PATH: &str = "CORE_PEER_MSPCONFIGPATH";
+
+/// Arguments of `channel join`.
+#[derive(Debug, Args)]
+pub struct JoinArgs {
+    /// The channel's genesis block.
+    #[arg(value_name = "FILE")]
+    block: PathBuf,
+}
+
+/// Commands on chaincodes.
+#[derive(Debug, Subcommand)]
+pub enum ChaincodeCommand {
+    /// Approve the next definition for one's organization, and commit it once all members have.
+    Define {
+        /// The chaincode.
+        name: String,
+        /// Its version. A peer in development mode takes the process that registers as NAME:VERSION.
+        #[arg(id = "VERSION")]
+        version: String,
+        /// The channel; the peer's only one when absent.
+        #[arg(long, value_name = "ID")]
+        channel: Option<String>,
+    },
+}
+
+fn variable(name: &str) -> Result<String, String> {
+    std::env::var(name).map_err(|_| {
+        format!("set {name}: this command takes peer and user from Fabric's variables")
+    })
+}
+
+/// The peer and the user of the variables that Fabric's `peer` command reads.
+fn connect() -> Result<(Connection, Arc<weft_msp::SigningIdentity>), CommandError> {
+    let base = variable("FABRIC_CFG_PATH").unwrap_or_default();
+    let path = |name| variable(name).map(|value| Path::new(&base).join(value));
+    let signer = weft_msp_folder::load_signing_identity(
+        &path(MSP_PATH)?,
+        &MspId::new(&variable("CORE_PEER_LOCALMSPID")?)?,
+    )?;
+    let client = match path("CORE_PEER_TLS_CLIENTCERT_FILE") {
+        Ok(cert) => Some(TlsIdentity::load(&cert, &path("CORE_PEER_TLS_CLIENTKEY_FILE")?)?),
+        Err(_) => None,
+    };
+    let spec = ConnectionSpec {
+        address: variable("CORE_PEER_ADDRESS")?,
+        server_name: variable("CORE_PEER_TLS_SERVERHOSTOVERRIDE").ok(),
+        roots: Certificate::all_from_pem(&String::from_utf8(load(&path(
+            "CORE_PEER_TLS_ROOTCERT_FILE",
+        )?)?)?)?,
+        client,
+    };
+    Ok((Connection::new(&spec)?, Arc::new(signer)))
+}
+
+fn peer() -> Result<Peer, CommandError> {
+    connect().map(|(connection, signer)| Peer::new(connection, signer))
+}
+
+/// That peer, for a call.
+pub(super) async fn reach(wanted: &Wanted) -> Result<Reached, CommandError> {
+    if wanted.needs_chaincode && wanted.chaincode.is_none() {
+        return Err("name the contract with --chaincode".into());
+    }
+    let (connection, signer) = connect()?;
+    let channels = match &wanted.channel {
+        Some(named) => vec![named.clone()],
+        None => Peer::new(connection.clone(), signer.clone()).channels().await?,
+    };
+    let [channel] = &channels[..] else { return Err("name the channel with --channel".into()) };
+    Ok(Reached {
+        connection,
+        signer,
+        channel: ChannelId::new(channel)?,
+        chaincode: wanted.chaincode.clone().unwrap_or_default(),
+        no_certificate: None,
+        explain: Box::new(|text| text),
+    })
+}
+
+/// Has the peer join a channel.
+pub(super) async fn join(JoinArgs { block }: JoinArgs) -> Result<(), CommandError> {
+    let (block, peer) = (Block::decode(Bytes::from(load(&block)?))?, peer()?);
+    let (channel, _) = weft_config::block::config_from_block(&block)?;
+    peer.join(&block).await?;
+    eprintln!("{} joined {channel}", peer.address());
+    Ok(())
+}
+
+/// Prints the peer's channels.
+pub(super) async fn list(output: Output) -> Result<(), CommandError> {
+    let channels = peer()?.channels().await?;
+    let lines = || channels.iter().map(|channel| format!("{channel}\n")).collect();
+    put(&output.structured(&channels)?.unwrap_or_else(lines))
+}
+
+/// Defines a chaincode without a package, under the channel's endorsement policy.
+pub(super) async fn chaincode(
+    ChaincodeCommand::Define { name, version, channel }: ChaincodeCommand,
+) -> Result<(), CommandError> {
+    let reached = reach(&Wanted { channel, ..Wanted::default() }).await?;
+    let (peer, channel, own) = (reached.peer(), &reached.channel, reached.signer.msp_id().as_str());
+    let sequence =
+        lifecycle::committed(&peer, channel, &name).await?.map_or(1, |last| last.sequence + 1);
+    let what = format!("{name} {version}, sequence {sequence}");
+    let definition = Definition {
+        name,
+        version,
+        sequence,
+        policy: Bytes::new(),
+        init_required: false,
+        collections: None,
+    };
+
+    let mut approvals = lifecycle::readiness(&peer, channel, &definition).await?;
+    if approvals.get(own) != Some(&true) {
+        reached.gateway().submit(definition.approval(None).endorsed_by([own])).await?;
+        // Only now is the peer sure to have the approvals that came before.
+        approvals = lifecycle::readiness(&peer, channel, &definition).await?;
+    }
+    if let Some((missing, _)) = approvals.iter().find(|(_, has_approved)| !**has_approved) {
+        eprintln!("approved {what}; {missing} has not yet");
+        return Ok(());
+    }
+    reached.gateway().submit(definition.commit().endorsed_by(approvals.keys())).await?;
+    eprintln!("committed {what}");
+    Ok(())
+}

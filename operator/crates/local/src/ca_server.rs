@@ -1,0 +1,117 @@
+//! The CA servers of a local network: started, and asked what they have revoked.
+
+use std::time::Duration;
+
+use weft_api::CaServerSpec;
+use weft_converge::revoked;
+use weft_crypto::Crl;
+use weft_model::node_settings::{NodeSettingsError, served_ca};
+use weft_model::text::report;
+use weft_settings::CaSettings;
+
+use super::connection::CaEntry;
+use super::error::{LocalError, Unready};
+use super::material::OrgMaterial;
+use super::material::roots::{CERTIFICATE, KEY};
+use super::nodes::{HOST, listen, node_program};
+use super::process::Program;
+use super::runner::{Runner, now};
+use super::wait::Patience;
+
+/// Time for a server to answer after its start.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+fn name_of(organization: &str) -> String {
+    format!("ca.{organization}")
+}
+
+impl Runner {
+    /// The names of their processes.
+    pub(super) fn ca_servers(&self) -> impl Iterator<Item = String> {
+        self.organizations
+            .keys()
+            .filter(|one| self.ca_spec(one).server.is_some())
+            .map(|one| name_of(one))
+    }
+
+    /// Starts them, and takes their revocations into the MSPs.
+    pub(super) async fn start_ca_servers(&mut self) -> Result<Vec<CaEntry>, LocalError> {
+        let mut entries = Vec::new();
+        for (organization, mut material) in self.organizations.clone() {
+            let Some(spec) = self.ca_spec(&organization).server.clone() else { continue };
+            let port = self.state.port(&format!("{}/https", name_of(&organization)))?;
+            entries.push(self.start_ca_server(&material, &spec, port).await?);
+            let list = self.await_revoked(&material, port).await?;
+            if material.revoke(Vec::from_iter(list), &[], now())? {
+                material.keep(&self.layout, &mut self.state)?;
+                self.certify()?;
+            }
+        }
+        Ok(entries)
+    }
+
+    async fn start_ca_server(
+        &mut self,
+        material: &OrgMaterial,
+        spec: &CaServerSpec,
+        port: u16,
+    ) -> Result<CaEntry, LocalError> {
+        let (name, home) = (name_of(&material.name), self.layout.organization(&material.name));
+        let folder = home.join("ca-server");
+        let files = |file| material.places.each_ref().map(|place| home.join(place).join(file));
+        let mut ca = served_ca(&material.name, spec, &material.certificates);
+        ([ca.cert, ca.tls_cert], [ca.key, ca.tls_key]) = (files(CERTIFICATE), files(KEY));
+        ca.bootstrap.secret_file = folder.join("password");
+        let entry = CaEntry {
+            msp_id: material.msp_id.to_string(),
+            url: format!("https://{HOST}:{port}"),
+            ca_name: ca.name.clone(),
+            tls_ca_cert: self.layout.tls_roots(&material.name),
+            password: ca.bootstrap.secret_file.clone(),
+        };
+
+        let (file, log) = (folder.join("ca.yaml"), folder.join("ca.log"));
+        let mut settings = CaSettings {
+            listen: listen(port),
+            cas: vec![ca],
+            data_dir: folder.join("data"),
+            ..CaSettings::default()
+        };
+        settings.hosts.extend(spec.hosts.clone());
+        settings.operations.listen = listen(self.state.port(&format!("{name}/operations"))?);
+        settings.logging.file.path.clone_from(&log);
+        let settings = serde_yaml::to_string(&settings).map_err(NodeSettingsError::Write);
+        let settings =
+            settings.map_err(|source| LocalError::Settings { node: name.clone(), source })?;
+        self.configure(&name, &file, &settings).await?;
+        let [node, file] = [node_program(&self.weft), file].map(|path| path.display().to_string());
+        let command = vec![node, "ca".to_owned(), "--config".to_owned(), file];
+        self.ensure_process(
+            &name,
+            Program { name: name.clone(), command, env: Vec::new(), folder, log },
+        )
+        .await?;
+        Ok(entry)
+    }
+
+    /// A server that runs and gives no list does not keep the network from its renewals.
+    async fn await_revoked(
+        &self,
+        material: &OrgMaterial,
+        port: u16,
+    ) -> Result<Option<Crl>, LocalError> {
+        let (name, roots) = (name_of(&material.name), material.public_parts().tls_roots);
+        let mut patience = Patience::new(PATIENCE);
+        while self.is_running(&name) {
+            match revoked::fetch(&listen(port), HOST, &roots).await {
+                Ok(list) => return Ok(Some(list)),
+                Err(_) if patience.lasts().await => {}
+                Err(error) => {
+                    self.note(&format!("{name}: {}", report(&error)));
+                    return Ok(None);
+                }
+            }
+        }
+        Err(LocalError::Unready(vec![Unready::new(&name, self.with_last_words(&name, "it ended"))]))
+    }
+}

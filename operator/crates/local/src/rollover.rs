@@ -1,0 +1,73 @@
+//! [Roll-overs](weft_model::pki::rollover) of a local network's CAs, by the operator's rules.
+
+use std::time::Duration;
+
+use weft_converge::rollover::Goal;
+use weft_model::pki::CaChain;
+use weft_model::pki::rollover::{Phase, Rollover};
+
+use super::channels::node_ref;
+use super::error::{LocalError, Unready};
+use super::material::OrgMaterial;
+use super::progress::Step;
+use super::runner::{Runner, leaves, now};
+use super::wait::Patience;
+
+/// Time for nodes to read their changed files, which they do every ten seconds by default.
+const PATIENCE: Duration = Duration::from_secs(120);
+/// Each look asks every node several questions.
+const PAUSE: Duration = Duration::from_millis(500);
+
+impl Runner {
+    /// Takes each roll-over one phase further; whether any went on. An overlap is not waited for.
+    pub(super) async fn roll_over(&mut self) -> Result<bool, LocalError> {
+        let mut went_on = false;
+        for (name, material) in &self.organizations {
+            let last = self.state.rollovers.get(name);
+            let next = match (Rollover::due(last, self.ca_spec(name)), last) {
+                (Some(next), _) => Some(material.roll_over(
+                    &self.layout,
+                    next,
+                    leaves(&self.nodes, name),
+                    now(),
+                )?),
+                (None, Some(last)) if last.phase != Phase::Done => {
+                    self.finish_phase(material, last).await?
+                }
+                (None, _) => None,
+            };
+            if let Some(next) = next {
+                self.state.rollovers.insert(name.clone(), next);
+                self.state.save(&self.layout)?;
+                went_on = true;
+            }
+        }
+        Ok(went_on)
+    }
+
+    async fn finish_phase(
+        &self,
+        material: &OrgMaterial,
+        last: &Rollover,
+    ) -> Result<Option<Rollover>, LocalError> {
+        let (subject, phase) = (format!("CAs of {}", material.name), last.phase);
+        let step = Step::begin(self.progress.as_ref(), subject.clone());
+        let issuing = material.issuing.each_ref().map(CaChain::certificate);
+        let goal = Goal { phase, msp_id: &material.msp_id, msp: &material.public_parts(), issuing };
+        let (access, nodes) =
+            (self.ledger_access(), Vec::from_iter(self.nodes.iter().map(node_ref)));
+        let mut patience = Patience::new(PATIENCE);
+        while let Err(missing) = goal.is_reached(&access, &nodes).await {
+            if !patience.lasts().await {
+                return Err(LocalError::Unready(vec![Unready::new(
+                    &subject,
+                    format!("{phase}: {missing}"),
+                )]));
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+        let next = last.next(self.ca_spec(&material.name), now());
+        step.end(format!("{phase}: {}", next.as_ref().err().map_or("done", String::as_str)));
+        Ok(next.ok())
+    }
+}

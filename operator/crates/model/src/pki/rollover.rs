@@ -1,0 +1,196 @@
+//! The roll-over of an organization's two CAs, by overlap.
+//!
+//! | Phase | The MSP has | Certificates come from | It ends when |
+//! | --- | --- | --- | --- |
+//! | Trusting | old and new | old | every channel and node has that MSP, and the overlap has passed |
+//! | Reissuing | old and new | new | every node uses, and every channel pins, new certificates, and the overlap has passed |
+//! | Retiring | new | new | every channel and node has that MSP |
+//!
+//! The [`Rollover`] is recorded before anything follows from it, and everything else is derived from
+//! it: it may be interrupted anywhere. Nodes and users keep their keys.
+
+use serde::{Deserialize, Serialize};
+use weft_api::{CaSpec, RolloverSpec};
+use weft_msp::folder::{FolderParts, NodeOus};
+use weft_types::Timestamp;
+
+use super::chain::{CaChain, CaFault};
+
+/// How far a roll-over is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Phase {
+    /// The new CAs become known.
+    Trusting,
+    /// They replace every certificate.
+    Reissuing,
+    /// The old CAs are dropped.
+    Retiring,
+    /// Nothing is left to do.
+    Done,
+}
+
+impl std::fmt::Display for Phase {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Phase::Trusting => "adding the new CAs",
+            Phase::Reissuing => "reissuing the certificates",
+            Phase::Retiring => "removing the old CAs",
+            Phase::Done => "the CAs are rolled over",
+        })
+    }
+}
+
+/// Where a CA is kept, and which one it must be.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CaRef {
+    /// Name of its Secret or folder.
+    pub place: String,
+    /// SHA-256 of its certificate, hexadecimal.
+    pub fingerprint: String,
+}
+
+/// The record of an organization's last roll-over. Pairs are the CA for identities, then that for TLS.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rollover {
+    /// The generation of the new CAs.
+    pub generation: u32,
+    /// How far it is.
+    pub phase: Phase,
+    /// When that phase began, in seconds since 1970.
+    pub since: i64,
+    /// The CAs that go.
+    pub old: [CaRef; 2],
+    /// The CAs that come.
+    pub new: [CaRef; 2],
+}
+
+impl Rollover {
+    /// The generation to begin now. One roll-over ends before the next begins, and none goes back.
+    pub fn due(last: Option<&Rollover>, spec: &CaSpec) -> Option<u32> {
+        let reached =
+            last.map_or(Some(0), |last| (last.phase == Phase::Done).then_some(last.generation))?;
+        Some(spec.rollover.as_ref()?.generation).filter(|wanted| *wanted > reached)
+    }
+
+    /// One that begins now.
+    pub fn begin(generation: u32, old: [CaRef; 2], new: [CaRef; 2], now: Timestamp) -> Rollover {
+        Rollover { generation, phase: Phase::Trusting, since: now.seconds(), old, new }
+    }
+
+    /// The CAs that issue.
+    pub fn issuing(&self) -> &[CaRef; 2] {
+        if self.phase == Phase::Trusting { &self.old } else { &self.new }
+    }
+
+    /// The CAs that are trusted beside them, and a time at which they were valid: old ones that expire
+    /// meanwhile must not stop their own replacement.
+    pub fn beside(&self) -> Option<(&[CaRef; 2], Timestamp)> {
+        let since = Timestamp::from_seconds(self.since);
+        match self.phase {
+            Phase::Trusting => Some((&self.new, since)),
+            Phase::Reissuing => Some((&self.old, since)),
+            Phase::Retiring | Phase::Done => None,
+        }
+    }
+
+    /// The next phase, for when all channels and nodes have followed this one.
+    ///
+    /// # Errors
+    /// What applications still have time for, in words.
+    pub fn next(&self, spec: &CaSpec, now: Timestamp) -> Result<Rollover, String> {
+        let overlap = spec
+            .rollover
+            .as_ref()
+            .map_or_else(RolloverSpec::default_overlap, |one| one.overlap.clone());
+        let overlap = weft_base::duration::parse(&overlap).map_err(|error| error.to_string())?;
+        let until = Timestamp::from_seconds(self.since).saturating_add(overlap);
+        let wait = |what| Err(format!("applications have until {until} to fetch {what}"));
+        let phase = match self.phase {
+            Phase::Trusting if now < until => return wait("the new roots"),
+            Phase::Trusting => Phase::Reissuing,
+            Phase::Reissuing if now < until => return wait("their new certificates"),
+            Phase::Reissuing => Phase::Retiring,
+            Phase::Retiring | Phase::Done => Phase::Done,
+        };
+        Ok(Rollover { phase, since: now.seconds(), ..self.clone() })
+    }
+}
+
+/// Whether two CAs for identities can be in one MSP, where only those at the bottom may issue.
+///
+/// # Errors
+/// [`CaFault::Nested`].
+pub fn check_overlap(old: &CaChain, new: &CaChain) -> Result<(), CaFault> {
+    for (upper, lower) in [(old.certificate(), new), (new.certificate(), old)] {
+        if lower.iter().skip(1).any(|above| above.public_key() == upper.public_key()) {
+            return Err(CaFault::Nested { subject: upper.subject_text().to_owned() });
+        }
+    }
+    Ok(())
+}
+
+/// The MSP with the CAs of both, the same whichever of them issue. A role can be tied to one CA alone,
+/// so it is tied to none.
+pub fn overlapping(mut one: FolderParts, other: FolderParts) -> FolderParts {
+    for (list, more) in [
+        (&mut one.roots, other.roots),
+        (&mut one.intermediates, other.intermediates),
+        (&mut one.tls_roots, other.tls_roots),
+        (&mut one.tls_intermediates, other.tls_intermediates),
+    ] {
+        list.extend(more);
+        list.sort_by_key(|ca| (ca.not_before(), ca.fingerprint()));
+        list.dedup();
+    }
+    FolderParts { node_ous: Some(NodeOus::customary("")), ..one }
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_crypto::{CaProfile, Name, Validity};
+    use weft_testkit::clock::NOW;
+    use weft_testkit::org::{authority, key};
+
+    use super::*;
+
+    fn spec(generation: u32) -> CaSpec {
+        CaSpec {
+            rollover: Some(RolloverSpec { generation, overlap: "10s".into() }),
+            ..CaSpec::default()
+        }
+    }
+
+    #[test]
+    fn the_phases_follow_each_other_after_the_overlap() {
+        let at = Timestamp::from_seconds;
+        let pair = |place: &str| {
+            [(); 2].map(|()| CaRef { place: place.into(), fingerprint: String::new() })
+        };
+        let mut record = Rollover::begin(2, pair("old"), pair("new"), at(0));
+        for (issuing, beside, ends) in
+            [("old", Some("new"), 10), ("new", Some("old"), 20), ("new", None, 20)]
+        {
+            assert_eq!(record.issuing()[0].place, issuing);
+            assert_eq!(record.beside().map(|(pair, _)| &*pair[0].place), beside);
+            assert_eq!(record.next(&spec(2), at(ends - 1)).is_err(), beside.is_some());
+            assert_eq!(Rollover::due(Some(&record), &spec(3)), None);
+            record = record.next(&spec(2), at(ends)).unwrap();
+        }
+        assert_eq!(
+            [1, 2, 3].map(|wanted| Rollover::due(Some(&record), &spec(wanted))),
+            [None, None, Some(3)]
+        );
+    }
+
+    #[test]
+    fn a_ca_below_the_old_one_would_end_all_identities_at_once() {
+        let root = authority("root");
+        let validity = Validity { not_before: NOW, not_after: root.certificate().not_after() };
+        let profile = CaProfile { name: Name::common("below"), validity, max_path_len: None };
+        let below = root.new_intermediate(key(), &profile).unwrap();
+        let (own, above) = (below.certificate().pem(), root.certificate().pem());
+        let below = CaChain::with_key(&own, &above, below.key().clone(), NOW).unwrap();
+        check_overlap(&authority("other").into(), &below).unwrap();
+        assert!(matches!(check_overlap(&root.into(), &below), Err(CaFault::Nested { .. })));
+    }
+}

@@ -1,0 +1,170 @@
+//! The objects of a group's CA server. It issues with the group's own CAs.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
+use k8s_openapi::api::core::v1::{
+    ConfigMap, KeyToPath, PersistentVolumeClaim, PodTemplateSpec, ProjectedVolumeSource,
+    SecretProjection, Service, ServiceSpec, Volume, VolumeProjection,
+};
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
+use weft_api::{CaServerSpec, NodeSpec, StorageSpec};
+use weft_crypto::Certificate;
+use weft_model::node_settings::served_ca;
+use weft_model::pki::RootUse;
+use weft_settings::{CaSettings, LogFormat};
+
+use super::group::NodeGroup;
+use super::labels::{self, Labels};
+use super::network_policy::{allow, ingress, open, operations};
+use super::pod::{self, KEY_MODE, Program};
+use super::ports::port_name;
+use super::{ResourceError, meta, node, options, selector, service_port};
+use crate::identity::CaPair;
+use crate::names::{annotation, component, key, path, port, service_hosts};
+
+const PORTS: [(&str, u16); 2] = [("https", port::CA), (port_name::OPERATIONS, port::CA_OPERATIONS)];
+/// Enough for about half a million certificates.
+const STORAGE: &str = "1Gi";
+
+/// A CA server as it should be.
+#[derive(Clone, Copy, Debug)]
+pub struct CaServer<'a> {
+    /// Its spec.
+    pub spec: &'a CaServerSpec,
+    /// Whose it is.
+    pub group: &'a NodeGroup,
+    /// How that group's nodes run: it takes their image, placement and class of storage.
+    pub node: &'a NodeSpec,
+    /// The CAs.
+    pub cas: &'a CaPair,
+    /// Their Secrets.
+    pub secrets: &'a [String; 2],
+    /// The object that the group is made for.
+    pub owner: &'a OwnerReference,
+}
+
+impl CaServer<'_> {
+    fn labels(&self) -> Labels {
+        labels::for_part(&self.group.group, &self.group.network, component::CA_SERVER)
+    }
+
+    fn meta(&self) -> ObjectMeta {
+        meta(&self.group.group.ca_server(), &self.group.namespace, self.labels(), Some(self.owner))
+    }
+
+    /// Its settings and the CAs' certificates, so that it restarts when they change.
+    pub fn settings(&self) -> ConfigMap {
+        let NodeGroup { group, namespace, .. } = self.group;
+        let files = |folder| RootUse::ALL.map(|use_| Path::new(folder).join(use_.label()));
+        let mut ca = served_ca(&group.name(), self.spec, self.cas.certificates());
+        ([ca.cert, ca.tls_cert], [ca.key, ca.tls_key]) =
+            (files(path::SETTINGS), files(path::IDENTITY));
+        ca.bootstrap.secret_file = Path::new(path::IDENTITY).join(key::PASSWORD);
+        let mut settings =
+            CaSettings { cas: vec![ca], data_dir: path::DATA.into(), ..CaSettings::default() };
+        settings.hosts.extend(service_hosts(&group.ca_server(), namespace));
+        settings.hosts.extend(self.spec.hosts.clone());
+        settings.operations.listen = format!("0.0.0.0:{}", port::CA_OPERATIONS);
+        settings.logging.format = LogFormat::Json;
+
+        let chain = |use_| self.cas.ca(use_).chain().iter().map(Certificate::pem).collect();
+        let mut data =
+            BTreeMap::from(RootUse::ALL.map(|use_| (use_.label().to_owned(), chain(use_))));
+        // Text, numbers and lists always have a YAML form.
+        data.insert(key::SETTINGS.to_owned(), serde_yaml::to_string(&settings).unwrap_or_default());
+        ConfigMap { metadata: self.meta(), data: Some(data), ..ConfigMap::default() }
+    }
+
+    /// Its address.
+    pub fn service(&self) -> Service {
+        let spec = ServiceSpec {
+            ports: Some(PORTS.map(|(name, port)| service_port(name, port)).into()),
+            selector: Some(self.labels()),
+            ..ServiceSpec::default()
+        };
+        Service { metadata: self.meta(), spec: Some(spec), ..Service::default() }
+    }
+
+    /// The API is open to all, as every call is authenticated; its operations are not.
+    pub fn policy(&self) -> NetworkPolicy {
+        let rules = vec![open(port::CA), allow(port::CA_OPERATIONS, operations())];
+        NetworkPolicy { metadata: self.meta(), spec: Some(ingress(selector(self.labels()), rules)) }
+    }
+
+    /// The claim of the registry's volume, without an owner like a node's.
+    pub fn volume(&self) -> PersistentVolumeClaim {
+        let storage = StorageSpec {
+            size: Some(STORAGE.to_owned()),
+            ..self.node.storage.clone().unwrap_or_default()
+        };
+        node::claim(ObjectMeta { owner_references: None, ..self.meta() }, storage)
+    }
+
+    /// What runs it. `image` is taken if the spec names none.
+    ///
+    /// # Errors
+    /// [`ResourceError::Pod`] for an option that Kubernetes does not have.
+    pub fn stateful_set(
+        &self,
+        image: &str,
+        hibernated: bool,
+    ) -> Result<StatefulSet, ResourceError> {
+        let name = self.group.group.ca_server();
+        let program = Program {
+            name: &name,
+            command: "ca",
+            image: self.node.image.as_deref().unwrap_or(image),
+            ports: &PORTS,
+            resources: pod::limited_to("512Mi"),
+            identity: self.keys(),
+            more: None,
+        };
+        let hash = (annotation::SETTINGS_HASH.to_owned(), node::settings_hash(&self.settings()));
+        let metadata = ObjectMeta {
+            labels: Some(self.labels()),
+            annotations: Some([hash].into()),
+            ..ObjectMeta::default()
+        };
+        let mut template = PodTemplateSpec { metadata: Some(metadata), spec: Some(program.pod()) };
+        if let Some(pod) = &self.node.pod {
+            options::set(&mut template, pod, &self.labels())?;
+        }
+        let spec = StatefulSetSpec {
+            pod_management_policy: Some("Parallel".to_owned()),
+            replicas: Some(i32::from(!hibernated)),
+            revision_history_limit: Some(2),
+            selector: selector(self.labels()),
+            service_name: Some(name),
+            template,
+            ..StatefulSetSpec::default()
+        };
+        Ok(StatefulSet { metadata: self.meta(), spec, ..StatefulSet::default() })
+    }
+
+    fn keys(&self) -> Volume {
+        let source = |name: String, key: &str, path: &str| {
+            let items = Some(vec![KeyToPath {
+                key: key.to_owned(),
+                path: path.to_owned(),
+                ..KeyToPath::default()
+            }]);
+            VolumeProjection {
+                secret: Some(SecretProjection { name, items, optional: None }),
+                ..VolumeProjection::default()
+            }
+        };
+        let cas = self.secrets.iter().zip(RootUse::ALL);
+        let mut sources: Vec<_> =
+            cas.map(|(name, use_)| source(name.clone(), key::CA_KEY, use_.label())).collect();
+        sources.push(source(self.group.group.ca_server(), key::PASSWORD, key::PASSWORD));
+        let projected = ProjectedVolumeSource {
+            default_mode: Some(KEY_MODE),
+            sources: Some(sources),
+            ..Default::default()
+        };
+        Volume { projected: Some(projected), ..Volume::default() }
+    }
+}

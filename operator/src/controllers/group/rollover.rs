@@ -1,0 +1,63 @@
+//! The record of a group's [roll-over](weft_model::pki::rollover). It is a Secret beside those of the
+//! CAs, so that a backup of them has it.
+
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use weft_model::pki::rollover::Rollover;
+use weft_objects::group::GroupSpec;
+use weft_objects::identity::CaError;
+use weft_objects::names::key;
+
+use super::error::GroupError;
+use super::secrets::Secrets;
+use crate::controllers::context::Context;
+use crate::controllers::stores::find;
+
+/// The record. One that is lost, or came back from an earlier backup, would drop CAs that are in use or
+/// have retired ones issue: the copy beside the `published` MSP then takes its place.
+pub(super) async fn read(
+    secrets: Secrets<'_>,
+    published: Option<&String>,
+) -> Result<Option<Rollover>, GroupError> {
+    let stored = stored(secrets).await?;
+    let progress = |one: &Rollover| (one.generation, one.phase as u8);
+    match published.and_then(|json| serde_json::from_str(json).ok()) {
+        Some(copy) if Some(progress(&copy)) > stored.as_ref().map(progress) => {
+            record(secrets.context, secrets.spec, &copy).await?;
+            Ok(Some(copy))
+        }
+        _ => Ok(stored),
+    }
+}
+
+pub(super) fn json(rollover: &Rollover) -> String {
+    // Text and numbers always have a JSON form.
+    serde_json::to_string(rollover).unwrap_or_default()
+}
+
+/// Never from the cache: an earlier phase would have the old CAs issue again.
+async fn stored(Secrets { context, spec }: Secrets<'_>) -> Result<Option<Rollover>, GroupError> {
+    let name = spec.group.rollover();
+    if spec.ca.rollover.is_none() && find(&context.stores.secrets, &spec.namespace, &name).is_none()
+    {
+        return Ok(None);
+    }
+    let Some(secret) = context.applier.get::<Secret>(&spec.namespace, &name).await? else {
+        return Ok(None);
+    };
+    let json = secret.data.unwrap_or_default().remove(key::ROLLOVER).unwrap_or_default();
+    Ok(Some(serde_json::from_slice(&json.0).map_err(|_| CaError::Rollover { secret: name })?))
+}
+
+/// Writes the record.
+///
+/// # Errors
+/// [`GroupError::Apply`].
+pub async fn record(
+    context: &Context,
+    spec: &GroupSpec,
+    rollover: &Rollover,
+) -> Result<(), GroupError> {
+    let data = [(key::ROLLOVER.to_owned(), ByteString(json(rollover).into()))].into();
+    Ok(context.write(&Secrets { context, spec }.build(&spec.group.rollover(), data)).await?)
+}

@@ -1,0 +1,142 @@
+//! The Secrets of a group's CAs. Each is created and never written again.
+
+use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use weft_api::IssuerRef;
+use weft_crypto::Name;
+use weft_model::pki::{self, RootUse};
+use weft_objects::group::GroupSpec;
+use weft_objects::identity::{Ca, CaError, SecretData};
+use weft_objects::names::{component, key};
+use weft_objects::resources::certificate_request::CertificateRequest;
+use weft_objects::resources::labels;
+use weft_objects::topology::Node;
+
+use super::error::GroupError;
+use super::routes::is_not_served;
+use crate::apply::{ApplyError, Created};
+use crate::controllers::context::Context;
+use crate::controllers::stores::find;
+
+/// Those of one group.
+#[derive(Clone, Copy)]
+pub(super) struct Secrets<'a> {
+    pub context: &'a Context,
+    pub spec: &'a GroupSpec,
+}
+
+impl Secrets<'_> {
+    /// The cache may lag behind what was made a moment ago: a Secret counts as missing only when the
+    /// API server says so.
+    pub(super) async fn read(self, name: &str) -> Result<Option<SecretData>, GroupError> {
+        let Self { context, spec } = self;
+        let secret = match find(&context.stores.secrets, &spec.namespace, name) {
+            Some(secret) => Some(Secret::clone(&secret)),
+            None => context.applier.get::<Secret>(&spec.namespace, name).await?,
+        };
+        Ok(secret.and_then(|secret| secret.data))
+    }
+
+    /// No owner: it outlives its organization, unless the deletion policy is `Delete`.
+    pub(super) fn build(self, name: &str, data: SecretData) -> Secret {
+        let metadata = ObjectMeta {
+            name: Some(name.to_owned()),
+            namespace: Some(self.spec.namespace.clone()),
+            labels: Some(labels::for_part(&self.spec.group, &self.spec.network, component::CA)),
+            ..ObjectMeta::default()
+        };
+        let type_ = data.contains_key(key::CA_CERT).then(|| "kubernetes.io/tls".to_owned());
+        Secret { metadata, type_, data: Some(data), ..Secret::default() }
+    }
+
+    /// If another writer was faster, its data counts.
+    pub(super) async fn create(
+        self,
+        name: &str,
+        data: SecretData,
+    ) -> Result<SecretData, GroupError> {
+        let (Created::New(secret) | Created::Existing(secret)) =
+            self.context.applier.create(&self.build(name, data)).await?;
+        Ok(secret.data.unwrap_or_default())
+    }
+
+    /// Makes a managed CA: a root, or one below the spec's issuer.
+    pub(super) async fn make(self, use_: RootUse, generation: u32) -> Result<Ca, GroupError> {
+        let (Self { context, spec }, now) = (self, self.context.now());
+        let (name, subject) =
+            (spec.group.ca_of(use_, generation), pki::ca_name(&spec.msp_id, use_, generation));
+        let Some(issuer) = &spec.ca.issuer_ref else {
+            let made = Ca::make(subject, &spec.certificates, now)?;
+            return Ok(Ca::read(&name, &self.create(&name, made.data).await?, now)?);
+        };
+        let request = format!("{name}-request");
+        let signed = self.signed(&request, &subject, issuer).await?;
+        let data = signed.map_err(|why| CaError::Unsigned { secret: name.clone(), why })?;
+        self.check(use_, &request, &Ca::read(&request, &data, context.now())?)?;
+        let data = self.create(&name, data).await?;
+        if !issuer.is_manual() {
+            context.applier.delete::<CertificateRequest>(&spec.namespace, &request).await?;
+        }
+        context.applier.delete::<Secret>(&spec.namespace, &request).await?;
+        Ok(Ca::read(&name, &data, context.now())?)
+    }
+
+    /// A key with the certificate that `issuer` has given it, or who has to do what.
+    async fn signed(
+        self,
+        name: &str,
+        subject: &Name,
+        issuer: &IssuerRef,
+    ) -> Result<Result<SecretData, String>, GroupError> {
+        let spec = self.spec;
+        let mut data = match self.read(name).await? {
+            Some(data) => data,
+            None => self.create(name, Ca::request(subject)?).await?,
+        };
+        let request = data.remove(key::CA_REQUEST).unwrap_or_default();
+        if data.contains_key(key::CA_CERT) {
+            return Ok(Ok(data));
+        }
+        if issuer.is_manual() {
+            let (request, answer) = (key::CA_REQUEST, key::CA_CERT);
+            return Ok(Err(format!(
+                "sign {request} of Secret {name} as a CA, and add the chain up to your root there as {answer}"
+            )));
+        }
+        let metadata = self.build(name, SecretData::new()).metadata;
+        let metadata = ObjectMeta { owner_references: Some(vec![spec.owner.clone()]), ..metadata };
+        let asking =
+            CertificateRequest::new(metadata, issuer, &request, spec.certificates.ca_duration);
+        let answer = match self.ask(name, asking).await {
+            Err(error) if is_not_served(&error) => Err("cert-manager is not installed".to_owned()),
+            asked => asked?.answer().map_err(|said| format!("CertificateRequest {name}: {said}")),
+        };
+        Ok(answer.map(|certificates| data.into_iter().chain(certificates).collect()))
+    }
+
+    /// A request cannot be changed: one for another key or issuer is replaced.
+    async fn ask(
+        self,
+        name: &str,
+        asking: CertificateRequest,
+    ) -> Result<CertificateRequest, ApplyError> {
+        let (applier, namespace) = (&self.context.applier, &self.spec.namespace);
+        if let Some(asked) = applier.get::<CertificateRequest>(namespace, name).await? {
+            if asked.asks_as(&asking) {
+                return Ok(asked);
+            }
+            applier.delete::<CertificateRequest>(namespace, name).await?;
+        }
+        applier.create(&asking).await.map(|_| asking)
+    }
+
+    /// Checks that nodes accept what a CA from elsewhere issues to the group.
+    pub(super) fn check(self, use_: RootUse, secret: &str, ca: &Ca) -> Result<(), CaError> {
+        let (spec, group) = (self.spec, self.spec.group.name());
+        let users = spec.users.iter().flat_map(|user| pki::leaves_of(user, &group));
+        let leaves =
+            spec.nodes.iter().flat_map(Node::leaves).chain(users).filter(|leaf| leaf.root == use_);
+        pki::check_issuer(ca.chain(), leaves, self.context.now(), &spec.certificates)
+            .map_err(|source| CaError::Unusable { secret: secret.to_owned(), source })
+    }
+}

@@ -1,0 +1,84 @@
+//! The CA server of a group: its objects, and what it has revoked.
+
+use k8s_openapi::ByteString;
+use weft_converge::revoked;
+use weft_crypto::Crl;
+use weft_model::text::report;
+use weft_objects::conditions::{Finding, kind};
+use weft_objects::group::{GroupSpec, NodeError};
+use weft_objects::identity::CaPair;
+use weft_objects::names::{key, port, service_host};
+use weft_objects::resources::ca_server::CaServer;
+
+use super::error::GroupError;
+use super::secrets::Secrets;
+use crate::controllers::context::Context;
+use crate::controllers::pods::is_ready;
+use crate::controllers::stores::find;
+
+/// Writes the objects of the server, if the spec has one. `secrets` are those of the CAs.
+pub(super) async fn apply(
+    context: &Context,
+    spec: &GroupSpec,
+    cas: &CaPair,
+    secrets: &[String; 2],
+) -> Result<(), GroupError> {
+    let Some(wanted) = &spec.ca.server else { return Ok(()) };
+    let (name, group) = (spec.group.ca_server(), spec.node_group());
+    let server = CaServer {
+        spec: wanted,
+        group: &group,
+        node: &spec.node,
+        cas,
+        secrets,
+        owner: &spec.owner,
+    };
+    let set = server.stateful_set(&context.node_image, spec.hibernated);
+    let set = set.map_err(NodeError::Resource).map_err(GroupError::Node)?;
+    if find(&context.stores.secrets, &spec.namespace, &name).is_none() {
+        let password = ByteString(hex::encode(weft_crypto::random_bytes::<16>()?).into());
+        Secrets { context, spec }
+            .create(&name, [(key::PASSWORD.to_owned(), password)].into())
+            .await?;
+    }
+    // It is made once, and its owners may enlarge it.
+    if find(&context.stores.volumes, &spec.namespace, &name).is_none() {
+        context.write(&server.volume()).await?;
+    }
+    context.write(&server.service()).await?;
+    context.write(&server.settings()).await?;
+    context.write(&server.policy()).await?;
+    Ok(context.write(&set).await?)
+}
+
+/// Adds the server's revocation list to `lists`, and returns its condition; none without a server.
+pub(super) async fn ask(
+    context: &Context,
+    spec: &GroupSpec,
+    cas: &CaPair,
+    lists: &mut Vec<Crl>,
+) -> Option<Finding> {
+    spec.ca.server.as_ref().filter(|_| !spec.hibernated)?;
+    let (name, namespace) = (spec.group.ca_server(), &spec.namespace);
+    let set = find(&context.stores.stateful_sets, namespace, &name);
+    if !set.as_deref().is_some_and(is_ready) {
+        return Some(Finding::no(
+            kind::CA_SERVER,
+            "Starting",
+            format!("pod {name}-0 is not ready"),
+        ));
+    }
+    let (host, address) =
+        (service_host(&name, namespace), context.stores.host_of(namespace, &name));
+    Some(
+        match revoked::fetch(&format!("{address}:{}", port::CA), &host, &cas.parts().tls_roots)
+            .await
+        {
+            Ok(list) => {
+                lists.push(list);
+                Finding::yes(kind::CA_SERVER, "Serving", format!("https://{host}:{}", port::CA))
+            }
+            Err(error) => Finding::no(kind::CA_SERVER, "RevocationsUnread", report(&error)),
+        },
+    )
+}

@@ -1,0 +1,221 @@
+//! CAs over the years: signed elsewhere, revoking, served, lost and rolled over. No node answers here,
+//! so the tests take a roll-over from phase to phase themselves.
+
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+use weft_apiserver::ApiServer;
+use weft_crypto::{
+    CaProfile, Certificate, CertificateAuthority, Crl, Csr, Name, PrivateKey, Validity,
+};
+use weft_model::pki::rollover::Rollover;
+use weft_model::pki::{is_revoked, serial_of};
+use weft_objects::names::key;
+
+use super::operator::{NAMESPACE, Operator, apply_manifest};
+use super::refusals::{message, settled};
+use super::runs::{SMALL, bring_about, condition};
+
+const PEER: &str = "org1-peer-0-identity";
+const RECORD: &str = "org1-rollover";
+
+async fn running() -> ApiServer {
+    let server = ApiServer::new();
+    bring_about(&server, SMALL, None).await;
+    server
+}
+
+async fn set_ca(server: &ApiServer, ca: Value) {
+    server.edit("Organization", NAMESPACE, "org1", |org| org["spec"]["ca"] = ca);
+    settled(server).await;
+}
+
+fn secret(server: &ApiServer, name: &str) -> Option<Value> {
+    server.object("Secret", NAMESPACE, name)
+}
+
+fn read(server: &ApiServer, name: &str, key: &str) -> String {
+    let bytes = STANDARD.decode(secret(server, name).unwrap()["data"][key].as_str().unwrap());
+    String::from_utf8(bytes.unwrap()).unwrap()
+}
+
+async fn write(server: &ApiServer, name: &str, key: &str, text: &str) {
+    server.edit("Secret", NAMESPACE, name, |one| one["data"][key] = STANDARD.encode(text).into());
+    settled(server).await;
+}
+
+fn certificate(server: &ApiServer, name: &str, key: &str) -> Certificate {
+    Certificate::from_pem(&read(server, name, key)).unwrap()
+}
+
+fn published(server: &ApiServer, key: &str) -> String {
+    let map = server.object("ConfigMap", NAMESPACE, "org1-msp").unwrap();
+    map["data"][key].as_str().unwrap_or_default().to_owned()
+}
+
+fn peer_is_from(server: &ApiServer, ca: &str) -> bool {
+    let ca = certificate(server, ca, key::CA_CERT);
+    certificate(server, PEER, key::SIGN_CERT).verify_signed_by(&ca).is_ok()
+}
+
+#[track_caller]
+fn says(server: &ApiServer, of: &str, reason: &str, words: &str) {
+    let text = message(server, "Organization", "org1", of);
+    assert_eq!(condition(server, "Organization", "org1", of).1, reason, "{text}");
+    assert!(text.contains(words), "{text}");
+}
+
+fn profile(name: &str, days: u64) -> CaProfile {
+    let validity = Validity::starting(weft_rpc::clock::now(), Duration::from_secs(days * 86_400));
+    CaProfile { name: Name::common(name), validity, max_path_len: None }
+}
+
+async fn enter(server: &ApiServer, phase: &str) {
+    let mut record: Rollover = serde_json::from_str(&read(server, RECORD, key::ROLLOVER)).unwrap();
+    record.phase = serde_json::from_value(phase.into()).unwrap();
+    write(server, RECORD, key::ROLLOVER, &serde_json::to_string(&record).unwrap()).await;
+}
+
+#[tokio::test]
+async fn a_request_goes_out_and_only_its_certificate_comes_in() {
+    let server = ApiServer::new();
+    apply_manifest(&server, SMALL);
+    set_ca(&server, json!({"issuerRef": {"kind": "Manual"}})).await;
+    says(&server, "Ready", "Waiting", "sign tls.csr of Secret org1-ca-request");
+    let root =
+        CertificateAuthority::new_root(PrivateKey::generate().unwrap(), &profile("root", 900))
+            .unwrap();
+    let requests = ["org1-ca-request", "org1-tlsca-request"];
+    let [identity, tls] = requests.map(|name| {
+        let request = Csr::from_pem(&read(&server, name, key::CA_REQUEST)).unwrap();
+        root.issue_ca(request.public_key(), &profile(name, 400)).unwrap().pem()
+    });
+    let chain = |own: &str| format!("{own}{}", root.certificate().pem());
+    // That of another key, and one without its root.
+    for wrong in [&chain(&tls), &identity] {
+        write(&server, requests[0], key::CA_CERT, wrong).await;
+        says(&server, "Ready", "CaUnusable", requests[0]);
+        assert!(secret(&server, "org1-ca").is_none());
+    }
+    write(&server, requests[0], key::CA_CERT, &chain(&identity)).await;
+    write(&server, requests[1], key::CA_CERT, &chain(&tls)).await;
+    assert!(peer_is_from(&server, "org1-ca"));
+    assert_eq!(published(&server, key::INTERMEDIATE_CERTS), identity);
+    assert!(requests.iter().all(|name| secret(&server, name).is_none()));
+
+    let org = server.object("Organization", NAMESPACE, "org1").unwrap();
+    assert_eq!(org["status"]["caExpiries"].as_object().unwrap().len(), 3);
+    let operator = Operator::start(&server).await;
+    operator.settle().await.unwrap();
+    let roots = operator.series().into_iter().filter(|one| one.contains("ca-root"));
+    assert_eq!(roots.count(), 4, "expiry and lifetime, above both CAs");
+}
+
+#[tokio::test]
+async fn a_corrected_issuer_is_asked_anew() {
+    let server = ApiServer::new();
+    apply_manifest(&server, SMALL);
+    for issuer in ["mistyped", "company"] {
+        set_ca(&server, json!({"issuerRef": {"name": issuer}})).await;
+        says(&server, "Ready", "Waiting", "no answer yet");
+        let asked = server.object("CertificateRequest", NAMESPACE, "org1-ca-request").unwrap();
+        assert_eq!(asked["spec"]["issuerRef"]["name"], issuer);
+    }
+}
+
+#[tokio::test]
+async fn a_revoked_node_gets_a_new_key_and_nothing_undoes_the_revocation() {
+    let server = running().await;
+    let old = certificate(&server, PEER, key::SIGN_CERT);
+    set_ca(&server, json!({"revoked": [serial_of(&old)]})).await;
+    assert_ne!(certificate(&server, PEER, key::SIGN_CERT).public_key(), old.public_key());
+    let lists = published(&server, key::CRLS);
+    assert!(is_revoked(&Crl::all_from_pem(&lists).unwrap(), &old));
+    server.delete("ConfigMap", NAMESPACE, "org1-msp");
+    set_ca(&server, json!({})).await;
+    assert_eq!(published(&server, key::CRLS), lists);
+}
+
+#[tokio::test]
+async fn a_server_comes_and_goes_and_its_registry_stays() {
+    let (server, name) = (running().await, "org1-ca-server");
+    let kinds = || {
+        let named = server.objects().into_keys().filter(|one| one.2 == name);
+        named.map(|one| one.0).collect::<Vec<_>>().join(" ")
+    };
+    set_ca(&server, json!({"server": {}})).await;
+    says(&server, "Ready", "Starting", name);
+    assert_eq!(kinds(), "ConfigMap NetworkPolicy PersistentVolumeClaim Secret Service StatefulSet");
+    let password = read(&server, name, key::PASSWORD);
+    assert!(server.objects().values().all(|one| !one.to_string().contains(&password)));
+    set_ca(&server, json!({})).await;
+    assert_eq!(kinds(), "PersistentVolumeClaim Secret");
+    set_ca(&server, json!({"server": {}})).await;
+    assert_eq!(read(&server, name, key::PASSWORD), password);
+}
+
+async fn lose_and_restore(server: &ApiServer, name: &str) {
+    let state = || (published(server, key::CA_CERTS), read(server, PEER, key::SIGN_CERT));
+    let (mut backup, before) = (secret(server, name).unwrap(), state());
+    server.delete("Secret", NAMESPACE, name);
+    settled(server).await;
+    says(server, "Ready", "CaGone", name);
+    assert!(secret(server, name).is_none());
+    backup["metadata"] = json!({"name": name, "labels": backup["metadata"]["labels"]});
+    server.put(&backup, NAMESPACE);
+    settled(server).await;
+    says(server, "CertificatesReady", "Issued", "");
+    assert_eq!(state(), before);
+}
+
+#[tokio::test]
+async fn a_lost_ca_comes_back_from_a_backup_in_every_phase() {
+    let server = running().await;
+    lose_and_restore(&server, "org1-ca").await;
+    set_ca(&server, json!({"rollover": {"generation": 1}})).await;
+    for (phase, trusted) in [
+        ("Trusting", &["org1-ca", "org1-ca-1"][..]),
+        ("Reissuing", &["org1-ca-1", "org1-ca"]),
+        ("Retiring", &["org1-ca-1"]),
+        ("Done", &["org1-ca-1"]),
+    ] {
+        enter(&server, phase).await;
+        for name in trusted {
+            lose_and_restore(&server, name).await;
+        }
+        says(&server, "RolledOver", phase, "");
+        assert!(peer_is_from(&server, trusted[0]), "{phase}");
+        assert_eq!(published(&server, key::CA_CERTS).matches("BEGIN C").count(), trusted.len());
+    }
+}
+
+#[tokio::test]
+async fn a_record_that_is_lost_or_outdated_does_not_turn_a_roll_over_back() {
+    let server = running().await;
+    set_ca(&server, json!({"rollover": {"generation": 1}})).await;
+    enter(&server, "Reissuing").await;
+    let state = || (published(&server, key::CA_CERTS), read(&server, RECORD, key::ROLLOVER));
+    let before = state();
+    enter(&server, "Trusting").await;
+    assert_eq!(state(), before);
+    server.delete("Secret", NAMESPACE, RECORD);
+    settled(&server).await;
+    assert_eq!(state(), before);
+}
+
+#[tokio::test]
+async fn a_roll_over_says_whose_signature_a_channel_waits_for() {
+    let server = running().await;
+    set_ca(&server, json!({"rollover": {"generation": 1, "overlap": "1s"}})).await;
+    server.edit_status("Channel", NAMESPACE, "supply", |status| {
+        let mut conditions = status["conditions"].as_array_mut().unwrap().iter_mut();
+        let config = conditions.find(|one| one["type"] == "ConfigInSync").unwrap();
+        config["message"] = "PartnerMSP has to sign".into();
+    });
+    Operator::start(&server).await.pass().await;
+    says(&server, "RolledOver", "Trusting", "supply: PartnerMSP has to sign");
+    says(&server, "Ready", "Ready", "");
+    assert!(peer_is_from(&server, "org1-ca"));
+}
