@@ -8,24 +8,29 @@ CARGO_TARGET_DIR ?= $(HOME)/.cache/weft/target
 WEFT_BIN ?= $(CARGO_TARGET_DIR)/debug
 export WEFT_BIN
 
-# The contract in Java is built here, where Java and Maven are; elsewhere its tests are skipped.
+# The programs in Java are built here, where Java and Maven are; elsewhere their tests are skipped.
 JAVA_CONTRACT ?= $(HOME)/.cache/weft/clients/java
-export JAVA_CONTRACT
+JAVA_ENROLLMENT ?= $(HOME)/.cache/weft/clients/enrollment
+export JAVA_CONTRACT JAVA_ENROLLMENT
 MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 
-.PHONY: test install go samples fabric-peers fabric-migration fabric-bft fabric-bench
+.PHONY: test install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-tools
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
 	@node run.mjs $(ONLY)
 
-go: node_modules/.installed ## run contracts in Go of fabric-samples, where they can be had; see go.mjs
+# These two take built programs from FABRIC_SAMPLES; see README.md.
+go: node_modules/.installed ## run contracts in Go of fabric-samples
 	@node go.mjs $(ONLY)
 
-samples: ## run applications of fabric-samples, where they can be had; see samples.mjs
+samples: node_modules/.installed ## run applications of fabric-samples
 	@node samples.mjs $(ONLY)
 
-# These four take Fabric's programs from FABRIC_HOME; see lib/fabric.mjs.
+# These take Fabric's programs from FABRIC_HOME; see lib/fabric.mjs.
+fabric-ca: node_modules/.installed ## run every command of fabric-ca-client against the CA server
+	@node fabric-ca.mjs
+
 fabric-peers: node_modules/.installed ## run peers of Fabric beside those of weft
 	@node fabric-peers.mjs
 
@@ -35,10 +40,13 @@ fabric-migration: node_modules/.installed ## change a network of Fabric to weft 
 fabric-bft: node_modules/.installed ## run orderers of Fabric and of weft in one BFT channel
 	@node fabric-bft.mjs
 
+fabric-tools: node_modules/.installed ## compare `weft genesis` with configtxgen; start nodes from the sample settings
+	@node fabric-tools.mjs
+
 fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric and of weft order
 	@node fabric-bench.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10) $(BENCH)
 
-install: node_modules/.installed .venv/.installed $(if $(MAVEN),$(JAVA_CONTRACT)/.built) ## install what is missing, as the lock files say
+install: node_modules/.installed .venv/.installed $(if $(MAVEN),$(JAVA_CONTRACT)/.built $(JAVA_ENROLLMENT)/.built) ## install what is missing, as the lock files say
 
 node_modules/.installed: package.json package-lock.json
 	npm ci --ignore-scripts --no-audit --no-fund
@@ -50,5 +58,7 @@ node_modules/.installed: package.json package-lock.json
 	@touch $@
 
 $(JAVA_CONTRACT)/.built: contracts/java/pom.xml $(shell find contracts/java/src -name '*.java')
-	mvn --quiet --batch-mode -f $< -Doutput=$(JAVA_CONTRACT) compiler:compile dependency:copy-dependencies
+$(JAVA_ENROLLMENT)/.built: enrollment/pom.xml $(shell find enrollment/src -name '*.java')
+$(JAVA_CONTRACT)/.built $(JAVA_ENROLLMENT)/.built:
+	mvn --quiet --batch-mode -f $(filter %/pom.xml,$^) -Doutput=$(@D) compiler:compile dependency:copy-dependencies
 	@touch $@

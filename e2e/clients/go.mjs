@@ -1,29 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// Builds contracts in Go of fabric-samples, unmodified, starts them with a network of weft of their
-// own, and calls them. Says so and ends with 0 where Go, the samples or Go's modules are not to be
-// had.
+// Starts contracts in Go of fabric-samples, unmodified, with a network of weft of their own, and calls them.
 //
-//     make go [FABRIC_SOURCES=FOLDER] [ONLY='basic erc20']
-//
-// FABRIC_SOURCES has git repositories, bare or not, under the names that they have at their origin:
-// fabric-samples, and any of the modules in MODULES, which then replace the released ones. What is
-// missing there is fetched.
+//     make go FABRIC_SAMPLES=FOLDER [ONLY='basic erc20']
 
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { until } from './lib/network.mjs';
-import { checkout, given, Missing } from './lib/sources.mjs';
-import { testAll } from './lib/suite.mjs';
-import { run, weft } from './lib/weft.mjs';
+import { dir, program, samples, testAll } from './lib/suite.mjs';
+import { weft } from './lib/weft.mjs';
 
-/** Repositories of modules, and what the samples import them as. */
-const MODULES = {
-    'fabric-chaincode-go': 'github.com/hyperledger/fabric-chaincode-go/v2',
-    'fabric-contract-api-go': 'github.com/hyperledger/fabric-contract-api-go/v2',
-    'fabric-protos-go-apiv2': 'github.com/hyperledger/fabric-protos-go-apiv2',
-};
 const PRIVATE = { objectType: 'asset', assetID: 'asset1', color: 'green', size: 20, appraisedValue: 100 };
 /**
  * Folders of fabric-samples, and calls with what their answers contain. The peers dial a contract,
@@ -99,24 +85,6 @@ const SAMPLES = {
     },
 };
 
-const work = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-go-'));
-
-/** Builds a sample; gives its program. */
-async function build(name, samples, modules) {
-    const cwd = path.join(samples, SAMPLES[name].folder);
-    const go = (...args) => run('go', args, { cwd, limit: 600_000 });
-    for (const [module, folder] of Object.entries(modules)) {
-        await go('mod', 'edit', `-replace=${module}=${folder}`);
-    }
-    const fetch = Object.keys(modules).length > 0 ? ['mod', 'tidy'] : ['mod', 'download'];
-    await go(...fetch).catch((error) => {
-        throw new Missing("Go's modules are not to be had", error);
-    });
-    const program = path.join(work, 'bin', name);
-    await go('build', '-o', program, '.');
-    return program;
-}
-
 /** Fabric's file of collections as a manifest has them. */
 function collections(file) {
     return JSON.parse(fs.readFileSync(file, 'utf8')).map(({ endorsementPolicy, ...collection }) => ({
@@ -126,16 +94,16 @@ function collections(file) {
 }
 
 /** A network of two organizations with these contracts. */
-function manifest(programs, samples) {
+function manifest(names) {
     const object = (kind, name, spec) => ({ apiVersion: 'weft.dev/v1alpha1', kind, metadata: { name }, spec });
     const organization = (name, mspId) =>
         object('Organization', name, { networkRef: 'go', mspId, users: [{ name: 'user1' }] });
-    const contract = ([name, program]) => {
+    const contract = (name) => {
         const sample = SAMPLES[name];
         return object('Chaincode', name, {
             channelRef: 'go',
             version: '1.0',
-            ...(sample.registers ? { register: true } : { command: [program] }),
+            ...(sample.registers ? { register: true } : { command: [program(sample.folder)] }),
             endorsementPolicy: sample.endorsementPolicy,
             collections: sample.collections && collections(path.join(samples, sample.folder, sample.collections)),
         });
@@ -145,23 +113,23 @@ function manifest(programs, samples) {
         organization('org1', 'Org1MSP'),
         organization('org2', 'Org2MSP'),
         object('Channel', 'go', { networkRef: 'go', organizations: ['org1', 'org2'] }),
-        ...Object.entries(programs).map(contract),
+        ...names.map(contract),
     ]
         .map((one) => `${JSON.stringify(one)}\n`)
         .join('---\n');
 }
 
 /** Starts a process for each peer, with the environment that `weft up` has written for it. */
-function register(name, program, dir) {
+function register(name) {
     return ['org1', 'org2'].map((org) => {
         const file = path.join(dir, org, 'contracts', `go.${name}`, `peer0.${org}.env`);
         const start = 'set -a; . "$0"; exec "$1" -peer.address "$CORE_PEER_ADDRESS"';
-        return spawn('/bin/sh', ['-c', start, file, program], { stdio: ['ignore', 'ignore', 'inherit'] });
+        return spawn('/bin/sh', ['-c', start, file, program(SAMPLES[name].folder)], { stdio: ['ignore', 'ignore', 'inherit'] });
     });
 }
 
 /** Calls a contract; throws what was wrong. */
-async function callAll(name, dir) {
+async function callAll(name) {
     for (const [[command, ...args], expected] of SAMPLES[name].calls) {
         const called = [command, '--dir', dir, '--chaincode', name, ...args];
         // A process that registers may still be on its way.
@@ -173,32 +141,11 @@ async function callAll(name, dir) {
     }
 }
 
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(SAMPLES);
-const programs = {};
-const processes = [];
-await testAll(work, names, {
-    async prepare() {
-        await run('go', ['version']).catch(() => {
-            throw new Missing('Go is not installed');
-        });
-        const samples = await checkout('fabric-samples', work);
-        const modules = {};
-        for (const [repository, module] of Object.entries(MODULES)) {
-            if (given(repository)) {
-                modules[module] = await checkout(repository, work);
-            }
-        }
-        for (const name of names) {
-            console.log(`building ${SAMPLES[name].folder}`);
-            programs[name] = await build(name, samples, modules);
-        }
-        return manifest(programs, samples);
-    },
-    begin(dir) {
-        for (const name of names.filter((one) => SAMPLES[one].registers)) {
-            processes.push(...register(name, programs[name], dir));
-        }
-    },
+let processes = [];
+await testAll(Object.keys(SAMPLES), {
+    needs: (name) => [program(SAMPLES[name].folder)],
+    prepare: manifest,
+    begin: (names) => (processes = names.filter((name) => SAMPLES[name].registers).flatMap(register)),
     test: callAll,
     end: () => processes.forEach((one) => one.kill()),
 });

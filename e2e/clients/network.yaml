@@ -16,6 +16,11 @@ metadata:
 spec:
   networkRef: clients
   mspId: Org1MSP
+  ca:
+    server:
+      affiliations: [org1.sales]
+      nodeHosts: ["*.org1.example"]
+      allowRemoval: true
   peers:
     replicas: 2
     node:

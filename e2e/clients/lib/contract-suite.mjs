@@ -67,7 +67,8 @@ export function contractSuite(network, name, { refused = /asset: .*does not exis
 
         test('of many keys come in several messages', async () => {
             const prefix = unique('many');
-            await commit(contract, 'fill', `${prefix}.`, '2500');
+            // In parts, so that no call comes near the time limit of contracts.
+            for (const part of 'abcde') await commit(contract, 'fill', `${prefix}.${part}`, '500');
             assert.equal(await query(contract, 'count', `${prefix}.`, `${prefix}.~`), '2500');
         });
 

@@ -62,3 +62,8 @@ export function logTails(dir, lines = 25) {
         })
         .join('\n');
 }
+
+/** The connection profile of an organization. */
+export async function connectionProfile(dir, org, ...options) {
+    return JSON.parse(await weft(['connection-profile', org, '--dir', dir, ...options]));
+}
