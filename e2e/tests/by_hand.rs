@@ -1,0 +1,124 @@
+//! Networks that are made by hand: every command of their pages, as written and in one shell.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use rustix::process::{Pid, Signal, kill_process_group};
+use serde::Deserialize;
+use weft_e2e::cluster::tools::checkout;
+use weft_e2e::page::{Step, keeps, parse, steps};
+use weft_local::logs::tail;
+
+/// Runs the command that follows with ports and mounts of its own: the pages name fixed ports.
+const APART: [&str; 6] = ["unshare", "-rnm", "sh", "-c", "ip link set lo up && exec \"$@\"", "sh"];
+/// The line between the outputs of two commands.
+const NEXT: &str = "--- next command";
+
+fn can_run_apart() -> bool {
+    let tried = Command::new("env").args(APART).args(["mount", "--bind", "/etc", "/etc"]).output();
+    tried.unwrap().status.success()
+}
+
+/// Runs `before` and the steps in a folder, and compares what they print with the page.
+fn follow(folder: &Path, before: &str, steps: &[Step]) {
+    let commands = steps.iter().map(|step| format!("echo {NEXT}\n{}\n", step.command));
+    let script = format!("exec >said 2>&1\n{before}\n{}", String::from_iter(commands));
+    let programs = weft_e2e::programs().unwrap();
+    let mut shell = Command::new("timeout");
+    shell.arg("300").args(if can_run_apart() { &APART[..] } else { &[] });
+    shell.args(["bash", "-euo", "pipefail", "-c", &script]).current_dir(folder).env_clear();
+    shell.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
+    let mut shell = shell.stdin(Stdio::null()).process_group(0).spawn().unwrap();
+    let status = shell.wait().unwrap();
+    let is_any_left = kill_process_group(Pid::from_child(&shell), Signal::KILL).is_ok();
+
+    for path in folder.read_dir().unwrap().map(|entry| entry.unwrap().path()) {
+        if path.extension().is_some_and(|ending| ending == "log") {
+            println!("--- {}\n{}", path.display(), tail(&path, 30));
+        }
+    }
+    let all = fs::read_to_string(folder.join("said")).unwrap();
+    for (step, said) in steps.iter().zip(all.split(NEXT).skip(1)) {
+        println!("$ {}{}", step.command.lines().next().unwrap(), said.trim_end());
+        for promise in &step.printed {
+            assert!(said.lines().any(|line| keeps(promise, line)), "the page promises {promise:?}");
+        }
+    }
+    assert!(status.success(), "{status}: {:?}", all.lines().last());
+    assert!(!is_any_left, "the page leaves a process running");
+}
+
+#[test]
+fn from_a_root_of_openssl_to_a_transaction() {
+    let steps = steps("docs/identity.md", "The long way, by hand").unwrap();
+    assert!(steps.iter().any(|step| step.command.starts_with("weft invoke")));
+    follow(tempfile::tempdir().unwrap().path(), "", &steps);
+}
+
+/// What of a service of Compose a process can do as well.
+#[derive(Deserialize)]
+struct Service {
+    image: String,
+    #[serde(default)]
+    command: Vec<String>,
+    environment: BTreeMap<String, String>,
+    #[serde(default)]
+    volumes: Vec<String>,
+}
+
+impl Service {
+    /// A line of the shell that starts the image's program in the folder of its volume.
+    fn start(&self, name: &str) -> String {
+        let (program, version) = self.image.split_once(':').unwrap();
+        assert_eq!(version, env!("CARGO_PKG_VERSION"));
+        let home = self.volumes.iter().find_map(|one| one.strip_suffix(":/var/lib/weft"));
+        let (home, args) = (home.unwrap_or("."), self.command.join(" "));
+        let env: String =
+            self.environment.iter().map(|(key, to)| format!("{key}='{to}' ")).collect();
+        format!("env -i -C {home} {env} \"$(command -v {program})\" {args} >{name}.log 2>&1 &\n")
+    }
+}
+
+#[test]
+fn the_services_of_the_compose_example_make_a_network() {
+    if !can_run_apart() {
+        return eprintln!("skipped: host names of its own need `unshare` and `ip`");
+    }
+    let (example, folder) = (checkout().join("examples/compose"), tempfile::tempdir().unwrap());
+    for file in ["configtx.yaml", "prepare", "join", "as"] {
+        fs::copy(example.join(file), folder.path().join(file)).unwrap();
+    }
+    let text = fs::read_to_string(example.join("compose.yaml")).unwrap();
+    let mut file: serde_yaml::Value = serde_yaml::from_str(&text).unwrap();
+    file.apply_merge().unwrap();
+    let services = BTreeMap::<String, Service>::deserialize(&file["services"]).unwrap();
+    let hosts = Vec::from_iter(services.keys().cloned()).join(" ");
+    let up: String = services.iter().map(|(name, service)| service.start(name)).collect();
+    let docker = format!(
+        "echo 127.0.0.1 localhost {hosts} >hosts; mount --bind hosts /etc/hosts
+         docker() {{ case $2 in up) {up};; down) kill $(jobs -p); wait;; *) false;; esac; }}"
+    );
+    follow(folder.path(), &docker, &steps("examples/compose/README.md", "Run it").unwrap());
+}
+
+#[test]
+fn anything_stands_for_anything() {
+    assert!(keeps("committed …", "committed 77423988"));
+    assert!(keeps("a … c … e", "a b c d e"));
+    assert!(!keeps("committed …", "refused"));
+    assert!(!keeps("committed", "committed 77"));
+    assert!(!keeps("a … c", "a b"));
+}
+
+#[test]
+fn a_page_is_taken_apart() {
+    let page = "# P\n## One\n```\n$ helm install x\n```\n## Two\n```\n$ make\nok\n```\ntext\n\
+                ```\n$ helm install y\nsaid\nmore\n$ next\n```\n## Three\n```\n$ no\n```\n";
+    let found = parse(page, "Two").unwrap();
+    let found: Vec<_> = found.iter().map(|step| (&*step.command, step.printed.len())).collect();
+    assert_eq!(found, [("make", 1), ("helm install y", 2), ("next", 0)]);
+}
