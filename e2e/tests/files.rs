@@ -105,7 +105,11 @@ async fn a_nodes_log_is_rotated_while_it_runs_alone() {
     assert!(name.starts_with("node.log"), "standard error follows: {name}");
     // Before it can log at all, it says why it ends in the same file.
     network.down().await.unwrap();
+    fs::write(node.tls_root(), "no certificate").unwrap();
+    let error = format!("{:#}", network.up().await.unwrap_err());
+    assert!(error.contains("error: failed to load TLS certificates"), "{error}");
+    // Roots are public: a missing file is written again.
     fs::remove_file(node.tls_root()).unwrap();
-    let told = format!("{:#}", network.up().await.unwrap_err());
-    assert!(told.contains("error: failed to load TLS certificates"), "{told}");
+    network.up().await.unwrap();
+    put(&network, "again").await;
 }
