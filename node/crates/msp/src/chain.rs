@@ -22,6 +22,9 @@ const MAX_PATH: usize = 8;
 /// How many paths are kept for a CA. Real networks need a few: one for each generation of a renewed
 /// CA.
 const MAX_PATHS: usize = 32;
+/// How many signatures are verified for the paths of one CA, as in Go's crypto/x509. Twenty CAs that
+/// sign each other can be ordered in billions of ways.
+const MAX_CHECKS: usize = 100;
 
 /// No path leads from a certificate to a root.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -161,7 +164,7 @@ impl Authorities {
         }
         let mut list = Vec::with_capacity(all.len());
         for (index, certificate) in all.iter().enumerate() {
-            let paths = Search { all: &all, roots: roots.len() }.paths(index)?;
+            let paths = Search { all: &all, roots: roots.len(), checks: 0 }.paths(index)?;
             let certificate = certificate.clone();
             list.push(Authority { certificate, is_inner: false, paths });
         }
@@ -317,11 +320,12 @@ fn check_self_signed(root: &Certificate) -> Result<(), ChainError> {
 struct Search<'a> {
     all: &'a [Certificate],
     roots: usize,
+    checks: usize,
 }
 
 impl Search<'_> {
     /// The paths that start at `index`; a root is a path of its own.
-    fn paths(&self, index: usize) -> Result<Vec<Path>, ChainError> {
+    fn paths(&mut self, index: usize) -> Result<Vec<Path>, ChainError> {
         let mut found = Vec::new();
         self.extend(&mut vec![index], &mut found);
         let Some(certificate) = self.all.get(index) else { return Ok(found) };
@@ -333,9 +337,10 @@ impl Search<'_> {
         Ok(found)
     }
 
-    fn extend(&self, members: &mut Vec<usize>, found: &mut Vec<Path>) {
+    fn extend(&mut self, members: &mut Vec<usize>, found: &mut Vec<Path>) {
+        let all = self.all;
         let Some((last, certificate)) =
-            members.last().and_then(|last| Some((*last, self.all.get(*last)?)))
+            members.last().and_then(|last| Some((*last, all.get(*last)?)))
         else {
             return;
         };
@@ -343,9 +348,15 @@ impl Search<'_> {
             found.push(self.path(members));
             return;
         }
-        for (index, issuer) in self.all.iter().enumerate() {
-            let room = members.len() < MAX_PATH && found.len() < MAX_PATHS;
-            if room && !members.contains(&index) && certificate.verify_signed_by(issuer).is_ok() {
+        for (index, issuer) in all.iter().enumerate() {
+            if members.len() >= MAX_PATH || found.len() >= MAX_PATHS || self.checks >= MAX_CHECKS {
+                return;
+            }
+            if issuer.subject() != certificate.issuer() || members.contains(&index) {
+                continue;
+            }
+            self.checks += 1;
+            if certificate.verify_signed_by(issuer).is_ok() {
                 members.push(index);
                 self.extend(members, found);
                 members.pop();

@@ -218,6 +218,18 @@ fn intermediate_chains() {
 }
 
 #[test]
+fn the_search_among_cas_that_sign_each_other_ends() {
+    let (mut org, key) = (Org::new("Org1MSP"), PrivateKey::generate().unwrap());
+    for _ in 0..20 {
+        let ca = CertificateAuthority::new_root(key.clone(), &ca_profile("ring")).unwrap();
+        org.config.intermediate_certs.push(pem(ca.certificate()));
+    }
+    let (sender, refused) = std::sync::mpsc::channel();
+    std::thread::spawn(move || sender.send(Msp::new(&org.config).is_err()));
+    assert_eq!(refused.recv_timeout(std::time::Duration::from_secs(60)), Ok(true));
+}
+
+#[test]
 fn path_lengths() {
     let profile = CaProfile { max_path_len: Some(1), ..ca_profile("limited") };
     let top = CertificateAuthority::new_root(PrivateKey::generate().unwrap(), &profile).unwrap();
