@@ -444,11 +444,14 @@ impl Msp {
         self.units.check(certificate.subject_ous(), &issuer.path.certifiers)
     }
 
+    /// The issuer is found by its signature alone: a CA need not meet the rules for a leaf.
     fn check_intermediates(&self) -> Result<(), MspError> {
         let revoked = self.authorities.intermediates().find(|authority| {
             let certificate = &authority.certificate;
-            let issuer = self.authorities.issuer_of(certificate);
-            issuer.is_ok_and(|issuer| self.revocations.contain(issuer.index, certificate))
+            self.authorities.iter().enumerate().any(|(index, above)| {
+                self.revocations.contain(index, certificate)
+                    && certificate.verify_signed_by(&above.certificate).is_ok()
+            })
         });
         match revoked {
             None => Ok(()),

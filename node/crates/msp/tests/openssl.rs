@@ -310,3 +310,30 @@ fn the_name_constraints_of_a_ca_hold() {
         }
     }
 }
+
+/// The name of the intermediate CA reads as a host, which no leaf below that root may have.
+#[test]
+fn a_root_with_name_constraints_revokes_an_intermediate_ca() {
+    let openssl = Openssl::new();
+    openssl.key("ca");
+    openssl.run("req -x509 -key ca.key -subj /CN=root -addext nameConstraints=permitted;DNS:org1.test -out ca.pem");
+    openssl.leaf(
+        "ca",
+        "below",
+        "/CN=below",
+        "basicConstraints=CA:true\nsubjectKeyIdentifier=hash\n",
+    );
+    openssl.copy("ca.pem", "msp/cacerts/ca.pem");
+    openssl.copy("below.pem", "msp/intermediatecerts/below.pem");
+    openssl.put("msp/config.yaml", ROLES);
+    let id = MspId::new("OrgMSP").unwrap();
+    let mut config = weft_msp_folder::load_definition(&openssl.msp(), &id).unwrap();
+    Msp::new(&config).unwrap();
+
+    let text = |name: &str| fs::read_to_string(openssl.path(name)).unwrap();
+    let root = CertificateAuthority::from_pem(&text("ca.pem"), &text("ca.key")).unwrap();
+    let serial = Certificate::from_pem(&text("below.pem")).unwrap().serial().to_vec();
+    let revoked = RevokedCertificate { serial, revoked_at: now(), reason: None };
+    config.revocation_list.push(root.issue_crl(&[revoked], 1, now(), now()).unwrap().pem().into());
+    assert!(matches!(Msp::new(&config), Err(MspError::AuthorityRevoked { .. })));
+}
