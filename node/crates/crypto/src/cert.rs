@@ -417,6 +417,14 @@ impl Inner {
     }
 }
 
+/// The signed part and the signature of a certificate, whatever its algorithms are.
+#[must_use]
+pub fn signed_parts(der: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
+    let (_, parsed) = X509Certificate::from_der(der).ok()?;
+    let tbs: &[u8] = parsed.tbs_certificate.as_ref();
+    Some((tbs.to_vec(), parsed.signature_value.data.to_vec()))
+}
+
 /// The range of the signed part: after the outer SEQUENCE's tag and length.
 ///
 /// The bytes around it are not signed, so they must have the only form that DER allows. Otherwise

@@ -79,10 +79,29 @@ fn a_key_that_only_tls_takes_is_revoked_too() {
     let (ca, key) = (Ca::new("ca"), KeyPair::generate_for(&rcgen::PKCS_ECDSA_P521_SHA512).unwrap());
     let (roots, chain) =
         (ca.roots(), [numbered(200).signed_by(&key, &ca.0).unwrap().der().clone()]);
+    revoke(&roots, &Ca::new("ca"), 200);
+    assert!(takes(&roots, &chain), "a namesake's list");
     for serial in [199, 200] {
         revoke(&roots, &ca, serial);
         assert_eq!(takes(&roots, &chain), serial != 200);
     }
+}
+
+#[test]
+fn a_hash_that_only_tls_takes_is_revoked_too() {
+    let (ca, folder) = (Ca::new("ca"), tempfile::tempdir().unwrap());
+    std::fs::write(folder.path().join("ca.pem"), ca.pem()).unwrap();
+    std::fs::write(folder.path().join("ca.key"), ca.0.key().serialize_pem()).unwrap();
+    let line = "req -x509 -CA ca.pem -CAkey ca.key -sha512 -set_serial 9 -subj /CN=client -nodes \
+                -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout client.key \
+                -addext basicConstraints=CA:false -outform DER";
+    let mut openssl = std::process::Command::new("openssl");
+    let made = openssl.args(line.split_whitespace()).current_dir(folder.path()).output().unwrap();
+    assert!(made.status.success(), "{made:?}");
+    let (roots, chain) = (ca.roots(), [CertificateDer::from(made.stdout)]);
+    assert!(takes(&roots, &chain));
+    revoke(&roots, &ca, 9);
+    assert!(!takes(&roots, &chain));
 }
 
 #[tokio::test]

@@ -12,6 +12,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, Der, TrustAnchor, UnixTime};
 use tokio::sync::watch;
+use weft_crypto::cert::signed_parts;
 use weft_crypto::{Certificate, Crl, Digest, Suite, der};
 
 use webpki::{EndEntityCert, KeyUsage};
@@ -76,8 +77,8 @@ impl Verifiers {
     }
 }
 
-/// TLS also takes keys that the ledger does not, such as RSA: their certificates are known by their
-/// issuer's name and their number alone.
+/// TLS also takes keys and hashes that the ledger does not, such as RSA and SHA-512, so its algorithms
+/// verify that `ca` signed the certificate. An unreadable one is known by issuer and number alone.
 fn revokes((ca, list): &(Certificate, Crl), certificate: &CertificateDer<'_>) -> bool {
     let is_listed = EndEntityCert::try_from(certificate).is_ok_and(|one| {
         let serial = one.serial();
@@ -85,9 +86,11 @@ fn revokes((ca, list): &(Certificate, Crl), certificate: &CertificateDer<'_>) ->
         entry.is_some() && der::sequence([one.issuer()]) == list.issuer()
     });
     is_listed
-        && Certificate::from_der(certificate)
-            .ok()
-            .is_none_or(|one| one.verify_signed_by(ca).is_ok())
+        && signed_parts(certificate).is_none_or(|(signed, signature)| {
+            let algorithms = provider().signature_verification_algorithms.all;
+            let key = ca.public_key().bits();
+            algorithms.iter().any(|one| one.verify_signature(key, &signed, &signature).is_ok())
+        })
 }
 
 impl Default for RootSet {
