@@ -139,12 +139,13 @@ impl Token {
         let caller = caller.filter(|one| !one.standing.revoked && issued.revoked.is_none());
         let caller = caller.ok_or(Unauthenticated("the certificate is revoked"))?;
         // A key for TLS is a file even where the identity's is in a token. It must not lead to an
-        // identity, unless one CA issues both and it is one already.
-        if self.0.extended_key_usage().is_some()
-            && authority.tls_issuer.ca.certificate() != authority.issuer.ca.certificate()
-        {
-            allow(is_renewal && request.fields::<Value>()?["profile"] == "tls", || {
-                "a certificate for TLS only renews itself".to_owned()
+        // identity, unless one CA issues both and it is one already. Nor must the key of a CA below.
+        let is_for_tls = self.0.extended_key_usage().is_some()
+            && authority.tls_issuer.ca.certificate() != authority.issuer.ca.certificate();
+        if is_for_tls || self.0.is_ca() {
+            let profile = if is_for_tls { "tls" } else { "ca" };
+            allow(is_renewal && request.fields::<Value>()?["profile"] == profile, || {
+                format!("a certificate of the profile {profile} only renews itself")
             })?;
         }
         Ok(Call { authority, request, now, registry, caller })

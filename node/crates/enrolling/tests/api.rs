@@ -383,6 +383,15 @@ fn a_key_for_tls_does_not_lead_to_an_identity() {
 }
 
 #[test]
+fn the_key_of_an_intermediate_ca_is_no_registrar_of_its_parent() {
+    let (ca, _) = start(|_| {});
+    let below = ca.enroll("admin", "adminpw", json!({"profile": "ca"})).unwrap();
+    ca.reenroll(&below, json!({"profile": "ca"})).unwrap();
+    assert_eq!(ca.reenroll(&below, json!({})), Err(FORBIDDEN));
+    assert_eq!(ca.call(&below, "POST /register", json!({"id": "ada"})), Err(FORBIDDEN));
+}
+
+#[test]
 fn one_member_does_not_fill_the_revocation_list() {
     let (ca, admin) = start(|policy| policy.max_certificates = 2);
     let ada = ca.user(&admin, json!({"id": "ada", "secret": "s"})).unwrap();
