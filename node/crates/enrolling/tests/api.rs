@@ -370,6 +370,18 @@ fn a_registrar_neither_becomes_nor_disarms_one_who_has_more() {
 }
 
 #[test]
+fn a_revoker_does_not_end_an_identity_that_has_more_rights() {
+    let (ca, admin) = start(|_| {});
+    let rights = attrs(&[("hf.Revoker", "true"), ("hf.Registrar.Roles", "client")]);
+    let revoker = ca.user(&admin, json!({"id": "revoker", "attrs": rights})).unwrap();
+    ca.user(&admin, json!({"id": "ada", "attrs": attrs(&[("app.desk", "7")])})).unwrap();
+    ca.call(&revoker, "POST /revoke", json!({"id": "ada"})).unwrap();
+    assert_eq!(ca.call(&revoker, "POST /revoke", json!({"id": "admin"})), Err(FORBIDDEN));
+    ca.call(&revoker, "POST /revoke", json!({"serial": hex::encode(admin.0.serial())})).unwrap();
+    ca.enroll("admin", "adminpw", json!({})).unwrap();
+}
+
+#[test]
 fn a_key_for_tls_does_not_lead_to_an_identity() {
     let (mut ca, _) = start(|_| {});
     let tls = ca.enroll("admin", "adminpw", json!({"profile": "tls"})).unwrap();

@@ -55,6 +55,8 @@ pub(crate) fn revoke(call: &mut Call<'_>) -> Result<Value, Refusal> {
         }
         ("", id) => {
             let mut owner = revocable(call, id)?;
+            // This is final. A single certificate is not: its owner can enroll again.
+            call.caller().outranks(&owner)?;
             owner.standing.revoked = true;
             call.registry.put_identity(&owner, "revoked");
             call.registry.certificates(Some(id))?
