@@ -337,6 +337,17 @@ fn what_is_revoked_or_removed_is_listed_by_date_and_signs_nothing() {
 }
 
 #[test]
+fn the_ca_for_tls_signs_a_list_of_its_own() {
+    let (ca, admin) = start(|_| {});
+    let tls = ca.reenroll(&admin, json!({"profile": "tls"})).unwrap();
+    ca.call(&admin, "POST /revoke", json!({"serial": hex::encode(tls.serial())})).unwrap();
+    let lists = ca.send("", "GET /crl", &json!({})).unwrap();
+    let list = Crl::from_pem(&decoded(&lists["TLSCRL"])).unwrap();
+    list.verify_signed_by(ca.cas[0].tls_issuer.ca.certificate()).unwrap();
+    assert!(list.revokes(&tls));
+}
+
+#[test]
 fn a_registrar_neither_becomes_nor_disarms_one_who_has_more() {
     let (ca, admin) = start(|policy| policy.allow_removal = true);
     let user = |id, pairs: &[_]| {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use weft_crypto::{RevokedCertificate, Timestamp};
 
 use crate::authentication::Call;
-use crate::authority::Authority;
+use crate::authority::{Authority, Issuer};
 use crate::error::Refusal;
 use crate::identity::Identity;
 use crate::registry::Issued;
@@ -67,7 +67,9 @@ pub(crate) fn revoke(call: &mut Call<'_>) -> Result<Value, Refusal> {
     let numbers: Value =
         revoked.iter().map(|one| json!({"Serial": one.serial, "AKI": one.aki})).collect();
     let list = match asked.gencrl {
-        true => sign(call.authority, &[call.registry.revoked()?, revoked].concat(), call.now)?,
+        true => {
+            sign(&call.authority.issuer, &[call.registry.revoked()?, revoked].concat(), call.now)?
+        }
         false => String::new(),
     };
     Ok(json!({"RevokedCerts": numbers, "CRL": list}))
@@ -127,19 +129,20 @@ pub(crate) fn generate(call: &mut Call<'_>) -> Result<Value, Refusal> {
     let expires = Span::parse(&dates.expireafter, &dates.expirebefore, call.now)?;
     let mut listed = call.registry.revoked()?;
     listed.retain(|one| revoked.contains(one.revoked) && expires.contains(Some(one.expires)));
-    Ok(json!({"CRL": sign(call.authority, &listed, call.now)?}))
+    Ok(json!({"CRL": sign(&call.authority.issuer, &listed, call.now)?}))
 }
 
 /// All revoked certificates, for whoever keeps the channels' configs. Expired ones stay: blocks are
-/// validated without a clock.
+/// validated without a clock. A list counts for the CA that signed it, so TLS has its own.
 pub(crate) fn published(authority: &Authority, now: Timestamp) -> Result<Value, Refusal> {
     let listed = authority.registry.begin().revoked()?;
-    Ok(json!({"CRL": sign(authority, &listed, now)?}))
+    let by = |issuer: &Issuer| sign(issuer, &listed, now);
+    Ok(json!({"CRL": by(&authority.issuer)?, "TLSCRL": by(&authority.tls_issuer)?}))
 }
 
-/// A list as PEM in base64. It also has the numbers that the CA for TLS or an earlier CA issued: they
+/// A list as PEM in base64. It also has the numbers that the other CA or an earlier one issued: they
 /// are random, and so revoke nothing else.
-fn sign(authority: &Authority, listed: &[Issued], now: Timestamp) -> Result<String, Refusal> {
+fn sign(issuer: &Issuer, listed: &[Issued], now: Timestamp) -> Result<String, Refusal> {
     let entry = |one: &Issued| {
         let (serial, revoked_at) =
             (hex::decode(&one.serial).ok()?, Timestamp::from_seconds(one.revoked?));
@@ -147,7 +150,6 @@ fn sign(authority: &Authority, listed: &[Issued], now: Timestamp) -> Result<Stri
     };
     let entries: Vec<_> = listed.iter().filter_map(entry).collect();
     let number = u64::try_from(now.unix_nanos()).unwrap_or_default();
-    let list =
-        authority.issuer.ca.issue_crl(&entries, number, now, now.saturating_add(NEXT_UPDATE))?;
+    let list = issuer.ca.issue_crl(&entries, number, now, now.saturating_add(NEXT_UPDATE))?;
     Ok(STANDARD.encode(list.pem()))
 }
