@@ -243,3 +243,32 @@ fn certificates_that_were_issued_elsewhere_are_never_replaced() {
     let error = material.ensure_user(&place.layout, &user(), now).unwrap_err().to_string();
     assert!(error.contains("signcerts/cert.pem"), "{error}");
 }
+
+/// Revokes the certificate that the user signs with, and returns it.
+fn revoke_user(place: &mut Place, now: Timestamp) -> Certificate {
+    let mut material = place.ensure(now).unwrap();
+    let revoked = certificate_of_user(place);
+    material.revoke(Vec::new(), &[pki::serial_of(&revoked)], now).unwrap();
+    material.keep(&place.layout, &mut place.state).unwrap();
+    revoked
+}
+
+fn certificate_of_user(place: &Place) -> Certificate {
+    let path = place.layout.user("org1", "user1").join("msp/signcerts/cert.pem");
+    read_certificate(&path).unwrap().unwrap()
+}
+
+#[test]
+fn a_revoked_user_who_returns_after_a_roll_over_gets_a_new_key() {
+    let mut place = Place::new();
+    let now = Timestamp::from_seconds(1_800_000_000);
+    place.ensure(now).unwrap().ensure_user(&place.layout, &user(), now).unwrap();
+    let revoked = revoke_user(&mut place, now);
+    let begun = place.ensure(now).unwrap().roll_over(&place.layout, 1, Vec::new(), now).unwrap();
+    for phase in [rollover::Phase::Trusting, rollover::Phase::Done] {
+        place.state.rollovers.insert("org1".to_owned(), Rollover { phase, ..begun.clone() });
+        place.ensure(now).unwrap();
+    }
+    place.ensure(now).unwrap().ensure_user(&place.layout, &user(), now).unwrap();
+    assert_ne!(certificate_of_user(&place).public_key(), revoked.public_key());
+}

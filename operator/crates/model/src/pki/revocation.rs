@@ -54,9 +54,10 @@ impl Replaced {
     }
 }
 
-/// Whether one of the lists revokes it.
+/// Whether one of the lists has its number. The issuer does not count: after a roll-over the lists of
+/// the new CAs are all that is left, and a revoked key must not get a certificate of theirs.
 pub fn is_revoked(lists: &[Crl], certificate: &Certificate) -> bool {
-    lists.iter().any(|list| list.revokes(certificate))
+    lists.iter().any(|list| list.entry(certificate.serial()).is_some())
 }
 
 /// The list of each CA: `serials`, and what those of the `known` lists have that one of `cas` signed.
