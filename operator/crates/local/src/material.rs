@@ -305,7 +305,8 @@ impl OrgMaterial {
     }
 
     /// Issues a certificate when it is due; the key that is there is kept, unless it is revoked. A
-    /// certificate that was issued elsewhere is kept too, whatever it says, until its CA goes.
+    /// certificate that was issued elsewhere is kept too, whatever it says, until it is revoked or its
+    /// CA goes.
     fn ensure_leaf(
         &self,
         leaf: &Leaf,
@@ -319,14 +320,14 @@ impl OrgMaterial {
             RootUse::Tls => (tls, format!("{} (TLS)", leaf.common_name)),
         };
         let found = read_certificate(cert)?;
-        if found.as_ref().is_some_and(|found| !self.is_ours(found, leaf, ca)) {
+        let is_listed = |one: &Certificate| pki::is_revoked(&self.revocation_lists, one);
+        if found.as_ref().is_some_and(|found| !self.is_ours(found, leaf, ca) && !is_listed(found)) {
             return Ok(None);
         }
         let key = path.exists().then(|| weft_keystore::open(path));
         let key = key.transpose().map_err(MaterialError::key(path))?;
         let current = pki::usable(found, key.as_ref());
-        let is_revoked =
-            current.as_ref().is_some_and(|one| pki::is_revoked(&self.revocation_lists, one));
+        let is_revoked = current.as_ref().is_some_and(is_listed);
         let (reason, key) =
             match pki::due(leaf, current.as_ref(), ca.certificate(), now, &self.certificates) {
                 // A key in a token is for its owner to replace.

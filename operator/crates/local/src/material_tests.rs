@@ -272,3 +272,17 @@ fn a_revoked_user_who_returns_after_a_roll_over_gets_a_new_key() {
     place.ensure(now).unwrap().ensure_user(&place.layout, &user(), now).unwrap();
     assert_ne!(certificate_of_user(&place).public_key(), revoked.public_key());
 }
+
+#[test]
+fn a_certificate_that_was_issued_elsewhere_is_replaced_when_it_is_revoked() {
+    let mut place = Place::new();
+    let now = Timestamp::from_seconds(1_800_000_000);
+    let material = place.ensure(now).unwrap();
+    let [leaf, _] = pki::user_leaves("User1", pki::Role::Client, "org1.example.com");
+    let msp = place.layout.user("org1", "user1").join("msp");
+    let (cert, key) = (msp.join("signcerts/cert.pem"), msp.join("keystore/key.pem"));
+    material.ensure_leaf(&leaf, &cert, &key, now).unwrap();
+    let revoked = revoke_user(&mut place, now);
+    place.ensure(now).unwrap().ensure_user(&place.layout, &user(), now).unwrap();
+    assert_ne!(certificate_of_user(&place).public_key(), revoked.public_key());
+}
