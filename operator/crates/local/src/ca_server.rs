@@ -34,20 +34,26 @@ impl Runner {
             .map(|one| name_of(one))
     }
 
-    /// Starts them, and takes their revocations into the MSPs.
-    pub(super) async fn start_ca_servers(&mut self) -> Result<Vec<CaEntry>, LocalError> {
-        let mut entries = Vec::new();
+    /// Starts them, and takes their revocations into the MSPs. Also returns those that have ended: the
+    /// network needs none of them.
+    pub(super) async fn start_ca_servers(
+        &mut self,
+    ) -> Result<(Vec<CaEntry>, Vec<Unready>), LocalError> {
+        let (mut entries, mut ended) = (Vec::new(), Vec::new());
         for (organization, mut material) in self.organizations.clone() {
             let Some(spec) = self.ca_spec(&organization).server.clone() else { continue };
             let port = self.state.port(&format!("{}/https", name_of(&organization)))?;
             entries.push(self.start_ca_server(&material, &spec, port).await?);
-            let list = self.await_revoked(&material, port).await?;
+            let list = self.await_revoked(&material, port).await.unwrap_or_else(|unready| {
+                ended.push(unready);
+                None
+            });
             if material.revoke(Vec::from_iter(list), &[], now())? {
                 material.keep(&self.layout, &mut self.state)?;
                 self.certify()?;
             }
         }
-        Ok(entries)
+        Ok((entries, ended))
     }
 
     async fn start_ca_server(
@@ -99,7 +105,7 @@ impl Runner {
         &self,
         material: &OrgMaterial,
         port: u16,
-    ) -> Result<Option<Crl>, LocalError> {
+    ) -> Result<Option<Crl>, Unready> {
         let (name, roots) = (name_of(&material.name), material.public_parts().tls_roots);
         let mut patience = Patience::new(PATIENCE);
         while self.is_running(&name) {
@@ -112,6 +118,37 @@ impl Runner {
                 }
             }
         }
-        Err(LocalError::Unready(vec![Unready::new(&name, self.with_last_words(&name, "it ended"))]))
+        Err(Unready::new(&name, self.with_last_words(&name, "it ended")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::progress::Silent;
+
+    /// The nodes end here as well: that they are reported shows that they were started.
+    #[tokio::test]
+    async fn a_server_that_ends_does_not_keep_the_nodes_from_starting() {
+        let folder = tempfile::tempdir().unwrap();
+        let (manifest, basic) =
+            (folder.path().join("network.yaml"), include_str!("../../../../examples/basic.yaml"));
+        let served = basic.replace("mspId: Org1MSP", "mspId: Org1MSP\n  ca: {server: {}}");
+        std::fs::write(&manifest, served).unwrap();
+        std::os::unix::fs::symlink("/bin/false", folder.path().join("weft-node")).unwrap();
+        let options = crate::UpOptions {
+            manifest: vec![manifest],
+            manifest_folder: None,
+            folder: folder.path().join("net"),
+            weft: folder.path().join("weft"),
+        };
+        let mut runner = Runner::prepare(&options, Arc::new(Silent)).unwrap();
+        let error = runner.bring_up().await.map(drop).unwrap_err().to_string();
+        for name in ["ca.org1", "orderer0"] {
+            assert!(error.contains(&format!("{name}: it ended")), "{error}");
+        }
+        assert!(runner.layout().connection().exists());
     }
 }

@@ -152,8 +152,9 @@ impl Runner {
     /// without which nothing goes on.
     pub async fn bring_up(&mut self) -> Result<ConnectionFile, LocalError> {
         let mut connection = ConnectionFile::new(&self.network, &self.nodes, &self.layout);
-        connection.cas = self.start_ca_servers().await?;
-        let done = self.settle().await;
+        let (cas, ended) = self.start_ca_servers().await?;
+        connection.cas = cas;
+        let done = self.settle(ended).await;
         connection.save(&self.layout)?;
         self.state.save(&self.layout)?;
         let unready = done?;
@@ -161,8 +162,8 @@ impl Runner {
     }
 
     /// Each phase of a roll-over takes another round.
-    async fn settle(&mut self) -> Result<Vec<Unready>, LocalError> {
-        let mut unready = self.advance().await?;
+    async fn settle(&mut self, mut unready: Vec<Unready>) -> Result<Vec<Unready>, LocalError> {
+        unready.extend(self.advance().await?);
         while unready.is_empty() && self.roll_over().await? {
             // The phases are told, not the same steps again.
             let progress = std::mem::replace(&mut self.progress, Arc::new(Silent));
@@ -175,8 +176,8 @@ impl Runner {
 
     async fn follow_phase(&mut self) -> Result<Vec<Unready>, LocalError> {
         self.certify()?;
-        self.start_ca_servers().await?;
-        self.advance().await
+        let (_, ended) = self.start_ca_servers().await?;
+        Ok([ended, self.advance().await?].concat())
     }
 
     /// Has all files follow a changed record or changed revocation lists.
