@@ -97,6 +97,10 @@ impl CaPair {
         let identity = self.half(identity, current, false, now)?;
         let tls = self.half(tls, current, hold == Hold::Tls, now)?;
         let mut data = self.data(&identity, &tls);
+        // One that waits for its turn may be of the CA before a roll-over, and needs that one's chain.
+        if let Some(chain) = tls.held.and(current.get(key::TLS_CERT)) {
+            data.insert(key::TLS_CERT.to_owned(), chain.clone());
+        }
         let replaced = replaced(current, identity.issued.iter().chain(&tls.issued), now).text();
         if !replaced.is_empty() {
             data.insert(Replaced::FILE.to_owned(), ByteString(replaced.into_bytes()));

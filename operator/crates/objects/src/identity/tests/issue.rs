@@ -127,6 +127,14 @@ fn the_renewal_of_a_tls_certificate_can_be_held_back_but_not_its_making() {
 }
 
 #[test]
+fn a_certificate_that_is_held_back_in_a_roll_over_keeps_its_chain() {
+    let before = first(&own(1, NOW));
+    let held = cas().ensure(&leaves(), Some(&before), Hold::Tls, NOW).unwrap();
+    assert_eq!(held.held, Some(Reason::OtherIssuer));
+    assert_eq!(held.data.unwrap()[key::TLS_CERT], before[key::TLS_CERT]);
+}
+
+#[test]
 fn a_certificate_that_does_not_go_with_its_key_is_issued_for_the_key() {
     let cas = cas();
     let (data, other) = (first(&cas), first(&cas));
