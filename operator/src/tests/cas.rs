@@ -125,6 +125,15 @@ async fn a_corrected_issuer_is_asked_anew() {
     }
 }
 
+/// The organization loses its status and all that it owns, as in a restore from a backup.
+async fn delete_and_come_back(server: &ApiServer) {
+    server.delete("Organization", NAMESPACE, "org1");
+    server.collect_garbage();
+    assert!(server.object("ConfigMap", NAMESPACE, "org1-msp").is_none());
+    apply_manifest(server, SMALL);
+    settled(server).await;
+}
+
 #[tokio::test]
 async fn a_revoked_node_gets_a_new_key_and_nothing_undoes_the_revocation() {
     let server = running().await;
@@ -135,6 +144,8 @@ async fn a_revoked_node_gets_a_new_key_and_nothing_undoes_the_revocation() {
     assert!(is_revoked(&Crl::all_from_pem(&lists).unwrap(), &old));
     server.delete("ConfigMap", NAMESPACE, "org1-msp");
     set_ca(&server, json!({})).await;
+    assert_eq!(published(&server, key::CRLS), lists);
+    delete_and_come_back(&server).await;
     assert_eq!(published(&server, key::CRLS), lists);
 }
 

@@ -8,6 +8,7 @@
 //! | group | CA Secrets | `NAME-ca`, `NAME-tlsca`; after a roll-over `NAME-ca-GENERATION` |
 //! | group | key and signing request of a CA that another one signs (Secret) | `CA-request` |
 //! | group | record of the last roll-over (Secret) | `NAME-rollover` |
+//! | group | revocation lists (Secret) | `NAME-revoked` |
 //! | group | CA server: Service, StatefulSet, settings, volume, registrar (Secret) | `NAME-ca-server` |
 //! | group | MSP without keys (ConfigMap) | `NAME-msp` |
 //! | group | identity of a user (Secret) | `NAME-user-USER` |
@@ -282,6 +283,11 @@ impl Group {
     /// The Secret with the record of its last roll-over.
     pub fn rollover(&self) -> String {
         format!("{}-rollover", self.name())
+    }
+
+    /// The Secret with its revocation lists.
+    pub fn revoked(&self) -> String {
+        format!("{}-revoked", self.name())
     }
 
     /// Every object of its CA server.

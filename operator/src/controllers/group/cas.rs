@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
@@ -82,18 +83,29 @@ pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupErr
         pair = pair.beside(reader.pair(&beside.each_ref().map(Source::from), valid_at).await?)?;
     }
     let mut lists = bundle::revocation_lists(&bundle).unwrap_or_default();
-    lists.extend(lists_of_admin(context, spec).unwrap_or_default());
+    lists.extend(kept_lists(context, spec).unwrap_or_default());
     let server = server::ask(context, spec, &pair, &mut lists).await;
     let pair = pair.revoking(&lists, &spec.ca.revoked, now)?;
+    keep_lists(secrets, &pair.parts().revocation_lists).await?;
     let secrets = issuing.map(|source| source.secret);
     let cas = Cas { pair, secrets, recorded, rollover, held_up, server, notes: reader.notes };
     publish(context, spec, &cas).await?;
     Ok(cas)
 }
 
-/// Another copy of the revocation lists: a deleted ConfigMap must not undo a revocation.
-fn lists_of_admin(context: &Context, spec: &GroupSpec) -> Option<Vec<Crl>> {
-    let secret = find(&context.stores.secrets, &spec.namespace, &spec.group.user("admin"))?;
+/// Copies the revocation lists into a Secret that stays, and is backed up, with those of the CAs. The
+/// published MSP goes with its owner, and channels would then lose the lists as well.
+async fn keep_lists(secrets: Secrets<'_>, lists: &[Crl]) -> Result<(), GroupError> {
+    if lists.is_empty() {
+        return Ok(());
+    }
+    let pem: String = lists.iter().map(Crl::pem).collect();
+    let data = [(key::CRLS.to_owned(), ByteString(pem.into_bytes()))].into();
+    Ok(secrets.context.write(&secrets.build(&secrets.spec.group.revoked(), data)).await?)
+}
+
+fn kept_lists(context: &Context, spec: &GroupSpec) -> Option<Vec<Crl>> {
+    let secret = find(&context.stores.secrets, &spec.namespace, &spec.group.revoked())?;
     Crl::all_from_pem(str::from_utf8(&secret.data.as_ref()?.get(key::CRLS)?.0).ok()?).ok()
 }
 

@@ -1,4 +1,4 @@
-//! The Secrets of a group's CAs. Each is created and never written again.
+//! The Secrets of a group's CAs. One that holds a key is created and never written again.
 
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
