@@ -11,8 +11,9 @@ use weft_crypto::{
     CaProfile, Certificate, CertificateAuthority, Crl, Csr, Name, PrivateKey, Validity,
 };
 use weft_model::pki::rollover::Rollover;
-use weft_model::pki::{is_revoked, serial_of};
+use weft_model::pki::{RootUse, ca_name, is_revoked, serial_of};
 use weft_objects::names::key;
+use weft_types::MspId;
 
 use super::operator::{NAMESPACE, Operator, apply_manifest};
 use super::refusals::{message, settled};
@@ -229,4 +230,31 @@ async fn a_roll_over_says_whose_signature_a_channel_waits_for() {
     says(&server, "RolledOver", "Trusting", "supply: PartnerMSP has to sign");
     says(&server, "Ready", "Ready", "");
     assert!(peer_is_from(&server, "org1-ca"));
+}
+
+/// Renews the identity CA of the first roll-over, from a minute ago.
+async fn renew(server: &ApiServer, days: u64) {
+    let private = PrivateKey::from_pkcs8_pem(&read(server, "org1-ca-1", key::CA_KEY)).unwrap();
+    let name = ca_name(&MspId::new("Org1MSP").unwrap(), RootUse::Identity, 1);
+    let mut wanted = CaProfile { name, ..profile("", days) };
+    wanted.validity.not_before = weft_rpc::clock::now().saturating_sub(Duration::from_secs(60));
+    let renewed = CertificateAuthority::new_root(private, &wanted).unwrap();
+    write(server, "org1-ca-1", key::CA_CERT, &renewed.certificate().pem()).await;
+}
+
+#[tokio::test]
+async fn a_ca_may_be_renewed_during_a_roll_over_and_after_it() {
+    let server = running().await;
+    set_ca(&server, json!({"rollover": {"generation": 1}})).await;
+    let mut record: Rollover = serde_json::from_str(&read(&server, RECORD, key::ROLLOVER)).unwrap();
+    record.since -= 120;
+    write(&server, RECORD, key::ROLLOVER, &serde_json::to_string(&record).unwrap()).await;
+    renew(&server, 4000).await;
+    says(&server, "CertificatesReady", "Issued", "");
+
+    enter(&server, "Done").await;
+    renew(&server, 5000).await;
+    delete_and_come_back(&server).await;
+    says(&server, "CertificatesReady", "Issued", "");
+    assert!(peer_is_from(&server, "org1-ca-1"));
 }

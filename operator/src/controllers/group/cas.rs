@@ -62,7 +62,8 @@ pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupErr
         return Err(GroupError::MspId { was: was.clone(), wanted: spec.msp_id.clone() });
     }
     let (secrets, now) = (Secrets { context, spec }, context.now());
-    let mut reader = Reader { secrets, bundle: &bundle, notes: Vec::new() };
+    let mut reader =
+        Reader { secrets, bundle: &bundle, notes: Vec::new(), renewals: BTreeMap::new() };
     let mut rollover =
         rollover::read(secrets, published.annotations().get(annotation::ROLLOVER)).await?;
     let issuing = issuing(spec, rollover.as_ref(), published.annotations());
@@ -80,7 +81,19 @@ pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupErr
         }
     }
     if let Some((beside, valid_at)) = rollover.as_ref().and_then(Rollover::beside) {
-        pair = pair.beside(reader.pair(&beside.each_ref().map(Source::from), valid_at).await?)?;
+        let sources = beside.each_ref().map(Source::from);
+        // One that was renewed meanwhile is valid now, one that has expired was valid then.
+        let cas = match reader.pair(&sources, now).await {
+            Err(GroupError::Ca(CaError::Unusable { .. })) => reader.pair(&sources, valid_at).await,
+            read => read,
+        };
+        pair = pair.beside(cas?)?;
+    }
+    // A renewal is known by the earlier certificate, which the published MSP does not have for ever.
+    if let Some(last) = &mut rollover
+        && last.follow(&reader.renewals)
+    {
+        rollover::record(context, spec, last).await?;
     }
     let mut lists = bundle::revocation_lists(&bundle).unwrap_or_default();
     lists.extend(kept_lists(context, spec).unwrap_or_default());
@@ -172,6 +185,8 @@ struct Reader<'a> {
     secrets: Secrets<'a>,
     bundle: &'a BTreeMap<String, String>,
     notes: Vec<Note>,
+    /// The fingerprints of renewed CAs, by the recorded ones.
+    renewals: BTreeMap<String, String>,
 }
 
 impl Reader<'_> {
@@ -208,6 +223,7 @@ impl Reader<'_> {
             Decision::Use(ca) => Ok(ca),
             Decision::Adopt(ca) => Ok(secrets.check(use_, &source.secret, &ca).map(|()| ca)?),
             Decision::Renewed(ca) => {
+                self.renewals.extend(source.recorded.clone().map(|was| (was, ca.fingerprint())));
                 self.notes.push(Note::normal("CaRenewed", format!("{name} was renewed")));
                 Ok(ca)
             }

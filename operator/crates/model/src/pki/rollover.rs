@@ -9,6 +9,8 @@
 //! The [`Rollover`] is recorded before anything follows from it, and everything else is derived from
 //! it: it may be interrupted anywhere. Nodes and users keep their keys.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use weft_api::{CaSpec, RolloverSpec};
 use weft_msp::folder::{FolderParts, NodeOus};
@@ -91,6 +93,18 @@ impl Rollover {
             Phase::Reissuing => Some((&self.old, since)),
             Phase::Retiring | Phase::Done => None,
         }
+    }
+
+    /// Follows renewals of its CAs, each from a fingerprint to the next; whether there was any.
+    pub fn follow(&mut self, renewals: &BTreeMap<String, String>) -> bool {
+        let mut changed = false;
+        for ca in self.old.iter_mut().chain(&mut self.new) {
+            if let Some(renewed) = renewals.get(&ca.fingerprint) {
+                ca.fingerprint.clone_from(renewed);
+                changed = true;
+            }
+        }
+        changed
     }
 
     /// The next phase, for when all channels and nodes have followed this one.

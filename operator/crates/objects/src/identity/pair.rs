@@ -54,7 +54,9 @@ impl CaPair {
     pub fn beside(self, [identity, tls]: [Ca; 2]) -> Result<CaPair, IdentityError> {
         rollover::check_overlap(self.identity.chain(), identity.chain())
             .map_err(|source| IdentityError::Msp { msp_id: self.msp_id.clone(), source })?;
-        let parts = rollover::overlapping(self.parts.clone(), parts(&identity, &tls));
+        let CaPair { identity, tls, parts, .. } =
+            CaPair::new(self.msp_id.clone(), identity, tls, self.certificates)?;
+        let parts = rollover::overlapping(self.parts.clone(), parts);
         CaPair { beside: vec![identity, tls], ..self }.with(parts)
     }
 
