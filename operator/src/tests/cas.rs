@@ -258,3 +258,13 @@ async fn a_ca_may_be_renewed_during_a_roll_over_and_after_it() {
     says(&server, "CertificatesReady", "Issued", "");
     assert!(peer_is_from(&server, "org1-ca-1"));
 }
+
+#[tokio::test]
+async fn a_roll_over_waits_for_another_ca_of_the_users() {
+    let server = running().await;
+    let ca = json!({"identitySecretRef": {"name": "org1-ca"}, "rollover": {"generation": 1}});
+    set_ca(&server, ca).await;
+    says(&server, "RolledOver", "Waiting", "Secret org1-ca has the key of the present one");
+    says(&server, "CertificatesReady", "Issued", "");
+    assert!(secret(&server, RECORD).is_none());
+}

@@ -245,6 +245,11 @@ impl Reader<'_> {
         let Secrets { context, spec } = self.secrets;
         let next = named(spec, generation);
         let cas = self.pair(&next, context.now()).await?;
+        for (use_, (source, ca)) in RootUse::ALL.into_iter().zip(next.iter().zip(&cas)) {
+            if ca.certificate().public_key() == pair.ca(use_).certificate().public_key() {
+                return Err(CaError::Same { secret: source.secret.clone() }.into());
+            }
+        }
         let refs = |sources: &[Source; 2], cas: [&Ca; 2]| {
             [0, 1].map(|at| CaRef {
                 place: sources[at].secret.clone(),

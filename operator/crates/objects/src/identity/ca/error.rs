@@ -75,6 +75,14 @@ pub enum CaError {
         /// Who has to do what.
         why: String,
     },
+    /// A roll-over would lead to the CA that issues already.
+    #[error(
+        "the CA in Secret {secret} has the key of the present one: name the Secret of a new CA in the spec, or take back the generation"
+    )]
+    Same {
+        /// Name of the Secret.
+        secret: String,
+    },
     /// The record of a roll-over is damaged.
     #[error("failed to read the roll-over in Secret {secret}: put it back from a backup")]
     Rollover {
