@@ -43,7 +43,13 @@ pub async fn advance(
     };
     let issuing = RootUse::ALL.map(|use_| cas.pair.ca(use_).certificate());
     let goal = Goal { phase, msp_id: &spec.msp_id, msp: cas.pair.parts(), issuing };
-    let reached = is_reached(context, snapshot, network, goal).await;
+    let reached = match &cas.server {
+        // Its users renew nowhere else, and cannot once their CA is gone.
+        Some(server) if phase == Phase::Reissuing && server.reason == "Starting" => {
+            Err(format!("the CA server's {}", server.message))
+        }
+        _ => is_reached(context, snapshot, network, goal).await,
+    };
     let state = match reached.and_then(|()| record.next(&spec.ca, context.now())) {
         // The changed Secret has the group reconciled again.
         Ok(next) => rollover::record(context, spec, &next).await.map(|()| "done".to_owned())?,

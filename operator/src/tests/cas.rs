@@ -268,3 +268,11 @@ async fn a_roll_over_waits_for_another_ca_of_the_users() {
     says(&server, "CertificatesReady", "Issued", "");
     assert!(secret(&server, RECORD).is_none());
 }
+
+#[tokio::test]
+async fn the_old_cas_stay_while_the_ca_server_is_down() {
+    let server = running().await;
+    set_ca(&server, json!({"server": {}, "rollover": {"generation": 1, "overlap": "0s"}})).await;
+    enter(&server, "Reissuing").await;
+    says(&server, "RolledOver", "Reissuing", "pod org1-ca-server-0 is not ready");
+}
