@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
-use weft_apiserver::ApiServer;
+use weft_apiserver::{ApiServer, crash_after};
 use weft_crypto::{
     CaProfile, Certificate, CertificateAuthority, Crl, Csr, Name, PrivateKey, Validity,
 };
@@ -17,7 +17,7 @@ use weft_types::MspId;
 
 use super::operator::{NAMESPACE, Operator, apply_manifest};
 use super::refusals::{message, settled};
-use super::runs::{SMALL, bring_about, condition};
+use super::runs::{SMALL, bring_about, check_made_once, condition};
 
 const PEER: &str = "org1-peer-0-identity";
 const RECORD: &str = "org1-rollover";
@@ -275,4 +275,27 @@ async fn the_old_cas_stay_while_the_ca_server_is_down() {
     set_ca(&server, json!({"server": {}, "rollover": {"generation": 1, "overlap": "0s"}})).await;
     enter(&server, "Reissuing").await;
     says(&server, "RolledOver", "Reissuing", "pod org1-ca-server-0 is not ready");
+}
+
+#[tokio::test]
+async fn a_roll_over_begins_once_after_whichever_write_the_operator_dies() {
+    for number in 1..100 {
+        let server = running().await;
+        let ca = json!({"rollover": {"generation": 1}});
+        server.edit("Organization", NAMESPACE, "org1", |org| org["spec"]["ca"] = ca);
+        server.fail(crash_after(number));
+        if Operator::start(&server).await.settle().await.is_ok() {
+            assert!(number > 4, "two CAs, the record and the MSP are written");
+            return;
+        }
+        server.restart();
+        settled(&server).await;
+        check_made_once(&server);
+        says(&server, "RolledOver", "Trusting", "");
+        let both = ["org1-ca", "org1-ca-1"].map(|name| read(&server, name, key::CA_CERT));
+        let trusted = read(&server, PEER, key::CA_CERTS);
+        assert!(both.iter().all(|ca| trusted.contains(ca.as_str())), "write {number}");
+        assert!(peer_is_from(&server, "org1-ca"), "write {number}");
+    }
+    panic!("the operator writes without end");
 }
