@@ -28,13 +28,13 @@ pub struct MspFolder {
     refused: IntGauge,
     /// The roots of the ports that follow its revocation lists.
     ports: Vec<RootSet>,
-    /// What was told of last, so that it is told once.
-    told: Option<Told>,
+    /// The last refusal, so that it is reported once.
+    reported: Option<Reported>,
 }
 
 /// What a refusal was about.
 #[derive(PartialEq)]
-enum Told {
+enum Reported {
     Unreadable(String),
     Refused(Box<weft_protos::msp::FabricMspConfig>, bytes::Bytes),
 }
@@ -62,7 +62,7 @@ impl MspFolder {
             warn!(folder = %dir.display(), %reason, "the node's certificate is of no use");
         }
         let refused = register_refused(registry)?;
-        Ok(Self { dir, id, msp: Arc::new(msp), refused, ports: Vec::new(), told: None })
+        Ok(Self { dir, id, msp: Arc::new(msp), refused, ports: Vec::new(), reported: None })
     }
 
     /// What is in use.
@@ -117,10 +117,11 @@ impl MspFolder {
             Ok(contents) => contents,
             Err(error) => {
                 let reason = report(&error);
-                return self.refuse(Told::Unreadable(reason.clone()), &reason);
+                return self.refuse(Reported::Unreadable(reason.clone()), &reason);
             }
         };
-        let about = || Told::Refused(Box::new(definition.clone()), identity.serialized_identity());
+        let about =
+            || Reported::Refused(Box::new(definition.clone()), identity.serialized_identity());
         match self.msp.renew(definition.clone(), identity.clone(), now) {
             Ok(renewal) => self.accept(renewal),
             Err(error) => self.refuse(about(), &report(&error)),
@@ -128,7 +129,7 @@ impl MspFolder {
     }
 
     fn accept(&mut self, renewal: Renewal) {
-        self.told = None;
+        self.reported = None;
         self.refused.set(0);
         let folder = self.dir.display();
         let identity = self.msp.identity().current();
@@ -144,12 +145,12 @@ impl MspFolder {
         }
     }
 
-    fn refuse(&mut self, about: Told, reason: &str) {
+    fn refuse(&mut self, about: Reported, reason: &str) {
         self.refused.set(1);
-        if self.told.as_ref() != Some(&about) {
+        if self.reported.as_ref() != Some(&about) {
             let folder = self.dir.display();
             warn!(%folder, %reason, "kept the identity and the MSP in use");
-            self.told = Some(about);
+            self.reported = Some(about);
         }
     }
 }
