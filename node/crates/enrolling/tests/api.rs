@@ -393,6 +393,16 @@ fn a_revoker_does_not_end_an_identity_that_has_more_rights() {
 }
 
 #[test]
+fn tls_certificates_are_for_the_types_that_the_policy_names() {
+    let (ca, admin) = start(|policy| policy.tls_types = vec!["orderer".to_owned()]);
+    let tls = json!({"profile": "tls"});
+    let orderer = ca.user(&admin, json!({"id": "orderer0", "type": "orderer"})).unwrap();
+    ca.reenroll(&orderer, tls.clone()).unwrap();
+    let client = ca.user(&admin, json!({"id": "ada"})).unwrap();
+    assert_eq!(ca.reenroll(&client, tls), Err(FORBIDDEN));
+}
+
+#[test]
 fn a_key_for_tls_does_not_lead_to_an_identity() {
     let (mut ca, _) = start(|_| {});
     let tls = ca.enroll("admin", "adminpw", json!({"profile": "tls"})).unwrap();

@@ -125,6 +125,9 @@ pub struct IssuingPolicy {
     pub reenroll_expired: bool,
     /// Whether registrars may remove identities and affiliations. Default false, as Fabric.
     pub allow_removal: bool,
+    /// Types of the identities that get TLS certificates. Name them for a CA whose certificates open
+    /// the participation API of orderers. Default none, which means all.
+    pub tls_types: Vec<String>,
     /// Types of the identities whose TLS certificates name hosts. Those of all others name none, and
     /// serve no server. Default `peer` and `orderer`.
     pub host_types: Vec<String>,
@@ -144,6 +147,7 @@ impl Default for IssuingPolicy {
             lockout: Duration::from_secs(15 * 60),
             reenroll_expired: false,
             allow_removal: false,
+            tls_types: Vec::new(),
             host_types: vec!["peer".to_owned(), "orderer".to_owned()],
             hosts: vec!["*".to_owned()],
         }

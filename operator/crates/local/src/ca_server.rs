@@ -5,12 +5,14 @@ use std::time::Duration;
 use weft_api::CaServerSpec;
 use weft_converge::revoked;
 use weft_crypto::Crl;
+use weft_model::NodeKind;
 use weft_model::node_settings::{NodeSettingsError, served_ca};
 use weft_model::text::report;
 use weft_settings::CaSettings;
 
 use super::connection::CaEntry;
 use super::error::{LocalError, Unready};
+use super::layout::ORDERING;
 use super::material::OrgMaterial;
 use super::material::roots::{CERTIFICATE, KEY};
 use super::nodes::{HOST, listen, node_program};
@@ -65,7 +67,8 @@ impl Runner {
         let (name, home) = (name_of(&material.name), self.layout.organization(&material.name));
         let folder = home.join("ca-server");
         let files = |file| material.places.each_ref().map(|place| home.join(place).join(file));
-        let mut ca = served_ca(&material.name, spec, &material.certificates);
+        let nodes = if material.name == ORDERING { NodeKind::Orderer } else { NodeKind::Peer };
+        let mut ca = served_ca(&material.name, nodes, spec, &material.certificates);
         ([ca.cert, ca.tls_cert], [ca.key, ca.tls_key]) = (files(CERTIFICATE), files(KEY));
         ca.bootstrap.secret_file = folder.join("password");
         let entry = CaEntry {

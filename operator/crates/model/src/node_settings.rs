@@ -10,6 +10,7 @@ use weft_settings::{
 };
 
 use crate::network::{Certificates, NodeKind};
+use crate::pki::Role;
 
 /// Settings that a node cannot do without; the manifest's runner knows the real ones.
 const LEAST: &str = "{msp: {id: A, dir: msp}, externalAddress: 'node:1', dataDir: data, \
@@ -112,13 +113,24 @@ pub fn max_message_bytes(overrides: &BTreeMap<String, String>) -> u64 {
 }
 
 /// The CA of an organization's server, without its files. It has the name that Fabric's samples expect.
-pub fn served_ca(organization: &str, spec: &CaServerSpec, certificates: &Certificates) -> Ca {
+pub fn served_ca(
+    organization: &str,
+    nodes: NodeKind,
+    spec: &CaServerSpec,
+    certificates: &Certificates,
+) -> Ca {
+    // Orderers join and delete channels for any holder of a TLS certificate of their CA.
+    let tls_types = match nodes {
+        NodeKind::Orderer => [Role::Admin, Role::Orderer].map(|role| role.unit().to_owned()).into(),
+        NodeKind::Peer => Vec::new(),
+    };
     Ca {
         name: ca_name(organization),
         bootstrap: Bootstrap { affiliations: spec.affiliations.clone(), ..Bootstrap::default() },
         policy: IssuingPolicy {
             lifetime: certificates.duration,
             allow_removal: spec.allow_removal,
+            tls_types,
             hosts: spec.node_hosts.clone(),
             ..IssuingPolicy::default()
         },

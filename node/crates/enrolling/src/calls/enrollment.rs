@@ -77,6 +77,9 @@ pub(crate) fn issue(call: &mut Call<'_>) -> Result<Value, Refusal> {
     let certificate = match asked.profile.as_str() {
         "" => issuer.ca.issue(key, &leaf)?,
         "tls" => {
+            allow(policy.tls_types.is_empty() || policy.tls_types.contains(&caller.kind), || {
+                format!("the type '{}' gets no TLS certificate (policy.tlsTypes)", caller.kind)
+            })?;
             let sans = hosts(policy, caller, &asked.hosts, &request)?;
             issuer.ca.issue(key, &LeafProfile { sans, usage: LeafUsage::Tls, ..leaf })?
         }

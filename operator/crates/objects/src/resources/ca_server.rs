@@ -59,7 +59,8 @@ impl CaServer<'_> {
     pub fn settings(&self) -> ConfigMap {
         let NodeGroup { group, namespace, .. } = self.group;
         let files = |folder| RootUse::ALL.map(|use_| Path::new(folder).join(use_.label()));
-        let mut ca = served_ca(&group.name(), self.spec, self.cas.certificates());
+        let mut ca =
+            served_ca(&group.name(), self.group.kind(), self.spec, self.cas.certificates());
         ([ca.cert, ca.tls_cert], [ca.key, ca.tls_key]) =
             (files(path::SETTINGS), files(path::IDENTITY));
         ca.bootstrap.secret_file = Path::new(path::IDENTITY).join(key::PASSWORD);
