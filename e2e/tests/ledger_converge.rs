@@ -16,6 +16,7 @@ use weft_converge::chaincode::{self, ChaincodeInput, ChaincodeState};
 use weft_converge::channel::{
     self, ChannelInput, ChannelOutcome, ConfigState, Retained, SignedUpdate,
 };
+use weft_converge::rollover::Goal;
 use weft_converge::{Access, Connections, LedgerError, NodeRef, init};
 use weft_e2e::LocalNetwork;
 use weft_local::access::{ADMIN, load_actor};
@@ -23,9 +24,11 @@ use weft_local::layout::ORDERING;
 use weft_local::material::load_tls_roots;
 use weft_local::nodes::{HOST, Node};
 use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
+use weft_model::pki::rollover::Phase;
 use weft_model::{
     self as model, Batch, Bft, Consensus, Endorsement, NodeKind, Program, Quorum, Raft,
 };
+use weft_msp::{Msp, folder::FolderParts};
 use weft_plan::chaincode::package;
 use weft_protos::common::Block;
 use weft_types::config::sign_update;
@@ -220,6 +223,21 @@ impl Case {
         self.until(what, &[], in_sync).await
     }
 
+    /// Gives the one signature that a change must lack; what was done before and after it.
+    async fn sign_as_org2(&mut self) -> [Vec<String>; 2] {
+        let needs = |one: &ChannelOutcome| matches!(one.config, ConfigState::NeedsSignatures(_));
+        let (outcome, before) = self.until("a signature is missing", &[], needs).await;
+        let ConfigState::NeedsSignatures(needed) = outcome.config else { panic!("not needed") };
+        assert_eq!((needed.missing, needed.problem), (vec!["Org2MSP".to_owned()], None));
+        let org2 = MspId::new("Org2MSP").unwrap();
+        let other = load_actor(&self.network.layout(), "org2", ADMIN, &org2).unwrap();
+        let nonce = weft_crypto::random_bytes().unwrap();
+        let signature = sign_update(&needed.update, other.signer.as_ref(), nonce).unwrap();
+        let given = [SignedUpdate { update: needed.update, signatures: vec![signature] }];
+        let in_sync = |outcome: &ChannelOutcome| outcome.config == ConfigState::InSync;
+        [before, self.until("it is signed", &given, in_sync).await.1]
+    }
+
     /// Kills an orderer, deletes its volume and starts it again.
     async fn lose_volume(&self, name: &str) {
         self.network.kill(name).await.unwrap();
@@ -367,22 +385,47 @@ async fn a_change_that_others_have_to_agree_to_waits_for_their_signature() {
     case.settle("the channel begins").await;
     case.desired.batch.max_message_count = 7;
     case.desired.policies.endorsement = Some("ANY Endorsement".to_owned());
-    let needs =
-        |outcome: &ChannelOutcome| matches!(outcome.config, ConfigState::NeedsSignatures(_));
-    let (outcome, did) = case.until("a signature is missing", &[], needs).await;
-    order(&did, &["set the batch size"]);
-    let ConfigState::NeedsSignatures(needed) = outcome.config else { panic!("not needed") };
-    assert_eq!(
-        (needed.missing.as_slice(), &needed.problem),
-        (["Org2MSP".to_owned()].as_slice(), &None)
-    );
-    let other = load_actor(&case.network.layout(), "org2", ADMIN, &MspId::new("Org2MSP").unwrap());
-    let nonce = weft_crypto::random_bytes().unwrap();
-    let signature = sign_update(&needed.update, other.unwrap().signer.as_ref(), nonce).unwrap();
-    let given = [SignedUpdate { update: needed.update, signatures: vec![signature] }];
-    let in_sync = |outcome: &ChannelOutcome| outcome.config == ConfigState::InSync;
-    let (_, did) = case.until("it is signed", &given, in_sync).await;
-    order(&did, &["set policy Endorsement"]);
+    let [before, after] = case.sign_as_org2().await;
+    order(&before, &["set the batch size"]);
+    order(&after, &["set policy Endorsement"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_roll_over_waits_for_a_signature_from_elsewhere_and_for_nodes_that_are_down() {
+    let mut case = Case::start(1, 1, &[ORDERING, "org1"]).await;
+    // The overlap keeps it in its first phase. The genesis block still has the old MSP.
+    let rolling = BASIC.replace("Id: Org2MSP", "Id: Org2MSP\n  ca: {rollover: {generation: 1}}");
+    case.network.apply(&rolling.replace("replicas: 3", "replicas: 1")).await.unwrap();
+    case.settle("the channel begins").await;
+    case.desired = desired(&case.network, &case.nodes, RAFT, 1);
+
+    let msp_id = &MspId::new("Org2MSP").unwrap();
+    let roots = Msp::new(&case.desired.members[msp_id].msp).unwrap().cas().cloned().collect();
+    let msp = &FolderParts { roots, ..FolderParts::default() };
+    // This phase compares the set of CAs alone, whatever each is for.
+    let goal = Goal { phase: Phase::Trusting, msp_id, msp, issuing: [&msp.roots[0]; 2] };
+    let reports = async |case: &Case, expected: Result<(), &str>| {
+        let nodes: Vec<_> = case.nodes.iter().map(node_ref).collect();
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let found = goal.is_reached(&case.access, &nodes).await;
+            if found == expected.map_err(str::to_owned) {
+                break;
+            }
+            assert!(Instant::now() < deadline, "{found:?}, not {expected:?}");
+            sleep(Duration::from_millis(100)).await;
+        }
+    };
+    reports(&case, Err("channel ledger does not have the changed MSP yet")).await;
+    let [_, after] = case.sign_as_org2().await;
+    order(&after, &["redefine the MSP of Org2MSP"]);
+    reports(&case, Ok(())).await;
+    for node in ["peer0.org2", "orderer0"] {
+        case.network.kill(node).await.unwrap();
+        reports(&case, Err(&format!("{node} does not answer"))).await;
+    }
+    case.network.up().await.unwrap();
+    reports(&case, Ok(())).await;
 }
 
 /// The config replaces reissued certificates one after the other; a hanging node delays only
