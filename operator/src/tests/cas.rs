@@ -21,6 +21,13 @@ use super::runs::{SMALL, bring_about, check_made_once, condition};
 
 const PEER: &str = "org1-peer-0-identity";
 const RECORD: &str = "org1-rollover";
+/// The identity CAs that each phase trusts; the first one issues.
+const PHASES: [(&str, &[&str]); 4] = [
+    ("Trusting", &["org1-ca", "org1-ca-1"]),
+    ("Reissuing", &["org1-ca-1", "org1-ca"]),
+    ("Retiring", &["org1-ca-1"]),
+    ("Done", &["org1-ca-1"]),
+];
 
 async fn running() -> ApiServer {
     let server = ApiServer::new();
@@ -42,8 +49,12 @@ fn read(server: &ApiServer, name: &str, key: &str) -> String {
     String::from_utf8(bytes.unwrap()).unwrap()
 }
 
-async fn write(server: &ApiServer, name: &str, key: &str, text: &str) {
+fn put(server: &ApiServer, name: &str, key: &str, text: &str) {
     server.edit("Secret", NAMESPACE, name, |one| one["data"][key] = STANDARD.encode(text).into());
+}
+
+async fn write(server: &ApiServer, name: &str, key: &str, text: &str) {
+    put(server, name, key, text);
     settled(server).await;
 }
 
@@ -73,10 +84,15 @@ fn profile(name: &str, days: u64) -> CaProfile {
     CaProfile { name: Name::common(name), validity, max_path_len: None }
 }
 
-async fn enter(server: &ApiServer, phase: &str) {
+fn record_phase(server: &ApiServer, phase: &str) {
     let mut record: Rollover = serde_json::from_str(&read(server, RECORD, key::ROLLOVER)).unwrap();
     record.phase = serde_json::from_value(phase.into()).unwrap();
-    write(server, RECORD, key::ROLLOVER, &serde_json::to_string(&record).unwrap()).await;
+    put(server, RECORD, key::ROLLOVER, &serde_json::to_string(&record).unwrap());
+}
+
+async fn enter(server: &ApiServer, phase: &str) {
+    record_phase(server, phase);
+    settled(server).await;
 }
 
 #[tokio::test]
@@ -187,12 +203,7 @@ async fn a_lost_ca_comes_back_from_a_backup_in_every_phase() {
     let server = running().await;
     lose_and_restore(&server, "org1-ca").await;
     set_ca(&server, json!({"rollover": {"generation": 1}})).await;
-    for (phase, trusted) in [
-        ("Trusting", &["org1-ca", "org1-ca-1"][..]),
-        ("Reissuing", &["org1-ca-1", "org1-ca"]),
-        ("Retiring", &["org1-ca-1"]),
-        ("Done", &["org1-ca-1"]),
-    ] {
+    for (phase, trusted) in PHASES {
         enter(&server, phase).await;
         for name in trusted {
             lose_and_restore(&server, name).await;
@@ -278,24 +289,39 @@ async fn the_old_cas_stay_while_the_ca_server_is_down() {
 }
 
 #[tokio::test]
-async fn a_roll_over_begins_once_after_whichever_write_the_operator_dies() {
+async fn each_phase_of_a_roll_over_resumes_after_whichever_write_the_operator_dies() {
+    let mut deaths = [0; 4];
     for number in 1..100 {
         let server = running().await;
         let ca = json!({"rollover": {"generation": 1}});
         server.edit("Organization", NAMESPACE, "org1", |org| org["spec"]["ca"] = ca);
-        server.fail(crash_after(number));
-        if Operator::start(&server).await.settle().await.is_ok() {
-            assert!(number > 4, "two CAs, the record and the MSP are written");
+        for ((phase, trusted), died) in PHASES.into_iter().zip(&mut deaths) {
+            if phase != "Trusting" {
+                record_phase(&server, phase);
+            }
+            server.fail(crash_after(number));
+            *died += usize::from(Operator::start(&server).await.settle().await.is_err());
+            server.restart();
+            settled(&server).await;
+            says(&server, "RolledOver", phase, "");
+            for cas in [read(&server, PEER, key::CA_CERTS), published(&server, key::CA_CERTS)] {
+                for name in ["org1-ca", "org1-ca-1"] {
+                    let is_there = cas.contains(&read(&server, name, key::CA_CERT));
+                    assert_eq!(
+                        is_there,
+                        trusted.contains(&name),
+                        "{phase}, write {number}: {name}"
+                    );
+                }
+            }
+            assert!(peer_is_from(&server, trusted[0]), "{phase}, write {number}");
+        }
+        check_made_once(&server);
+        if !deaths.contains(&number) {
+            // The first phase writes two CAs, the record and the MSP.
+            assert!(deaths[0] >= 4 && !deaths.contains(&0), "{deaths:?}");
             return;
         }
-        server.restart();
-        settled(&server).await;
-        check_made_once(&server);
-        says(&server, "RolledOver", "Trusting", "");
-        let both = ["org1-ca", "org1-ca-1"].map(|name| read(&server, name, key::CA_CERT));
-        let trusted = read(&server, PEER, key::CA_CERTS);
-        assert!(both.iter().all(|ca| trusted.contains(ca.as_str())), "write {number}");
-        assert!(peer_is_from(&server, "org1-ca"), "write {number}");
     }
     panic!("the operator writes without end");
 }
