@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
-use weft_apiserver::{ApiServer, crash_after};
+use weft_apiserver::{ApiServer, Fault, Verb, crash_after};
 use weft_crypto::{
     CaProfile, Certificate, CertificateAuthority, Crl, Csr, Name, PrivateKey, Validity,
 };
@@ -116,7 +116,14 @@ async fn a_request_goes_out_and_only_its_certificate_comes_in() {
         says(&server, "Ready", "CaUnusable", requests[0]);
         assert!(secret(&server, "org1-ca").is_none());
     }
-    write(&server, requests[0], key::CA_CERT, &chain(&identity)).await;
+    // The operator dies with the key in two Secrets.
+    put(&server, requests[0], key::CA_CERT, &chain(&identity));
+    server.fail(Box::new(|call| {
+        (call.verb == Verb::Create && call.kind.name == "Secret").then_some(Fault::Crash)
+    }));
+    Operator::start(&server).await.settle().await.unwrap_err();
+    server.restart();
+    assert_eq!(read(&server, "org1-ca", key::CA_KEY), read(&server, requests[0], key::CA_KEY));
     write(&server, requests[1], key::CA_CERT, &chain(&tls)).await;
     assert!(peer_is_from(&server, "org1-ca"));
     assert_eq!(published(&server, key::INTERMEDIATE_CERTS), identity);

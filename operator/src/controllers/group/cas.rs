@@ -219,7 +219,12 @@ impl Reader<'_> {
             published: &bundle::published(self.bundle, use_),
         };
         let name = format!("the {} of {}", use_.name(), secrets.spec.msp_id);
-        match decide(&held, at)? {
+        let decision = decide(&held, at)?;
+        // A crash right after the CA was created leaves its request behind.
+        if let Some(data) = &data {
+            secrets.delete_request(&source.secret, data).await?;
+        }
+        match decision {
             Decision::Use(ca) => Ok(ca),
             Decision::Adopt(ca) => Ok(secrets.check(use_, &source.secret, &ca).map(|()| ca)?),
             Decision::Renewed(ca) => {

@@ -74,11 +74,26 @@ impl Secrets<'_> {
         let data = signed.map_err(|why| CaError::Unsigned { secret: name.clone(), why })?;
         self.check(use_, &request, &Ca::read(&request, &data, context.now())?)?;
         let data = self.create(&name, data).await?;
-        if !issuer.is_manual() {
+        self.delete_request(&name, &data).await?;
+        Ok(Ca::read(&name, &data, context.now())?)
+    }
+
+    /// Deletes the request of the CA in the Secret `name`, if it has a copy of that CA's key.
+    pub(super) async fn delete_request(
+        self,
+        name: &str,
+        data: &SecretData,
+    ) -> Result<(), GroupError> {
+        let (Self { context, spec }, request) = (self, format!("{name}-request"));
+        let copy = find(&context.stores.secrets, &spec.namespace, &request);
+        let copy = copy.as_ref().and_then(|secret| secret.data.as_ref()?.get(key::CA_KEY));
+        if copy.is_none() || copy != data.get(key::CA_KEY) {
+            return Ok(());
+        }
+        if spec.ca.issuer_ref.as_ref().is_some_and(|issuer| !issuer.is_manual()) {
             context.applier.delete::<CertificateRequest>(&spec.namespace, &request).await?;
         }
-        context.applier.delete::<Secret>(&spec.namespace, &request).await?;
-        Ok(Ca::read(&name, &data, context.now())?)
+        Ok(context.applier.delete::<Secret>(&spec.namespace, &request).await?)
     }
 
     /// A key with the certificate that `issuer` has given it, or who has to do what.
