@@ -271,6 +271,7 @@ async fn no_service_obeys_the_holder_of_a_bad_certificate() {
     let (watch, ca) = (Watch::new(&network), authority(&network, "org1", RootUse::Identity));
     ask_all(&network, issue(&ca, |_| {})).await.into_iter().for_each(Result::unwrap);
     let before = network.settled().await.unwrap();
+    // The rows from `below` fail here as unknown issuers; weft-msp tests them with their CAs in the MSP.
     let mut all = matrix(&ca);
     all.push(("two roles", issue(&ca, |parts| parts.units.push("admin")), ""));
     for (what, who, _) in all {

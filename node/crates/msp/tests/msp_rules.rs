@@ -231,13 +231,24 @@ fn the_search_among_cas_that_sign_each_other_ends() {
 
 #[test]
 fn path_lengths() {
+    check_path_length(None);
+    check_path_length(Some(&root("root")));
+}
+
+/// The CA with the limit is the root, or an intermediate CA below `above`.
+fn check_path_length(above: Option<&CertificateAuthority>) {
     let profile = CaProfile { max_path_len: Some(1), ..ca_profile("limited") };
-    let top = CertificateAuthority::new_root(PrivateKey::generate().unwrap(), &profile).unwrap();
+    let key = PrivateKey::generate().unwrap();
+    let top = match above {
+        Some(above) => above.new_intermediate(key, &profile).unwrap(),
+        None => CertificateAuthority::new_root(key, &profile).unwrap(),
+    };
     let one = intermediate(&top, "one");
     let two = intermediate(&one, "two");
     let mut org = Org::new("Org1MSP");
-    org.config.root_certs = vec![pem(top.certificate())];
-    org.config.intermediate_certs = vec![pem(one.certificate())];
+    let mut chain = above.into_iter().chain([&top, &one]).map(|ca| pem(ca.certificate()));
+    org.config.root_certs = vec![chain.next().unwrap()];
+    org.config.intermediate_certs = chain.collect();
     assert_valid(&org.identity(&issue(&one, "x", &["peer"])));
     org.config.intermediate_certs.push(pem(two.certificate()));
     let refused = org

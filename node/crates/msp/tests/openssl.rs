@@ -292,6 +292,21 @@ fn the_name_constraints_of_a_ca_hold() {
     openssl.key("ca");
     openssl.run("req -x509 -key ca.key -subj /CN=root -addext nameConstraints=permitted;DNS:org1.test -out ca.pem");
     openssl.copy("ca.pem", "msp/cacerts/ca.pem");
+    check_name_constraints(&openssl, "ca");
+}
+
+#[test]
+fn the_name_constraints_of_an_intermediate_ca_apply() {
+    let openssl = Openssl::new();
+    openssl.root();
+    let extensions = "basicConstraints=CA:true\nsubjectKeyIdentifier=hash\n\
+                      nameConstraints=permitted;DNS:org1.test\n";
+    openssl.leaf("ca", "below", "/CN=below", extensions);
+    openssl.copy("below.pem", "msp/intermediatecerts/below.pem");
+    check_name_constraints(&openssl, "below");
+}
+
+fn check_name_constraints(openssl: &Openssl, ca: &str) {
     openssl.put("msp/config.yaml", ROLES);
     for (name, extensions, forbidden) in [
         ("peer0", "subjectAltName=DNS:peer0.org1.test", None),
@@ -299,7 +314,7 @@ fn the_name_constraints_of_a_ca_hold() {
         ("peer0", "subjectAltName=DNS:peer0.org2.test", Some("peer0.org2.test")),
         ("peer0.org2.test", "keyUsage=digitalSignature", Some("a host as common name")),
     ] {
-        openssl.leaf("ca", "leaf", &format!("/OU=peer/CN={name}"), extensions);
+        openssl.leaf(ca, "leaf", &format!("/OU=peer/CN={name}"), extensions);
         openssl.sign_as("leaf");
         let (msp, leaf) = load(&openssl.msp());
         match (msp.deserialize_identity(&leaf.serialized_identity()), forbidden) {
