@@ -126,10 +126,17 @@ async fn a_revocation_ends_the_streams_of_its_user_alone() {
     let changed = BASIC.replace("- name: user1", "- {name: user1, attributes: {a: b}}");
     network.apply(&changed).await.unwrap();
     let present = gateway_for(&network, user(&network, "org1", "user1"));
-    succeed(&mut weft(&network, &["identity", "revoke", "org1", "user1"])).await;
-
-    // No block follows the config.
-    let end = timeout(PATIENCE, ended.next()).await.unwrap().unwrap().unwrap_err();
+    let mut revoke = weft(&network, &["identity", "revoke", "org1", "user1"]);
+    let began = Instant::now();
+    // No block follows the config. The wait includes the command's own time.
+    let (end, ()) = tokio::join!(
+        async {
+            let end = timeout(2 * PATIENCE, ended.next()).await.unwrap().unwrap().unwrap_err();
+            println!("the stream ended {:.1?} after the command began", began.elapsed());
+            end
+        },
+        succeed(&mut revoke)
+    );
     assert!(format!("{end:?}").contains("PermissionDenied"), "{end:?}");
     other.submit(Call::new("asset", "CreateAsset", ["a", "red", "1", "ada", "1"])).await.unwrap();
     timeout(PATIENCE, kept.next()).await.unwrap().unwrap().unwrap();
