@@ -9,7 +9,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use weft_crypto::{
-    Certificate, Crl, Csr, KeyAlgorithm, Name, PrivateKey, SubjectAltName, Timestamp, Validity,
+    CaProfile, Certificate, CertificateAuthority, Crl, Csr, KeyAlgorithm, Name, PrivateKey,
+    SubjectAltName, Timestamp, Validity,
 };
 use weft_enrolling::{Authority, COLUMNS, Issuer, Request, respond};
 use weft_ledger::kv::memory::MemoryKv;
@@ -155,6 +156,20 @@ fn an_intermediate_ca_does_not_outlive_its_parent() {
     assert_eq!(below.not_after(), ca.cas[0].issuer.ca.certificate().not_after());
     let ada = ca.user(&admin, json!({"id": "ada"})).unwrap();
     assert_eq!(ca.reenroll(&ada, json!({"profile": "ca"})), Err(FORBIDDEN));
+}
+
+#[test]
+fn the_path_length_of_a_ca_above_the_issuer_limits_intermediate_cas() {
+    let (mut ca, _) = start(|_| {});
+    let validity = Validity::starting(NOW, DAY);
+    let profile =
+        |name: &str, max_path_len| CaProfile { name: Name::common(name), validity, max_path_len };
+    for (most, refusal) in [(1, Some(5)), (2, None)] {
+        let root = CertificateAuthority::new_root(key(), &profile("root", Some(most))).unwrap();
+        let below = root.new_intermediate(key(), &profile("below", None)).unwrap();
+        ca.cas[0].issuer = Issuer { ca: below, above: vec![root.certificate().clone()] };
+        assert_eq!(ca.enroll("admin", "adminpw", json!({"profile": "ca"})).err(), refusal);
+    }
 }
 
 /// Known from Fabric CA: a token whose certificate is not verified.

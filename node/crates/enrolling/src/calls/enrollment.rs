@@ -7,7 +7,8 @@ use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use weft_crypto::{
-    CaProfile, Certificate, Csr, LeafProfile, LeafUsage, Name, SubjectAltName, Timestamp, Validity,
+    CaError, CaProfile, Certificate, Csr, LeafProfile, LeafUsage, Name, SubjectAltName, Timestamp,
+    Validity,
 };
 use weft_settings::IssuingPolicy;
 
@@ -85,6 +86,7 @@ pub(crate) fn issue(call: &mut Call<'_>) -> Result<Value, Refusal> {
         }
         "ca" => {
             caller.needs(INTERMEDIATE_CA)?;
+            check_path_lengths(issuer)?;
             let validity = validity(policy.ca_lifetime);
             issuer
                 .ca
@@ -107,6 +109,16 @@ pub(crate) fn issue(call: &mut Call<'_>) -> Result<Value, Refusal> {
     };
     call.registry.put_certificate(&issued);
     Ok(json!({"Cert": STANDARD.encode(issued.pem), "ServerInfo": describe(authority, issuer)}))
+}
+
+/// The limit of every CA up to the root must allow one more: nodes would refuse all that it issues.
+fn check_path_lengths(issuer: &Issuer) -> Result<(), CaError> {
+    for (below, ca) in (0..).zip(issuer.chain()) {
+        if ca.max_path_len().is_some_and(|most| most <= below) {
+            return Err(CaError::PathLength { subject: ca.subject_text().to_owned() });
+        }
+    }
+    Ok(())
 }
 
 /// One member must not fill the disk, nor the lists that revoke others. A registrar could register more.
