@@ -266,6 +266,16 @@ fn secrets_are_neither_stored_nor_logged() {
     }
 }
 
+#[test]
+fn the_audit_log_names_what_was_modified_without_its_values() {
+    let (ca, admin) = start(|_| {});
+    let change = json!({"secret": "s3cret", "attrs": attrs(&[("app.pin", "hidden")])});
+    ca.call(&admin, "PUT /identities/admin", change).unwrap();
+    let log = ca.audit.borrow().replace(['\\', '"'], "");
+    assert!(log.contains("modified [secret, app.pin] of client admin"), "{log}");
+    assert!(!log.contains("s3cret") && !log.contains("hidden"), "{log}");
+}
+
 /// Known from Fabric CA: injection in look-ups (CVE-2026-53658).
 #[test]
 fn a_name_is_never_a_pattern() {

@@ -64,7 +64,18 @@ pub(crate) fn modify(call: &mut Call<'_>, id: &str) -> Result<Value, Refusal> {
         identity.secret = SecretHash::new(&secret, Cost::CHOSEN)?;
         (identity.standing.failures, identity.standing.locked_until) = (0, 0);
     }
-    store(call, identity, fields, &secret, "modified")
+    // The audit log gets names alone: a value may be confidential.
+    let given = [
+        ("type", !fields.r#type.is_empty()),
+        ("affiliation", !fields.affiliation.is_empty()),
+        ("max_enrollments", fields.max_enrollments != 0),
+        ("secret", !secret.is_empty()),
+    ];
+    let given = given.into_iter().filter_map(|(name, is_given)| is_given.then_some(name));
+    let before = identity.all_attributes();
+    let changed = fields.attrs.iter().filter(|one| !before.contains(one)).map(|one| &*one.name);
+    let done = format!("modified {:?} of", given.chain(changed).collect::<Vec<_>>());
+    store(call, identity, fields, &secret, &done)
 }
 
 /// Stores the identity with these fields, if it is one that the caller manages.
