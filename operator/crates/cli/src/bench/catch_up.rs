@@ -16,6 +16,7 @@ use weft_local::progress::Silent;
 use weft_local::state::State;
 use weft_local::{LocalError, Runner, UpOptions};
 use weft_model::NodeKind;
+use weft_plan::exposition;
 use weft_rpc::https::{Client, ClientOptions};
 use weft_rpc::tls::{ReloadingTls, RootSet};
 
@@ -187,12 +188,10 @@ impl Progress {
 
     /// Sums over channels; `None` where no height is reported.
     fn read(metrics: &str) -> Option<Self> {
+        let samples = exposition::read(metrics);
         let sum = |name: &str| {
-            let values = metrics.lines().filter_map(|line| {
-                let rest = line.strip_prefix(name)?.strip_prefix('{')?;
-                rest.rsplit_once(' ')?.1.parse::<f64>().ok()
-            });
-            let values: Vec<f64> = values.collect();
+            let named = samples.iter().filter(|sample| sample.name == name);
+            let values: Vec<f64> = named.map(|sample| sample.value).collect();
             (!values.is_empty()).then(|| values.iter().sum::<f64>() as u64)
         };
         Some(Self {
