@@ -16,6 +16,7 @@ use weft_config::Endpoint;
 use weft_msp::{NodeRole, SigningIdentity};
 use weft_protos::common::Block;
 use weft_protos::peer::endorser_client::EndorserClient;
+use weft_rpc::clock::now;
 use weft_rpc::tls::TlsIdentity;
 use weft_settings::{Msp, OrdererSettings, PeerSettings, Tls};
 use weft_testkit::{Network, Org, tx};
@@ -31,10 +32,6 @@ const LOOKS: Duration = Duration::from_millis(50);
 
 fn channel() -> ChannelId {
     ChannelId::new(CHANNEL).unwrap()
-}
-
-fn now() -> Timestamp {
-    Timestamp::from_system_time(std::time::SystemTime::now())
 }
 
 fn free_port() -> u16 {

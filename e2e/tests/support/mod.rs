@@ -8,7 +8,7 @@ pub mod links;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes};
 use tokio::process::{Child, Command};
@@ -23,6 +23,7 @@ use weft_e2e::LocalNetwork;
 use weft_local::layout::ORDERING;
 use weft_model::pki::RootUse;
 use weft_msp::SigningIdentity;
+pub use weft_rpc::clock::now;
 use weft_rpc::connect::{
     ClientIdentity, ConnectError, ConnectOptions, Connector, Endpoint, EndpointTls, Roots,
 };
@@ -30,7 +31,7 @@ use weft_rpc::https::{Client, ClientOptions};
 use weft_rpc::tls::{ReloadingTls, RootSet, TlsIdentity};
 use weft_settings::{OrdererSettings, PeerSettings, Settings as _};
 use weft_testkit::org;
-use weft_types::{MspId, Nonce, Timestamp};
+use weft_types::{MspId, Nonce};
 
 pub const BASIC: &str = include_str!("../../../examples/basic.yaml");
 
@@ -155,10 +156,6 @@ pub fn expired(authority: &CertificateAuthority) -> Validity {
         not_before: authority.certificate().not_before(),
         not_after: now().saturating_sub(Duration::from_secs(1)),
     }
-}
-
-pub fn now() -> Timestamp {
-    Timestamp::from_system_time(SystemTime::now())
 }
 
 pub fn nonce() -> Nonce {

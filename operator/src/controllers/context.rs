@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kube::{Resource, ResourceExt};
 use weft_converge::Connections;
+use weft_rpc::clock;
 use weft_types::Timestamp;
 
 use super::stores::{Cached, Stores, find, select};
@@ -31,7 +32,7 @@ pub struct Context {
 impl Context {
     /// The present.
     pub fn now(&self) -> Timestamp {
-        Timestamp::from_system_time(std::time::SystemTime::now())
+        clock::now()
     }
 
     /// Applies an object of a kind that is cached.

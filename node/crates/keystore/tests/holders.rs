@@ -4,13 +4,14 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use cryptoki::context::Pkcs11;
 use tokio::runtime::Runtime;
 use weft_base::report;
-use weft_crypto::{Csr, KeyAlgorithm, Name, PrivateKey, SignError, Timestamp, Validity};
+use weft_crypto::{Csr, KeyAlgorithm, Name, PrivateKey, SignError, Validity};
 use weft_keystore::{ServedKey, SignerService};
+use weft_rpc::clock;
 use weft_rpc::listen::Security;
 use weft_rpc::server::GrpcServer;
 use weft_rpc::tls::{ClientAuth, ReloadingTls, TlsFiles};
@@ -127,10 +128,7 @@ fn serve(folder: &Path, address: &str, keys: &[PrivateKey]) -> (Runtime, String)
 fn a_remote_signer() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
-    let life = Validity::starting(
-        Timestamp::from_system_time(SystemTime::now()),
-        Duration::from_secs(3600),
-    );
+    let life = Validity::starting(clock::now(), Duration::from_secs(3600));
     let (ca, other) = (authority_valid("ca", life), authority_valid("ca", life));
     fs::write(folder.join("ca.crt"), ca.certificate().pem()).unwrap();
     for (file, name, ca) in [

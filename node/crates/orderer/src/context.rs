@@ -1,13 +1,11 @@
 //! What all channels of an orderer share.
 
-use std::time::SystemTime;
-
 use weft_msp::CurrentIdentity;
 use weft_ordering::protocol::NodeIdentity;
 use weft_rpc::connect::ChannelPool;
 use weft_rpc::tls::ReloadingTls;
 use weft_settings::OrdererSettings;
-use weft_types::{Nonce, SignError, Signer as _, Timestamp};
+use weft_types::{Nonce, SignError, Signer as _};
 
 use crate::metrics::Metrics;
 
@@ -36,11 +34,6 @@ impl Context {
         let tls_key = certificate.map(|c| c.public_key().spki_der().to_vec()).unwrap_or_default();
         NodeIdentity { tls_key, msp_identity: self.identity.current().serialized_identity() }
     }
-}
-
-/// The system's clock.
-pub(crate) fn now() -> Timestamp {
-    Timestamp::from_system_time(SystemTime::now())
 }
 
 /// A new nonce for a signature.

@@ -22,12 +22,13 @@ use weft_protos::orderer::DeliverResponse;
 use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
 use weft_protos::orderer::deliver_response::Type;
 use weft_protos::orderer::seek_info::{SeekBehavior, SeekErrorResponse};
+use weft_rpc::clock::now;
 use weft_rpc::connect::{ConnectError, Endpoint};
 use weft_types::block;
 use weft_types::seek::{Position, Seek};
 use weft_types::{BlockNumber, ChannelId, SignError};
 
-use crate::context::{Context, nonce, now};
+use crate::context::{Context, nonce};
 
 /// Why no block comes from a source.
 #[derive(Debug, thiserror::Error)]

@@ -10,7 +10,6 @@ mod world;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use bytes::Bytes;
 use futures::StreamExt;
@@ -26,8 +25,9 @@ use weft_protos::common::{
 use weft_protos::orderer::{SeekInfo, SeekPosition, SeekSpecified, seek_position};
 use weft_protos::peer::deliver_response::Type;
 use weft_protos::rwset::TxPvtReadWriteSet;
+use weft_rpc::clock;
 use weft_rpc::deliver::{BoxError, DeliverOptions, DeliverService, TlsBinding};
-use weft_types::{Signer, Timestamp};
+use weft_types::Signer;
 
 use weft_testkit::draft::{CHAINCODE, CHANNEL};
 use world::{BOTH, ONE, Peer, SHORT, World, values};
@@ -46,7 +46,7 @@ fn seek(client: &SigningIdentity, number: u64) -> Envelope {
     };
     let channel_header = ChannelHeader {
         r#type: HeaderType::DeliverSeekInfo.into(),
-        timestamp: Some(Timestamp::from_system_time(SystemTime::now()).into()),
+        timestamp: Some(clock::now().into()),
         channel_id: CHANNEL.to_owned(),
         ..Default::default()
     };

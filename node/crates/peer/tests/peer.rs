@@ -35,6 +35,7 @@ use weft_protos::peer::{
     ChaincodeId, ChaincodeMessage, ChannelQueryResponse, ProposalResponse, SignedSnapshotRequest,
     chaincode_message, deliver_response,
 };
+use weft_rpc::clock;
 use weft_rpc::connect::{
     ClientIdentity, ConnectOptions, Connector, Endpoint as Address, EndpointTls, Roots,
 };
@@ -44,7 +45,7 @@ use weft_testkit::draft::CHANNEL;
 use weft_testkit::{Network, tx};
 use weft_types::proposal::ProposalSpec;
 use weft_types::seek::{Position, Seek};
-use weft_types::{ChannelId, Timestamp, ValidationCode};
+use weft_types::{ChannelId, ValidationCode};
 
 const SOON: Duration = Duration::from_secs(20);
 
@@ -190,7 +191,7 @@ async fn call(
         args: args.iter().map(|arg| Bytes::copy_from_slice(arg)).collect(),
         transient: Default::default(),
         is_init: false,
-        timestamp: Timestamp::from_system_time(std::time::SystemTime::now()),
+        timestamp: clock::now(),
         nonce: tx::nonce(),
     };
     let proposal = spec.sign(signer).unwrap().signed;
@@ -202,7 +203,7 @@ async fn filtered(
     signer: &SigningIdentity,
     seek: Seek,
 ) -> Vec<deliver_response::Type> {
-    let now = Timestamp::from_system_time(std::time::SystemTime::now());
+    let now = clock::now();
     let channel = ChannelId::new(CHANNEL).unwrap();
     let request = seek.sign(&channel, signer, now, tx::nonce(), Bytes::new()).unwrap();
     let mut client = DeliverClient::new(transport.clone());

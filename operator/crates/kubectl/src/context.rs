@@ -8,7 +8,6 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use weft_cli::answer::CommandError;
 use weft_cli::args::ClusterArgs;
-use weft_types::Timestamp;
 
 use super::error::ClusterError;
 
@@ -96,9 +95,4 @@ fn explained(error: CommandError) -> CommandError {
         Ok(error) => ClusterError::at("change the spec")(*error).into(),
         Err(other) => other,
     }
-}
-
-/// The present.
-pub(crate) fn now() -> Timestamp {
-    Timestamp::from_system_time(std::time::SystemTime::now())
 }

@@ -43,7 +43,7 @@ pub(crate) async fn report(
         let namespace = context.namespace.clone();
         return Err(ClusterError::None { what: "network", namespace, elsewhere }.into());
     }
-    let now = super::context::now();
+    let now = weft_rpc::clock::now();
     let mut bundle = Bundle::default();
     about(context, &mut bundle, &now.to_string()).await;
     eprintln!("objects");

@@ -5,8 +5,9 @@ mod view;
 
 use weft_cli::args::StatusArgs;
 use weft_cli::{CommandError, Output, patiently, put};
+use weft_rpc::clock::now;
 
-use super::context::{Context, now};
+use super::context::Context;
 use super::error::ClusterError;
 use super::objects::Objects;
 use super::{pods, times};

@@ -8,6 +8,7 @@ use weft_crypto::Crl;
 use weft_model::NodeKind;
 use weft_model::node_settings::{NodeSettingsError, served_ca};
 use weft_model::text::report;
+use weft_rpc::clock::now;
 use weft_settings::CaSettings;
 
 use super::connection::CaEntry;
@@ -17,7 +18,7 @@ use super::material::OrgMaterial;
 use super::material::roots::{CERTIFICATE, KEY};
 use super::nodes::{HOST, listen, node_program};
 use super::process::Program;
-use super::runner::{Runner, now};
+use super::runner::Runner;
 use super::wait::Patience;
 
 /// Time for a server to answer after its start.

@@ -1,8 +1,8 @@
 //! Progress of a run: one line a step, with its duration.
 
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
-use weft_types::Timestamp;
+use weft_rpc::clock;
 
 /// Where the lines go.
 pub trait Progress: Send + Sync {
@@ -36,7 +36,7 @@ impl Progress for Dated {
     }
 
     fn note(&self, text: &str) {
-        eprintln!("{} {text}", Timestamp::from_system_time(SystemTime::now()));
+        eprintln!("{} {text}", clock::now());
     }
 }
 

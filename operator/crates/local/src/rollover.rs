@@ -5,12 +5,13 @@ use std::time::Duration;
 use weft_converge::rollover::Goal;
 use weft_model::pki::CaChain;
 use weft_model::pki::rollover::{Phase, Rollover};
+use weft_rpc::clock::now;
 
 use super::channels::node_ref;
 use super::error::{LocalError, Unready};
 use super::material::OrgMaterial;
 use super::progress::Step;
-use super::runner::{Runner, leaves, now};
+use super::runner::{Runner, leaves};
 use super::wait::Patience;
 
 /// Time for nodes to read their changed files, which they do every ten seconds by default.

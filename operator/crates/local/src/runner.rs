@@ -12,6 +12,7 @@ use weft_api::{CaSpec, ChaincodeSpec};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::pki::{self, Leaf, Role};
 use weft_model::{Chaincode, Channel, Network, NodeKind, fixed};
+use weft_rpc::clock::now;
 use weft_types::Timestamp;
 
 use super::access::Access;
@@ -296,10 +297,6 @@ impl Runner {
     pub(super) fn material(&self, organization: &str) -> Result<&OrgMaterial, LocalError> {
         self.organizations.get(organization).ok_or_else(|| missing(organization))
     }
-}
-
-pub(super) fn now() -> Timestamp {
-    Timestamp::from_system_time(std::time::SystemTime::now())
 }
 
 /// The record of the network, or a new one.

@@ -12,10 +12,11 @@ use weft_msp::CurrentIdentity;
 use weft_protos::common::{Block, Envelope, Status};
 use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
 use weft_protos::orderer::deliver_response;
+use weft_rpc::clock;
 use weft_rpc::connect::{Connector, Endpoint};
 use weft_rpc::tls::ReloadingTls;
 use weft_types::seek::Seek;
-use weft_types::{ChannelId, SignError, Timestamp};
+use weft_types::{ChannelId, SignError};
 
 use super::source::{BlockSource, BlockStream, ServerEndpoint, SourceError};
 
@@ -102,7 +103,7 @@ impl Orderers {
     fn request(&self, channel: &ChannelId, seek: Seek) -> Result<Envelope, StreamError> {
         let hash = self.tls.identity().map(|shown| Bytes::copy_from_slice(&shown.leaf_sha256()));
         let nonce = weft_crypto::random_bytes().map_err(StreamError::Random)?;
-        let now = Timestamp::from_system_time(std::time::SystemTime::now());
+        let now = clock::now();
         seek.sign(channel, &*self.identity.current(), now, nonce, hash.unwrap_or_default())
             .map_err(StreamError::Sign)
     }

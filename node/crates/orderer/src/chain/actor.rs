@@ -18,11 +18,12 @@ use weft_ordering::consenters::ClusterView;
 use weft_ordering::msgprocessor::{self, Processor, Rejection};
 use weft_ordering::outcome::{Loss, Outcome};
 use weft_protos::orderer::SubmitRequest;
+use weft_rpc::clock;
 
 use super::published::{Cluster, Published};
 use super::queue::{Inbox, Queued, Received};
 use super::tasks::Tasks;
-use crate::context::{self, nonce};
+use crate::context::nonce;
 use crate::links::{LinkOptions, Links};
 
 /// Messages and envelopes to process before the core's effects.
@@ -42,7 +43,7 @@ impl Clock {
 
     pub fn now(self) -> Now {
         let at = u64::try_from(self.0.elapsed().as_millis()).unwrap_or(u64::MAX);
-        Now { at: Millis(at), wall: context::now() }
+        Now { at: Millis(at), wall: clock::now() }
     }
 
     fn instant(self, at: Millis) -> Instant {
@@ -332,7 +333,7 @@ impl Actor {
         let signer = self.channel.context.identity.current();
         let configured = msgprocessor::parse(envelope).and_then(|parsed| {
             let nonce = nonce().map_err(Rejection::Sign)?;
-            Processor::new(&bundle, context::now()).reprocess_config(&parsed, &*signer, nonce)
+            Processor::new(&bundle, clock::now()).reprocess_config(&parsed, &*signer, nonce)
         });
         let refused = |rejection: Rejection| (rejection.status(), rejection.to_string());
         let configured = configured.map_err(refused)?;

@@ -6,12 +6,13 @@ use bytes::Bytes;
 use weft_ordering::msgprocessor::{self, Class, Processor, Rejection};
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, HeaderType, Status};
+use weft_rpc::clock::now;
 use weft_types::ParsedEnvelope;
 
 use super::channel::Channel;
 use super::queue::unavailable;
 use crate::answer::Pending;
-use crate::context::{nonce, now};
+use crate::context::nonce;
 
 /// A validated envelope.
 pub struct Checked {

@@ -15,11 +15,11 @@ use weft_protos::orderer::cluster_node_service_step_request::Payload;
 use weft_protos::orderer::{
     ClusterNodeServiceStepRequest, NodeConsensusRequest, NodeTransactionOrderRequest,
 };
+use weft_rpc::clock;
 use weft_rpc::connect::{Connection, explain};
 
 use super::target::{LAST_WORDS, Lost, Outgoing, STREAM_BUFFER, Target};
 use crate::auth::{self, LABEL, Parties};
-use crate::context;
 
 /// Sends `first` and the queue until the queue is closed.
 pub(super) async fn exchange(
@@ -77,7 +77,7 @@ fn hello(target: &Target, connection: &Connection) -> Result<ClusterNodeServiceS
     let parties = Parties { channel: &target.channel, from: target.own_id, to: target.id };
     let material = |context: &[u8]| connection.session().keying_material(LABEL, context);
     let signer = target.options.identity.current();
-    let request = auth::write(&parties, context::now(), material, &*signer);
+    let request = auth::write(&parties, clock::now(), material, &*signer);
     let request = request.map_err(|error| Lost::broken(error.to_string()))?;
     Ok(ClusterNodeServiceStepRequest { payload: Some(Payload::NodeAuthrequest(request)) })
 }

@@ -22,6 +22,7 @@ use weft_ledger::kv::{Batch, Column, Direction, Durability, Entry, KeyRange, Kv,
 use weft_msp::{NodeMsp, SigningIdentity};
 use weft_orderer::{Orderer, OrdererHandle, OrdererParts};
 use weft_protos::common::{Block, Config, Envelope, HeaderType, Status};
+pub use weft_rpc::clock::now;
 use weft_rpc::tls::{ReloadingTls, RootSet, TlsIdentity};
 use weft_settings::OrdererSettings;
 use weft_testkit::free_port;
@@ -29,7 +30,7 @@ use weft_testkit::network::{Network, OrdererNode};
 use weft_testkit::tx;
 use weft_types::envelope::EnvelopeSpec;
 use weft_types::seek::Position;
-use weft_types::{ChannelId, Signer, Timestamp, block};
+use weft_types::{ChannelId, Signer, block};
 
 /// Longest wait for anything.
 pub const PATIENCE: Duration = Duration::from_secs(30);
@@ -365,10 +366,6 @@ pub async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
 pub async fn leader(nodes: &[Node]) -> usize {
     eventually("somebody leads", || nodes.iter().any(Node::leads)).await;
     nodes.iter().position(Node::leads).unwrap()
-}
-
-pub fn now() -> Timestamp {
-    Timestamp::from_system_time(std::time::SystemTime::now())
 }
 
 /// A transaction of this size.

@@ -7,7 +7,6 @@
 mod private;
 
 use std::sync::{Arc, OnceLock};
-use std::time::SystemTime;
 
 use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
@@ -20,6 +19,7 @@ use weft_protos::common::{self, Block, Envelope};
 use weft_protos::peer::{
     BlockAndPrivateData, DeliverResponse, deliver_response, deliver_server::Deliver,
 };
+use weft_rpc::clock;
 use weft_rpc::deliver::{
     BlockReply, BoxError, DataType, DeliverChannel, DeliverService, DeliverSource, DeliverStream,
     FilteredReply, Reply, SeekRequest,
@@ -45,7 +45,7 @@ impl EventAccess for Acl {
         resource: &str,
         signed: &SignedData,
     ) -> Result<(), BoxError> {
-        let now = Timestamp::from_system_time(SystemTime::now());
+        let now = clock::now();
         Ok(Self::check(self, &channel.bundle(), resource, signed, now)?)
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -18,7 +18,8 @@ use weft_ledger::state::StateReader;
 use weft_msp::policy::application::ApplicationPolicy;
 use weft_protos::common::SignaturePolicyEnvelope;
 use weft_protos::peer::{ChaincodeCall, ChaincodeInterest};
-use weft_types::{ChannelId, MspId, Timestamp};
+use weft_rpc::clock::now;
+use weft_types::{ChannelId, MspId};
 use weft_validation::lifecycle;
 
 use crate::gossip::Gossip;
@@ -124,10 +125,6 @@ impl Endorsers {
         };
         Ok(found.iter().filter(installed).map(|peer| (*peer).clone()).collect())
     }
-}
-
-fn now() -> Timestamp {
-    Timestamp::from_system_time(SystemTime::now())
 }
 
 fn sequences(

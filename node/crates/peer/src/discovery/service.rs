@@ -1,7 +1,6 @@
 //! `discovery.Discovery` (Fabric: discovery/service.go).
 
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use prost::Message as _;
 use tonic::{Request, Response, Status};
@@ -15,8 +14,8 @@ use weft_protos::discovery::{self, Query, QueryResult, SignedRequest, query, que
 use weft_protos::ext::decode_bounded;
 use weft_protos::peer::ChaincodeInterest;
 use weft_rpc::budget::{self, Refusals, Slots};
+use weft_rpc::clock;
 use weft_rpc::listen::PeerInfo;
-use weft_types::Timestamp;
 
 use super::auth::AuthCache;
 use super::endorsers::Endorsers;
@@ -122,7 +121,7 @@ impl Discovery {
             );
             Refusal("access denied".to_owned())
         };
-        let now = Timestamp::from_system_time(SystemTime::now());
+        let now = clock::now();
         if name.is_empty() {
             let checked = match self.options.org_members_allowed {
                 true => self.acl.check_member(signed, now),

@@ -37,7 +37,7 @@ pub(crate) mod seen;
 mod service;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use prost::Message;
@@ -51,6 +51,7 @@ use weft_protos::peer::{
 };
 use weft_protos::rwset::TxPvtReadWriteSet;
 use weft_rpc::budget::{self, Holder, Refusals, Slot, Slots};
+use weft_rpc::clock;
 use weft_runtime::{Call, LedgerState, Outcome};
 use weft_types::Timestamp;
 use weft_types::proposal::{self, Simulation};
@@ -115,7 +116,7 @@ impl Endorser {
     /// # Errors
     /// [`EndorserError`] for a proposal that is refused. Later failures are in the response.
     pub async fn process(&self, signed: SignedProposal) -> Result<ProposalResponse, EndorserError> {
-        self.process_call(signed, None, 0, Timestamp::from_system_time(SystemTime::now())).await
+        self.process_call(signed, None, 0, clock::now()).await
     }
 
     /// As [`process`](Self::process), at a given time.

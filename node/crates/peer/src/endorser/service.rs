@@ -1,12 +1,10 @@
 //! The gRPC service `protos.Endorser` (Fabric: core/endorser/endorser.go).
 
-use std::time::SystemTime;
-
 use tonic::{Request, Response, Status};
 use weft_protos::peer::endorser_server;
 use weft_protos::peer::{ProposalResponse, SignedProposal};
 use weft_rpc::budget;
-use weft_types::Timestamp;
+use weft_rpc::clock;
 
 use super::{Endorser, seen};
 
@@ -17,7 +15,7 @@ impl endorser_server::Endorser for Endorser {
         request: Request<SignedProposal>,
     ) -> Result<Response<ProposalResponse>, Status> {
         let (call, height) = (budget::Call::of(&request).cloned(), seen::of(&request));
-        let now = Timestamp::from_system_time(SystemTime::now());
+        let now = clock::now();
         let answer = self.process_call(request.into_inner(), call.as_ref(), height, now).await?;
         Ok(Response::new(answer))
     }

@@ -4,15 +4,14 @@
 //! call without a verified signature takes one of the few slots for strangers, so that its answer can
 //! name the fault.
 
-use std::time::SystemTime;
-
 use bytes::Bytes;
 use tonic::{Request, Status};
 use weft_protos::common::{Envelope, Header};
 use weft_protos::ext::decode_bounded;
 use weft_protos::peer::{Proposal, SignedProposal};
 use weft_rpc::budget::{Call, Slot, Slots};
-use weft_types::{ParsedEnvelope, ParsedHeader, Timestamp};
+use weft_rpc::clock;
+use weft_types::{ParsedEnvelope, ParsedHeader};
 
 use super::inner::Inner;
 use crate::caller;
@@ -61,7 +60,7 @@ impl Inner {
         let channel = self.deps.channels.get_str(header.channel_id())?;
         let bundle = channel.bundle();
         let creator = bundle.msps().deserialize_identity(header.creator()).ok()?;
-        creator.validate(Timestamp::from_system_time(SystemTime::now())).ok()?;
+        creator.validate(clock::now()).ok()?;
         creator.verify(data, signature).ok()?;
         Some(header.creator().clone())
     }

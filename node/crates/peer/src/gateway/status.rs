@@ -1,7 +1,5 @@
 //! `CommitStatus` (Fabric: internal/pkg/gateway/commitstatus.go).
 
-use std::time::SystemTime;
-
 use tonic::{Code, Status};
 use weft_base::report;
 use weft_committer::{Channel, StatusError};
@@ -9,7 +7,7 @@ use weft_endorsing::acl::GATEWAY_COMMIT_STATUS;
 use weft_msp::policy::SignedData;
 use weft_protos::ext::decode_bounded;
 use weft_protos::gateway::{CommitStatusRequest, CommitStatusResponse, SignedCommitStatusRequest};
-use weft_types::Timestamp;
+use weft_rpc::clock;
 
 use super::admission::Admission;
 use super::inner::Inner;
@@ -67,7 +65,7 @@ impl Inner {
         resource: &str,
         signed: &SignedData,
     ) -> Result<(), Status> {
-        let now = Timestamp::from_system_time(SystemTime::now());
+        let now = clock::now();
         let checked = self.deps.acl.check(&channel.bundle(), resource, signed, now);
         checked.map_err(|error| Status::permission_denied(error.to_string()))
     }

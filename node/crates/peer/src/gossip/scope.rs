@@ -13,7 +13,8 @@ use weft_config::Bundle;
 use weft_endorsing::acl::{channel_peer, check_peer};
 use weft_endorsing::gossip::message::PkiId;
 use weft_msp::{Authenticated, Identity, Msp, MspManager};
-use weft_types::{MspId, Timestamp};
+use weft_rpc::clock::now;
+use weft_types::MspId;
 
 use super::remote::Refusal;
 
@@ -74,8 +75,4 @@ impl Scope {
     pub(super) fn includes(&self, who: &Authenticated) -> bool {
         self.peer(who).is_some()
     }
-}
-
-fn now() -> Timestamp {
-    Timestamp::from_system_time(std::time::SystemTime::now())
 }

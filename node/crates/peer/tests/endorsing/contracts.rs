@@ -1,7 +1,6 @@
 //! Proposals for contracts, run by real contracts over real sockets.
 
 use std::net::SocketAddr;
-use std::time::SystemTime;
 
 use bytes::Bytes;
 use prost::Message;
@@ -14,9 +13,10 @@ use weft_msp::policy::dsl;
 use weft_protos::lifecycle::QueryChaincodeDefinitionArgs;
 use weft_protos::peer::endorser_server::Endorser as _;
 use weft_protos::peer::{ChaincodeAction, ChaincodeEvent, ProposalResponsePayload};
+use weft_rpc::clock;
 use weft_runtime::package::Connection;
+use weft_types::ValidationCode;
 use weft_types::proposal::ProposalSpec;
-use weft_types::{Timestamp, ValidationCode};
 
 use crate::layout::rwset;
 use crate::world::{Draft, TestPeer, World, propose, spec};
@@ -135,7 +135,7 @@ async fn a_peer_that_is_behind_its_caller_waits_for_the_blocks() {
     let peers = [&one, &two];
     start(&world, &peers, Draft::new("asset")).await;
     let client = world.client(2);
-    let timestamp = Timestamp::from_system_time(SystemTime::now());
+    let timestamp = clock::now();
     let get = ProposalSpec { timestamp, ..spec("asset", &[b"Get", b"key"]) };
     let mut request = Request::new(get.sign(client).unwrap().signed);
     request.metadata_mut().insert("weft-height", (one.channel().height() + 1).into());

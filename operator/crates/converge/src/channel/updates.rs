@@ -11,7 +11,7 @@ use weft_plan::consenters::{self, Standing};
 use weft_plan::signatures::{NeedsSignatures, Signatories, Verdict};
 use weft_plan::{PlanError, Waiting};
 use weft_protos::common::{Envelope, Status};
-use weft_types::Timestamp;
+use weft_rpc::clock::now;
 
 use super::run::{ConfigState, Current, POLL, Progress, Run, SETTLE};
 use crate::LedgerError;
@@ -217,8 +217,4 @@ fn list(edits: &[Edit]) -> String {
 /// Whether an orderer refused an envelope, rather than being unable to take it.
 fn is_refusal(error: &ClientError) -> bool {
     matches!(error, ClientError::Broadcast { status: Status::BadRequest | Status::Forbidden, .. })
-}
-
-fn now() -> Timestamp {
-    Timestamp::from_system_time(std::time::SystemTime::now())
 }

@@ -1,9 +1,9 @@
 //! Identities as a node finds them: an MSP folder, and TLS connections.
 
 use std::path::Path;
-use std::time::SystemTime;
 
 use weft_msp::{Msp, NodeRole};
+use weft_rpc::clock;
 use weft_rpc::connect::{ConnectOptions, Connector, Endpoint};
 use weft_rpc::listen::{ListenOptions, Listener, Security};
 use weft_rpc::tls::{
@@ -98,7 +98,7 @@ async fn shake_hands(
 
 #[tokio::test]
 async fn tls_certificates_are_trusted_by_their_roots_on_both_sides() {
-    let now = Timestamp::from_system_time(SystemTime::now()).saturating_sub(DAY);
+    let now = clock::now().saturating_sub(DAY);
     let (long, short) = (Duration::from_secs(30), Duration::from_millis(200));
     for depth in 0..3 {
         let (one, other) = (own(depth, now), own(depth, now));
