@@ -82,7 +82,7 @@ pub(super) fn hash_version(
     collection: &str,
     key: &str,
 ) -> Result<Option<Version>, StateError> {
-    let hash = weft_crypto::sha256(key.as_bytes());
+    let hash = simulator.state().suite().hash(key.as_bytes());
     let found = simulator.state().get_hash(namespace, collection, &hash);
     let found = found.map_err(|error| StateError::Store {
         step: "read the hash of a private key",

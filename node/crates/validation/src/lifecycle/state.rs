@@ -74,7 +74,7 @@ pub struct SnapshotHashes<'a> {
 
 impl ReadHashes for SnapshotHashes<'_> {
     fn read_hash(&mut self, key: &str) -> Result<Option<Bytes>, AccessError> {
-        let hash = weft_crypto::sha256(key.as_bytes());
+        let hash = self.state.suite().hash(key.as_bytes());
         let found = self.state.get_hash(NAMESPACE, self.collection, &hash);
         Ok(found.map_err(AccessError::State)?.map(|found| found.value))
     }
