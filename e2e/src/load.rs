@@ -127,7 +127,7 @@ async fn client(shared: Arc<Shared>, gateways: Vec<Gateway>, index: usize, pause
 }
 
 /// Clients as an application has them: each repeats a write until it is acknowledged, and after a
-/// failure reads its identity and the roots of TLS anew.
+/// failure rereads its identity and the roots of TLS.
 pub struct Persistent;
 
 /// What became of the writes of [`Persistent`] clients.

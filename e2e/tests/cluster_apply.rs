@@ -39,17 +39,17 @@ async fn one_apply_leads_to_a_network_that_takes_transactions() {
         let at = namespace.orderer_height(BASIC, orderer, CHANNEL).await.unwrap();
         assert_eq!(at, height, "orderer {orderer}");
     }
-    status_tells_the_ledgers_facts(&namespace, height).await;
-    every_kind_has_told_an_event(&namespace).await;
+    status_reports_the_ledgers_facts(&namespace, height).await;
+    every_kind_has_reported_an_event(&namespace).await;
     columns_answer_the_daily_questions(&namespace);
 }
 
-async fn status_tells_the_ledgers_facts(namespace: &Namespace, height: u64) {
+async fn status_reports_the_ledgers_facts(namespace: &Namespace, height: u64) {
     let heights = async || {
         let status = namespace.get("Channel", CHANNEL).await?["status"].clone();
         let peers = status["peerHeights"].as_object().cloned().unwrap_or_default();
-        let told = peers.len() == 4 && peers.values().all(|one| *one == height);
-        Ok((told && status["height"] == height).then_some(status))
+        let reported = peers.len() == 4 && peers.values().all(|one| *one == height);
+        Ok((reported && status["height"] == height).then_some(status))
     };
     let status = namespace.until("the heights in the status", heights).await.unwrap();
     assert!(status["message"].as_str().is_some_and(|text| !text.is_empty()), "{status}");
@@ -66,7 +66,7 @@ async fn status_tells_the_ledgers_facts(namespace: &Namespace, height: u64) {
     assert!(network["soonestExpiry"].is_string(), "{network}");
 }
 
-async fn every_kind_has_told_an_event(namespace: &Namespace) {
+async fn every_kind_has_reported_an_event(namespace: &Namespace) {
     let events = namespace.list("Event").await.unwrap();
     for kind in KINDS {
         let of_kind = |event: &&Value| event["involvedObject"]["kind"] == kind;

@@ -110,7 +110,7 @@ async fn stays_broken(namespace: &Namespace, secret: &str, expected: Option<&Val
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
-async fn an_authority_that_is_gone_or_altered_is_not_replaced() {
+async fn a_ca_that_is_gone_or_altered_is_not_replaced() {
     let Fixture { namespace, .. } = Fixture::shared("faults").await.unwrap();
     let group = Group::Organization("org1".to_owned());
     let name = group.ca(RootUse::Identity);

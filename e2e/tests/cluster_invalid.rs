@@ -126,7 +126,7 @@ async fn quotes(namespace: &Namespace, kind: &str, name: &str, condition: &str, 
 /// A quota, an image that is nowhere, a contract that ends: each is in a condition.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
-async fn whoever_refuses_a_pod_is_quoted() {
+async fn the_refusal_of_a_pod_is_quoted() {
     let Fixture { namespace, .. } = Fixture::empty("refused").await.unwrap();
     let quota = json!({
         "apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "none"},

@@ -58,12 +58,12 @@ async fn values_are_read_at_the_other_members_peer_and_not_at_a_strangers() {
     namespace.until("the next definition", next).await.unwrap();
     let fewer = json!({"spec": {"collections": [collection("deals")]}});
     namespace.patch("Chaincode", "asset", fewer).await.unwrap();
-    let told = async || {
+    let reported = async || {
         let chaincode = namespace.get("Chaincode", "asset").await?;
         let conditions = chaincode["status"]["conditions"].to_string();
         Ok((conditions.contains("cannot be removed")).then_some(()))
     };
-    namespace.until("the condition that says why", told).await.unwrap();
+    namespace.until("the condition that says why", reported).await.unwrap();
     assert_eq!(sequence().await.unwrap(), Some(2));
     assert_eq!(first.evaluate(get("own")).await.unwrap(), "s3cret");
 }

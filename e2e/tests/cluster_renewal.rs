@@ -1,4 +1,4 @@
-//! Certificates that end in minutes are renewed without anyone noticing.
+//! Certificates that expire in minutes are renewed without anyone noticing.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use std::collections::BTreeMap;
@@ -54,7 +54,7 @@ async fn certificates_are_renewed_under_load_and_nodes_go_on() {
     let begun = Instant::now();
     let (pods, first) = (namespace.nodes().await.unwrap(), served(&namespace).await);
     assert_eq!(first.len(), 7);
-    // Past the end of every certificate that there was in the beginning.
+    // Past the expiry of every certificate that there was in the beginning.
     while begun.elapsed() < LIFETIME + Duration::from_secs(10) {
         // A user fetches a renewed certificate, too.
         let load = ClusterLoad::start(&namespace, &["org1", "org2"], CHANNEL).await.unwrap();

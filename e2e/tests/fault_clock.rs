@@ -25,11 +25,11 @@ fn set(clock: &Path, offset: &str) {
 async fn is_ahead(network: &LocalNetwork, node: &Node, hours: i64) -> bool {
     let url = format!("http://{}/healthz", node.operations);
     let answer = http(network, node, None).get(&url).await.unwrap();
-    let told: serde_json::Value = serde_json::from_str(&answer.text()).unwrap();
+    let reported: serde_json::Value = serde_json::from_str(&answer.text()).unwrap();
     let at = |seconds| Timestamp::from_seconds(now().seconds() + seconds).to_string();
     // RFC 3339 sorts by time.
     let (from, to) = (at(3600 * hours - 1800), at(3600 * hours + 1800));
-    (from.as_str()..to.as_str()).contains(&told["time"].as_str().unwrap())
+    (from.as_str()..to.as_str()).contains(&reported["time"].as_str().unwrap())
 }
 
 #[tokio::test(flavor = "multi_thread")]

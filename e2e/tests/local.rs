@@ -256,7 +256,7 @@ async fn renewed_certificates_are_taken_over_without_a_restart() {
 }
 
 #[test]
-fn a_broken_manifest_is_told_by_object_and_field() {
+fn a_broken_manifest_is_reported_by_object_and_field() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("network.yaml");
     let dir = folder.path().join("net");
@@ -347,7 +347,7 @@ fn small(contracts: &[(&str, &str)]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_broken_contract_is_told_and_the_rest_is_looked_after() {
+async fn a_broken_contract_is_reported_and_the_rest_is_supervised() {
     let network = Detached { folder: tempfile::tempdir().unwrap() };
     let file = network.folder.path().join("network.yaml");
     let broken = r#"command: [/bin/sh, -c, "echo no module $CHAINCODE_ID; exit 3"]"#;

@@ -38,7 +38,7 @@ async fn get(network: &LocalNetwork, node: &Node, path: &str) -> (u16, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_node_tells_its_health_its_version_and_its_level() {
+async fn every_node_reports_its_health_its_version_and_its_level() {
     let network = LocalNetwork::start(BASIC).await.unwrap();
     for node in nodes(&network) {
         let (status, health) = get(&network, &node, "/healthz").await;
@@ -121,7 +121,7 @@ fn series(text: &str) -> BTreeMap<String, f64> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn metrics_tell_the_heights_the_leader_and_the_calls() {
+async fn metrics_report_the_heights_the_leader_and_the_calls() {
     let network = LocalNetwork::start(BASIC).await.unwrap();
     let gateway = network.gateway(0).unwrap();
     for value in ["a", "b", "c"] {

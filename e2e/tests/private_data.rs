@@ -408,8 +408,8 @@ async fn collections_change_as_far_as_the_channel_lets_them() {
     let removed = refused(without).await;
     assert!(removed.contains("\"quotes\" is committed on the channel and cannot be"), "{removed}");
     let longer = refused(&grown.replace("blockToLive: 2", "blockToLive: 3")).await;
-    let told =
+    let reported =
         "spec.collections[\"quotes\"].blockToLive: the blockToLive of a collection cannot change";
-    assert!(longer.contains(told), "{longer}");
+    assert!(longer.contains(reported), "{longer}");
     network.apply(&grown).await.unwrap();
 }

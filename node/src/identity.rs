@@ -1,4 +1,4 @@
-//! The node's own MSP folder: read at the start, and looked at again while the node runs.
+//! The node's own MSP folder: read at the start, and polled while the node runs.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -86,7 +86,7 @@ impl MspFolder {
         }
     }
 
-    /// Looks at the folder at an interval and takes over what changed; never with an interval of
+    /// Polls the folder at an interval and takes over what changed; never with an interval of
     /// zero.
     pub fn watch(mut self, interval: Duration) -> Option<Watch> {
         if interval.is_zero() {
@@ -95,11 +95,11 @@ impl MspFolder {
         Some(Watch(tokio::spawn(async move {
             loop {
                 tokio::time::sleep(interval).await;
-                let looked = tokio::task::spawn_blocking(move || {
+                let polled = tokio::task::spawn_blocking(move || {
                     self.look(now());
                     self
                 });
-                self = match looked.await {
+                self = match polled.await {
                     Ok(folder) => folder,
                     Err(error) => {
                         error!(%error, "the MSP folder is not looked at any more");
@@ -163,7 +163,7 @@ fn read(dir: &Path, id: &MspId) -> Result<Contents, FolderError> {
     weft_msp_folder::load(&target, id)
 }
 
-/// Shows when the certificates in use end, and their CAs.
+/// Shows when the certificates in use expire, and their CAs.
 pub fn show_expiry(
     registry: &Registry,
     msp: &Arc<NodeMsp>,

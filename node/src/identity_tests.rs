@@ -1,4 +1,4 @@
-//! A folder as Kubernetes mounts it, replaced while it is looked at.
+//! A folder as Kubernetes mounts it, replaced while it is polled.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use std::os::unix::fs::symlink;
@@ -70,7 +70,7 @@ fn a_replaced_folder_is_taken_over_and_a_bad_one_is_not() {
 
     let other = Org::new("Org1MSP");
     let bad: [&dyn Fn(&Path); 4] = [
-        // Somebody else's certificate, with and without somebody else's authority.
+        // Somebody else's certificate, with and without somebody else's CA.
         &|msp| {
             other.write_msp(msp, Some(&other.peer));
         },
@@ -102,7 +102,7 @@ fn a_replaced_folder_is_taken_over_and_a_bad_one_is_not() {
 }
 
 #[tokio::test]
-async fn it_is_looked_at_by_itself() {
+async fn the_folder_is_polled() {
     let (org, registry) = (Org::new("Org1MSP"), Registry::new());
     let mut mount = Mount::new(&org, &org.orderer);
     let folder = mount.load(&org, &registry);

@@ -210,7 +210,7 @@ fn expiry(identity: &SigningIdentity) -> String {
     format!("weft_certificate_expiry_seconds{{certificate=\"signing\"}} {end}")
 }
 
-/// An identity that ends at a time of its own, by which the metric tells that it is in use.
+/// An identity that expires at a time of its own, by which the metric shows that it is in use.
 fn renewed(org: &Org, role: NodeRole, days: i64) -> SigningIdentity {
     let mut validity = weft_testkit::clock::ALWAYS;
     let end = validity.not_after.seconds() - days * 24 * 3600;

@@ -73,7 +73,7 @@ impl Events {
         }
     }
 
-    /// The last warning about an object of that name, in the words of whoever gave it; `None` without a
+    /// The last warning about an object of that name, in the words of its source; `None` without a
     /// recent one, or without the right to read Events.
     pub async fn last_warning(&self, namespace: &str, about: &str) -> Option<String> {
         let api: Api<CoreEvent> = Api::namespaced(self.client.clone(), namespace);

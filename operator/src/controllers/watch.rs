@@ -203,7 +203,7 @@ impl Hub {
         let mut events = Box::pin(reflector::reflector(writer, events));
         let mut logged = String::new();
         Box::pin(async move {
-            // What was there before the kind was listed anew: a watch does not report what was deleted meanwhile.
+            // The objects before the relist: a watch does not report deletions in between.
             let mut before: Vec<Arc<K>> = Vec::new();
             while let Some(event) = events.next().await {
                 let (objects, is_gone) = match event {

@@ -66,7 +66,7 @@ fn the_times_in_a_lease_do_not_matter() {
 }
 
 #[test]
-fn a_change_makes_it_run_anew() {
+fn a_change_restarts_it() {
     let mut candidate = Candidate::new("a", TIMES);
     candidate.saw(Some(&lease("b", 0)), s(0));
     candidate.saw(Some(&lease("b", 5)), s(14));

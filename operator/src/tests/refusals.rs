@@ -1,5 +1,5 @@
 //! What the API server, the kubelet or a controller of Kubernetes refuses: it stands in a condition, in
-//! the words of whoever refused it, and the rest of the network goes on.
+//! the text of the refusal, and the rest of the network goes on.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ pub async fn settled(server: &ApiServer) {
 
 /// The API server answers 500 to what it cannot read, which looks like an error that passes.
 #[tokio::test]
-async fn an_answer_of_500_again_and_again_is_told() {
+async fn an_answer_of_500_again_and_again_is_reported() {
     let server = ApiServer::new();
     let at_sets = |call: &Call| {
         (call.kind.name == "StatefulSet" && call.write.is_some()).then_some(Fault::Refuse(500))
@@ -122,7 +122,7 @@ async fn a_wrong_channel_does_not_hold_up_those_who_wait_for_the_network() {
 /// What goes while a watch is interrupted is never reported by the watch. Nothing else is there that
 /// could wake the chaincode.
 #[tokio::test]
-async fn a_kind_that_is_listed_anew_wakes_whoever_lost_something() {
+async fn a_kind_that_is_relisted_wakes_the_owners_of_lost_objects() {
     let server = ApiServer::new();
     let labels = json!({ label::MANAGED_BY: MANAGER, label::CHAINCODE: "asset" });
     let service = json!({

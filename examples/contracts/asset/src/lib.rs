@@ -133,7 +133,7 @@ async fn update_asset(
     Ok(Json(asset))
 }
 
-/// Gives an asset to another owner, and tells who had it.
+/// Gives an asset to another owner, and returns the previous owner.
 async fn transfer_asset(
     ctx: Context,
     id: String,

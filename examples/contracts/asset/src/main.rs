@@ -1,6 +1,6 @@
 //! The sample contract as a program. Run it as a service with `CHAINCODE_ID` and
 //! `CHAINCODE_SERVER_ADDRESS`, or let it dial a peer with `CORE_CHAINCODE_ID_NAME` and
-//! `CORE_PEER_ADDRESS`. `RUST_LOG` chooses what it logs; default `info`. `--version` tells the
+//! `CORE_PEER_ADDRESS`. `RUST_LOG` chooses what it logs; default `info`. `--version` prints the
 //! version.
 
 use std::io::{IsTerminal, stderr};

@@ -63,7 +63,7 @@ fn shown(channels: &Channels) -> String {
 #[track_caller]
 fn check(before: &str, event: &str, answer: &str, after: &str) {
     let (mut channels, run) = in_state(before);
-    let told = match event {
+    let reported = match event {
         "join" => {
             channels.join(&id()).map_or_else(|refused| format!("{refused:?}"), |_| "run".into())
         }
@@ -95,7 +95,11 @@ fn check(before: &str, event: &str, answer: &str, after: &str) {
             }
         }
     };
-    assert_eq!((told.as_str(), shown(&channels).as_str()), (answer, after), "{before}, {event}");
+    assert_eq!(
+        (reported.as_str(), shown(&channels).as_str()),
+        (answer, after),
+        "{before}, {event}"
+    );
 }
 
 #[test]

@@ -10,7 +10,7 @@ use weft_protos::common;
 pub const PROOF_OF_STAKE: &str = "WEFT_PROOF_OF_STAKE";
 
 /// The orderer capability of consensus type `BFT` with Weft's own view changes. Fabric's orderers do
-/// not know it, and name it when they refuse the channel; peers do not look at it. Without it, the
+/// not know it, and name it when they refuse the channel; peers ignore it. Without it, the
 /// consenters change views as Fabric's do.
 pub const BFT: &str = "WEFT_BFT";
 

@@ -424,7 +424,7 @@ fn one_organization_may_order_and_transact() {
 
 /// Nodes must start, and channels be repaired, after a CA has expired.
 #[test]
-fn an_expired_authority_leaves_the_channel_readable() {
+fn an_expired_ca_leaves_the_channel_readable() {
     let network = Network::new(2, 1);
     let mut profile = network.profile("supply");
     let expired = authority_valid("old", EXPIRED).certificate().pem();

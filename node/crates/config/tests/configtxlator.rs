@@ -1,7 +1,7 @@
 //! A config block survives `configtxlator`: decoded to JSON and encoded again it has the same bytes.
 //! Otherwise an administrator who edits one value would change others too, and need more signatures.
 //!
-//! The tool encodes every message anew as Go does: fields in the order of their numbers, none that is
+//! The tool re-encodes every message as Go does: fields in the order of their numbers, none that is
 //! unknown or has its default, maps sorted by key, and key and value in each entry of a map.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 

@@ -138,8 +138,8 @@ fn a_newcomer_needs_certificates_that_are_accepted_now() {
     assert_eq!(fault(org.tls_valid("late", &[], EXPIRED)), CertificateFault::NotValidNow);
     assert_eq!(fault(org.tls_valid("early", &[], FUTURE)), CertificateFault::NotValidNow);
     assert_eq!(fault(Org::new("OrdererMSP").tls("alien", &[])), CertificateFault::Untrusted);
-    let other_authority = org::tls_identity(&org.ca, "identity authority", &[], ALWAYS);
-    assert_eq!(fault(other_authority), CertificateFault::Untrusted);
+    let other_ca = org::tls_identity(&org.ca, "identity authority", &[], ALWAYS);
+    assert_eq!(fault(other_ca), CertificateFault::Untrusted);
 }
 
 /// A network whose last orderer has a TLS certificate that expired.
@@ -170,7 +170,7 @@ fn an_expired_certificate_can_be_replaced() {
 }
 
 #[test]
-fn tls_authorities_may_not_leave_consenters_behind() {
+fn tls_cas_may_not_leave_consenters_behind() {
     let network = Network::new(1, 3);
     let current = network.bundle("supply");
     let org = &network.orderer_org;

@@ -1,4 +1,4 @@
-//! Every kind of key, with openssl as the judge.
+//! Every kind of key, verified by openssl.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod common;

@@ -366,7 +366,7 @@ fn an_organization_made_with_openssl_is_read_and_continued() {
 }
 
 #[test]
-fn a_request_with_another_hash_is_told_apart() {
+fn a_request_with_another_hash_is_distinguished() {
     let openssl = Openssl::new();
     openssl.run("ecparam -name prime256v1 -genkey -noout -out user.key");
     openssl.run("req -new -sha512 -key user.key -subj /CN=alice -out user.csr");

@@ -27,7 +27,7 @@ fn a_list_revokes_what_it_names() {
 }
 
 #[test]
-fn a_list_of_another_authority_says_nothing() {
+fn a_list_of_another_ca_says_nothing() {
     let (ours, other, key) = (root(), root(), PrivateKey::generate().unwrap());
     let leaf = ours.issue(key.public_key(), &identity("alice")).unwrap();
     let crl = other.issue_crl(&[], 1, at(0), at(1)).unwrap();

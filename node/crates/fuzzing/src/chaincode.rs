@@ -169,13 +169,13 @@ pub(crate) fn chaincode(data: &[u8]) {
     let messages: Vec<_> = parts::split(rest).map(|(kind, part)| message(kind, part)).collect();
     let count = messages.len();
     let Played { answer, outcome, results, runtime } = PEER.run(play(scene, messages));
-    let told: Vec<ChaincodeMessage> = answer.decoded();
-    let of = |kinds: &[Type]| told.iter().filter(|one| kinds.contains(&one.r#type())).count();
-    assert_eq!(told.len(), of(FROM_PEER), "a message that peers do not send");
+    let received: Vec<ChaincodeMessage> = answer.decoded();
+    let of = |kinds: &[Type]| received.iter().filter(|one| kinds.contains(&one.r#type())).count();
+    assert_eq!(received.len(), of(FROM_PEER), "a message that peers do not send");
     assert!(of(&[Type::Response, Type::Error]) <= count, "answers that nobody asked for");
     assert!(of(&[Type::Init, Type::Transaction]) <= 1, "the transaction is started once");
     if !scene.shows && !scene.development {
-        assert!(told.is_empty() && outcome.is_none(), "whoever shows nothing is nobody");
+        assert!(received.is_empty() && outcome.is_none(), "whoever shows nothing is nobody");
     }
     assert!(!runtime.is_connected(&CONTRACT.id.to_string()), "the stream has ended");
     TxRwSet::parse(results.public_bytes).expect("what is simulated can be committed");
@@ -297,11 +297,11 @@ mod tests {
         for first in [0b0011, 0b0101] {
             let Played { answer, outcome, results, .. } = played(first, &parts);
             assert_eq!(answer.code, tonic::Code::Ok);
-            let told = answer.decoded::<ChaincodeMessage>().into_iter();
-            let told: Vec<_> = told.map(|message| message.r#type()).collect();
+            let received = answer.decoded::<ChaincodeMessage>().into_iter();
+            let received: Vec<_> = received.map(|message| message.r#type()).collect();
             let expect =
                 [Type::Registered, Type::Ready, Type::Transaction, Type::Response, Type::Response];
-            assert_eq!(told, expect);
+            assert_eq!(received, expect);
             assert_eq!(outcome.unwrap().unwrap().response.status, 200);
             let set = TxRwSet::parse(results.public_bytes).unwrap();
             assert_eq!(set.namespaces.len(), 1);
@@ -309,8 +309,8 @@ mod tests {
     }
 
     fn refusal(kind: Type, request: Vec<u8>) -> String {
-        let told = played(0b0011, &[(kind, request)]).answer.decoded::<ChaincodeMessage>();
-        let last = told.last().unwrap();
+        let received = played(0b0011, &[(kind, request)]).answer.decoded::<ChaincodeMessage>();
+        let last = received.last().unwrap();
         assert_eq!(last.r#type(), Type::Error);
         String::from_utf8(last.payload.to_vec()).unwrap()
     }

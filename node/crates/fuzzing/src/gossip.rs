@@ -21,7 +21,7 @@ const PATH: &str = "/gossip.Gossip/GossipStream";
 /// Who opens the stream, as the first byte of an input says.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Caller {
-    /// Whoever the first part says it is.
+    /// The identity that the first part names.
     Unknown,
     /// A peer of the same organization.
     Sibling,

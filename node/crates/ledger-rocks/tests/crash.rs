@@ -262,7 +262,7 @@ fn a_missing_file_is_detected() {
     assert!(tried.iter().all(|count| *count > 1), "{tried:?}");
 }
 
-/// With few files open, RocksDB itself looks at hardly any table when it opens a store.
+/// With few files open, RocksDB itself checks hardly any table when it opens a store.
 #[test]
 fn a_missing_table_is_detected_among_many() {
     let names_of_columns = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"];
@@ -408,7 +408,7 @@ fn columns_are_those_of_the_call_and_of_the_store() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_used_is_told() {
+fn a_folder_that_cannot_be_used_is_reported() {
     let dir = TempDir::new().unwrap();
     let file = dir.path().join("file");
     fs::write(&file, "not a folder").unwrap();
@@ -424,7 +424,7 @@ fn a_folder_that_cannot_be_used_is_told() {
 const FOLDER: &str = "WEFT_TEST_FOLDER";
 
 /// A process whose files cannot grow past 200 KiB writes until a write fails. It must then be
-/// told that the store has stopped, go on reading, and the store must open with every
+/// notified that the store has stopped, go on reading, and the store must open with every
 /// acknowledged block once there is room again.
 #[test]
 fn nothing_is_acknowledged_after_a_failed_write() {

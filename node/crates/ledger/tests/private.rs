@@ -1,5 +1,5 @@
 //! How private data lies in the store, and what becomes of it: values only under the hash that they
-//! are of, purges that last, and what ends with which block.
+//! are of, purges that last, and what expires with which block.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
@@ -302,7 +302,7 @@ fn data_ends_unless_it_was_written_again() {
     store.commit(2, &missing);
     store.commit(3, &Block { writes: &[("b", Some("2"))], ..Block::default() });
     assert_eq!(store.hash_version("a"), Some(1));
-    // The block itself can write a key once more before it ends.
+    // The block itself can write a key once more before it expires.
     store.commit(4, &Block { writes: &[("c", Some("2"))], ..Block::default() });
     assert_eq!((store.value("a"), store.hash_version("a")), (None, None));
     assert_eq!((store.value("b"), store.hash_version("b")), (Some(("2".into(), 3)), Some(3)));
@@ -459,7 +459,7 @@ proptest! {
         for block in 0..height {
             prop_assert_eq!(always.keys(block), late.keys(block), "block {}", block);
         }
-        // When everything has ended, nothing is left anywhere.
+        // When everything has expired, nothing is left anywhere.
         for store in [&always, &late].into_iter().filter(|_| lives > 0) {
             (height..=height + lives + 1).for_each(|number| store.commit(number, &Block { is_missing: true, ..Block::default() }));
             let values = KEYS.map(|name| (store.value(name), store.hash_version(name)));

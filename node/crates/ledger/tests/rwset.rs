@@ -230,7 +230,7 @@ fn summaries_of_degree_two() {
 proptest! {
     /// A summary is small, and another list of results has another summary.
     #[test]
-    fn summaries_tell_lists_apart(degree in 2u32..6, count in 1usize..200, change in 0usize..200) {
+    fn summaries_distinguish_lists(degree in 2u32..6, count in 1usize..200, change in 0usize..200) {
         let original = reads(count);
         let mut changed = original.clone();
         let place = change % count;

@@ -47,7 +47,7 @@ impl Authenticated {
         &self.serialized
     }
 
-    /// The MSP that the identity names: for messages and for telling peers apart. Only the MSPs of
+    /// The MSP that the identity names: for messages and for distinguishing peers. Only the MSPs of
     /// a channel can confirm it.
     #[must_use]
     pub fn claimed_msp_id(&self) -> &MspId {

@@ -117,14 +117,14 @@ pub(crate) struct Path {
 }
 
 #[derive(Debug)]
-pub(crate) struct Authority {
+pub(crate) struct Ca {
     pub(crate) certificate: Certificate,
     /// Has subordinates, so it may not issue identities.
     pub(crate) is_inner: bool,
     paths: Vec<Path>,
 }
 
-impl Authority {
+impl Ca {
     /// The path that units are tied to when they are tied to this CA.
     pub(crate) fn certifiers(&self) -> Option<Digest> {
         best(self.paths.iter()).map(|path| path.certifiers)
@@ -140,25 +140,25 @@ impl Authority {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Issuer<'a> {
     pub(crate) index: usize,
-    pub(crate) authority: &'a Authority,
+    pub(crate) ca: &'a Ca,
     pub(crate) path: &'a Path,
 }
 
 /// All CAs of an MSP: the roots first, then the intermediate ones.
 #[derive(Debug)]
-pub(crate) struct Authorities {
-    list: Vec<Authority>,
+pub(crate) struct Cas {
+    list: Vec<Ca>,
     roots: usize,
 }
 
-impl Authorities {
+impl Cas {
     pub(crate) fn new(
         roots: &[Certificate],
         intermediates: &[Certificate],
         rule: Roots,
     ) -> Result<Self, ChainError> {
         let all: Vec<_> = roots.iter().chain(intermediates).cloned().collect();
-        all.iter().try_for_each(check_authority)?;
+        all.iter().try_for_each(check_ca)?;
         if rule == Roots::SelfSigned {
             roots.iter().try_for_each(check_self_signed)?;
         }
@@ -166,36 +166,36 @@ impl Authorities {
         for (index, certificate) in all.iter().enumerate() {
             let paths = Search { all: &all, roots: roots.len(), checks: 0 }.paths(index)?;
             let certificate = certificate.clone();
-            list.push(Authority { certificate, is_inner: false, paths });
+            list.push(Ca { certificate, is_inner: false, paths });
         }
-        let mut authorities = Self { list, roots: roots.len() };
-        authorities.mark_inner();
-        Ok(authorities)
+        let mut cas = Self { list, roots: roots.len() };
+        cas.mark_inner();
+        Ok(cas)
     }
 
     /// Every CA above an intermediate one has subordinates.
     fn mark_inner(&mut self) {
-        let paths = self.list.iter().flat_map(|authority| &authority.paths);
+        let paths = self.list.iter().flat_map(|ca| &ca.paths);
         let inner: Vec<usize> =
             paths.flat_map(|path| path.members.iter().skip(1).copied()).collect();
         for index in inner {
-            if let Some(authority) = self.list.get_mut(index) {
-                authority.is_inner = true;
+            if let Some(ca) = self.list.get_mut(index) {
+                ca.is_inner = true;
             }
         }
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Authority> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Ca> {
         self.list.iter()
     }
 
-    pub(crate) fn intermediates(&self) -> impl Iterator<Item = &Authority> {
+    pub(crate) fn intermediates(&self) -> impl Iterator<Item = &Ca> {
         self.list.iter().skip(self.roots)
     }
 
     /// The CA with exactly this certificate.
-    pub(crate) fn find(&self, certificate: &Certificate) -> Option<&Authority> {
-        self.list.iter().find(|authority| authority.certificate == *certificate)
+    pub(crate) fn find(&self, certificate: &Certificate) -> Option<&Ca> {
+        self.list.iter().find(|ca| ca.certificate == *certificate)
     }
 
     /// Finds the issuer of `certificate`, which must not be one of the CAs itself.
@@ -203,31 +203,31 @@ impl Authorities {
         check_usable(certificate)?;
         let mut failure = ChainError::UnknownIssuer { subject: subject(certificate) };
         let mut found: Option<Issuer<'_>> = None;
-        for (index, authority) in self.list.iter().enumerate() {
-            if authority.certificate.subject() != certificate.issuer() {
+        for (index, ca) in self.list.iter().enumerate() {
+            if ca.certificate.subject() != certificate.issuer() {
                 continue;
             }
-            if let Err(source) = certificate.verify_signed_by(&authority.certificate) {
+            if let Err(source) = certificate.verify_signed_by(&ca.certificate) {
                 failure = ChainError::NotSigned { subject: subject(certificate), source };
                 continue;
             }
-            match self.path_for(certificate, authority) {
+            match self.path_for(certificate, ca) {
                 None => failure = ChainError::NoPath { subject: subject(certificate) },
                 Some(path) if found.is_none_or(|issuer| lasts_longer(path, issuer.path)) => {
-                    found = Some(Issuer { index, authority, path });
+                    found = Some(Issuer { index, ca, path });
                 }
                 Some(_) => {}
             }
         }
         let issuer = found.ok_or(failure)?;
         let above = issuer.path.members.iter().filter_map(|index| self.list.get(*index));
-        check_names(certificate, above.map(|authority| &authority.certificate))?;
+        check_names(certificate, above.map(|ca| &ca.certificate))?;
         Ok(issuer)
     }
 
-    fn path_for<'a>(&self, leaf: &Certificate, authority: &'a Authority) -> Option<&'a Path> {
+    fn path_for<'a>(&self, leaf: &Certificate, ca: &'a Ca) -> Option<&'a Path> {
         let at = leaf.not_before().saturating_add(Duration::from_secs(1));
-        let usable = authority
+        let usable = ca
             .paths
             .iter()
             .filter(|path| path.window.contains(at) && self.lengths_hold(&path.members));
@@ -255,7 +255,7 @@ fn subject(certificate: &Certificate) -> String {
     certificate.subject_text().to_owned()
 }
 
-fn check_authority(certificate: &Certificate) -> Result<(), ChainError> {
+fn check_ca(certificate: &Certificate) -> Result<(), ChainError> {
     let subject = || subject(certificate);
     if !certificate.is_ca() {
         return Err(ChainError::NotAuthority { subject: subject() });

@@ -144,7 +144,7 @@ struct Accepted {
 }
 
 /// A definition and an identity that passed all checks.
-struct Judged {
+struct Validated {
     msps: MspManager,
     roles: Roles,
 }
@@ -212,7 +212,8 @@ impl NodeMsp {
         if !renewal.is_some() {
             return Ok(renewal);
         }
-        let Judged { msps, roles } = self.judge(&definition, &identity, accepted.roles, now)?;
+        let Validated { msps, roles } =
+            self.validate(&definition, &identity, accepted.roles, now)?;
         // The MSP first: it knows the renewed identity, and most often the one before as well.
         if renewal.definition {
             self.msps.0.store(Arc::new(msps));
@@ -224,13 +225,13 @@ impl NodeMsp {
         Ok(renewal)
     }
 
-    fn judge(
+    fn validate(
         &self,
         definition: &FabricMspConfig,
         identity: &SigningIdentity,
         roles: Roles,
         now: Timestamp,
-    ) -> Result<Judged, RenewalError> {
+    ) -> Result<Validated, RenewalError> {
         if identity.msp_id() != &self.id {
             let (expected, found) = (self.id.clone(), identity.msp_id().clone());
             return Err(RenewalError::OtherMsp { expected, found });
@@ -244,7 +245,7 @@ impl NodeMsp {
             let subject = subject(identity);
             return Err(RenewalError::Roles { subject, expected: roles, found });
         }
-        Ok(Judged { msps: MspManager::of(msp), roles: found })
+        Ok(Validated { msps: MspManager::of(msp), roles: found })
     }
 
     fn shares_root(&self, renewed: &Msp) -> bool {

@@ -16,7 +16,7 @@ use weft_protos::{
 use weft_types::{MspId, MspIdError};
 
 use crate::{
-    chain::{Authorities, ChainError, Issuer, Roots},
+    chain::{Cas, ChainError, Issuer, Roots},
     identity::{Identity, IdentityError, IdentityId, NodeRole, ValidAt, Window},
     own_signatures::OwnSignatures,
     principal::PrincipalError,
@@ -214,7 +214,7 @@ pub enum DeserializeError {
 #[derive(Debug)]
 pub struct Msp {
     id: MspId,
-    authorities: Authorities,
+    cas: Cas,
     roots: Vec<Certificate>,
     intermediates: Vec<Certificate>,
     tls_roots: Vec<Certificate>,
@@ -241,10 +241,10 @@ impl Msp {
         let intermediates =
             read.certificates("intermediate certificate", &config.intermediate_certs)?;
         let (tls_roots, tls_intermediates) = read.tls(config)?;
-        let authorities = read.authorities(&roots, &intermediates)?;
+        let cas = read.cas(&roots, &intermediates)?;
         let lists = read.lists(&config.revocation_list)?;
-        let revocations = Revocations::new(&authorities, &lists);
-        let units = Units::new(config, &authorities).map_err(|(unit, error)| MspError::Unit {
+        let revocations = Revocations::new(&cas, &lists);
+        let units = Units::new(config, &cas).map_err(|(unit, error)| MspError::Unit {
             msp_id: id.clone(),
             unit,
             reason: report(&error),
@@ -254,7 +254,7 @@ impl Msp {
         let tls_lists = revocation::signed_by(tls_roots.iter().chain(&tls_intermediates), &lists);
         let msp = Self {
             id,
-            authorities,
+            cas,
             roots,
             intermediates,
             tls_roots,
@@ -339,7 +339,7 @@ impl Msp {
         &self.admins
     }
 
-    /// Whether identities are told apart by role (NodeOUs).
+    /// Whether identities are distinguished by role (NodeOUs).
     #[must_use]
     pub fn roles_enabled(&self) -> bool {
         self.units.roles_enabled()
@@ -408,7 +408,7 @@ impl Msp {
         certificate: Certificate,
         serialized: Bytes,
     ) -> Result<Identity, ChainError> {
-        let issuer = self.authorities.issuer_of(&certificate)?;
+        let issuer = self.cas.issuer_of(&certificate)?;
         let id = certificate.canonical_fingerprint();
         Ok(Identity {
             msp_id: self.id.clone(),
@@ -419,7 +419,7 @@ impl Msp {
             roles_enabled: self.units.roles_enabled(),
             listed_admin: self.admin_ids.contains(&id),
             window: Window::of(&certificate).intersect(issuer.path.window),
-            verdict: self.judge(&certificate, issuer),
+            verdict: self.verdict_on(&certificate, issuer),
             own_signatures: OwnSignatures::default(),
             realm: Realm::NONE,
             certificate,
@@ -427,15 +427,19 @@ impl Msp {
     }
 
     /// The conditions of a certificate's validity, except time.
-    fn judge(&self, certificate: &Certificate, issuer: Issuer<'_>) -> Result<(), IdentityError> {
+    fn verdict_on(
+        &self,
+        certificate: &Certificate,
+        issuer: Issuer<'_>,
+    ) -> Result<(), IdentityError> {
         if certificate.is_ca() {
             return Err(IdentityError::IsAuthority);
         }
         if !self.takes_ed25519 && certificate.public_key().algorithm() == KeyAlgorithm::Ed25519 {
             return Err(IdentityError::KeyAlgorithm);
         }
-        if issuer.authority.is_inner {
-            return Err(IdentityError::IssuerNotLeaf { issuer: issuer.authority.name() });
+        if issuer.ca.is_inner {
+            return Err(IdentityError::IssuerNotLeaf { issuer: issuer.ca.name() });
         }
         if self.revocations.contain(issuer.index, certificate) {
             let serial = revocation::serial_text(certificate);
@@ -446,18 +450,18 @@ impl Msp {
 
     /// The issuer is found by its signature alone: a CA need not meet the rules for a leaf.
     fn check_intermediates(&self) -> Result<(), MspError> {
-        let revoked = self.authorities.intermediates().find(|authority| {
-            let certificate = &authority.certificate;
-            self.authorities.iter().enumerate().any(|(index, above)| {
+        let revoked = self.cas.intermediates().find(|ca| {
+            let certificate = &ca.certificate;
+            self.cas.iter().enumerate().any(|(index, above)| {
                 self.revocations.contain(index, certificate)
                     && certificate.verify_signed_by(&above.certificate).is_ok()
             })
         });
         match revoked {
             None => Ok(()),
-            Some(authority) => Err(MspError::AuthorityRevoked {
+            Some(ca) => Err(MspError::AuthorityRevoked {
                 msp_id: self.id.clone(),
-                subject: authority.certificate.subject_text().to_owned(),
+                subject: ca.certificate.subject_text().to_owned(),
             }),
         }
     }
@@ -523,15 +527,11 @@ impl Reader<'_> {
         pems.iter().enumerate().map(read).collect()
     }
 
-    fn authorities(
-        &self,
-        roots: &[Certificate],
-        intermediates: &[Certificate],
-    ) -> Result<Authorities, MspError> {
+    fn cas(&self, roots: &[Certificate], intermediates: &[Certificate]) -> Result<Cas, MspError> {
         if roots.is_empty() {
             return Err(MspError::NoRoots { msp_id: self.id.clone() });
         }
-        Authorities::new(roots, intermediates, Roots::SelfSigned)
+        Cas::new(roots, intermediates, Roots::SelfSigned)
             .map_err(|source| MspError::Authorities { msp_id: self.id.clone(), source })
     }
 
@@ -542,7 +542,7 @@ impl Reader<'_> {
         let roots = self.certificates("TLS root certificate", &config.tls_root_certs)?;
         let intermediates =
             self.certificates("TLS intermediate certificate", &config.tls_intermediate_certs)?;
-        Authorities::new(&roots, &intermediates, Roots::AnySigner)
+        Cas::new(&roots, &intermediates, Roots::AnySigner)
             .map_err(|source| MspError::TlsAuthorities { msp_id: self.id.clone(), source })?;
         Ok((roots, intermediates))
     }

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 use weft_crypto::{Certificate, Crl, CrlError};
 
-use crate::chain::Authorities;
+use crate::chain::Cas;
 
 /// A revocation list cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -45,12 +45,12 @@ pub(crate) struct Revocations {
 }
 
 impl Revocations {
-    pub(crate) fn new(authorities: &Authorities, lists: &[Crl]) -> Self {
-        let of = |authority: &Certificate| {
-            let signed = lists.iter().filter(|crl| crl.verify_signed_by(authority).is_ok());
+    pub(crate) fn new(cas: &Cas, lists: &[Crl]) -> Self {
+        let of = |ca: &Certificate| {
+            let signed = lists.iter().filter(|crl| crl.verify_signed_by(ca).is_ok());
             signed.flat_map(|crl| crl.entries().keys().cloned()).collect()
         };
-        Self { serials: authorities.iter().map(|a| of(&a.certificate)).collect() }
+        Self { serials: cas.iter().map(|a| of(&a.certificate)).collect() }
     }
 
     /// Whether the CA at `issuer` revoked `certificate`.

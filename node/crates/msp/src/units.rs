@@ -9,7 +9,7 @@ use weft_crypto::{Certificate, CertificateError, Digest};
 use weft_protos::msp::{FabricMspConfig, FabricNodeOUs, FabricOuIdentifier};
 
 use crate::{
-    chain::{Authorities, Authority},
+    chain::{Ca, Cas},
     identity::{IdentityError, NodeRole, Roles},
 };
 
@@ -42,23 +42,20 @@ pub(crate) struct Units {
 
 impl Units {
     /// Reads the units; an error comes with the name of the unit it is about.
-    pub(crate) fn new(
-        config: &FabricMspConfig,
-        authorities: &Authorities,
-    ) -> Result<Self, (String, UnitError)> {
+    pub(crate) fn new(config: &FabricMspConfig, cas: &Cas) -> Result<Self, (String, UnitError)> {
         let mut units = Self::default();
         for unit in &config.organizational_unit_identifiers {
-            let certifiers = certifiers(unit, authorities)?;
+            let certifiers = certifiers(unit, cas)?;
             let name = unit.organizational_unit_identifier.clone();
             units.recognized.entry(name).or_default().push(certifiers);
         }
         if let Some(nodes) = config.fabric_node_ous.as_ref().filter(|nodes| nodes.enable) {
-            units.nodes = node_units(nodes, authorities)?;
+            units.nodes = node_units(nodes, cas)?;
         }
         Ok(units)
     }
 
-    /// Whether identities are told apart by role.
+    /// Whether identities are distinguished by role.
     pub(crate) fn roles_enabled(&self) -> bool {
         !self.nodes.is_empty()
     }
@@ -105,10 +102,7 @@ impl Units {
     }
 }
 
-fn node_units(
-    nodes: &FabricNodeOUs,
-    authorities: &Authorities,
-) -> Result<Vec<NodeUnit>, (String, UnitError)> {
+fn node_units(nodes: &FabricNodeOUs, cas: &Cas) -> Result<Vec<NodeUnit>, (String, UnitError)> {
     let by_role = [
         (NodeRole::Client, &nodes.client_ou_identifier),
         (NodeRole::Peer, &nodes.peer_ou_identifier),
@@ -118,28 +112,25 @@ fn node_units(
     let defined = by_role.into_iter().filter_map(|(role, unit)| Some((role, unit.as_ref()?)));
     let read = defined.map(|(role, unit)| {
         let tied = !unit.certificate.is_empty();
-        let certifiers = if tied { Some(certifiers(unit, authorities)?) } else { None };
+        let certifiers = if tied { Some(certifiers(unit, cas)?) } else { None };
         Ok(NodeUnit { name: unit.organizational_unit_identifier.clone(), role, certifiers })
     });
     read.collect()
 }
 
 /// Hash of the path from the CA that the unit is tied to.
-fn certifiers(
-    unit: &FabricOuIdentifier,
-    authorities: &Authorities,
-) -> Result<Digest, (String, UnitError)> {
-    tied_to(unit, authorities).map_err(|error| (unit.organizational_unit_identifier.clone(), error))
+fn certifiers(unit: &FabricOuIdentifier, cas: &Cas) -> Result<Digest, (String, UnitError)> {
+    tied_to(unit, cas).map_err(|error| (unit.organizational_unit_identifier.clone(), error))
 }
 
-fn tied_to(unit: &FabricOuIdentifier, authorities: &Authorities) -> Result<Digest, UnitError> {
+fn tied_to(unit: &FabricOuIdentifier, cas: &Cas) -> Result<Digest, UnitError> {
     let text = std::str::from_utf8(&unit.certificate).map_err(|_| UnitError::NotText)?;
     let certificate = Certificate::from_pem(text).map_err(UnitError::Certificate)?;
-    let authority = authorities.find(&certificate).ok_or(UnitError::NotAuthority)?;
+    let ca = cas.find(&certificate).ok_or(UnitError::NotAuthority)?;
     // A root may be named although it has subordinates; an intermediate CA may not.
-    let intermediate = authorities.intermediates().any(|other| std::ptr::eq(other, authority));
-    if intermediate && authority.is_inner {
+    let intermediate = cas.intermediates().any(|other| std::ptr::eq(other, ca));
+    if intermediate && ca.is_inner {
         return Err(UnitError::AuthorityNotLeaf);
     }
-    Authority::certifiers(authority).ok_or(UnitError::NotAuthority)
+    Ca::certifiers(ca).ok_or(UnitError::NotAuthority)
 }

@@ -148,7 +148,7 @@ proptest! {
             let threads: Vec<_> = (0..signers).map(|_| scope.spawn(|| {
                 let mut newest = 0;
                 loop {
-                    // Looked at first, so that the last round is after the last swap.
+                    // Read first, so that the last round is after the last swap.
                     let last = done.load(Ordering::Acquire);
                     let signer = world.node.identity().current();
                     let (creator, message, signature) = message(&*signer, [7; 24]).unwrap();

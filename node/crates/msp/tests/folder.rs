@@ -180,7 +180,7 @@ fn forgiving_where_tools_differ() {
     // Other keys and things that are no keys.
     folder.put("keystore/a.pem", PrivateKey::generate().unwrap().to_pkcs8_pem().unwrap());
     folder.put("keystore/b.txt", "no key");
-    // Authorities after the certificate itself.
+    // CAs after the certificate itself.
     let chain = format!("{}{pem}", folder.signer.certificate().pem());
     folder.put("signcerts/cert.pem", chain);
     let (msp, signer) = folder.load().unwrap();

@@ -59,7 +59,7 @@ fn exactly_one_role() {
 }
 
 #[test]
-fn roles_tied_to_an_authority() {
+fn roles_tied_to_a_ca() {
     let mut org = Org::new("Org1MSP");
     let (one, two) = (intermediate(&org.ca, "one"), intermediate(&org.ca, "two"));
     org.config.intermediate_certs = vec![pem(one.certificate()), pem(two.certificate())];
@@ -98,7 +98,7 @@ fn recognized_units() {
 }
 
 #[test]
-fn validity_is_judged_at_the_time_given() {
+fn validity_is_checked_at_the_time_given() {
     let org = Org::new("Org1MSP");
     let key = PrivateKey::generate().unwrap();
     let mut profile = leaf_profile("x", &["peer"]);
@@ -116,10 +116,10 @@ fn validity_is_judged_at_the_time_given() {
     assert_eq!(identity.satisfies(&member, ValidAt::Issuance), Ok(()));
 }
 
-/// An expired authority neither keeps a node from starting nor makes the past invalid, but what it
+/// An expired CA neither keeps a node from starting nor makes the past invalid, but what it
 /// issued is expired too.
 #[test]
-fn expired_authority() {
+fn expired_ca() {
     let profile = CaProfile {
         name: Name::common("short"),
         validity: validity(-1000, 60),
@@ -139,7 +139,7 @@ fn expired_authority() {
 
 /// A CA renewed under the same key and name: both certificates are trusted.
 #[test]
-fn renewed_authority() {
+fn renewed_ca() {
     let key = PrivateKey::generate().unwrap();
     let root = |from, to| {
         let profile = CaProfile {
@@ -162,7 +162,7 @@ fn renewed_authority() {
 }
 
 #[test]
-fn other_authorities_are_not_trusted() {
+fn other_cas_are_not_trusted() {
     let org = Org::new("Org1MSP");
     let stranger = issue(&root("stranger"), "x", &["peer"]);
     let refused = |certificate| {
@@ -188,7 +188,7 @@ fn other_authorities_are_not_trusted() {
 }
 
 #[test]
-fn authorities_are_no_identities() {
+fn cas_are_no_identities() {
     let org = Org::new("Org1MSP");
     let below = intermediate(&org.ca, "below");
     let identity = org.identity(below.certificate());
@@ -285,7 +285,7 @@ fn lists_of_others_do_not_revoke() {
 }
 
 #[test]
-fn revoked_intermediate_authority() {
+fn revoked_intermediate_ca() {
     let mut org = Org::new("Org1MSP");
     let below = intermediate(&org.ca, "below");
     org.config.intermediate_certs = vec![pem(below.certificate())];

@@ -129,14 +129,14 @@ fn a_list_counts_by_its_issuer_whatever_key_identifier_it_names() {
 
     let (mut config, signer) =
         weft_msp_folder::load(&openssl.msp(), &MspId::new("OrgMSP").unwrap()).unwrap();
-    let judge = |config: &FabricMspConfig| {
+    let verdict = |config: &FabricMspConfig| {
         let msp = Msp::new(config).unwrap();
         let identity = msp.deserialize_identity(&signer.serialized_identity()).unwrap();
         identity.validate(ValidAt::Issuance)
     };
-    assert_eq!(judge(&config), Ok(()));
+    assert_eq!(verdict(&config), Ok(()));
     config.revocation_list.push(list.pem().into());
-    assert!(matches!(judge(&config), Err(IdentityError::Revoked { .. })));
+    assert!(matches!(verdict(&config), Err(IdentityError::Revoked { .. })));
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn older_key_format_and_listed_administrator() {
 }
 
 #[test]
-fn intermediate_authority() {
+fn intermediate_ca() {
     let openssl = Openssl::new();
     openssl.root();
     openssl.leaf(
@@ -253,7 +253,7 @@ fn wrong_purpose_and_unknown_critical_extension() {
 }
 
 #[test]
-fn authority_on_another_curve() {
+fn ca_on_another_curve() {
     let openssl = Openssl::new();
     openssl.run("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-521 -out ca.key");
     openssl.run("req -x509 -new -key ca.key -sha384 -days 10 -subj /CN=root -out ca.pem");

@@ -391,15 +391,15 @@ fn what_other_msps_made_of_a_signer_does_not_count() {
     let (real, mut made_up) = (Org::new("A"), Org::new("A"));
     let member = dsl::parse("OR('A.member')").unwrap();
     let policy = |org: &Org| Policy::signature("members", &member, manager([org])).unwrap();
-    let judged = |policy: &Policy, who: &Authenticated| {
+    let evaluated = |policy: &Policy, who: &Authenticated| {
         policy.evaluate_authenticated(std::slice::from_ref(who), NOW)
     };
     let signer = real.signer("user", &["client"]);
     let here = authenticated(&manager([&real]), &signer);
-    assert_eq!(judged(&policy(&real), &here), Ok(()), "other MSPs of the same definition");
+    assert_eq!(evaluated(&policy(&real), &here), Ok(()), "other MSPs of the same definition");
     let intruder = authenticated(&manager([&made_up]), &made_up.signer("user", &["client"]));
-    assert_eq!(judged(&policy(&made_up), &intruder), Ok(()));
-    match judged(&policy(&real), &intruder) {
+    assert_eq!(evaluated(&policy(&made_up), &intruder), Ok(()));
+    match evaluated(&policy(&real), &intruder) {
         Err(PolicyError::Unsatisfied(why)) => {
             assert!(matches!(why.ignored[0].reason, IgnoredReason::Identity(_)), "{why}");
         }
@@ -412,7 +412,7 @@ fn what_other_msps_made_of_a_signer_does_not_count() {
     let ca = made_up.ca.clone();
     made_up.revoke(&ca, user.certificate());
     let user = authenticated(&before, &user);
-    assert!(judged(&policy(&made_up), &user).is_err());
+    assert!(evaluated(&policy(&made_up), &user).is_err());
     assert!(manager([&made_up]).identity_of(&user).unwrap().validate(NOW).is_err());
     before.identity_of(&user).unwrap().validate(NOW).unwrap();
 }

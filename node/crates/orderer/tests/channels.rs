@@ -150,7 +150,7 @@ async fn a_damaged_channel_leaves_the_others_serving() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_genesis_hash_tells_channels_of_one_name_apart() {
+async fn the_genesis_hash_distinguishes_channels_of_one_name() {
     let network = network(1);
     let mut node = started(&network, &network.genesis("supply")).await.remove(0);
     let admin = node.admin(&network);

@@ -39,7 +39,7 @@ async fn a_lone_orderer_without_agreement_orders_and_restarts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn three_orderers_agree_whoever_is_asked() {
+async fn three_orderers_agree_whichever_is_asked() {
     let network = network(3);
     let mut nodes = started(&network, &network.genesis("supply")).await;
     let client = &network.org(1).client;

@@ -137,7 +137,7 @@ fn by_admins(
 }
 
 #[test]
-fn types_are_told_apart() {
+fn types_are_distinguished() {
     let client = Org::new("Org1MSP").client;
     let class = |kind| classify(&envelope(kind, &client, Bytes::new()));
     assert_eq!(class(HeaderType::EndorserTransaction).unwrap(), Class::Normal);

@@ -19,7 +19,7 @@ pub struct PeerCertificates {
     presented: Arc<[CertificateDer<'static>]>,
     accepted: bool,
     hash: Option<Digest>,
-    authority: Option<Digest>,
+    ca: Option<Digest>,
     expires: Option<Timestamp>,
     session: TlsSession,
 }
@@ -29,7 +29,7 @@ impl PeerCertificates {
     pub fn new(chain: Vec<CertificateDer<'static>>) -> Self {
         let hash = chain.first().map(|leaf| tls_certificate_hash(leaf));
         let (accepted, session) = (hash.is_some(), TlsSession::default());
-        Self { accepted, presented: chain.into(), hash, authority: None, expires: None, session }
+        Self { accepted, presented: chain.into(), hash, ca: None, expires: None, session }
     }
 
     /// The same certificates, presented in this session.
@@ -38,12 +38,12 @@ impl PeerCertificates {
     }
 
     /// The same certificates as `roots` verify them now, with the chain's CA among the roots.
-    pub(crate) fn judged_by(self, roots: &RootSet, now: UnixTime) -> Self {
+    pub(crate) fn verified_by(self, roots: &RootSet, now: UnixTime) -> Self {
         let accepted = roots.verify_client(&self.presented, now).is_ok();
-        let authority = accepted.then(|| roots.authority_of(&self.presented, now)).flatten();
+        let ca = accepted.then(|| roots.ca_of(&self.presented, now)).flatten();
         let leaf = self.presented.first().filter(|_| accepted);
         let expires = leaf.and_then(|leaf| Some(Certificate::from_der(leaf).ok()?.not_after()));
-        Self { accepted, authority, expires, ..self }
+        Self { accepted, ca, expires, ..self }
     }
 
     /// Whether the client's certificate was accepted, and has expired since.
@@ -110,8 +110,8 @@ impl PeerInfo {
     /// The holder whose share the connection's calls use.
     #[must_use]
     pub fn holder(&self) -> Holder {
-        match self.certificates.authority {
-            Some(authority) => Holder::Authority(authority),
+        match self.certificates.ca {
+            Some(ca) => Holder::Authority(ca),
             None => Holder::address(self.remote),
         }
     }

@@ -253,7 +253,7 @@ impl Door {
         let Some(stream) = self.shake(tcp, remote, &ready).await else { return };
         let mut certificates = stream.certificates();
         if let Some(roots) = &self.roots {
-            certificates = certificates.judged_by(roots, UnixTime::now());
+            certificates = certificates.verified_by(roots, UnixTime::now());
         }
         let info = PeerInfo { remote, secure: matches!(stream, Stream::Tls(_)), certificates };
         let Some(share) = self.enter(&self.open, &info.holder()) else { return };
@@ -317,7 +317,7 @@ impl Door {
     }
 }
 
-/// Closes connections whose client certificate a changed root set judges differently: a client that
+/// Closes connections whose client certificate changed roots verify differently: a client that
 /// lost its membership ends, and one that has become a member connects again as such. So does one
 /// whose certificate has expired, if it has a renewed one.
 async fn drop_rejudged(roots: RootSet, open: Connections, ready: mpsc::Sender<ServerIo>) {

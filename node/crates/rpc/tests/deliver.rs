@@ -536,7 +536,7 @@ async fn calls_are_limited_counted_and_ended_at_shutdown() {
         let (requests, receiver) = mpsc::channel(8);
         (requests, service.serve(None, ReceiverStream::new(receiver), FilteredReply))
     };
-    // A call without a request takes no slot, whoever opens it.
+    // A call without a request takes no slot, for any caller.
     let silent: Vec<_> = (0..10).map(|_| open()).collect();
     let (requests, mut responses) = open();
     requests.send(Ok(sign(seek(Oldest, Newest, Wait).to_info()))).await.unwrap();

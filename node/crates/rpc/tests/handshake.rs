@@ -1,4 +1,4 @@
-//! What a client is told when a TLS handshake fails: the side that refused, and why.
+//! The error that a client gets when a TLS handshake fails: the side that refused, and why.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod support;
@@ -20,7 +20,7 @@ fn showing(ca: &Ca, leaf: &Leaf) -> ReloadingTls {
 }
 
 /// The error of a connection, and that of a call on a channel that connects by itself.
-async fn told(server: &Server, client: ReloadingTls) -> String {
+async fn reported(server: &Server, client: ReloadingTls) -> String {
     let endpoint = Endpoint::tls(&server.address);
     let error = connector(client.clone()).connect(&endpoint).await.unwrap_err();
     assert!(matches!(error, ConnectError::Handshake { .. }), "{error:?}");
@@ -54,10 +54,10 @@ async fn faults_of_the_servers_certificate() {
     ] {
         let security = Security::tls(&showing(&ours, &leaf), ClientAuth::Optional);
         let server = Server::start(security).await;
-        assert_eq!(told(&server, client.anonymous()).await, expected);
+        assert_eq!(reported(&server, client.anonymous()).await, expected);
     }
     let plain = Server::start(Security::Plain).await;
-    assert_eq!(told(&plain, ours.anonymous()).await, "it does not speak TLS");
+    assert_eq!(reported(&plain, ours.anonymous()).await, "it does not speak TLS");
 }
 
 /// A gRPC server speaks first, so that connecting shows its verdict; an HTTP/1.1 server does not.
@@ -88,7 +88,7 @@ async fn faults_of_the_clients_certificate() {
         ),
         (showing(&ours, &ours.leaf(&["client"], 77)), format!("{refused} is revoked")),
     ] {
-        assert_eq!(told(&server, client.clone()).await, expected);
+        assert_eq!(reported(&server, client.clone()).await, expected);
         let error = Client::new(client, ClientOptions::default()).get(&url).await.unwrap_err();
         assert!(error.to_string().ends_with(&expected), "{error}");
     }

@@ -105,7 +105,7 @@ fn a_hash_that_only_tls_takes_is_revoked_too() {
 }
 
 #[tokio::test]
-async fn a_stream_ends_with_its_certificate() {
+async fn a_stream_ends_when_its_certificate_expires() {
     let (ca, key) = (Ca::new("ca"), KeyPair::generate().unwrap());
     let server = Server::start(Security::tls(&ca.tls(), ClientAuth::Required)).await;
     // On a busy machine the first ones may expire before they are used.

@@ -215,7 +215,7 @@ async fn channels_connect_when_used_and_again_after_a_failure() {
 }
 
 #[tokio::test]
-async fn a_taken_address_is_told() {
+async fn a_taken_address_is_reported() {
     let server = Server::start(Security::Plain).await;
     let again = GrpcServer::bind(&server.address, grpc_options(), Security::Plain, None).await;
     let Err(ListenError::Bind { address, .. }) = again else { panic!("bound twice") };

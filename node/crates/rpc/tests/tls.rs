@@ -35,7 +35,7 @@ async fn client_certificates_are_requested_or_required() {
         let member = ours.client_of(&ours);
         assert_eq!(reach(member.clone(), &endpoint).await, Ok(shown(&member)), "{auth:?}");
 
-        // Whoever has no certificate of ours is a stranger, whatever he shows.
+        // A client without a certificate of ours is a stranger, whatever it shows.
         for stranger in [ours.client_of(&theirs), made_up.clone()] {
             let reached = reach(stranger.clone(), &endpoint).await;
             let proves_nothing = Ok(format!("{}?", shown(&stranger)));

@@ -11,7 +11,7 @@ pub const NOW: Timestamp = Timestamp::from_seconds(1_735_689_600);
 
 /// From [`NOT_BEFORE`] to [`NOT_AFTER`].
 pub const ALWAYS: Validity = Validity { not_before: NOT_BEFORE, not_after: NOT_AFTER };
-/// A validity that ended a day before [`NOW`].
+/// A validity that expired a day before [`NOW`].
 pub const EXPIRED: Validity =
     Validity { not_before: NOT_BEFORE, not_after: Timestamp::from_seconds(1_735_603_200) };
 /// A validity that begins a day after [`NOW`].

@@ -61,7 +61,7 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
         weft: weft.clone(),
     };
     eprintln!("{} in {}", local::describe(&args.file), dir.display());
-    let tell = |connection: &ConnectionFile| -> Result<(), CommandError> {
+    let show = |connection: &ConnectionFile| -> Result<(), CommandError> {
         eprintln!("ready in {:.1} s", begun.elapsed().as_secs_f64());
         match output.structured(connection)? {
             Some(text) => put(&text),
@@ -71,9 +71,9 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
     };
     if args.detach {
         let done = start(&options, &progress, args.detach).await;
-        // Ready or not, what runs is looked after.
+        // Ready or not, running programs are supervised.
         local::leave_supervisor(dir, &weft).await?;
-        return tell(&done?);
+        return show(&done?);
     }
     let mut signals = Signals::new()?;
     let done = tokio::select! {
@@ -81,7 +81,7 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
         () = signals.asked_to_end() => return stop(dir).await,
     };
     let all_ready = match &done {
-        Ok(connection) => tell(connection).map(|()| true)?,
+        Ok(connection) => show(connection).map(|()| true)?,
         Err(error @ LocalError::Unready(_)) => {
             eprintln!("error: {error}\nthe rest runs; Ctrl-C stops it");
             false

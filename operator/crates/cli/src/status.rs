@@ -1,4 +1,4 @@
-//! `weft status`: what runs, how far it is, and when the first certificate ends.
+//! `weft status`: what runs, its ledger height, and when the first certificate expires.
 
 use std::path::Path;
 

@@ -114,7 +114,7 @@ fn collections_are_part_of_the_definition() {
 }
 
 #[test]
-fn a_change_of_collections_that_no_peer_takes_is_told_before_it_is_tried() {
+fn a_change_of_collections_that_no_peer_takes_is_reported_before_it_is_tried() {
     let one = collection("a", "OR('AMSP.member')");
     let with = |collections| model::Chaincode {
         collections,

@@ -97,7 +97,7 @@ fn several_are_listed_with_the_flag_that_chooses() {
 }
 
 #[test]
-fn what_is_not_there_is_told_with_what_is() {
+fn what_is_not_there_is_reported_with_what_is() {
     check(
         &wanted("org1", "suply", "basic"),
         "there is no channel \"suply\" in namespace \"ledger\"; there are: audit, supply",

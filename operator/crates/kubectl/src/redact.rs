@@ -102,7 +102,7 @@ fn fields(value: &mut Value) {
         Value::Object(map) => {
             variable(map);
             for (name, field) in map.iter_mut() {
-                if field.is_string() && is_telling(name) {
+                if field.is_string() && suggests_secret(name) {
                     *field = REDACTED.into();
                 } else {
                     fields(field);
@@ -116,14 +116,14 @@ fn fields(value: &mut Value) {
 
 /// An environment variable is a pair of `name` and `value`.
 fn variable(map: &mut serde_json::Map<String, Value>) {
-    let telling = map.get("name").and_then(Value::as_str).is_some_and(is_telling);
-    if telling && let Some(value) = map.get_mut("value") {
+    let sensitive = map.get("name").and_then(Value::as_str).is_some_and(suggests_secret);
+    if sensitive && let Some(value) = map.get_mut("value") {
         *value = REDACTED.into();
     }
 }
 
 /// Whether the name suggests a secret. References such as `secretName` are not.
-fn is_telling(name: &str) -> bool {
+fn suggests_secret(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let words = [
         "password",

@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_told_in_words() {
+    fn times_are_shown_in_words() {
         let now = parse("2025-11-21T12:00:00Z").unwrap();
         assert_eq!(when(parse("2026-01-01T00:00:00Z").unwrap(), now), "in 40 days");
         assert_eq!(when(now - 125, now), "2 min ago");

@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_counter_that_began_anew_has_no_rate() {
+    fn a_counter_that_was_reset_has_no_rate() {
         let before = exposition::read(NOW);
         let found = load("a", &exposition::read(BEFORE), Some((Duration::from_secs(2), &before)));
         assert_eq!(found.cpu_cores, None);

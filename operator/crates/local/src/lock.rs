@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_second_one_is_told() {
+    fn the_second_one_is_reported() {
         let folder = tempfile::tempdir().unwrap();
         let layout = Layout::new(folder.path().to_owned());
         let first = Lock::take(&layout).unwrap();

@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn the_words_of_this_run_are_told_from_earlier_ones() {
+    fn the_output_of_this_run_is_separated_from_earlier_ones() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("chaincode.log");
         fs::write(&path, "old trouble\n").unwrap();

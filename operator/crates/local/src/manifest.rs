@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_all_at_once() {
+    fn what_is_wrong_is_reported_all_at_once() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.yaml");
         let text = BASIC

@@ -65,7 +65,7 @@ fn a_second_run_issues_nothing_and_a_late_one_renews_with_the_same_key() {
 }
 
 #[test]
-fn a_root_that_is_gone_or_altered_is_never_made_anew() {
+fn a_root_that_is_gone_or_altered_is_never_regenerated() {
     let mut place = Place::new();
     let now = Timestamp::from_seconds(1_800_000_000);
     place.ensure(now).unwrap();
@@ -126,7 +126,7 @@ fn the_public_folder_holds_no_key() {
 }
 
 #[test]
-fn half_a_ca_of_the_users_is_told_and_left_as_it_is() {
+fn half_a_ca_of_the_users_is_reported_and_left_as_it_is() {
     let mut place = Place::new();
     let now = Timestamp::from_seconds(1_800_000_000);
     let folder = place.layout.ca("org1", RootUse::Tls);

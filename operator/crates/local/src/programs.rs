@@ -15,7 +15,7 @@ use super::state::{Started, State};
 
 /// Time for a process to end before it is killed.
 pub(super) const STOP_PATIENCE: Duration = Duration::from_secs(15);
-/// How often it is looked whether programs run.
+/// How often programs are polled.
 pub(super) const LOOK: Duration = Duration::from_millis(250);
 
 /// Starts a program, unless the same one runs already; `false` then. One that was built again is
@@ -68,8 +68,8 @@ pub(super) async fn start(
     Ok(())
 }
 
-/// Tells at once which programs of contracts end, for as long as the result is kept.
-pub(super) fn tell_ends(state: &State, progress: &Arc<dyn Progress>) -> JoinSet<()> {
+/// Reports at once which programs of contracts end, for as long as the result is kept.
+pub(super) fn report_exits(state: &State, progress: &Arc<dyn Progress>) -> JoinSet<()> {
     let is_contract = |key: &str| key.starts_with("chaincode/");
     let running = state.processes.iter().filter(|(key, _)| is_contract(key));
     let mut watched: Vec<(ProcessId, Started)> = running

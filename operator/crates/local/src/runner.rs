@@ -166,7 +166,7 @@ impl Runner {
     async fn settle(&mut self, mut unready: Vec<Unready>) -> Result<Vec<Unready>, LocalError> {
         unready.extend(self.advance().await?);
         while unready.is_empty() && self.roll_over().await? {
-            // The phases are told, not the same steps again.
+            // The phases are reported, not the same steps again.
             let progress = std::mem::replace(&mut self.progress, Arc::new(Silent));
             let followed = self.follow_phase().await;
             self.progress = progress;
@@ -213,7 +213,7 @@ impl Runner {
                 }
             }
         }
-        let _watch = programs::tell_ends(&self.state, &progress);
+        let _watch = programs::report_exits(&self.state, &progress);
         let mut failed = BTreeSet::new();
         for channel in &channels {
             let subject = format!("channel {}", channel.id);
@@ -310,7 +310,7 @@ fn load(layout: &Layout, network: &Network) -> Result<State, LocalError> {
     Ok(state)
 }
 
-/// Asks a supervisor that runs on its own to end: whoever changes the network leaves a new one.
+/// Asks a supervisor that runs on its own to end: each change of the network leaves a new one.
 fn relieve(state: &State) {
     if let Some(Supervisor { process, detached: true }) = state.running_supervisor()
         && Some(process) != ProcessId::current()

@@ -54,7 +54,7 @@ pub async fn supervise(
     watch: bool,
 ) -> Result<End, LocalError> {
     let layout = Layout::new(absolute(folder)?);
-    // Whoever started this process records it first.
+    // The command that started this process records it first.
     drop(Lock::take(&layout)?);
     let mut supervision = Supervision {
         layout,

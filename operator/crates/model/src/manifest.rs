@@ -108,7 +108,7 @@ fn take<S: DeserializeOwned>(
     let is_whole = spec.is_ok() && !is_known;
     match spec {
         Ok(spec) if !is_known => into.push(Object { name: raw.id.name.clone(), spec }),
-        // The faults tell it better.
+        // The faults are more precise.
         Err(error) if faults.is_empty() => faults.push(("spec".to_owned(), error.to_string())),
         _ => {}
     }

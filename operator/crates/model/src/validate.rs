@@ -58,9 +58,10 @@ pub fn check(reading: &Reading) -> Result<Vec<Network>, Problems> {
     };
     let mut problems = reading.problems.clone();
     for problem in found {
-        let is_told = |one: &Problem| one.object == problem.object && one.field == problem.field;
+        let is_reported =
+            |one: &Problem| one.object == problem.object && one.field == problem.field;
         let is_certain = !reading.is_partial || problem.remedy == Remedy::Correct;
-        if is_certain && !reading.problems.iter().any(is_told) {
+        if is_certain && !reading.problems.iter().any(is_reported) {
             problems.push(problem);
         }
     }

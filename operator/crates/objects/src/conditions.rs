@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changed_is_told_once() {
+    fn what_changed_is_reported_once() {
         let found = [Finding::no(kind::READY, "Starting", "a")];
         assert_eq!(transitions(&[], &found).len(), 1);
         let before = merge(&[], &found, None, &at(1));

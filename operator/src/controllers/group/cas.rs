@@ -196,7 +196,7 @@ impl Reader<'_> {
         at: Timestamp,
     ) -> Result<[Ca; 2], GroupError> {
         let identity = match self.one(RootUse::Identity, identity, at).await {
-            // Whoever signs gets both requests at once.
+            // A signer gets both requests at once.
             unsigned @ Err(GroupError::Ca(CaError::Unsigned { .. })) => unsigned,
             read => Ok(read?),
         };

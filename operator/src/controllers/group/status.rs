@@ -48,7 +48,7 @@ pub fn progress(objects: &Objects<Applied>) -> Option<Finding> {
     Some(Finding { kind: kind::PROGRESSING, status: None, reason: "RollingOut", message: text })
 }
 
-/// When each CA of the MSP expires, by its subject. Of two with one subject, the later end counts.
+/// When each CA of the MSP expires, by its subject. Of two with one subject, the later counts.
 pub fn ca_expiries(objects: &Objects<Applied>) -> BTreeMap<String, String> {
     let mut cas: Vec<_> = objects.cas.pair.parts().cas().collect();
     cas.sort_by_key(|ca| ca.not_after());

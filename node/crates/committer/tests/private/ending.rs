@@ -41,7 +41,7 @@ async fn data_goes_when_its_time_is_over() {
     peer.channels.shutdown().await;
 }
 
-/// Blocks that each write a key, read the one that is about to end, and one that has ended.
+/// Blocks that each write a key, read the one that is about to expire, and one that has expired.
 fn chain(world: &mut World, blocks: u64) {
     for _ in 0..blocks {
         let number = world.chain.len() as u64;
@@ -50,7 +50,7 @@ fn chain(world: &mut World, blocks: u64) {
         world.script.answer(&writes, writes.bytes.clone());
         let mut envelopes = Vec::new();
         if number >= 5 {
-            // Block n - 2's key ends with this block, so the block is still validated with it.
+            // Block n - 2's key expires with this block, so the block is still validated with it.
             writes.read(&key(number - 2), Some((number - 2, 0)));
             let mut gone = world.tx(SHORT, &[("gone", None)]);
             gone.read(&key(number - 3), None);

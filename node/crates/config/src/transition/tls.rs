@@ -44,12 +44,12 @@ impl TlsCas {
             let texts = certs.iter().filter_map(|pem| std::str::from_utf8(pem).ok());
             texts.filter_map(|pem| Certificate::from_pem(pem).ok()).collect()
         };
-        let mut authorities = Self { roots: Vec::new(), intermediates: Vec::new() };
+        let mut cas = Self { roots: Vec::new(), intermediates: Vec::new() };
         for org in orderer.orgs.values() {
-            authorities.roots.extend(read(org.org.tls_root_certs()));
-            authorities.intermediates.extend(read(org.org.tls_intermediate_certs()));
+            cas.roots.extend(read(org.org.tls_root_certs()));
+            cas.intermediates.extend(read(org.org.tls_intermediate_certs()));
         }
-        authorities
+        cas
     }
 
     /// The fault of a certificate; its validity period is checked only if a time is given.
@@ -74,16 +74,16 @@ impl TlsCas {
     }
 
     fn vouches_for(&self, certificate: &Certificate, now: Option<Timestamp>, depth: usize) -> bool {
-        let vouches = |authority: &&Certificate| {
-            authority.is_ca()
-                && now.is_none_or(|now| authority.is_valid_at(now))
-                && certificate.issuer() == authority.subject()
-                && certificate.verify_signed_by(authority).is_ok()
+        let vouches = |ca: &&Certificate| {
+            ca.is_ca()
+                && now.is_none_or(|now| ca.is_valid_at(now))
+                && certificate.issuer() == ca.subject()
+                && certificate.verify_signed_by(ca).is_ok()
         };
         if self.roots.iter().any(|root| root.der() == certificate.der() || vouches(&root)) {
             return true;
         }
         let mut above = self.intermediates.iter().filter(vouches);
-        depth > 0 && above.any(|authority| self.vouches_for(authority, now, depth - 1))
+        depth > 0 && above.any(|ca| self.vouches_for(ca, now, depth - 1))
     }
 }

@@ -30,7 +30,7 @@ impl OuIdentifier {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 pub struct NodeOus {
-    /// Whether identities are told apart by role.
+    /// Whether identities are distinguished by role.
     pub enable: bool,
     /// The unit of clients.
     #[serde(rename = "ClientOUIdentifier", skip_serializing_if = "Option::is_none")]

@@ -374,7 +374,7 @@ fn other_text(principal: &MspPrincipal) -> String {
             format!("<unit {unit} of {msp_id}>")
         }
         Ok(Principal::Identity { msp_id, id }) => {
-            // The first 8 bytes of the hash tell identities apart.
+            // The first 8 bytes of the hash distinguish identities.
             format!("<identity of {msp_id} {:.16}>", id.to_string())
         }
         Ok(Principal::Nominal) => "<not anonymous>".to_owned(),

@@ -100,7 +100,7 @@ impl Session for SignedSession {
 }
 
 impl SignedSession {
-    /// Strangers get one answer whatever is wrong, which tells them nothing about the channels here.
+    /// Strangers get one answer whatever is wrong, which reveals nothing about the channels here.
     fn authenticate(&self, payload: Option<Payload>) -> Result<Sender, Status> {
         let sender = match payload {
             Some(Payload::NodeAuthrequest(request)) => self.verify(&request),

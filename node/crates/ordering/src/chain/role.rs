@@ -110,7 +110,7 @@ impl Core {
         let Some(protocol) = self.engine.as_ref().map(|running| running.protocol) else { return };
         let configs = before.orderer().zip(next.orderer());
         if engine_of(next) != Some(protocol.engine()) {
-            // The messages that are queued tell the others that the block is final.
+            // The messages that are queued notify the others that the block is final.
             info!(channel = %self.channel, "the consensus type changed");
             self.leave_cluster();
         } else if configs.is_some_and(|(before, next)| !protocol.fits(before, next)) {

@@ -162,7 +162,7 @@ fn a_config_update_is_answered_when_it_is_proposed() {
     assert!(effects.iter().any(|effect| matches!(effect, Effect::Reprocess(_))));
 }
 
-/// The copy's signature does not hold, and nobody looks at it.
+/// The copy's signature does not hold, and nobody verifies it.
 #[test]
 fn a_copy_of_a_held_configuration_costs_no_check() {
     let mut single = Single::of(Kind::Bft, 4, 1);

@@ -32,7 +32,7 @@ pub struct Failure {
     pub retry: bool,
 }
 
-/// Tells an endorsement from the errors that a response can hold.
+/// Separates an endorsement from the errors that a response can hold.
 fn endorsement(response: ProposalResponse) -> Result<ProposalResponse, Failure> {
     let (status, message) = match &response.response {
         Some(answer) => (answer.status, answer.message.as_str()),

@@ -57,10 +57,10 @@ async fn reads_nothing_of(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_made_up_authority_of_another_channel_reads_nothing_here() {
+async fn a_made_up_ca_of_another_channel_reads_nothing_here() {
     let world = World::new().await;
     let peer = world.peer(1).await;
-    // The same names, other authorities.
+    // The same names, other CAs.
     let side = Network::new(2, 1);
     peer.channels.join(side.genesis(SIDE)).await.unwrap();
     let (intruder, admin) = (&side.org(1).client, &side.org(1).admin);

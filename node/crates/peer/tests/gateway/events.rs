@@ -110,7 +110,7 @@ fn names(names: &[&str]) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tells_what_became_of_a_transaction() {
+async fn reports_the_status_of_a_transaction() {
     let (world, a) = network().await;
     let height = a.peer.channel().height();
     let (good, envelope) = transaction(&world, 1, "e");

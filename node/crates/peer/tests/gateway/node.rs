@@ -327,7 +327,7 @@ impl Node {
     }
 }
 
-/// The TLS of a peer, which trusts the authorities of everybody on the channel.
+/// The TLS of a peer, which trusts the CAs of everybody on the channel.
 pub fn tls_of(world: &World, org: usize, name: &str) -> ReloadingTls {
     let network = &world.network;
     let orgs = [network.org(1), network.org(2), &network.orderer_org];

@@ -207,7 +207,7 @@ async fn a_leader_may_take_several_elections() {
     assert_eq!(taken(&orderers), 1);
 }
 
-/// A client whose time runs out is told what the orderers said.
+/// A client whose time runs out receives the orderers' answers.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_learns_that_there_is_no_leader() {
     let (_world, node, orderers) = network_within(2, false, Duration::from_secs(3600)).await;

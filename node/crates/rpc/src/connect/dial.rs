@@ -1,4 +1,4 @@
-//! One connection: TCP, the TLS handshake, and the server's judgement of the client.
+//! One connection: TCP, the TLS handshake, and the server's verification of the client.
 
 use std::io;
 use std::pin::Pin;
@@ -111,7 +111,7 @@ impl Dialer {
     }
 
     /// Shakes hands, and waits for the server's verdict if it asked for a certificate: with TLS 1.3
-    /// it judges that after the client's part of the handshake.
+    /// it verifies that after the client's part of the handshake.
     async fn secure(&self, tls: &DialTls) -> Result<Secure, ConnectError> {
         let tcp = self.tcp().await?;
         let asked = Arc::new(Asked::new(&tls.config));
@@ -121,9 +121,10 @@ impl Dialer {
         let connector = TlsConnector::from(Arc::new(config));
         let mut stream = connector.connect(tls.name.clone(), tcp).await.map_err(failed)?;
         let shown = asked.shown();
-        let judged_later = stream.get_ref().1.protocol_version() == Some(ProtocolVersion::TLSv1_3)
+        let verified_later = stream.get_ref().1.protocol_version()
+            == Some(ProtocolVersion::TLSv1_3)
             && shown != Shown::Unasked;
-        if judged_later && tls.speaks_first {
+        if verified_later && tls.speaks_first {
             match timeout(VERDICT, stream.fill_buf()).await {
                 Ok(Ok([])) => return Err(self.refused(HandshakeFailure::Closed)),
                 Ok(Err(error)) => return Err(failed(error)),

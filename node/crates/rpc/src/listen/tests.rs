@@ -66,7 +66,7 @@ fn a_client_counts_for_the_ca_that_its_chain_comes_from() {
     let (one, two) = (Ca::new("one"), Ca::new("two"));
     let roots = RootSet::fixed(vec![one.der(), two.der()]).unwrap();
     let holder = |chain: Vec<CertificateDer<'static>>| {
-        let certificates = PeerCertificates::new(chain).judged_by(&roots, UnixTime::now());
+        let certificates = PeerCertificates::new(chain).verified_by(&roots, UnixTime::now());
         PeerInfo { remote: ([10, 0, 0, 1], 1).into(), secure: true, certificates }.holder()
     };
     let first = holder(vec![one.leaf()]);
@@ -85,13 +85,13 @@ fn a_certificate_counts_only_under_roots_that_accept_it() {
     let (known, unknown) = (Ca::new("known"), Ca::new("unknown"));
     let roots = RootSet::fixed(vec![known.der()]).unwrap();
     let now = UnixTime::now();
-    let judged = |ca: &Ca| PeerCertificates::new(vec![ca.leaf()]).judged_by(&roots, now);
-    let (member, stranger) = (judged(&known), judged(&unknown));
+    let verified = |ca: &Ca| PeerCertificates::new(vec![ca.leaf()]).verified_by(&roots, now);
+    let (member, stranger) = (verified(&known), verified(&unknown));
     assert!(member.leaf().is_some());
     assert_eq!((stranger.leaf(), stranger.chain()), (None, [].as_slice()));
     assert!(stranger.leaf_sha256().is_some(), "requests can still be bound to it");
 
-    // The stranger's CA becomes known, so that it has to be judged anew; nothing else changes.
+    // The stranger's CA becomes known, so that it has to be verified again; nothing else changes.
     roots.set("channel/supply", vec![unknown.der()]);
     assert!(member.stand_under(&roots, now) && !stranger.stand_under(&roots, now));
     assert!(PeerCertificates::default().stand_under(&roots, now));

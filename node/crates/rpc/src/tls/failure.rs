@@ -76,7 +76,7 @@ pub(crate) enum Shown {
 }
 
 impl HandshakeFailure {
-    /// The failure that an error of a TLS connection tells.
+    /// The failure that an error of a TLS connection reports.
     pub(crate) fn read(error: &io::Error, shown: Shown) -> Self {
         use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
         match error.get_ref().and_then(|error| error.downcast_ref::<rustls::Error>()) {
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn alerts_tell_what_the_server_refused() {
+    fn alerts_report_what_the_server_refused() {
         use AlertDescription as Alert;
         for (alert, shown, text) in [
             (Alert::CertificateRequired, Shown::Nothing, "it requires a client certificate"),

@@ -209,11 +209,7 @@ impl RootSet {
     /// The CA of a client's chain (leaf first), by the hash of its name and its key; `None` for a
     /// chain that no CA of the set has signed. Additional certificates outside of the path to the
     /// CA are ignored.
-    pub(crate) fn authority_of(
-        &self,
-        chain: &[CertificateDer<'static>],
-        now: UnixTime,
-    ) -> Option<Digest> {
+    pub(crate) fn ca_of(&self, chain: &[CertificateDer<'static>], now: UnixTime) -> Option<Digest> {
         let (leaf, intermediates) = chain.split_first()?;
         let anchors = self.verifiers().anchors.clone()?;
         let algorithms = provider().signature_verification_algorithms.all;

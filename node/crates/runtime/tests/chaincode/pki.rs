@@ -12,7 +12,7 @@ use weft_testkit::clock::ALWAYS;
 use weft_testkit::org;
 
 struct Pki {
-    authority: CertificateAuthority,
+    ca: CertificateAuthority,
     stranger: CertificateAuthority,
     folder: TempDir,
 }
@@ -21,17 +21,17 @@ struct Pki {
 fn pki() -> &'static Pki {
     static PKI: OnceLock<Pki> = OnceLock::new();
     PKI.get_or_init(|| {
-        let authority = org::authority("tlsca.org1");
+        let ca = org::authority("tlsca.org1");
         let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("ca.pem"), authority.certificate().pem()).unwrap();
-        Pki { authority, stranger: org::authority("tlsca.org2"), folder }
+        std::fs::write(folder.path().join("ca.pem"), ca.certificate().pem()).unwrap();
+        Pki { ca, stranger: org::authority("tlsca.org2"), folder }
     })
 }
 
 /// What a client shows: a certificate and its key, PEM.
 pub type Shown = (Vec<u8>, Vec<u8>);
 
-fn issue(authority: &CertificateAuthority, name: &str, sans: Vec<SubjectAltName>) -> Shown {
+fn issue(ca: &CertificateAuthority, name: &str, sans: Vec<SubjectAltName>) -> Shown {
     let key = org::key();
     let usage = LeafUsage::Tls;
     let profile = LeafProfile {
@@ -41,7 +41,7 @@ fn issue(authority: &CertificateAuthority, name: &str, sans: Vec<SubjectAltName>
         validity: ALWAYS,
         attributes: Vec::new(),
     };
-    let certificate = authority.issue(key.public_key(), &profile).unwrap();
+    let certificate = ca.issue(key.public_key(), &profile).unwrap();
     (certificate.pem().into_bytes(), key.to_pkcs8_pem().unwrap().as_bytes().to_vec())
 }
 
@@ -51,12 +51,12 @@ fn name_of(id: &str) -> SubjectAltName {
 
 /// The certificate of the contract of these packages.
 pub fn certificate(ids: &[&str]) -> Shown {
-    issue(&pki().authority, "contract", ids.iter().map(|id| name_of(id)).collect())
+    issue(&pki().ca, "contract", ids.iter().map(|id| name_of(id)).collect())
 }
 
 /// The certificate of a node or user of the same CA.
 pub fn member() -> Shown {
-    issue(&pki().authority, "peer0", vec![SubjectAltName::Dns("peer0".into())])
+    issue(&pki().ca, "peer0", vec![SubjectAltName::Dns("peer0".into())])
 }
 
 /// The right name by another organization's CA.
@@ -66,10 +66,9 @@ pub fn foreign(id: &str) -> Shown {
 
 /// The peer's side.
 pub fn server() -> ReloadingTls {
-    let (certificate, key) =
-        issue(&pki().authority, "peer0", vec![SubjectAltName::host("127.0.0.1")]);
+    let (certificate, key) = issue(&pki().ca, "peer0", vec![SubjectAltName::host("127.0.0.1")]);
     let identity = TlsIdentity::from_pem(&certificate, &key, "test").unwrap();
-    let roots = pki().authority.certificate().pem();
+    let roots = pki().ca.certificate().pem();
     let roots = certificates_from_pem(roots.as_bytes(), "test").unwrap();
     let roots = RootSet::fixed(roots).unwrap();
     ReloadingTls::from_parts(Some(identity), RootSet::new(), roots)

@@ -242,7 +242,7 @@ async fn only_the_certificate_of_the_package_registers_it() {
 }
 
 #[tokio::test]
-async fn without_a_certificate_of_the_right_authority_there_is_no_connection() {
+async fn without_a_certificate_of_the_right_ca_there_is_no_connection() {
     let mut peer = Peer::new(config());
     let id = peer.install("cc", &dials());
     let address = peer.listen().await;

@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn only_names_and_sizes_are_told_and_only_of_ours() {
+    fn only_names_and_sizes_are_reported_and_only_of_ours() {
         let mut organizations = objects().organizations;
         organizations[0].spec.ca.tls_secret_ref = Some(SecretRef { name: "own-ca".into() });
         let secrets = [secret("a", true), secret("other", false), secret("own-ca", false)];

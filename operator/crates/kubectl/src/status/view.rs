@@ -365,11 +365,11 @@ fn problems(network: &LedgerNetwork, parts: &Parts<'_>, own: &[Condition]) -> Ve
 /// Conditions that are not `True`. `Ready` is left out when it repeats another one.
 fn not_true(object: &str, conditions: &[Condition]) -> Vec<ProblemView> {
     let bad = || conditions.iter().filter(|one| one.status != "True");
-    let is_told = |ready: &Condition| {
+    let is_reported = |ready: &Condition| {
         bad().any(|one| one.type_ != kind::READY && one.message == ready.message)
     };
     bad()
-        .filter(|one| one.type_ != kind::READY || !is_told(one))
+        .filter(|one| one.type_ != kind::READY || !is_reported(one))
         .map(|one| ProblemView {
             object: object.to_owned(),
             condition: one.type_.clone(),

@@ -53,12 +53,12 @@ fn now() -> i64 {
 }
 
 #[test]
-fn text_tells_what_is_asked_daily() {
+fn text_shows_what_is_asked_daily() {
     assert_eq!(render(&networks(&objects(), &pods()), now()), TEXT);
 }
 
 #[test]
-fn a_network_that_nobody_has_looked_at_says_so() {
+fn a_network_that_was_never_reconciled_is_reported() {
     let mut objects = objects();
     objects.networks[0].status = None;
     objects.organizations.clear();

@@ -225,7 +225,7 @@ fn bft_consenters(bundle: &Bundle) -> Option<&[BftConsenter]> {
 
 /// The id of the next consenter. No id is used twice: an orderer that lost its ledger may have signed
 /// what it no longer knows, and comes back as another one. An update adds one consenter at most, so
-/// that the number of the config tells them apart.
+/// that the number of the config distinguishes them.
 fn next_id(before: &Bundle, present: &[BftConsenter]) -> u32 {
     let sequence = u32::try_from(before.sequence()).unwrap_or(u32::MAX);
     let highest = present.iter().map(|one| one.id).max().unwrap_or(0);

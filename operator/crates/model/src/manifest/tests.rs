@@ -105,7 +105,7 @@ fn merge_keys_are_applied() {
 }
 
 #[test]
-fn values_of_wrong_types_are_told_all_at_once() {
+fn values_of_wrong_types_are_reported_all_at_once() {
     refused(
         "apiVersion: weft.dev/v1alpha1\nkind: LedgerNetwork\nmetadata: {name: n}\n\
          spec: {node: {config: {limits.maxConnections: 64}}}\n---\n\
@@ -230,11 +230,11 @@ fn every_bound_and_pattern_of_the_schemas_is_checked() {
         let items: Vec<_> = all.found.iter().enumerate().map(object).collect();
         let list = json!({"apiVersion": "v1", "kind": "List", "items": items});
         let problems = read(&list.to_string()).problems;
-        let told: BTreeSet<_> =
+        let reported: BTreeSet<_> =
             problems.iter().map(|one| (one.object.name.as_str(), one.field.as_str())).collect();
         for (index, (field, spec)) in all.found.iter().enumerate() {
-            let is_told = told.contains(&(format!("a{index}").as_str(), field.as_str()));
-            assert!(is_told, "{kind} {field}: {spec} is taken");
+            let is_reported = reported.contains(&(format!("a{index}").as_str(), field.as_str()));
+            assert!(is_reported, "{kind} {field}: {spec} is taken");
         }
     }
 }

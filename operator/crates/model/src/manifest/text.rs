@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_byte_order_mark_tells_the_encoding() {
+    fn a_byte_order_mark_selects_the_encoding() {
         let text = "kind: Käfer\n";
         let utf16 = |unit: fn(u16) -> [u8; 2]| -> Vec<u8> {
             std::iter::once('\u{feff}').chain(text.chars()).flat_map(|c| unit(c as u16)).collect()

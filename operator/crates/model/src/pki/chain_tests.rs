@@ -51,7 +51,7 @@ impl Openssl {
     }
 
     /// What is wrong with a CA and those above it for both uses of an organization.
-    fn judge(&self, names: &[&str]) -> Result<(), CaFault> {
+    fn validate(&self, names: &[&str]) -> Result<(), CaFault> {
         let chain: String = names.iter().map(|name| self.text(&format!("{name}.pem"))).collect();
         let ca = CaChain::read(&chain, "", &self.text(&format!("{}.key", names[0])), now())?;
         check_issuer(&ca, [peer()], now(), &certificates())?;
@@ -60,7 +60,7 @@ impl Openssl {
 
     #[track_caller]
     fn refused(&self, names: &[&str], expected: &str) {
-        let error = weft_base::report(&self.judge(names).unwrap_err());
+        let error = weft_base::report(&self.validate(names).unwrap_err());
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -86,7 +86,7 @@ fn peer() -> Leaf {
 }
 
 #[test]
-fn a_root_is_judged_by_the_rules_of_nodes() {
+fn a_root_is_validated_by_the_rules_of_nodes() {
     let openssl = Openssl::new();
     let check = |extensions: &str, expected: &str| {
         openssl.root(extensions);
@@ -106,7 +106,7 @@ fn a_root_is_judged_by_the_rules_of_nodes() {
         format!("{CA}nameConstraints=permitted;DNS:org1.example.com"),
     ] {
         openssl.root(&extensions);
-        openssl.judge(&["root"]).unwrap();
+        openssl.validate(&["root"]).unwrap();
     }
 }
 
@@ -117,7 +117,7 @@ fn a_chain_is_taken_up_to_its_root() {
     openssl.key("ca", P256);
     let named = format!("{CA}authorityKeyIdentifier=keyid:always\n");
     openssl.certify("ca", Some("root"), &named);
-    openssl.judge(&["ca", "root"]).unwrap();
+    openssl.validate(&["ca", "root"]).unwrap();
     openssl.refused(&["ca"], "its chain ends with \"CN=ca\", which is not a root");
     // The root's name and key under another identifier.
     let other = CA.replace("hash", "01:02:03");

@@ -51,7 +51,7 @@ fn what_is_left_out_is_as_in_fabrics_collection_files() {
 }
 
 #[test]
-fn values_go_to_every_other_organization_unless_told_otherwise() {
+fn values_go_to_every_other_organization_unless_configured_otherwise() {
     let maximum = |more: &str| {
         let text = format!("[{{name: a, {more}}}]");
         collections(&text)[0].maximum_peers

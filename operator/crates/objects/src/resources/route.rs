@@ -2,7 +2,7 @@
 //! (SNI). The Gateway passes the connection on as it is: nodes and callers authenticate each other.
 //!
 //! Each route also has the name that its target has within the cluster. Discovery and channel configs
-//! announce that one, so whoever resolves it to the Gateway's address reaches the node there.
+//! announce that one, so a client that resolves it to the Gateway's address reaches the node there.
 
 use std::borrow::Cow;
 

@@ -9,7 +9,7 @@ use crate::sim::invariants::Violation;
 use crate::units::NodeId;
 
 impl World {
-    /// Tells a node of the longest chain in its reach, if that has other consenters.
+    /// Notifies a node of the longest chain in its reach, if that has other consenters.
     pub(super) fn look_ahead(&mut self, id: NodeId) {
         let sources = self.nodes.iter().filter(|(source, _)| self.has_more_for(**source, id));
         let longest =

@@ -51,10 +51,10 @@ struct Impostor {
 }
 
 impl Impostor {
-    /// With a peer's identity of the orderers' organization and a TLS certificate of `authority`.
-    async fn start(world: &World, authority: &Org) -> (Self, String, DropGuard) {
+    /// With a peer's identity of the orderers' organization and a TLS certificate of `issuer`.
+    async fn start(world: &World, issuer: &Org) -> (Self, String, DropGuard) {
         let network = &world.network;
-        let issued = authority.tls("impostor", &[]);
+        let issued = issuer.tls("impostor", &[]);
         let own =
             TlsIdentity::from_pem(&issued.cert_pem(), issued.key_pem().as_bytes(), "it").unwrap();
         let orgs = [network.org(1), network.org(2), &network.orderer_org];
@@ -127,8 +127,8 @@ impl Gossip for Impostor {
 }
 
 /// Two peers; the first also finds an impostor where a peer of the second one's organization should be.
-async fn between(world: &World, authority: &Org) -> (Node, Node, Impostor, DropGuard) {
-    let (impostor, endpoint, stop) = Impostor::start(world, authority).await;
+async fn between(world: &World, issuer: &Org) -> (Node, Node, Impostor, DropGuard) {
+    let (impostor, endpoint, stop) = Impostor::start(world, issuer).await;
     let org = world.network.org(2).peer.msp_id().clone();
     let secure = |org, name| Setup { tls: Some(tls_of(world, org, name)), ..quick() };
     // The first peer learns the impostor's address when the second one can be called.

@@ -72,7 +72,7 @@ fn the_key_under_another_name_is_another_ca() {
 }
 
 #[test]
-fn a_renewed_certificate_is_taken_over_and_the_one_before_stays_until_it_ends() {
+fn a_renewed_certificate_is_taken_over_and_the_one_before_stays_until_it_expires() {
     let old = root("ca");
     let new = renewal(&old, days(3000));
     let (recorded, published) =
@@ -106,7 +106,7 @@ fn only_the_latest_certificates_from_before_renewals_stay() {
 }
 
 #[test]
-fn a_renewal_of_an_ca_that_nobody_published_cannot_be_told_from_another_one() {
+fn a_renewal_of_a_ca_that_nobody_published_cannot_be_distinguished_from_another_one() {
     let old = root("ca");
     let data = secret(&[&renewal(&old, days(1))]);
     let recorded = weft_model::pki::fingerprint(old.certificate());

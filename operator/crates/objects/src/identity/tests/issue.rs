@@ -193,7 +193,7 @@ fn an_ca_that_cannot_issue_for_so_long_says_so() {
 }
 
 #[test]
-fn certificates_that_end_with_their_ca_have_no_renewal() {
+fn certificates_that_expire_with_their_ca_have_no_renewal() {
     let cas = cas();
     let ensured = ensure(&cas, None, NOW.saturating_add(days(3600)));
     assert_eq!(ensured.renew_at, None);
@@ -202,7 +202,7 @@ fn certificates_that_end_with_their_ca_have_no_renewal() {
 
 /// Roots that a node accepts as TLS CAs, and an MSP does not as those of identities.
 #[test]
-fn authorities_that_make_up_no_msp_are_refused() {
+fn cas_that_make_up_no_msp_are_refused() {
     let upper = root("root");
     let late = CertificateAuthority::new_root(
         upper.key().clone(),
@@ -240,7 +240,7 @@ fn identities_are_valid_members_of_the_msp_also_below_intermediates() {
     }
 }
 
-/// The CA's certificate is renewed shortly before its end, with the key.
+/// The CA's certificate is renewed shortly before its expiry, with the key.
 #[test]
 fn identities_from_before_and_after_the_renewal_of_their_ca_are_valid() {
     let old = root("ca");

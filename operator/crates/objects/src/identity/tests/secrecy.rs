@@ -65,7 +65,7 @@ fn values_do_not_show_keys() {
 
 /// A key where something else belongs, and a key that is almost one.
 #[test]
-fn errors_do_not_tell_keys() {
+fn errors_do_not_reveal_keys() {
     let made = Ca::make(name_of(RootUse::Identity), &certificates(), NOW).unwrap();
     let cas = cas();
     let data = cas.ensure(&leaves(), None, Hold::Nothing, NOW).unwrap().data.unwrap();

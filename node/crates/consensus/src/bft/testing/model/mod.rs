@@ -10,7 +10,7 @@
 //!   proposal, the Prepares for it, the complaints that end a view, reports, a new view, a quorum's
 //!   signatures. The engine handles them to the end. The same consenter and messages have the same
 //!   result, so it is computed once.
-//! * The **network** is the set of all messages so far. Whoever never uses one has lost it; any may
+//! * The **network** is the set of all messages so far. One that a node ignores is lost; any may
 //!   come late. One that can have no effect any more is removed, which makes many states equal.
 //! * **Time** is left out: each consenter may leave its view at any moment.
 //! * The **liar** needs no state. It votes for everything, proposes any block, and reports whatever
