@@ -14,7 +14,7 @@ use weft_package::PackageId;
 use weft_types::{ChannelId, MspId};
 use weft_validation::lifecycle::layout::{
     Field, LOCAL_PACKAGE, LayoutError, NAMESPACES, PACKAGE_ID, Record, SOURCES, field_key,
-    is_hash_of, private_name,
+    private_name,
 };
 use weft_validation::lifecycle::state::{ReadHashes, SnapshotHashes};
 use weft_validation::lifecycle::{Definition, DefinitionError, definition, implicit_collection};
@@ -199,7 +199,8 @@ impl Sources {
         }
         let approved = self.approved_package(state, &definition.name, definition.sequence)?;
         let installed = self.installed.read();
-        let package = installed.iter().find(|id| is_hash_of(approved.as_ref(), &stored_form(id)));
+        let package =
+            installed.iter().find(|id| hashes.is_hash_of(approved.as_ref(), &stored_form(id)));
         package.cloned().ok_or_else(|| SourcesError::NotInstalled(definition.name.clone()))
     }
 

@@ -192,14 +192,14 @@ impl Record {
                 None => false,
                 Some(_) => {
                     let before = state.read_hash(&key).map_err(LayoutError::Access)?;
-                    is_hash_of(before.as_ref(), &value)
+                    state.is_hash_of(before.as_ref(), &value)
                 }
             };
             if !same {
                 state.write(&key, value).map_err(LayoutError::Access)?;
             }
         }
-        if !is_hash_of(stored.as_ref(), &metadata) {
+        if !state.is_hash_of(stored.as_ref(), &metadata) {
             state.write(&metadata_key, metadata.into()).map_err(LayoutError::Access)?;
         }
         Ok(())
@@ -232,23 +232,17 @@ impl Record {
         let metadata = self.metadata().encode_to_vec();
         // All keys are read first, so that the reads do not depend on values.
         let stored = state.read_hash(&metadata_key(prefix, name)).map_err(LayoutError::Access)?;
-        let same_type = is_hash_of(stored.as_ref(), &metadata);
+        let same_type = state.is_hash_of(stored.as_ref(), &metadata);
         let mut mismatches = Vec::new();
         for (field, value) in &self.fields {
             let stored = state.read_hash(&field_key(prefix, name, field));
             let stored = stored.map_err(LayoutError::Access)?;
-            if !is_hash_of(stored.as_ref(), &value.encode()) {
+            if !state.is_hash_of(stored.as_ref(), &value.encode()) {
                 mismatches.push((*field).to_owned());
             }
         }
         Ok(if same_type { mismatches } else { vec![self.datatype.to_owned()] })
     }
-}
-
-/// Whether `hash` is the SHA-256 of `value`.
-#[must_use]
-pub fn is_hash_of(hash: Option<&Bytes>, value: &[u8]) -> bool {
-    hash.is_some_and(|hash| hash[..] == weft_crypto::sha256(value)[..])
 }
 
 /// The type and fields of a structure; `None` when there is none.

@@ -2,6 +2,7 @@
 //! a simulation.
 
 use bytes::Bytes;
+use weft_crypto::Suite;
 use weft_ledger::state::{StateError, StateReader};
 use weft_ledger::{SimulationError, Simulator};
 
@@ -32,11 +33,19 @@ pub trait ReadState {
 
 /// Keys of which only the hashes of values can be read.
 pub trait ReadHashes {
-    /// The SHA-256 of a key's value.
+    /// The channel's suite, which has made the hashes.
+    fn suite(&self) -> Suite;
+
+    /// The hash of a key's value.
     ///
     /// # Errors
     /// Fails where the state cannot be read.
     fn read_hash(&mut self, key: &str) -> Result<Option<Bytes>, AccessError>;
+
+    /// Whether a hash that was read is that of `value`.
+    fn is_hash_of(&self, hash: Option<&Bytes>, value: &[u8]) -> bool {
+        hash.is_some_and(|hash| self.suite().hash(value) == hash[..])
+    }
 }
 
 /// Keys that can be written.
@@ -73,6 +82,10 @@ pub struct SnapshotHashes<'a> {
 }
 
 impl ReadHashes for SnapshotHashes<'_> {
+    fn suite(&self) -> Suite {
+        self.state.suite()
+    }
+
     fn read_hash(&mut self, key: &str) -> Result<Option<Bytes>, AccessError> {
         let hash = self.state.suite().hash(key.as_bytes());
         let found = self.state.get_hash(NAMESPACE, self.collection, &hash);
@@ -115,6 +128,10 @@ impl ReadState for Private<'_> {
 }
 
 impl ReadHashes for Private<'_> {
+    fn suite(&self) -> Suite {
+        self.simulator.state().suite()
+    }
+
     fn read_hash(&mut self, key: &str) -> Result<Option<Bytes>, AccessError> {
         let found = self.simulator.get_private_hash(NAMESPACE, self.collection, key);
         found.map_err(AccessError::Simulation)
