@@ -10,11 +10,12 @@ import { setTimeout } from 'node:timers/promises';
 import { common } from '@hyperledger/fabric-protos';
 import { SIGNATURES } from './lib/blocks.mjs';
 import { Configuration } from './lib/configuration.mjs';
-import { PATIENCE, administer, dir, object, organization, scenario, up, via, work } from './lib/fabric.mjs';
+import { PATIENCE, administer, scenario, via, work } from './lib/fabric.mjs';
 import { bft, genesis } from './lib/genesis.mjs';
 import { Load } from './lib/load.mjs';
-import { Network, query, until } from './lib/network.mjs';
+import { query, until } from './lib/network.mjs';
 import { Orderer } from './lib/nodes.mjs';
+import { joinPeer, startPeer } from './lib/peer.mjs';
 
 const CHANNEL = 'fabric-bft';
 /** The consenters in the order of their ids, which is that of their lead. */
@@ -34,27 +35,6 @@ const OPTIONS = {
     RequestPoolSize: 1000,
 };
 
-/** The network of the peer, whose own channel has an orderer of its own. */
-const MANIFEST = [
-    object('LedgerNetwork', 'other', { ordering: { consensus: 'Solo', replicas: 1 } }),
-    organization('org1', 'other'),
-    object('Channel', 'other', { networkRef: 'other', organizations: ['org1'] }),
-    object('Chaincode', 'asset', { channelRef: 'other', version: '1.0', command: ['asset-contract'] }),
-];
-
-/** Has weft's peer join the channel, and defines the contract there. */
-async function join(peer, block, orderer) {
-    const command = (args) => administer('org1', args, peer);
-    await command(['channel', 'join', '-b', block]);
-    const lifecycle = ['lifecycle', 'chaincode'];
-    const installed = JSON.parse(await command([...lifecycle, 'queryinstalled', '--output', 'json']));
-    const [{ package_id: id }] = installed.installed_chaincodes;
-    const definition = ['--channelID', CHANNEL, '--name', 'asset', '--version', '1.0', '--sequence', '1'];
-    definition.push(...via(orderer.address));
-    await command([...lifecycle, 'approveformyorg', '--package-id', id, ...definition]);
-    await command([...lifecycle, 'commit', ...definition]);
-}
-
 /** The ids of the consenters that proposed and signed an orderer's copy of the newest block. */
 async function newest(orderer) {
     const file = path.join(work, 'newest.block');
@@ -69,9 +49,7 @@ async function newest(orderer) {
 }
 
 scenario('a BFT channel of orderers of weft and of Fabric', async (check) => {
-    await up(MANIFEST);
-    const network = new Network(dir);
-    network.connection.channel = CHANNEL;
+    const network = await startPeer(CHANNEL);
     const orderers = [];
     const start = (index) => (KINDS[index] === 'fabric' ? orderers[index].startFabric() : orderers[index].startWeft());
     const configuration = new Configuration(CHANNEL);
@@ -81,7 +59,7 @@ scenario('a BFT channel of orderers of weft and of Fabric', async (check) => {
     }
     const block = await genesis(CHANNEL, orderers, bft(orderers, OPTIONS));
     await Promise.all(orderers.map((orderer) => orderer.join(block)));
-    await join(network.org('Org1MSP').peer, block, orderers[0]);
+    await joinPeer(network, block, orderers[0]);
     const load = new Load([network.contract('asset')], 50);
 
     /** Waits until the copies of blocks that an orderer has are signed by itself: it takes part. */
