@@ -40,8 +40,9 @@ fabric-migration: node_modules/.installed ## change a network of Fabric to weft 
 fabric-bft: node_modules/.installed ## run orderers of Fabric and of weft in one BFT channel
 	@node fabric-bft.mjs
 
-fabric-tools: node_modules/.installed ## compare `weft genesis` with configtxgen; start nodes from the sample settings
+fabric-tools: node_modules/.installed ## compare `weft genesis` with configtxgen; run Fabric's settings and administrators' tools
 	@node fabric-tools.mjs
+	@node fabric-admin.mjs
 
 fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric and of weft order
 	@node fabric-bench.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10) $(BENCH)

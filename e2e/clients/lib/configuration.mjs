@@ -6,6 +6,8 @@ import path from 'node:path';
 import { administer, mspId, program, via, work } from './fabric.mjs';
 import { run } from './weft.mjs';
 
+const SIGNATURE_POLICY = 1;
+
 /** Changes the channel's configuration as administrators of Fabric do. */
 export class Configuration {
     #files = 0;
@@ -52,6 +54,11 @@ export class Configuration {
 
     /** Applies `change` to the group of the orderers or of another organization, by an update that `orderer` takes. */
     async change(orderer, change, org = 'ordering') {
+        await this.#peer(org, orderer, 'update', '-f', await this.update(orderer, change, org));
+    }
+
+    /** The unsigned update for such a change, in a file. */
+    async update(orderer, change, org = 'ordering') {
         const config = await this.read(orderer);
         const original = await this.#encode('common.Config', config);
         const { Orderer, Application } = config.channel_group.groups;
@@ -60,13 +67,12 @@ export class Configuration {
         const difference = ['--channel_id', this.channel, '--original', original, '--updated', updated];
         const update = await this.#translate('compute_update', '', undefined, ...difference);
         const decoded = await this.#translate('proto_decode', 'common.ConfigUpdate', update);
-        const envelope = await this.#encode('common.Envelope', {
+        return this.#encode('common.Envelope', {
             payload: {
                 header: { channel_header: { channel_id: this.channel, type: 2 } },
                 data: { config_update: JSON.parse(fs.readFileSync(decoded, 'utf8')) },
             },
         });
-        await this.#peer(org, orderer, 'update', '-f', envelope);
     }
 
     /** Makes a peer the only anchor peer of its organization. */
@@ -91,6 +97,17 @@ export class Configuration {
             metadata.consenters = metadata.consenters.filter(({ host, port }) => `${host}:${port}` !== address);
             const endpoints = Object.values(groups)[0].values.Endpoints.value;
             endpoints.addresses = endpoints.addresses.filter((one) => one !== address);
+        });
+    }
+
+    /** Makes a Raft channel in maintenance a BFT channel of these orderers. Their ids count from 1. */
+    changeToBft(orderer, orderers, metadata) {
+        return this.change(orderer, (group) => {
+            Object.assign(group.values.ConsensusType.value, { type: 'BFT', metadata });
+            const consenters = orderers.map(({ bftConsenter }, index) => ({ id: index + 1, ...bftConsenter }));
+            group.values.Orderers = { mod_policy: 'Admins', value: { consenter_mapping: consenters } };
+            group.policies.BlockValidation.policy.type = SIGNATURE_POLICY;
+            requireQuorum(group);
         });
     }
 

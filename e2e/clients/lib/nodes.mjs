@@ -140,7 +140,7 @@ export class Orderer extends Node {
         const to = ['-o', `localhost:${this.secondPort}`, '--channelID', this.channel];
         const answer = await run(program('osnadmin'), ['channel', command, ...to, ...tls, ...args]);
         assert.match(answer, /^Status: 20/, answer);
-        return JSON.parse(answer.slice(answer.indexOf('{')));
+        return JSON.parse(answer.match(/\{.*/s)?.[0] ?? '{}');
     }
 
     async join(block) {
