@@ -347,6 +347,23 @@ fn small(contracts: &[(&str, &str)]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn fifty_channels_in_one_manifest_come_up() {
+    let mut names: Vec<String> = (1..50).map(|number| format!("side{number:02}")).collect();
+    // With Raft, `weft up` must also wait for a leader of each channel.
+    let mut manifest = small(&[]).replace("Solo", "Raft");
+    for name in &names {
+        manifest.push_str("apiVersion: weft.dev/v1alpha1\nkind: Channel\nmetadata:\n  name: ");
+        manifest.push_str(name);
+        manifest.push_str("\nspec: {networkRef: small, organizations: [org1]}\n---\n");
+    }
+    let network = LocalNetwork::start(&manifest).await.unwrap();
+    let mut joined = network.peer(0, 0).unwrap().channels().await.unwrap();
+    joined.sort();
+    names.push("supply".to_owned());
+    assert_eq!(joined, names);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_broken_contract_is_reported_and_the_rest_is_supervised() {
     let network = Detached { folder: tempfile::tempdir().unwrap() };
     let file = network.folder.path().join("network.yaml");
