@@ -211,3 +211,30 @@ pub fn of_part<K: Resource>(part: &K, stores: &Stores) -> Vec<Target> {
     }
     targets
 }
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::Pod;
+
+    use super::*;
+
+    fn object(uid: &str) -> Pod {
+        let mut pod = Pod::default();
+        pod.metadata.name = Some("same".to_owned());
+        pod.metadata.uid = Some(uid.to_owned());
+        pod
+    }
+
+    #[test]
+    fn forgetting_an_object_releases_its_entries_and_no_others() {
+        let (gone, kept) = (object("gone"), object("kept"));
+        let mut seen = Seen::default();
+        assert_eq!(seen.changed(&gone, "ready"), (true, true));
+        assert_eq!(seen.changed(&kept, "ready"), (true, true));
+
+        seen.forget(&gone);
+        assert_eq!((seen.own.len(), seen.others.len()), (1, 1));
+        assert_eq!(seen.changed(&kept, "ready"), (false, false));
+        assert_eq!(seen.changed(&gone, "ready"), (true, true));
+    }
+}
