@@ -128,10 +128,10 @@ async fn a_revocation_ends_the_streams_of_its_user_alone() {
     let present = gateway_for(&network, user(&network, "org1", "user1"));
     let mut revoke = weft(&network, &["identity", "revoke", "org1", "user1"]);
     let began = Instant::now();
-    // No block follows the config. The wait includes the command's own time.
+    // No block follows the config.
     let (end, ()) = tokio::join!(
         async {
-            let end = timeout(2 * PATIENCE, ended.next()).await.unwrap().unwrap().unwrap_err();
+            let end = timeout(PATIENCE, ended.next()).await.unwrap().unwrap().unwrap_err();
             println!("the stream ended {:.1?} after the command began", began.elapsed());
             end
         },
