@@ -1,0 +1,1 @@
+//! A channel's partition at Kafka brokers.

@@ -1,0 +1,1 @@
+//! Coins as unspent outputs: addresses, payments and the rules for spending.

@@ -1,0 +1,1 @@
+//! The ordering engine that forms blocks from a Kafka partition.

@@ -1,0 +1,1 @@
+//! Proofs that a transaction is in a ledger, for clients without one.

@@ -1,0 +1,1 @@
+//! Proof of work as an ordering engine.

@@ -1,0 +1,1 @@
+//! Experiments with consensus, compared with their formulas.

@@ -1,0 +1,1 @@
+//! Keys from a mnemonic, sealed with a passphrase, and payments with them.
