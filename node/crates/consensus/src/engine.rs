@@ -114,6 +114,11 @@ pub struct Properties {
     /// The time in milliseconds for which a channel may normally be without a leader; 0 for engines
     /// without elections.
     pub election_timeout_ms: u64,
+    /// Whether every consenter accepts proposals. Each then reports itself as the leader, of one
+    /// term without end. A block may hold several proposals, of any consenters, and never a part of
+    /// one. The engine keeps a proposal until it is delivered or [`Action::Returned`]. See
+    /// [`leaderless`](crate::leaderless).
+    pub leaderless: bool,
 }
 
 /// What an engine is made from.
@@ -256,6 +261,10 @@ pub enum Action {
     },
     /// This block is final: write it.
     Deliver(Delivered),
+    /// A proposal that this node's [leaderless](Properties::leaderless) engine accepted will not be
+    /// delivered: validate it again, and propose it anew. After a catch-up it may be in one of the
+    /// fetched blocks.
+    Returned(Entry),
     /// The engine needs blocks that are no longer in the log. Fetch blocks from other orderers
     /// until the ledger holds exactly `height` of them (each verified as usual), then answer
     /// [`Event::CaughtUp`]. The engine delivers nothing until then. A later request replaces an

@@ -125,7 +125,7 @@ impl Entry {
     }
 }
 
-fn check_envelopes(envelopes: &[Bytes]) -> Result<(), EntryError> {
+pub(crate) fn check_envelopes(envelopes: &[Bytes]) -> Result<(), EntryError> {
     if envelopes.is_empty() {
         return Err(EntryError::NoEnvelope);
     }

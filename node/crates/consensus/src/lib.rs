@@ -9,12 +9,14 @@
 //! | [`entry`] | the content of a block: a batch of envelopes, and its encoding |
 //! | [`consenter_set`] | the consenters with their ids, and the rules for changes |
 //! | [`units`] | node ids, log indices, times |
+//! | [`rng`] | random choices that a seed repeats |
+//! | [`leaderless`] | what engines share in which every consenter proposes |
 //! | [`solo`] | an engine of one node, for development |
 //! | [`raft`] | the crash-fault-tolerant engine |
 //! | [`bft`] | the engine that survives lying consenters |
 //! | `sim`, `suite` | for tests (feature `sim`): a simulated cluster with faults, and the suite that every engine passes |
 //!
-//! Sockets, disks, clocks and blocks' headers belong to the orderer.
+//! Paxos, Kafka and proof of work have crates of their own. Sockets, disks, clocks and blocks' headers belong to the orderer.
 
 pub mod bft;
 pub mod block;
@@ -22,8 +24,10 @@ pub mod consenter_set;
 pub mod engine;
 pub mod entry;
 pub mod error;
+pub mod leaderless;
 pub mod proposal;
 pub mod raft;
+pub mod rng;
 #[cfg(feature = "sim")]
 pub mod sim;
 pub mod solo;
@@ -31,7 +35,6 @@ pub mod solo;
 pub mod suite;
 pub mod units;
 
-mod rng;
 mod wire;
 
 pub use block::{Applied, ConsenterSignature, Delivered, ProposedBlock};

@@ -96,7 +96,7 @@ impl Engine for SoloEngine {
     }
 
     fn properties(&self) -> Properties {
-        Properties { durable_log: false, election_timeout_ms: 0 }
+        Properties { durable_log: false, election_timeout_ms: 0, leaderless: false }
     }
 
     fn status(&self) -> Status {

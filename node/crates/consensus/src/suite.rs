@@ -35,7 +35,7 @@ pub struct Claims {
     /// Every block is delivered with the signatures of a quorum. An engine without this claim
     /// delivers no signatures.
     pub signs_blocks: bool,
-    /// A term has one leader. Otherwise the lead passes on within it.
+    /// A term has one leader. Otherwise the lead passes on within it, or there is no leader.
     pub one_leader_a_term: bool,
 }
 
@@ -54,9 +54,10 @@ pub struct CaseFailed {
 
 type Case = fn(&Subject, u64) -> Result<(), Violation>;
 
-const CASES: [(&str, Case); 12] = [
+const CASES: [(&str, Case); 13] = [
     ("total order", total_order),
     ("config entries", config_entries),
+    ("proposals during a config entry", proposals_during_a_config),
     ("bounded proposals", bounded_proposals),
     ("bad entries", bad_entries),
     ("bad messages", bad_messages),
@@ -122,7 +123,7 @@ fn offer(
 /// Proposes at the leader until the entry is accepted.
 fn propose(world: &mut World, entry: &Entry) -> Result<(), Violation> {
     for _ in 0..1000 {
-        if let Some(leader) = world.leader() {
+        if let Some(leader) = world.proposer() {
             match world.propose(leader, entry.clone()) {
                 Ok(()) => return Ok(()),
                 Err(Some(error)) if error.severity() != Severity::Retry => {
@@ -136,17 +137,25 @@ fn propose(world: &mut World, entry: &Entry) -> Result<(), Violation> {
     Err(Violation::Expected("an accepted proposal".into()))
 }
 
-/// Waits until all nodes have the proposed entries, and checks that they have no others.
+/// Waits until all nodes have these entries.
+fn spread(world: &mut World, entries: &[Entry]) -> Result<(), Violation> {
+    world.run_until(20_000, "all entries on all nodes", |world| {
+        entries.iter().all(|entry| world.is_ordered(entry)) && world.check_complete().is_ok()
+    })
+}
+
+/// Waits until all nodes have the proposed entries, and checks that they have no others. Behind a
+/// leader each is a block, in the order of the proposals.
 fn complete(world: &mut World, proposed: &[Entry]) -> Result<(), Violation> {
-    let blocks = proposed.len() as u64 + 1;
-    let all_have = |world: &World| {
-        world.ids().into_iter().all(|id| world.is_removed(id) || world.height_of(id) >= blocks)
-    };
-    world.run_until(20_000, "all entries on all nodes", all_have)?;
+    spread(world, proposed)?;
+    let envelopes = |entries: &[Entry]| entries.iter().map(|e| e.envelopes.len()).sum::<usize>();
     for id in world.ids() {
-        expect(world.entries_of(id) == proposed, "the entries in the order of their proposals")?;
+        let entries = world.entries_of(id);
+        expect(envelopes(&entries) == envelopes(proposed), "no other entries")?;
+        let in_order = world.is_leaderless() || entries == proposed;
+        expect(in_order, "the entries in the order of their proposals")?;
     }
-    world.check_complete()
+    Ok(())
 }
 
 fn load(world: &mut World, count: usize) -> Result<Vec<Entry>, Violation> {
@@ -165,10 +174,11 @@ fn total_order(subject: &Subject, size: u64) -> Result<(), Violation> {
     complete(&mut world, &proposed)?;
     for id in world.ids() {
         let status = world.status(id).ok_or_else(|| Violation::Expected("a status".into()))?;
-        expect(status.height == 61, "the height in the status")?;
+        expect(status.height == world.height(), "the height in the status")?;
         expect(status.applied <= status.committed, "nothing applied that is not committed")?;
         expect(status.in_flight == 0, "nothing in flight")?;
-        expect(status.leader == world.leader(), "all to know the leader")?;
+        let leader = if world.is_leaderless() { Some(id) } else { world.leader() };
+        expect(status.leader == leader, "all to know the leader")?;
     }
     Ok(())
 }
@@ -190,6 +200,21 @@ fn config_entries(subject: &Subject, size: u64) -> Result<(), Violation> {
     proposed.push(next);
     proposed.extend(load(&mut world, 3)?);
     complete(&mut world, &proposed)
+}
+
+/// Where all consenters propose, one's config entry overtakes the others' proposals. They are
+/// returned, and ordered under the new config.
+fn proposals_during_a_config(subject: &Subject, size: u64) -> Result<(), Violation> {
+    let mut world = world(subject, size)?;
+    let mut proposed = Vec::new();
+    for number in 0..4 {
+        let config = Entry::config(config_envelope(number, &[]), Change::None);
+        propose(&mut world, &config)?;
+        proposed.push(config);
+        proposed.extend(load(&mut world, 8)?);
+        complete(&mut world, &proposed)?;
+    }
+    world.check_accepted()
 }
 
 /// Without the others' answers a leader accepts a bounded number of proposals.
@@ -214,7 +239,7 @@ fn bounded_proposals(subject: &Subject, size: u64) -> Result<(), Violation> {
             break;
         }
     }
-    expect(busy == (size > 1), "a bound if other nodes have to agree")?;
+    expect(busy == (size > 1 || world.is_leaderless()), "a bound if others have to agree")?;
     world.heal();
     complete(&mut world, &proposed)
 }
@@ -349,10 +374,9 @@ fn restart_of_all(subject: &Subject, size: u64) -> Result<(), Violation> {
         world.run(50)?;
         world.ids().into_iter().for_each(|id| world.start(id));
         elect(subject, &mut world)?;
-        load(&mut world, 1)?;
-        world.run_until(20_000, "the old entries and a new one", |world| {
-            world.height() > delivered && world.check_complete().is_ok()
-        })?;
+        let next = load(&mut world, 1)?;
+        spread(&mut world, &next)?;
+        expect(world.height() > delivered, "the old entries and a new one")?;
     }
     Ok(())
 }
@@ -364,13 +388,12 @@ fn loss_of_the_leader(subject: &Subject, size: u64) -> Result<(), Violation> {
     let mut world = world(subject, size)?;
     load(&mut world, 10)?;
     let lost = elect(subject, &mut world)?;
-    let delivered = world.height();
     world.crash(lost);
     world.run_until(2 * subject.election_ms, "another leader", |world| {
         world.leader().is_some_and(|leader| leader != lost)
     })?;
     let follower = world.ids().into_iter().find(|id| *id != lost && Some(*id) != world.leader());
-    if let Some(follower) = follower {
+    if let Some(follower) = follower.filter(|_| !world.is_leaderless()) {
         world.run_until(subject.election_ms, "a follower that knows the leader", |world| {
             world.status(follower).is_some_and(|status| status.leader == world.leader())
         })?;
@@ -380,11 +403,9 @@ fn loss_of_the_leader(subject: &Subject, size: u64) -> Result<(), Violation> {
             if *leader == world.leader());
         expect(named, "a follower to name the leader")?;
     }
-    load(&mut world, 10)?;
+    let later = load(&mut world, 10)?;
     world.start(lost);
-    world.run_until(20_000, "everything on all nodes", |world| {
-        world.height() >= delivered + 10 && world.check_complete().is_ok()
-    })
+    spread(&mut world, &later)
 }
 
 fn signed_blocks(subject: &Subject, size: u64) -> Result<(), Violation> {

@@ -488,7 +488,7 @@ impl Engine for BftEngine {
     fn properties(&self) -> Properties {
         let Options { heartbeat_timeout_ms, view_change_timeout_ms, .. } = self.options;
         let election_timeout_ms = heartbeat_timeout_ms.saturating_add(view_change_timeout_ms);
-        Properties { durable_log: false, election_timeout_ms }
+        Properties { durable_log: false, election_timeout_ms, leaderless: false }
     }
 
     fn status(&self) -> Status {

@@ -429,7 +429,7 @@ impl Engine for RaftEngine {
 
     fn properties(&self) -> Properties {
         let election_timeout_ms = self.options.election_timeout_ms();
-        Properties { durable_log: true, election_timeout_ms }
+        Properties { durable_log: true, election_timeout_ms, leaderless: false }
     }
 
     fn status(&self) -> Status {

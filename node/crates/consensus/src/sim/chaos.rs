@@ -196,6 +196,7 @@ impl Run {
         self.load(self.timeout * 2)?;
         self.drain_load()?;
         self.world.check_complete()?;
+        self.world.check_accepted()?;
         Ok(Report {
             height: self.world.height(),
             terms: self.world.terms_led(),
@@ -229,7 +230,7 @@ impl Run {
                 self.wiped = None;
             }
         }
-        if let Some(leader) = self.world.leader() {
+        if let Some(leader) = self.world.proposer() {
             let batch = self.world.batch();
             // A refusal is an answer like any other.
             let _ = self.world.propose(leader, batch);
@@ -284,7 +285,7 @@ impl Run {
     fn drain_load(&mut self) -> Result<(), Violation> {
         for _ in 0..20 {
             self.world.run(self.timeout)?;
-            if self.world.check_complete().is_ok() {
+            if self.world.check_complete().and(self.world.check_accepted()).is_ok() {
                 break;
             }
         }
@@ -421,7 +422,7 @@ impl Run {
     }
 
     fn try_change(&mut self, grow: bool) -> bool {
-        let (Some(leader), Some(consenters)) = (self.world.leader(), self.world.consenters())
+        let (Some(leader), Some(consenters)) = (self.world.proposer(), self.world.consenters())
         else {
             return false;
         };

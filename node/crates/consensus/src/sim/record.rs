@@ -4,18 +4,30 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
-use super::invariants::{Violation, agreement, complete_leaders, order};
+use super::invariants::{Violation, agreement, complete_leaders, one_config, order};
 use crate::block::ProposedBlock;
 use crate::entry::Entry;
 use crate::units::{Index, NodeId};
 
+/// An entry that an engine accepted.
+#[derive(Debug)]
+struct Accepted {
+    envelopes: Vec<Bytes>,
+    at: u64,
+    /// The config blocks in its proposer's ledger.
+    configs: usize,
+    /// When any node delivered it first.
+    delivered: Option<u64>,
+}
+
 /// The history of a simulation, over all nodes.
 #[derive(Debug, Default)]
 pub struct Record {
-    proposed: Vec<(Entry, u64)>,
-    positions: BTreeMap<Vec<Bytes>, Option<u64>>,
+    /// By their first envelopes.
+    accepted: BTreeMap<Bytes, Accepted>,
     blocks: Vec<ProposedBlock>,
-    delivered_at: Vec<u64>,
+    /// The numbers of the config blocks behind the genesis block.
+    configs: Vec<u64>,
     /// For each block a term at or before which it was decided.
     decided_by: Vec<u64>,
     /// Whether some nodes may propose what nobody gave them, or propose it twice.
@@ -24,18 +36,25 @@ pub struct Record {
 
 impl Record {
     pub fn new(genesis: ProposedBlock, has_liars: bool) -> Self {
-        Self {
-            has_liars,
-            blocks: vec![genesis],
-            delivered_at: vec![0],
-            decided_by: vec![0],
-            ..Self::default()
+        Self { has_liars, blocks: vec![genesis], decided_by: vec![0], ..Self::default() }
+    }
+
+    /// Records that a node with a ledger of this height accepted an entry.
+    pub fn proposed(&mut self, entry: &Entry, height: u64, at: u64) {
+        let (envelopes, configs) = (entry.envelopes.clone(), self.configs_below(height));
+        if let Some(first) = envelopes.first().cloned() {
+            self.accepted.insert(first, Accepted { envelopes, at, configs, delivered: None });
         }
     }
 
-    pub fn proposed(&mut self, entry: &Entry, now: u64) {
-        self.positions.insert(entry.envelopes.clone(), None);
-        self.proposed.push((entry.clone(), now));
+    fn configs_below(&self, height: u64) -> usize {
+        self.configs.partition_point(|number| *number < height)
+    }
+
+    /// Whether any node delivered this entry.
+    pub fn is_ordered(&self, entry: &Entry) -> bool {
+        let accepted = entry.envelopes.first().and_then(|first| self.accepted.get(first));
+        accepted.is_some_and(|accepted| accepted.delivered.is_some())
     }
 
     /// Every block that any node delivered.
@@ -49,10 +68,8 @@ impl Record {
 
     /// The first delivery, on any node, of an entry that was proposed at or after `since`.
     pub fn first_delivery_of_proposals_since(&self, since: u64) -> Option<u64> {
-        let late: Vec<&Entry> =
-            self.proposed.iter().filter(|(_, at)| *at >= since).map(|(entry, _)| entry).collect();
-        let blocks = self.blocks.iter().zip(&self.delivered_at);
-        blocks.filter(|(block, _)| late.contains(&&block.entry)).map(|(_, at)| *at).min()
+        let late = self.accepted.values().filter(|accepted| accepted.at >= since);
+        late.filter_map(|accepted| accepted.delivered).min()
     }
 
     /// Checks a block that `node` adds to its ledger behind `last`. `moment` is the time, and the
@@ -69,14 +86,25 @@ impl Record {
         if let Some(first) = self.blocks.get(number as usize) {
             return agreement::check(node, block, first);
         }
-        match self.positions.get_mut(&block.entry.envelopes) {
-            Some(position) if position.is_none() => *position = Some(number),
-            _ if self.has_liars => {}
-            _ => return Err(Violation::Foreign { node, number }),
-        }
+        self.account(node, block, moment.0).or_else(|v| self.has_liars.then_some(()).ok_or(v))?;
+        self.configs.extend(block.entry.is_config().then_some(number));
         self.blocks.push(block.clone());
-        self.delivered_at.push(moment.0);
         self.decided_by.push(moment.1);
+        Ok(())
+    }
+
+    /// Checks that a new block consists of whole entries that were accepted and not yet delivered.
+    fn account(&mut self, node: NodeId, block: &ProposedBlock, now: u64) -> Result<(), Violation> {
+        let (number, mut rest) = (block.number, &block.entry.envelopes[..]);
+        while let Some(first) = rest.first() {
+            let is_next =
+                |a: &&mut Accepted| a.delivered.is_none() && rest.starts_with(&a.envelopes);
+            let accepted = self.accepted.get_mut(first).filter(is_next);
+            let accepted = accepted.ok_or(Violation::Foreign { node, number })?;
+            one_config::check(node, number, accepted.configs, self.configs.len())?;
+            accepted.delivered = Some(now);
+            rest = &rest[accepted.envelopes.len()..];
+        }
         Ok(())
     }
 

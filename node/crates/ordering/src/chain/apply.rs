@@ -45,6 +45,7 @@ impl Core {
             Action::Persist(persist) => self.persist(persist),
             Action::Send { to, message } => self.effects.push(Effect::Send { to, message }),
             Action::Deliver(delivered) => self.write(delivered)?,
+            Action::Returned(entry) => self.take_back(entry),
             Action::CatchUp { height, .. } => self.catch_up(height)?,
             Action::LookAhead => self.look_ahead(),
             Action::LeaderChanged { leader, term } => self.leader_changed(leader, term),
@@ -155,6 +156,7 @@ impl Core {
     /// Puts the configuration after the newest block into force.
     fn adopt(&mut self, next: Bundle) {
         info!(channel = %self.channel, sequence = next.sequence(), "adopted a configuration");
+        self.unbatch_if_leaderless();
         self.adopt_limits(&next);
         self.witness.adopt(&next);
         let next = Arc::new(next);

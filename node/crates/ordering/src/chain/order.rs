@@ -190,9 +190,22 @@ impl Core {
     pub(super) fn lose_leadership(&mut self) {
         self.leading = false;
         self.config_in_flight = false;
-        if self.batch_again() {
-            return;
+        if !self.batch_again() {
+            self.unbatch(false);
         }
+    }
+
+    /// Without a leader, another consenter's configuration may come before this node's batches. They
+    /// are validated again then.
+    pub(super) fn unbatch_if_leaderless(&mut self) {
+        if self.is_leaderless() {
+            self.unbatch(true);
+        }
+    }
+
+    /// Puts what was not proposed back into custody. A sender that waits is refused unless this node
+    /// `leads` on.
+    fn unbatch(&mut self, leads: bool) {
         let sequence = self.sequence();
         let taken = self.batcher.take_all();
         for envelope in taken.envelopes {
@@ -200,13 +213,21 @@ impl Core {
             self.custody.keep(submit, self.now.at);
         }
         for Config { envelope, sequence, reply, .. } in taken.configs {
-            match reply {
-                Some(_) => self.reply(reply, leadership_lost()),
-                None => {
-                    let submit = Submit { envelope, config: true, sequence, reply, share: None };
-                    self.custody.keep(submit, self.now.at);
-                }
+            if reply.is_some() && !leads {
+                self.reply(reply, leadership_lost());
+            } else {
+                let submit = Submit { envelope, config: true, sequence, reply, share: None };
+                self.custody.keep(submit, self.now.at);
             }
+        }
+    }
+
+    /// Takes a proposal back from a leaderless engine. The first sequence has it validated again.
+    pub(super) fn take_back(&mut self, entry: Entry) {
+        let config = entry.is_config();
+        for envelope in entry.envelopes {
+            let submit = Submit { envelope, config, sequence: 0, reply: None, share: None };
+            self.custody.keep(submit, self.now.at);
         }
     }
 
@@ -249,10 +270,13 @@ impl Core {
             Ok(()) => {
                 self.proposed_hash = header_hash;
                 let index = running.engine.status().last_index;
-                if self.pool.is_none() {
-                    self.custody.proposed(index, envelopes, config, sequence);
+                // A leaderless engine keeps its proposals itself, and refuses more behind a config.
+                if !self.is_leaderless() {
+                    if self.pool.is_none() {
+                        self.custody.proposed(index, envelopes, config, sequence);
+                    }
+                    self.config_in_flight |= config;
                 }
-                self.config_in_flight |= config;
                 self.reply(proposal.reply(), (Status::Success, String::new()));
                 Ok(true)
             }

@@ -232,8 +232,8 @@ impl Core {
         self.now = now;
         self.watch_leader()?;
         self.expel();
-        if self.pool.is_some() {
-            // The engine may lead another term by now, for which the batches are formed again.
+        if self.pool.is_some() || self.is_leaderless() {
+            // The engine may have another term or config by now, for which batches are formed again.
             self.act_for_engine()?;
         }
         self.release();
@@ -303,7 +303,11 @@ impl Core {
         self.engine.as_ref().is_none_or(|running| {
             let status = running.engine.status();
             let alone = status.consenters.len() == 1;
-            if alone { status.in_flight == 0 } else { status.role != Role::Leader }
+            if alone || self.is_leaderless() {
+                status.in_flight == 0
+            } else {
+                status.role != Role::Leader
+            }
         })
     }
 
@@ -365,6 +369,10 @@ impl Core {
     pub(super) fn election_timeout(&self) -> u64 {
         let properties = self.engine.as_ref().map(|running| running.engine.properties());
         properties.map_or(0, |properties| properties.election_timeout_ms)
+    }
+
+    pub(super) fn is_leaderless(&self) -> bool {
+        self.engine.as_ref().is_some_and(|running| running.engine.properties().leaderless)
     }
 
     pub(super) fn node(&self) -> Option<NodeId> {

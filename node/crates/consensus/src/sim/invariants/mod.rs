@@ -6,6 +6,7 @@ pub mod durability;
 pub mod kept_promises;
 pub mod liveness;
 pub mod no_refusal;
+pub mod one_config;
 pub mod one_leader;
 pub mod one_vote;
 pub mod order;

@@ -164,6 +164,20 @@ pub enum Violation {
         /// The index of the last block that was decided before that term.
         decided: Index,
     },
+    /// I11.
+    #[error("node {node} delivered an entry as block {number} that another config admitted")]
+    Stale {
+        /// The node.
+        node: NodeId,
+        /// The block.
+        number: u64,
+    },
+    /// I11.
+    #[error("node {node} accepted an entry, and neither delivered nor returned it")]
+    Forgotten {
+        /// The node.
+        node: NodeId,
+    },
     /// A scripted step did not happen.
     #[error("expected {0}")]
     Expected(String),

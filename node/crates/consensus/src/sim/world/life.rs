@@ -127,6 +127,8 @@ impl World {
             node.life += 1;
             node.inbox.clear();
             node.queue.clear();
+            node.accepted.clear();
+            node.returned.clear();
             (node.syncing, node.paused) = (false, false);
             (node.timer, node.fetch, node.writing) = (None, None, None);
         }

@@ -3,6 +3,7 @@
 mod actions;
 mod control;
 mod life;
+mod proposals;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -15,9 +16,9 @@ use super::invariants::{Violation, no_refusal};
 use super::net::{Calendar, Cuts, Network};
 use super::record::Record;
 use super::witness::{Promise, Reader, Witness, no_promises};
-use super::{Make, config_envelope, identity};
+use super::{Make, identity};
 use crate::block::{Delivered, ProposedBlock};
-use crate::consenter_set::{Change, Consenter, ConsenterSet, ConsenterSetError};
+use crate::consenter_set::{Change, Consenter, ConsenterSet};
 use crate::engine::{Action, Engine, Event, Start};
 use crate::entry::Entry;
 use crate::error::EngineError;
@@ -103,6 +104,10 @@ struct Node {
     /// A block that the disk is writing. It counts as delivered once it is durable.
     writing: Option<Delivered>,
     start: Start,
+    /// The entries that a leaderless engine accepted and has not returned.
+    accepted: Vec<Entry>,
+    /// Those that it returned, until it accepts them again.
+    returned: VecDeque<Entry>,
 }
 
 impl Node {
@@ -121,6 +126,8 @@ impl Node {
             fetch: None,
             writing: None,
             start,
+            accepted: Vec::new(),
+            returned: VecDeque::new(),
         }
     }
 }
@@ -362,7 +369,7 @@ impl World {
                 let rightly = no_refusal::check(id, &error, |node| self.is_liar(node));
                 rightly.unwrap_or_else(|violation| self.fail(violation));
             }
-            if idle {
+            if idle && !self.propose_returned(id) {
                 return self.set_timer(id);
             }
         }
@@ -494,47 +501,5 @@ impl World {
         for value in values.iter().chain(&[now]) {
             self.trace = (self.trace ^ value).wrapping_mul(0x0100_0000_01b3).rotate_left(5);
         }
-    }
-
-    /// A new batch that differs from all others.
-    pub fn batch(&mut self) -> Entry {
-        self.proposals += 1;
-        let envelopes = (0..self.rng.range(1, 4)).map(|part| {
-            let padding = "x".repeat(self.rng.range(0, 200) as usize);
-            Bytes::from(format!("{}-{part}-{padding}", self.proposals))
-        });
-        Entry::normal(envelopes.collect())
-    }
-
-    /// A new config entry that leads to consenters with these identities.
-    ///
-    /// # Errors
-    /// If the rules do not allow that change.
-    pub fn config(&mut self, identities: &[Bytes]) -> Result<Entry, Violation> {
-        self.proposals += 1;
-        let envelope = config_envelope(self.proposals, identities);
-        let expected = |e: ConsenterSetError| Violation::Expected(e.to_string());
-        let now = self.consenters().ok_or(ConsenterSetError::Empty).map_err(expected)?;
-        let next = now.updated(identities).map_err(expected)?;
-        Ok(Entry::config(envelope, now.change_to(&next)))
-    }
-
-    /// Proposes an entry at a node.
-    ///
-    /// # Errors
-    /// The engine's refusal; `None` if the node does not run, or waits for its disk.
-    pub fn propose(&mut self, id: NodeId, entry: Entry) -> Result<(), Option<EngineError>> {
-        let now = self.now();
-        let node = self.nodes.get_mut(&id).filter(|node| !node.paused && !node.syncing);
-        // Duty 3 of the caller: apply deliveries before proposals.
-        let node = node.filter(|node| node.queue.is_empty());
-        let (clock, engine) =
-            node.and_then(|node| Some((node.clock, node.engine.as_mut()?))).ok_or(None)?;
-        let taken = engine.receive(clock.read(now), Event::Propose(entry.clone()));
-        if taken.is_ok() {
-            self.record.proposed(&entry, now);
-        }
-        self.work(id);
-        taken.map_err(Some)
     }
 }
