@@ -1,1 +1,5 @@
 //! Proof of work as an ordering engine.
+
+pub mod hash;
+pub mod header;
+pub mod target;
