@@ -35,7 +35,8 @@ pub use ca::{Bootstrap, Ca, CaSettings, IssuingPolicy};
 pub use error::{Problem, SettingsError};
 pub use load::{Settings, ignored_overrides, override_names};
 pub use orderer::{
-    Batching, Cluster, OrdererLimits, OrdererSettings, Participation, RaftOverrides, Replication,
+    Batching, Cluster, Kafka, KafkaSasl, KafkaTls, Mining, OrdererLimits, OrdererSettings,
+    Participation, RaftOverrides, Replication, SaslMechanism,
 };
 pub use peer::{
     Chaincode, DeliverClient, Discovery, Gateway, KnownPeer, LedgerOptions, PeerLimits,

@@ -33,6 +33,10 @@ pub struct OrdererSettings {
     pub batching: Batching,
     /// Overrides of Raft options that the channels' configurations set.
     pub raft: RaftOverrides,
+    /// Access to the brokers of channels that Kafka orders.
+    pub kafka: Kafka,
+    /// Mining in channels that proof of work orders.
+    pub mining: Mining,
     /// Store on disk.
     pub storage: Storage,
     /// Limits of every connection.
@@ -56,6 +60,8 @@ impl Default for OrdererSettings {
             cluster: Cluster::default(),
             batching: Batching::default(),
             raft: RaftOverrides::default(),
+            kafka: Kafka::default(),
+            mining: Mining::default(),
             storage: Storage::default(),
             limits: Limits::default(),
             orderer_limits: OrdererLimits::default(),
@@ -183,6 +189,71 @@ pub struct RaftOverrides {
     pub snapshot_interval_bytes: Option<u64>,
     /// Entries kept in the log behind a snapshot for followers that lag. Default 20000.
     pub catch_up_entries: Option<u64>,
+}
+
+/// Access to Kafka's brokers. Their addresses are in the channels' configurations.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Kafka {
+    /// TLS of connections to brokers.
+    pub tls: KafkaTls,
+    /// Authentication by name and password.
+    pub sasl: KafkaSasl,
+}
+
+/// TLS of connections to brokers.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct KafkaTls {
+    /// Whether brokers are reached by TLS. Default false.
+    pub enabled: bool,
+    /// PEM files with the CA certificates of the brokers' certificates. Required with TLS.
+    pub root_certificates: Vec<PathBuf>,
+    /// PEM file with the certificate for brokers that ask for one. Default: none.
+    pub certificate: PathBuf,
+    /// PEM file with the key of that certificate.
+    pub key: PathBuf,
+}
+
+/// Authentication at brokers by name and password.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct KafkaSasl {
+    /// `PLAIN`, `SCRAM-SHA-256` or `SCRAM-SHA-512`. Default: no authentication.
+    pub mechanism: Option<SaslMechanism>,
+    /// File with the user's name. Required with a mechanism.
+    pub username_file: PathBuf,
+    /// File with the password. Required with a mechanism.
+    pub password_file: PathBuf,
+}
+
+/// A mechanism of SASL.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum SaslMechanism {
+    /// The password itself is sent (RFC 4616).
+    #[serde(rename = "PLAIN")]
+    Plain,
+    /// A proof of the password is sent (RFC 7677).
+    #[serde(rename = "SCRAM-SHA-256")]
+    ScramSha256,
+    /// The same with SHA-512.
+    #[serde(rename = "SCRAM-SHA-512")]
+    ScramSha512,
+}
+
+/// Mining in channels that proof of work orders.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Mining {
+    /// Most hashes a second, for each channel. Without a limit, retargeting would raise the
+    /// difficulty until mining takes the whole machine. Default 2000.
+    pub hash_rate: u64,
+}
+
+impl Default for Mining {
+    fn default() -> Self {
+        Self { hash_rate: 2000 }
+    }
 }
 
 /// Limits of an orderer's own services.

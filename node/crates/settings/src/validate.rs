@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use crate::shared::{ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 use crate::{
-    CaSettings, OrdererSettings, PeerSettings, Problem, Settings, SettingsError, SignerSettings,
+    CaSettings, Kafka, OrdererSettings, PeerSettings, Problem, Settings, SettingsError,
+    SignerSettings,
 };
 
 impl Settings for OrdererSettings {
@@ -33,6 +34,10 @@ impl Settings for OrdererSettings {
         if raft.snapshot_interval_bytes == Some(0) {
             check.problem("raft.snapshotIntervalBytes", "must be greater than 0");
         }
+        check.kafka(&self.kafka);
+        if self.mining.hash_rate == 0 {
+            check.problem("mining.hashRate", "must be greater than 0");
+        }
         let limits = &self.orderer_limits;
         check.positive("ordererLimits.broadcastStreams", limits.broadcast_streams);
         check.positive("ordererLimits.broadcastInFlight", limits.broadcast_in_flight);
@@ -50,6 +55,9 @@ impl Settings for OrdererSettings {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
         resolve(base, self.participation.root_cas.iter_mut());
+        let Kafka { tls, sasl } = &mut self.kafka;
+        resolve(base, tls.root_certificates.iter_mut().chain([&mut tls.certificate, &mut tls.key]));
+        resolve(base, [&mut sasl.username_file, &mut sasl.password_file]);
     }
 }
 
@@ -291,6 +299,26 @@ impl Check {
         self.paths("tls.rootCas", &tls.root_cas);
         self.paths("tls.clientRootCas", &tls.client_root_cas);
         self.paths("tls.crls", &tls.crls);
+    }
+
+    /// Files that would be ignored are refused: who names them believes that they protect.
+    fn kafka(&mut self, Kafka { tls, sasl }: &Kafka) {
+        let named = |path: &PathBuf| !path.as_os_str().is_empty();
+        if tls.enabled {
+            self.filled("kafka.tls.rootCertificates", &tls.root_certificates);
+            self.paths("kafka.tls.rootCertificates", &tls.root_certificates);
+        } else if !tls.root_certificates.is_empty() || named(&tls.certificate) {
+            self.problem("kafka.tls.enabled", "must be true where certificates are named");
+        }
+        if named(&tls.certificate) != named(&tls.key) {
+            self.problem("kafka.tls.key", "must be set together with kafka.tls.certificate");
+        }
+        if sasl.mechanism.is_some() {
+            self.set("kafka.sasl.usernameFile", &sasl.username_file);
+            self.set("kafka.sasl.passwordFile", &sasl.password_file);
+        } else if named(&sasl.username_file) || named(&sasl.password_file) {
+            self.problem("kafka.sasl.mechanism", "must be set where credentials are named");
+        }
     }
 
     fn paths(&mut self, path: &str, values: &[PathBuf]) {
