@@ -14,7 +14,7 @@ use weft_protos::{
     common::{self, Config, ConfigGroup},
     etcdraft,
     ext::{DecodeError, decode},
-    msp, orderer, peer,
+    listed, msp, orderer, peer,
 };
 use weft_types::MspId;
 
@@ -62,12 +62,12 @@ pub enum EditError {
         source: DecodeError,
     },
     /// The edit is for another consensus type.
-    #[error("failed to edit the consenters: the channel is ordered by {found:?}, not {expected}")]
+    #[error("failed to edit the consenters: the channel is ordered by {found:?}, not {}", expected.join(" or "))]
     OtherConsensus {
         /// The channel's type.
         found: String,
-        /// The type that the edit requires.
-        expected: &'static str,
+        /// The types that the edit is for.
+        expected: &'static [&'static str],
     },
     /// A consenter is listed already.
     #[error("failed to add consenter {endpoint}: it is listed already")]
@@ -389,26 +389,28 @@ fn put_bft_consenters(
     put_policy(group, keys::BLOCK_VALIDATION, policy);
 }
 
-/// Adds a member to a Raft channel, at the end of the list.
+/// Adds a member at the end of the [list](Consensus::listed).
 ///
 /// # Errors
-/// Fails when the channel is not ordered by Raft or a member has this address already.
+/// Fails when the channel's type lists no consenters, or a member has this address already.
 pub fn add_consenter(config: &mut Config, consenter: &RaftConsenter) -> Result<(), EditError> {
-    edit_raft(config, |metadata| match place_of(metadata, &consenter.endpoint) {
-        Some(_) => Err(EditError::ConsenterExists { endpoint: consenter.endpoint.clone() }),
-        None => {
-            metadata.consenters.push(consenter.to_message());
-            Ok(())
+    edit_listed(config, &consensus::LISTED, |metadata| {
+        match place_of(metadata, &consenter.endpoint) {
+            Some(_) => Err(EditError::ConsenterExists { endpoint: consenter.endpoint.clone() }),
+            None => {
+                metadata.consenters.push(consenter.to_message());
+                Ok(())
+            }
         }
     })
 }
 
-/// Removes the member at an address from a Raft channel.
+/// Removes the member at an address from the list.
 ///
 /// # Errors
-/// Fails when the channel is not ordered by Raft or no member has this address.
+/// Fails when the channel's type lists no consenters, or no member has this address.
 pub fn remove_consenter(config: &mut Config, endpoint: &Endpoint) -> Result<(), EditError> {
-    edit_raft(config, |metadata| {
+    edit_listed(config, &consensus::LISTED, |metadata| {
         let place = find(metadata, endpoint)?;
         metadata.consenters.remove(place);
         Ok(())
@@ -419,13 +421,13 @@ pub fn remove_consenter(config: &mut Config, endpoint: &Endpoint) -> Result<(), 
 /// number stays in either case.
 ///
 /// # Errors
-/// Fails when the channel is not ordered by Raft or no member has this address.
+/// Fails when the channel's type lists no consenters, or no member has this address.
 pub fn replace_consenter(
     config: &mut Config,
     endpoint: &Endpoint,
     by: &RaftConsenter,
 ) -> Result<(), EditError> {
-    edit_raft(config, |metadata| {
+    edit_listed(config, &consensus::LISTED, |metadata| {
         let place = find(metadata, endpoint)?;
         if let Some(consenter) = metadata.consenters.get_mut(place) {
             *consenter = by.to_message();
@@ -439,33 +441,34 @@ pub fn replace_consenter(
 /// # Errors
 /// Fails when the channel is not ordered by Raft.
 pub fn set_raft_options(config: &mut Config, options: &RaftOptions) -> Result<(), EditError> {
-    edit_raft(config, |metadata| {
-        metadata.options = Some(options.to_message());
+    edit_listed(config, &[consensus::RAFT], |metadata| {
+        metadata.options = options.to_message().encode_to_vec().into();
         Ok(())
     })
 }
 
-fn place_of(metadata: &etcdraft::ConfigMetadata, at: &Endpoint) -> Option<usize> {
+fn place_of(metadata: &listed::Metadata, at: &Endpoint) -> Option<usize> {
     let is = |c: &etcdraft::Consenter| c.host == at.host && c.port == u32::from(at.port);
     metadata.consenters.iter().position(is)
 }
 
-fn find(metadata: &etcdraft::ConfigMetadata, at: &Endpoint) -> Result<usize, EditError> {
+fn find(metadata: &listed::Metadata, at: &Endpoint) -> Result<usize, EditError> {
     place_of(metadata, at).ok_or_else(|| EditError::NoConsenter { endpoint: at.clone() })
 }
 
-fn edit_raft(
+/// Edits the settings of a channel that has one of these types.
+fn edit_listed(
     config: &mut Config,
-    edit: impl FnOnce(&mut etcdraft::ConfigMetadata) -> Result<(), EditError>,
+    expected: &'static [&'static str],
+    edit: impl FnOnce(&mut listed::Metadata) -> Result<(), EditError>,
 ) -> Result<(), EditError> {
     let group = section(config, keys::ORDERER)?;
     let mut kind: orderer::ConsensusType = read_value(group, keys::ORDERER, keys::CONSENSUS_TYPE)?;
-    if kind.r#type != consensus::RAFT {
-        let (found, expected) = (kind.r#type, consensus::RAFT);
-        return Err(EditError::OtherConsensus { found, expected });
+    if !expected.contains(&kind.r#type.as_str()) {
+        return Err(EditError::OtherConsensus { found: kind.r#type, expected });
     }
     let path = || format!("/{}/{}/{}", keys::CHANNEL, keys::ORDERER, keys::CONSENSUS_TYPE);
-    let mut metadata = decode("etcdraft metadata", kind.metadata.clone())
+    let mut metadata = decode("consensus metadata", kind.metadata.clone())
         .map_err(|source| EditError::Decode { path: path(), source })?;
     edit(&mut metadata)?;
     kind.metadata = metadata.encode_to_vec().into();

@@ -14,7 +14,7 @@ use weft_protos::{
     common::{self, Config, ConfigGroup, ConfigPolicy, ConfigValue, policy::PolicyType},
     etcdraft,
     ext::decode,
-    msp, orderer, peer, smartbft, stake,
+    listed, msp, orderer, peer, smartbft, stake,
 };
 use weft_types::ChannelId;
 
@@ -207,7 +207,10 @@ fn read<M: Message + Default>(bytes: &Bytes) -> Option<M> {
 fn consensus_type(value: &orderer::ConsensusType) -> Option<Value> {
     let state = orderer::consensus_type::State::try_from(value.state).ok()?;
     let metadata = match value.r#type.as_str() {
-        consensus::RAFT => raft(&read(&value.metadata)?),
+        consensus::RAFT => with_consenters(&value.metadata, raft)?,
+        consensus::KAFKA => with_consenters(&value.metadata, kafka)?,
+        consensus::PAXOS => with_consenters(&value.metadata, paxos)?,
+        consensus::PROOF_OF_WORK => with_consenters(&value.metadata, work)?,
         consensus::BFT => bft(&read(&value.metadata)?),
         consensus::PROOF_OF_STAKE => by_stake(&read(&value.metadata)?),
         _ => json!({ "base64": STANDARD.encode(&value.metadata) }),
@@ -215,8 +218,8 @@ fn consensus_type(value: &orderer::ConsensusType) -> Option<Value> {
     Some(json!({ "type": value.r#type, "state": state.as_str_name(), "metadata": metadata }))
 }
 
-fn raft(value: &etcdraft::ConfigMetadata) -> Value {
-    let options = value.options.clone().unwrap_or_default();
+fn with_consenters<M: Message + Default>(bytes: &Bytes, view: fn(&M) -> Value) -> Option<Value> {
+    let value: listed::Metadata = read(bytes)?;
     let consenters = value.consenters.iter().map(|consenter| {
         json!({
             "host": consenter.host,
@@ -225,15 +228,43 @@ fn raft(value: &etcdraft::ConfigMetadata) -> Value {
             "serverTlsCert": certificate(&consenter.server_tls_cert),
         })
     });
+    let options = view(&read(&value.options)?);
+    Some(json!({ "consenters": consenters.collect::<Vec<_>>(), "options": options }))
+}
+
+fn raft(value: &etcdraft::Options) -> Value {
     json!({
-        "consenters": consenters.collect::<Vec<_>>(),
-        "options": {
-            "tickInterval": options.tick_interval,
-            "electionTick": options.election_tick,
-            "heartbeatTick": options.heartbeat_tick,
-            "maxInflightBlocks": options.max_inflight_blocks,
-            "snapshotIntervalSize": options.snapshot_interval_size,
-        },
+        "tickInterval": value.tick_interval,
+        "electionTick": value.election_tick,
+        "heartbeatTick": value.heartbeat_tick,
+        "maxInflightBlocks": value.max_inflight_blocks,
+        "snapshotIntervalSize": value.snapshot_interval_size,
+    })
+}
+
+fn kafka(value: &listed::KafkaOptions) -> Value {
+    json!({
+        "brokers": value.brokers,
+        "topic": value.topic,
+        "replicationFactor": value.replication_factor,
+    })
+}
+
+fn paxos(value: &listed::PaxosOptions) -> Value {
+    json!({
+        "heartbeatInterval": value.heartbeat_interval,
+        "electionTimeout": value.election_timeout,
+        "window": value.window,
+        "snapshotIntervalBytes": value.snapshot_interval_bytes,
+    })
+}
+
+fn work(value: &listed::WorkOptions) -> Value {
+    json!({
+        "blockInterval": value.block_interval,
+        "confirmations": value.confirmations,
+        "retargetInterval": value.retarget_interval,
+        "difficulty": value.difficulty,
     })
 }
 

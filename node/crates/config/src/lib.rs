@@ -43,7 +43,10 @@ mod value;
 pub use application::{AnchorPeer, ApplicationConfig, ApplicationOrg};
 pub use bundle::Bundle;
 pub use capabilities::{Capabilities, CapabilityError};
-pub use consensus::{BftConsenter, BftOptions, Consensus, RaftConfig, RaftConsenter, RaftOptions};
+pub use consensus::{
+    BftConsenter, BftOptions, Consensus, KafkaConfig, PaxosConfig, PaxosOptions, RaftConfig,
+    RaftConsenter, RaftOptions, WorkConfig, WorkOptions,
+};
 pub use endpoint::Endpoint;
 pub use error::ConfigError;
 pub use orderer::{BatchSize, ConsensusState, OrdererConfig, OrdererOrg};

@@ -81,6 +81,11 @@ mod wire {
             package!("orderer.evidence");
         }
 
+        /// Settings of Paxos, proof-of-work and Kafka channels (package `orderer.listed`).
+        pub mod listed {
+            package!("orderer.listed");
+        }
+
         /// Settings of BFT channels (package `orderer.smartbft`).
         pub mod smartbft {
             package!("orderer.smartbft");
@@ -118,7 +123,7 @@ mod wire {
     }
 }
 
-pub use wire::orderer::{evidence, smartbft, stake};
+pub use wire::orderer::{evidence, listed, smartbft, stake};
 pub use wire::protos as peer;
 pub use wire::{
     common, discovery, etcdraft, gateway, gossip, kvrwset, lifecycle, msp, orderer, queryresult,

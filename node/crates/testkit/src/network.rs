@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use weft_config::{
-    BatchSize, Bundle, Consensus, Endpoint, RaftConfig, RaftConsenter, RaftOptions,
+    BatchSize, Bundle, Consensus, Endpoint, KafkaConfig, PaxosConfig, PaxosOptions, RaftConfig,
+    RaftConsenter, RaftOptions, WorkConfig, WorkOptions,
     consensus::{BftConsenter, BftOptions, StakeConfig},
     genesis::{self, ApplicationProfile, ChannelProfile, OrdererProfile, OrgProfile},
 };
@@ -47,7 +48,7 @@ impl OrdererNode {
         }
     }
 
-    /// The orderer as a member of a Raft channel.
+    /// The orderer as a member of a channel that lists its consenters, as Raft does.
     #[must_use]
     pub fn consenter(&self) -> RaftConsenter {
         RaftConsenter {
@@ -121,10 +122,48 @@ impl Network {
     /// short elections and batches for tests. Change it as the test needs.
     #[must_use]
     pub fn profile(&self, channel: &str) -> ChannelProfile {
-        let consenters = self.orderers.iter().map(OrdererNode::consenter).collect();
+        let consenters = self.listed();
         let options =
             RaftOptions { tick_interval: Duration::from_millis(50), ..RaftOptions::default() };
         self.profile_with(channel, Consensus::Raft(RaftConfig { consenters, options }))
+    }
+
+    /// The profile of a Paxos channel, with the same short elections.
+    #[must_use]
+    pub fn paxos_profile(&self, channel: &str) -> ChannelProfile {
+        let options = PaxosOptions {
+            heartbeat_interval: Duration::from_millis(50),
+            election_timeout: Duration::from_millis(500),
+            ..PaxosOptions::default()
+        };
+        let config = PaxosConfig { consenters: self.listed(), options };
+        self.profile_with(channel, Consensus::Paxos(config))
+    }
+
+    /// The profile of a channel ordered by proof of work, with five blocks a second.
+    #[must_use]
+    pub fn work_profile(&self, channel: &str) -> ChannelProfile {
+        let options = WorkOptions {
+            block_interval: Duration::from_millis(200),
+            difficulty: 1024,
+            ..WorkOptions::default()
+        };
+        let config = WorkConfig { consenters: self.listed(), options };
+        self.profile_with(channel, Consensus::ProofOfWork(config))
+    }
+
+    /// The profile of a Kafka channel whose topic has the channel's name, and is kept by all of
+    /// these brokers.
+    #[must_use]
+    pub fn kafka_profile(&self, channel: &str, brokers: Vec<Endpoint>) -> ChannelProfile {
+        let replication_factor = u16::try_from(brokers.len()).expect("few brokers");
+        let (consenters, topic) = (self.listed(), channel.to_owned());
+        let config = KafkaConfig { consenters, brokers, topic, replication_factor };
+        self.profile_with(channel, Consensus::Kafka(config))
+    }
+
+    fn listed(&self) -> Vec<RaftConsenter> {
+        self.orderers.iter().map(OrdererNode::consenter).collect()
     }
 
     /// The profile of a channel ordered by one node without agreement.

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use weft_config::Bundle;
 use weft_config::block::bundle_from_block;
-use weft_config::{Bundle, Consensus};
 use weft_crypto::Certificate;
 use weft_model::NodeKind;
 use weft_model::pki::rollover::Phase;
@@ -135,11 +135,8 @@ fn pinned(bundle: &Bundle) -> impl Iterator<Item = Certificate> {
                 .iter()
                 .flat_map(|one| [&one.identity, &one.client_tls_cert, &one.server_tls_cert]),
         );
-        if let Consensus::Raft(raft) = &orderer.consensus {
-            all.extend(
-                raft.consenters.iter().flat_map(|one| [&one.client_tls_cert, &one.server_tls_cert]),
-            );
-        }
+        let listed = orderer.consensus.listed().into_iter().flatten();
+        all.extend(listed.flat_map(|one| [&one.client_tls_cert, &one.server_tls_cert]));
     }
     all.into_iter().filter_map(|pem| Certificate::from_pem(&String::from_utf8_lossy(pem)).ok())
 }

@@ -1,20 +1,21 @@
 //! Validation of the fields that several consensus types have, and its errors.
 
-use std::{collections::HashMap, time::Duration};
+use std::{collections::HashMap, ops::RangeInclusive, time::Duration};
 
 use bytes::Bytes;
 use weft_base::duration::{self, DurationError};
 use weft_crypto::{Certificate, CertificateError};
 use weft_protos::ext::DecodeError;
 
-use crate::endpoint::Endpoint;
+use crate::endpoint::{Endpoint, EndpointError};
 
 /// Invalid consensus settings.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ConsensusError {
     /// An unknown consensus type.
     #[error(
-        "failed to read consensus type {name:?}: etcdraft, BFT, ProofOfStake and solo are known"
+        "failed to read consensus type {name:?}: etcdraft, BFT, ProofOfStake, Kafka, Paxos, \
+         ProofOfWork and solo are known"
     )]
     UnknownType {
         /// The type.
@@ -33,6 +34,30 @@ pub enum ConsensusError {
     Zero {
         /// The setting, as the wire protocol names it.
         field: &'static str,
+    },
+    /// A setting is outside its range.
+    #[error("failed to accept the consensus settings: {field} must be from {least} to {most}")]
+    Range {
+        /// The setting, as the wire protocol names it.
+        field: &'static str,
+        /// Its lowest value.
+        least: u32,
+        /// Its highest value.
+        most: u32,
+    },
+    /// A Kafka broker's address is invalid.
+    #[error("failed to accept the address of a Kafka broker")]
+    Broker {
+        /// The cause.
+        source: EndpointError,
+    },
+    /// Kafka would refuse the name of the topic.
+    #[error(
+        "failed to accept topic {name:?}: it must be 1 to 249 letters, digits, '.', '_' or '-'"
+    )]
+    Topic {
+        /// The name.
+        name: String,
     },
     /// A duration cannot be read.
     #[error("failed to read the consensus setting {field}")]
@@ -160,6 +185,19 @@ pub(super) fn above_zero(field: &'static str, value: u64) -> Result<(), Consensu
     match value {
         0 => Err(ConsensusError::Zero { field }),
         _ => Ok(()),
+    }
+}
+
+pub(super) fn within(
+    field: &'static str,
+    value: u32,
+    range: RangeInclusive<u32>,
+) -> Result<u32, ConsensusError> {
+    let (least, most) = (*range.start(), *range.end());
+    if range.contains(&value) {
+        Ok(value)
+    } else {
+        Err(ConsensusError::Range { field, least, most })
     }
 }
 

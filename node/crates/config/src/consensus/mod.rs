@@ -2,16 +2,23 @@
 
 mod bft;
 mod fields;
+mod kafka;
+mod paxos;
 mod raft;
 mod stake;
+mod work;
 
 use bytes::Bytes;
-use weft_protos::{common, ext::decode};
+use prost::Message;
+use weft_protos::{common, ext::decode, listed};
 
 pub use bft::{BftConsenter, BftOptions, bft_block_validation, bft_quorum};
 pub use fields::ConsensusError;
+pub use kafka::KafkaConfig;
+pub use paxos::{PaxosConfig, PaxosOptions};
 pub use raft::{DEFAULT_SNAPSHOT_INTERVAL, RaftConfig, RaftConsenter, RaftOptions};
 pub use stake::{StakeConfig, stake_block_validation, stake_quorum};
+pub use work::{WorkConfig, WorkOptions};
 
 /// Type of a channel ordered by one node, for development; no fault is tolerated.
 pub const SOLO: &str = "solo";
@@ -22,6 +29,14 @@ pub const BFT: &str = "BFT";
 /// Type of a channel ordered by the BFT protocol with votes weighted by stake; not a type of
 /// Fabric.
 pub const PROOF_OF_STAKE: &str = "ProofOfStake";
+/// Type of a channel ordered by a Kafka topic; not Fabric's former type `kafka`.
+pub const KAFKA: &str = "Kafka";
+/// Type of a channel ordered by Multi-Paxos, for learning and comparing; not a type of Fabric.
+pub const PAXOS: &str = "Paxos";
+/// Type of a channel ordered by proof of work, for learning and comparing; not a type of Fabric.
+pub const PROOF_OF_WORK: &str = "ProofOfWork";
+/// The types whose settings [list](Consensus::listed) their consenters.
+pub(crate) const LISTED: [&str; 4] = [RAFT, KAFKA, PAXOS, PROOF_OF_WORK];
 
 /// The consensus type of a channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +49,12 @@ pub enum Consensus {
     Bft(BftOptions),
     /// The BFT protocol with votes weighted by stake. Its consenters are there, too.
     ProofOfStake(StakeConfig),
+    /// A Kafka topic, from which every consenter forms the same blocks.
+    Kafka(KafkaConfig),
+    /// Multi-Paxos.
+    Paxos(PaxosConfig),
+    /// Proof of work.
+    ProofOfWork(WorkConfig),
 }
 
 impl Consensus {
@@ -45,23 +66,42 @@ impl Consensus {
     pub fn read(name: &str, metadata: &Bytes, batch: (u32, u32)) -> Result<Self, ConsensusError> {
         match name {
             SOLO => Ok(Self::Solo),
-            RAFT => {
-                let metadata = decode("etcdraft metadata", metadata.clone())
-                    .map_err(|source| ConsensusError::Decode { name: RAFT, source })?;
-                RaftConfig::read(&metadata).map(Self::Raft)
+            RAFT => RaftConfig::read(&message(RAFT, metadata)?).map(Self::Raft),
+            BFT => BftOptions::read(&message(BFT, metadata)?, batch).map(Self::Bft),
+            PROOF_OF_STAKE => StakeConfig::read(&message(PROOF_OF_STAKE, metadata)?, batch)
+                .map(Self::ProofOfStake),
+            KAFKA => {
+                let (consenters, options) = read_listed(KAFKA, metadata)?;
+                KafkaConfig::read(consenters, options).map(Self::Kafka)
             }
-            BFT => {
-                let options = decode("BFT options", metadata.clone())
-                    .map_err(|source| ConsensusError::Decode { name: BFT, source })?;
-                BftOptions::read(&options, batch).map(Self::Bft)
+            PAXOS => {
+                let (consenters, options) = read_listed(PAXOS, metadata)?;
+                Ok(Self::Paxos(PaxosConfig { consenters, options: PaxosOptions::read(&options)? }))
             }
-            PROOF_OF_STAKE => {
-                let metadata = decode("stake metadata", metadata.clone())
-                    .map_err(|source| ConsensusError::Decode { name: PROOF_OF_STAKE, source })?;
-                StakeConfig::read(&metadata, batch).map(Self::ProofOfStake)
+            PROOF_OF_WORK => {
+                let (consenters, options) = read_listed(PROOF_OF_WORK, metadata)?;
+                let options = WorkOptions::read(&options)?;
+                Ok(Self::ProofOfWork(WorkConfig { consenters, options }))
             }
             _ => Err(ConsensusError::UnknownType { name: name.chars().take(64).collect() }),
         }
+    }
+
+    /// The settings as the configuration has them; [`Self::read`] reads them.
+    #[must_use]
+    pub fn metadata(&self) -> Bytes {
+        let encoded = match self {
+            Self::Solo => Vec::new(),
+            Self::Raft(config) => config.to_metadata().encode_to_vec(),
+            Self::Bft(options) => options.to_message().encode_to_vec(),
+            Self::ProofOfStake(config) => config.to_message().encode_to_vec(),
+            Self::Kafka(config) => write_listed(&config.consenters, &config.to_message()),
+            Self::Paxos(config) => write_listed(&config.consenters, &config.options.to_message()),
+            Self::ProofOfWork(config) => {
+                write_listed(&config.consenters, &config.options.to_message())
+            }
+        };
+        encoded.into()
     }
 
     /// The name in the configuration.
@@ -72,6 +112,22 @@ impl Consensus {
             Self::Raft(_) => RAFT,
             Self::Bft(_) => BFT,
             Self::ProofOfStake(_) => PROOF_OF_STAKE,
+            Self::Kafka(_) => KAFKA,
+            Self::Paxos(_) => PAXOS,
+            Self::ProofOfWork(_) => PROOF_OF_WORK,
+        }
+    }
+
+    /// The consenters of a type whose settings list them by address and TLS certificates. Their ids
+    /// are in the blocks' metadata, and each signs its own copy of a block.
+    #[must_use]
+    pub fn listed(&self) -> Option<&[RaftConsenter]> {
+        match self {
+            Self::Raft(RaftConfig { consenters, .. })
+            | Self::Kafka(KafkaConfig { consenters, .. })
+            | Self::Paxos(PaxosConfig { consenters, .. })
+            | Self::ProofOfWork(WorkConfig { consenters, .. }) => Some(consenters),
+            Self::Solo | Self::Bft(_) | Self::ProofOfStake(_) => None,
         }
     }
 
@@ -81,7 +137,7 @@ impl Consensus {
         match self {
             Self::Bft(options) => Some(options),
             Self::ProofOfStake(config) => Some(&config.options),
-            Self::Solo | Self::Raft(_) => None,
+            _ => None,
         }
     }
 
@@ -90,7 +146,7 @@ impl Consensus {
     pub fn stake(&self) -> Option<&StakeConfig> {
         match self {
             Self::ProofOfStake(config) => Some(config),
-            Self::Solo | Self::Raft(_) | Self::Bft(_) => None,
+            _ => None,
         }
     }
 
@@ -98,9 +154,9 @@ impl Consensus {
     #[must_use]
     pub fn block_validation(&self, consenters: &[BftConsenter]) -> Option<common::Policy> {
         match self {
-            Self::Solo | Self::Raft(_) => None,
             Self::Bft(_) => Some(bft_block_validation(consenters)),
             Self::ProofOfStake(config) => Some(stake_block_validation(config, consenters)),
+            _ => None,
         }
     }
 
@@ -112,4 +168,22 @@ impl Consensus {
             _ => None,
         }
     }
+}
+
+fn message<M: Message + Default>(name: &'static str, bytes: &Bytes) -> Result<M, ConsensusError> {
+    decode("consensus metadata", bytes.clone())
+        .map_err(|source| ConsensusError::Decode { name, source })
+}
+
+fn read_listed<M: Message + Default>(
+    name: &'static str,
+    metadata: &Bytes,
+) -> Result<(Vec<RaftConsenter>, M), ConsensusError> {
+    let listed::Metadata { consenters, options } = message(name, metadata)?;
+    Ok((RaftConsenter::read_all(&consenters)?, message(name, &options)?))
+}
+
+fn write_listed(consenters: &[RaftConsenter], options: &impl Message) -> Vec<u8> {
+    let consenters = consenters.iter().map(RaftConsenter::to_message).collect();
+    listed::Metadata { consenters, options: options.encode_to_vec().into() }.encode_to_vec()
 }

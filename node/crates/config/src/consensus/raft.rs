@@ -24,7 +24,8 @@ pub struct RaftConfig {
     pub options: RaftOptions,
 }
 
-/// A consenter of a Raft channel, identified by its client TLS certificate.
+/// A consenter of a Raft channel, identified by its client TLS certificate. Other types
+/// [list](super::Consensus::listed) theirs in the same way.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftConsenter {
     /// Its address for the other consenters.
@@ -60,15 +61,7 @@ impl RaftConfig {
     pub fn read(metadata: &etcdraft::ConfigMetadata) -> Result<Self, ConsensusError> {
         let options = metadata.options.as_ref().ok_or(ConsensusError::Zero { field: "Options" })?;
         let options = RaftOptions::read(options)?;
-        if metadata.consenters.is_empty() {
-            return Err(ConsensusError::NoConsenters);
-        }
-        let consenters: Vec<_> =
-            metadata.consenters.iter().map(RaftConsenter::read).collect::<Result<_, _>>()?;
-        no_shared_certificate(
-            consenters.iter().map(|c| (&c.endpoint, [&c.client_tls_cert, &c.server_tls_cert])),
-        )?;
-        Ok(Self { consenters, options })
+        Ok(Self { consenters: RaftConsenter::read_all(&metadata.consenters)?, options })
     }
 
     /// The settings as a message.
@@ -82,6 +75,18 @@ impl RaftConfig {
 }
 
 impl RaftConsenter {
+    /// Reads the consenters of a channel: at least one, and each with certificates of its own.
+    pub(super) fn read_all(listed: &[etcdraft::Consenter]) -> Result<Vec<Self>, ConsensusError> {
+        if listed.is_empty() {
+            return Err(ConsensusError::NoConsenters);
+        }
+        let consenters: Vec<_> = listed.iter().map(Self::read).collect::<Result<_, _>>()?;
+        no_shared_certificate(
+            consenters.iter().map(|c| (&c.endpoint, [&c.client_tls_cert, &c.server_tls_cert])),
+        )?;
+        Ok(consenters)
+    }
+
     /// Reads a consenter.
     ///
     /// # Errors

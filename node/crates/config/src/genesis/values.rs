@@ -92,15 +92,9 @@ pub(crate) fn consensus_type(
     consensus: &Consensus,
     state: ConsensusState,
 ) -> orderer::ConsensusType {
-    let metadata = match consensus {
-        Consensus::Solo => Vec::new(),
-        Consensus::Raft(config) => config.to_metadata().encode_to_vec(),
-        Consensus::Bft(options) => options.to_message().encode_to_vec(),
-        Consensus::ProofOfStake(config) => config.to_message().encode_to_vec(),
-    };
     orderer::ConsensusType {
         r#type: consensus.name().to_owned(),
-        metadata: metadata.into(),
+        metadata: consensus.metadata(),
         state: state.to_number(),
     }
 }

@@ -67,6 +67,14 @@ pub enum TransitionError {
         /// The new type.
         to: &'static str,
     },
+    /// A setting changes that a channel keeps for ever.
+    #[error("failed to follow: the {field} of a {kind} channel cannot change")]
+    Fixed {
+        /// The consensus type.
+        kind: &'static str,
+        /// The setting.
+        field: &'static str,
+    },
     /// The consenters change together with the weights of their votes.
     #[error(
         "failed to follow: consensus type {from} may become {to} only with the same consenters"

@@ -19,7 +19,7 @@ use self::tls::{TlsCas, orphaned};
 use crate::{
     bundle::Bundle,
     capabilities,
-    consensus::{BftConsenter, Consensus, RaftConfig, RaftConsenter, StakeConfig},
+    consensus::{BftConsenter, Consensus, RaftConsenter, StakeConfig},
     element::{self, ElementKind, ElementPath},
     keys,
     orderer::{ConsensusState, OrdererConfig},
@@ -113,8 +113,11 @@ pub fn check_consensus(
         check_type_change(before, after)?;
     }
     check_bft(next, after)?;
+    check_fixed(&before.consensus, &after.consensus)?;
+    if let Some((old, new)) = before.consensus.listed().zip(after.consensus.listed()) {
+        return check_listed(before, after, old, new, now);
+    }
     match (&before.consensus, &after.consensus) {
-        (Consensus::Raft(old), Consensus::Raft(new)) => check_raft(before, after, old, new, now),
         (Consensus::Bft(_), Consensus::Bft(_)) => {
             same_view_changes(before, after)?;
             one_changes(before, after)
@@ -169,6 +172,11 @@ fn check_type_change(before: &OrdererConfig, after: &OrdererConfig) -> Result<()
         same_view_changes(before, after)?;
         let same = before.consenters == after.consenters;
         return if same { Ok(()) } else { Err(TransitionError::TypeWithConsenters { from, to }) };
+    }
+    // Maintenance would not help, so it is not asked for.
+    let never = |kind: &Consensus| kind.listed().is_some() && kind.raft().is_none();
+    if never(&before.consensus) || never(&after.consensus) {
+        return Err(TransitionError::TypeChange { from, to });
     }
     let states = [before.state, after.state];
     if states.contains(&ConsensusState::Normal) {
@@ -238,17 +246,41 @@ fn check_stakes(old: &StakeConfig, new: &StakeConfig) -> Result<(), TransitionEr
     }
 }
 
-fn check_raft(
+/// The settings by which the entries that are in a log already were chosen or are found.
+fn check_fixed(old: &Consensus, new: &Consensus) -> Result<(), TransitionError> {
+    let field = match (old, new) {
+        (Consensus::Kafka(old), Consensus::Kafka(new)) if old.topic != new.topic => "topic",
+        (Consensus::Kafka(old), Consensus::Kafka(new))
+            if old.replication_factor != new.replication_factor =>
+        {
+            "replication factor"
+        }
+        (Consensus::Paxos(old), Consensus::Paxos(new))
+            if old.options.window != new.options.window =>
+        {
+            "window"
+        }
+        (Consensus::ProofOfWork(old), Consensus::ProofOfWork(new))
+            if old.options != new.options =>
+        {
+            "options"
+        }
+        _ => return Ok(()),
+    };
+    Err(TransitionError::Fixed { kind: new.name(), field })
+}
+
+fn check_listed(
     before: &OrdererConfig,
     after: &OrdererConfig,
-    old: &RaftConfig,
-    new: &RaftConfig,
+    old: &[RaftConsenter],
+    new: &[RaftConsenter],
     now: Timestamp,
 ) -> Result<(), TransitionError> {
     let key = |consenter: &RaftConsenter| consenter.client_tls_cert.clone();
-    let predecessors = predecessors(&old.consenters, &new.consenters, key)?;
+    let predecessors = predecessors(old, new, key)?;
     let (trusted_before, trusted_after) = (TlsCas::of(before), TlsCas::of(after));
-    for (consenter, previous) in new.consenters.iter().zip(predecessors) {
+    for (consenter, previous) in new.iter().zip(predecessors) {
         let certificates = [
             ("client", &consenter.client_tls_cert, previous.map(|old| &old.client_tls_cert)),
             ("server", &consenter.server_tls_cert, previous.map(|old| &old.server_tls_cert)),

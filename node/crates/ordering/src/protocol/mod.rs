@@ -8,11 +8,14 @@
 //! | `raft` | `etcdraft` |
 //! | `solo` | `solo` |
 //! | `bft` | `BFT`, `ProofOfStake` |
+//!
+//! `listed` has what the types share that list their consenters as Raft does.
 
 mod bft;
 mod contract;
 #[cfg(any(test, feature = "liar"))]
 pub(crate) mod liar;
+mod listed;
 mod raft;
 mod solo;
 

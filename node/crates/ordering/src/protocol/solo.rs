@@ -9,7 +9,7 @@ use weft_consensus::{Applied, Engine, ProposedBlock, Spec};
 use weft_settings::OrdererSettings;
 
 use super::contract::{Consenter, NodeIdentity, Protocol, ProtocolError};
-use super::raft;
+use super::listed;
 
 /// The consensus type `solo`.
 pub(super) struct Solo;
@@ -28,7 +28,7 @@ impl Protocol for Solo {
     }
 
     fn encode_metadata(&self, block: &ProposedBlock) -> Bytes {
-        raft::encode_metadata(block)
+        listed::encode_metadata(block)
     }
 
     fn decode_metadata(
@@ -37,7 +37,7 @@ impl Protocol for Solo {
         config: &OrdererConfig,
         height: u64,
     ) -> Result<Applied, ProtocolError> {
-        raft::decode_metadata(metadata, &self.consenters(config), height)
+        listed::decode_metadata(metadata, &self.consenters(config), height)
     }
 
     fn restore(

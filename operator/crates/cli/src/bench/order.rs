@@ -172,7 +172,10 @@ fn elsewhere(here: Ordering, file: &Path) -> Result<Ordering, CommandError> {
         channel: bundle.channel_id().clone(),
         consensus: match config.consensus {
             Consensus::Solo => ConsensusType::Solo,
-            Consensus::Raft(_) => ConsensusType::Raft,
+            Consensus::Raft(_)
+            | Consensus::Kafka(_)
+            | Consensus::Paxos(_)
+            | Consensus::ProofOfWork(_) => ConsensusType::Raft,
             Consensus::Bft(_) => ConsensusType::Bft,
             Consensus::ProofOfStake(_) => ConsensusType::ProofOfStake,
         },

@@ -62,11 +62,10 @@ fn wanted_stake(listed: &BftConsenter, desired: &DesiredChannel) -> Option<u64> 
 /// config does not name its orderer.
 pub fn consenters(bundle: &Bundle) -> Vec<Endpoint> {
     let Some(orderer) = bundle.orderer() else { return Vec::new() };
-    match &orderer.consensus {
-        Configured::Solo => Vec::new(),
-        Configured::Raft(raft) => raft.consenters.iter().map(|one| one.endpoint.clone()).collect(),
-        Configured::Bft(_) | Configured::ProofOfStake(_) => {
-            orderer.consenters.iter().map(|one| one.endpoint.clone()).collect()
+    match orderer.consensus.listed() {
+        Some(listed) => listed.iter().map(|one| one.endpoint.clone()).collect(),
+        None => {
+            bft_consenters(bundle).into_iter().flatten().map(|one| one.endpoint.clone()).collect()
         }
     }
 }
@@ -86,13 +85,11 @@ pub(super) fn is_current(
     desired: &DesiredChannel,
     orderer: &DesiredOrderer,
 ) -> bool {
-    bundle.orderer().is_none_or(|config| match &config.consensus {
-        Configured::Solo => true,
-        Configured::Raft(raft) => raft.consenters.contains(&raft_consenter(orderer)),
-        Configured::Bft(_) | Configured::ProofOfStake(_) => {
-            config.consenters.iter().any(|one| *one == bft_consenter(desired, orderer, one.id))
-        }
-    })
+    if let Some(listed) = bundle.orderer().and_then(|config| config.consensus.listed()) {
+        return listed.contains(&raft_consenter(orderer));
+    }
+    let is = |one: &BftConsenter| *one == bft_consenter(desired, orderer, one.id);
+    bft_consenters(bundle).is_none_or(|all| all.iter().any(is))
 }
 
 /// Whether the config has the wanted timing and stakes; `None` if its consensus type is another.
