@@ -28,7 +28,7 @@ pub use chaos::{Chaos, Failure, Report, explore};
 pub use invariants::Violation;
 pub use net::Network;
 pub use witness::{Promise, Reader, no_promises};
-pub use world::{Counts, Trap, World, WorldOptions, one_vote};
+pub use world::{Counts, Sent, Trap, World, WorldOptions, one_vote};
 
 use crate::consenter_set::ConsenterSet;
 use crate::engine::{Engine, Spec};

@@ -55,10 +55,13 @@ pub enum Lie {
     /// It shows each node another block as the next decided one, with signatures that are valid but
     /// not a quorum's for that block.
     ConflictingCheckpoints,
+    /// Toward these nodes (bit 1 for node 1, and so on) it proposes, adopts and signs another block.
+    /// All such liars choose the same one, so a third of the consenters can break agreement.
+    TwoFaces(u64),
 }
 
 impl Lie {
-    /// All of them.
+    /// Those of the random campaigns: all but [`Lie::TwoFaces`], which is for showing the limit.
     pub const ALL: [Self; 15] = [
         Self::Silence,
         Self::Slowness,
@@ -111,6 +114,8 @@ struct Liar {
     voted: BTreeSet<(Slot, String)>,
     /// Additional messages.
     extra: Vec<Message>,
+    /// The block of its second face.
+    other: Option<Arc<Proposal>>,
 }
 
 impl Liar {
@@ -118,8 +123,8 @@ impl Liar {
         let (rng, now) = (Rng::new(spec.seed), spec.now);
         let engine = restore(options, spec)?;
         let (sent, reports, extra) = (Vec::new(), Vec::new(), Vec::new());
-        let voted = BTreeSet::new();
-        Ok(Self { engine, twin: None, lies, rng, now, sent, replayed: now, reports, voted, extra })
+        let (voted, twin, other, replayed) = (BTreeSet::new(), None, None, now);
+        Ok(Self { engine, twin, lies, rng, now, sent, replayed, reports, voted, extra, other })
     }
 
     fn does(&self, lie: Lie) -> bool {
@@ -188,6 +193,9 @@ impl Liar {
         if leads && self.does(Lie::Silence) {
             return Vec::new();
         }
+        if self.lies.iter().any(|lie| matches!(lie, Lie::TwoFaces(nodes) if nodes >> to & 1 == 1)) {
+            return vec![self.other_face(message)];
+        }
         match message {
             Message::PrePrepare { slot, proposal } => self.propose(to, slot, proposal),
             Message::ViewData(report) if self.does(Lie::FalseReports) => {
@@ -238,6 +246,25 @@ impl Liar {
         let other = self.other_block(&proposal.metadata);
         self.vote(slot, &other);
         vec![Message::PrePrepare { slot, proposal: other }]
+    }
+
+    /// The same step for the other block.
+    fn other_face(&mut self, message: Message) -> Message {
+        // The round may be over by the time of its last message.
+        if let Some(honest) = self.engine.round.proposal() {
+            self.other = Some(self.other_block(&honest.metadata));
+        }
+        let Some(proposal) = self.other.clone() else { return message };
+        let digest = proposal.digest.clone();
+        match message {
+            Message::PrePrepare { slot, .. } => Message::PrePrepare { slot, proposal },
+            Message::Prepare { slot, .. } => Message::Prepare { slot, digest },
+            Message::Commit { slot, .. } => {
+                let signature = self.sign(Statement::Proposal(proposal));
+                Message::Commit { slot, digest, signature }
+            }
+            message => message,
+        }
     }
 
     /// The same block with a seed that the liar likes better.

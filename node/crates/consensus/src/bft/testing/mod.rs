@@ -21,6 +21,7 @@ use super::message::{Message, Metadata};
 use super::{BftEngine, Leaders, Options, ViewChanges};
 use crate::block::{ConsenterSignature, ProposedBlock};
 use crate::engine::{Engine, Spec, Statement};
+use crate::entry::LoggedBlock;
 use crate::sim::{Make, Promise, blocks, digest, random};
 use crate::units::NodeId;
 
@@ -89,6 +90,42 @@ pub fn seeds(blocks: &[ProposedBlock]) -> Result<Vec<ConsenterSignature>, u64> {
         if blocks::is_valid(&seed, &input) { Ok(seed) } else { Err(block.number) }
     });
     seeds.collect()
+}
+
+/// What a message says, as far as an account of a run needs it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Said {
+    /// PrePrepare: the block's digest, and its envelopes.
+    Proposes(String, Vec<Bytes>),
+    /// Prepare, for the block with this digest.
+    Adopts(String),
+    /// Commit, for the block with this digest.
+    Signs(String),
+    /// ViewChange: the sender wants this view.
+    Complains(u64),
+    /// NewView: the sender leads this view.
+    Begins(u64),
+    /// The sender's last block with its signatures, for a node that lacks it.
+    Shows(String),
+}
+
+/// Reads a message; `None` for heartbeats, reports and what cannot be read.
+#[must_use]
+pub fn said(from: NodeId, message: &Bytes) -> Option<Said> {
+    Some(match Message::decode(from, message.clone(), digest).ok()? {
+        Message::PrePrepare { proposal, .. } => {
+            let block = LoggedBlock::decode(proposal.payload.clone()).ok()?;
+            Said::Proposes(proposal.digest.clone(), block.envelopes)
+        }
+        Message::Prepare { digest, .. } => Said::Adopts(digest),
+        Message::Commit { digest, .. } => Said::Signs(digest),
+        Message::ViewChange { next_view } => Said::Complains(next_view),
+        Message::NewView(reports) => Said::Begins(reports.first()?.report.next_view),
+        Message::ViewData(signed) if !signed.is_signed() => {
+            Said::Shows(signed.report.last.proposal.digest.clone())
+        }
+        _ => return None,
+    })
 }
 
 /// The promise in a message of the BFT engine. A report binds its sender to the view that it names,

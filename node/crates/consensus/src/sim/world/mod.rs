@@ -151,11 +151,26 @@ pub struct Counts {
     pub trapped: u64,
 }
 
+/// A message that a node sent, whether or not it arrived.
+#[derive(Clone, Debug)]
+pub struct Sent {
+    /// When, in virtual milliseconds.
+    pub at: u64,
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// The engine's bytes.
+    pub message: Bytes,
+}
+
 /// A simulated cluster.
 pub struct World {
     make: Make,
     /// Its options; may be changed at any time.
     pub options: WorldOptions,
+    /// If it is there, every message is added to it.
+    pub transcript: Option<Vec<Sent>>,
     rng: Rng,
     calendar: Calendar<What>,
     nodes: BTreeMap<NodeId, Node>,
@@ -205,6 +220,7 @@ impl World {
         let mut world = Self {
             make,
             options,
+            transcript: None,
             rng: Rng::new(seed),
             calendar: Calendar::default(),
             nodes,
@@ -445,6 +461,9 @@ impl World {
     fn send(&mut self, from: NodeId, to: NodeId, message: Bytes) {
         let network = self.options.network;
         self.mix(&[from, to, message.len() as u64]);
+        if let Some(transcript) = &mut self.transcript {
+            transcript.push(Sent { at: self.calendar.now(), from, to, message: message.clone() });
+        }
         let promise = (self.options.promises)(from, to, &message);
         if let Some(promise) = promise.filter(|_| !self.is_liar(from)) {
             self.promised(from, promise);
