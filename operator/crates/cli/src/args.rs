@@ -13,6 +13,7 @@ use crate::channel::InspectArgs;
 use crate::genesis::GenesisArgs;
 use crate::identity::IdentityCommand;
 use crate::invoke::{CallArgs, InvokeArgs};
+use crate::lab::LabCommand;
 use crate::network::{DownArgs, UpArgs, ValidateArgs};
 use crate::offline::OfflineCommand;
 use crate::peer::{ChaincodeCommand, JoinArgs};
@@ -134,6 +135,9 @@ pub enum Command {
     /// Issue, list, revoke and export the identities of users.
     #[command(subcommand)]
     Identity(IdentityCommand),
+    /// Experiment with consensus: mining, forks, attacks, traitors. Needs no network.
+    #[command(subcommand)]
+    Lab(LabCommand),
     /// Print the log of a node or contract.
     Logs(LogsArgs),
     /// Show CPU, memory and transactions of a cluster's nodes, continuously.

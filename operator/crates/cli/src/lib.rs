@@ -20,6 +20,7 @@ pub mod cluster;
 pub mod genesis;
 pub mod identity;
 pub mod invoke;
+pub mod lab;
 mod local;
 mod logs;
 pub mod network;
@@ -91,6 +92,7 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
             Some(step) => offline::run(step, reach).await,
             None => block::transaction(args.show, output, reach).await,
         },
+        Command::Lab(command) => lab::run(command, output),
         Command::Genesis(args) => genesis::genesis(args),
         Command::Channel(ChannelCommand::Join(args)) => peer::join(args).await,
         Command::Channel(ChannelCommand::List) => peer::list(output).await,

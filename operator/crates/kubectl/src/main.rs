@@ -60,6 +60,7 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
             Some(step) => weft_cli::offline::run(step, reach).await,
             None => block::transaction(args.show, output, reach).await,
         },
+        Command::Lab(command) => weft_cli::lab::run(command, output),
         Command::Genesis(args) => weft_cli::genesis::genesis(args),
         Command::Channel(ChannelCommand::Join(_) | ChannelCommand::List) => {
             Err(elsewhere("this command", "a cluster has objects of the kind Channel"))
