@@ -398,7 +398,7 @@ fn decode_block(number: BlockNumber, bytes: Bytes) -> Result<Block, BlockStoreEr
     decode("block", bytes).map_err(|source| BlockStoreError::Decode { number, source })
 }
 
-fn decode_number(bytes: &[u8]) -> Result<BlockNumber, BlockStoreError> {
+pub(crate) fn decode_number(bytes: &[u8]) -> Result<BlockNumber, BlockStoreError> {
     let bytes = bytes.try_into().map_err(|_| corrupt("a block's number is not 8 bytes".into()))?;
     Ok(u64::from_be_bytes(bytes))
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message as _;
-use weft_crypto::Suite;
+use weft_crypto::{Digest, Suite};
 use weft_protos::common::{Block, BlockchainInfo, Envelope};
 use weft_protos::ext::{DecodeError, decode};
 use weft_protos::peer::ProcessedTransaction;
@@ -15,10 +15,11 @@ use weft_types::{BlockNumber, ChannelId, TxFilter};
 
 use crate::block_store::{BlockAppend, BlockStore, BlockStoreError, Tip};
 use crate::history::HistoryQuery;
-use crate::kv::column::{PRIVATE_DATA, SAVEPOINT, Savepoint, WritesKey};
+use crate::kv::column::{BlockTree, PRIVATE_DATA, SAVEPOINT, Savepoint, TREES, WritesKey};
 use crate::kv::{Batch, Durability, Kv, KvError};
 use crate::simulator::{QueryLimits, Simulator};
 use crate::state::{KvState, OverlayState};
+use crate::trees;
 use crate::updates::{HistoryWrite, UpdateBatch};
 
 /// A failure of a ledger.
@@ -122,15 +123,22 @@ pub struct Ledger {
     channel: ChannelId,
     kv: Arc<dyn Kv>,
     blocks: Arc<BlockStore>,
-    commit_hash: Mutex<Bytes>,
+    hashes: Mutex<Hashes>,
     limits: QueryLimits,
+}
+
+/// The ends of the two chains of hashes that the next block continues.
+struct Hashes {
+    commit: Bytes,
+    trees: Option<Digest>,
 }
 
 impl Ledger {
     /// Opens the ledger of `channel`; an empty store is a ledger of height 0.
     ///
     /// A block, its state and its indexes are one write, so there is nothing to recover; opening
-    /// only checks that they agree.
+    /// only checks that they agree. A store from before the index of trees gets it here, which reads
+    /// every block once.
     ///
     /// # Errors
     /// Fails when the store cannot be read, belongs to another channel, or is damaged.
@@ -141,8 +149,9 @@ impl Ledger {
             source => LedgerError::Store { step: "read the savepoint", source },
         })?;
         let savepoint = check_savepoint(&channel, &chain, stored)?;
-        let (blocks, commit_hash) = (Arc::new(chain), Mutex::new(savepoint.commit_hash));
-        Ok(Self { channel, kv, blocks, commit_hash, limits: QueryLimits::default() })
+        let trees = trees::complete(&chain).map_err(blocks("index the blocks' trees"))?;
+        let hashes = Mutex::new(Hashes { commit: savepoint.commit_hash, trees });
+        Ok(Self { channel, kv, blocks: Arc::new(chain), hashes, limits: QueryLimits::default() })
     }
 
     /// Sets the limits of simulations' queries.
@@ -229,6 +238,14 @@ impl Ledger {
         }))
     }
 
+    /// The Merkle tree of a committed block.
+    ///
+    /// # Errors
+    /// Fails when the store cannot be read.
+    pub fn tree(&self, block: BlockNumber) -> Result<Option<BlockTree>, KvError> {
+        TREES.get(&*self.kv, block)
+    }
+
     /// The private writes of a committed transaction in a collection, as the encoded
     /// `kvrwset.KVRWSet`; `None` if this peer does not hold them (any more). Purged keys are
     /// missing, so the hash may differ from the one in the block.
@@ -247,7 +264,7 @@ impl Ledger {
 
     /// The hash over all updates since the first block; empty up to the genesis block.
     pub fn commit_hash(&self) -> Bytes {
-        self.commit_hash.lock().clone()
+        self.hashes.lock().commit.clone()
     }
 
     /// Commits the next block: block, state, history and indexes in one write that is on disk
@@ -270,7 +287,7 @@ impl Ledger {
         input: CommitInput<'_>,
         durability: Durability,
     ) -> Result<Committed, LedgerError> {
-        let mut previous = self.commit_hash.lock();
+        let mut previous = self.hashes.lock();
         let CommitInput { mut block, codes, tx_ids, updates, history, extra } = input;
         let number = block::header(&block).map_err(LedgerError::Block)?.number;
         check_codes(number, &block, &codes)?;
@@ -278,9 +295,10 @@ impl Ledger {
         // The genesis block has no commit hash, and neither have blocks of a chain that began
         // without one (Fabric: core/ledger/kvledger/kv_ledger.go).
         let mut commit_hash = Bytes::new();
-        if number == 1 || !previous.is_empty() {
+        if number == 1 || !previous.commit.is_empty() {
             let updates = updates.commit_bytes();
-            commit_hash = block::commit_hash(self.suite(), &codes, &updates, &previous).into();
+            commit_hash =
+                block::commit_hash(self.suite(), &codes, &updates, &previous.commit).into();
             metadata::set_commit_hash(&mut block, &commit_hash);
         }
         debug_assert!(
@@ -288,6 +306,11 @@ impl Ledger {
             "a block has the history of its own transactions"
         );
         let mut batch = self.savepoint(number, &commit_hash);
+        // Before block 0 is stored, only that block knows the suite.
+        let suite = if number == 0 { block::suite_of(&block) } else { self.suite() };
+        let tree = trees::of_block(suite, &block, &codes, &commit_hash, previous.trees);
+        let hashes = Hashes { commit: commit_hash.clone(), trees: Some(tree.chain) };
+        batch.put(TREES, number, tree);
         updates.write_to(&mut batch);
         history.iter().for_each(|write| write.write_to(&mut batch));
         batch.extend(extra);
@@ -299,7 +322,7 @@ impl Ledger {
             .durability(durability);
         let tip = self.blocks.append(append).map_err(blocks("commit a block"))?;
         debug_assert_eq!(tip.height, number + 1, "chain and savepoint have one height");
-        previous.clone_from(&commit_hash);
+        *previous = hashes;
         Ok(Committed { block, encoded, tip, commit_hash })
     }
 

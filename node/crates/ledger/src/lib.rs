@@ -9,6 +9,7 @@
 //! - [`mvcc`]: decides which transactions of a block are valid, and computes their [`updates`];
 //! - [`private`]: private writes, missing private data and expiry;
 //! - [`history`]: the modifications of a key;
+//! - [`merkle`]: the tree over a block's transactions and their codes, for proofs;
 //! - [`ledger`]: a peer's ledger of one channel, all of the above in one store.
 //!
 //! Invariants:
@@ -29,11 +30,13 @@ mod cursor;
 pub mod history;
 pub mod kv;
 pub mod ledger;
+pub mod merkle;
 pub mod mvcc;
 pub mod private;
 pub mod rwset;
 pub mod simulator;
 pub mod state;
+mod trees;
 pub mod updates;
 mod version;
 

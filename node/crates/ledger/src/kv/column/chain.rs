@@ -1,9 +1,10 @@
-//! The chain's columns: its end, the positions of transactions, and the history of keys.
+//! The chain's columns: its end, the positions of transactions, their trees, and the history of keys.
 
 use std::borrow::Cow;
 
 use bytes::Bytes;
 use prost::Message as _;
+use weft_crypto::Digest;
 use weft_protos::ext::decode;
 use weft_types::{BlockNumber, TxFilter, ValidationCode};
 
@@ -98,6 +99,36 @@ impl Value for TransactionLocation {
         let (block, index) = take_place(&mut rest).map_err(|error| error.part)?;
         let code = TxFilter::from_bytes(rest).get(0).ok_or("validation code")?;
         Ok(Self { block, index, code })
+    }
+}
+
+/// A block's [Merkle tree](crate::merkle): chain, root, leaves; 32 bytes each. The inner nodes are
+/// computed when a path is asked for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BlockTree {
+    /// The hash over the roots and commit hashes of all blocks up to this one.
+    pub chain: Digest,
+    /// The root.
+    pub root: Digest,
+    /// The hash of each transaction with its validation code.
+    pub leaves: Vec<Digest>,
+}
+
+impl Value for BlockTree {
+    fn to_stored(&self) -> Bytes {
+        let mut bytes = Vec::with_capacity((2 + self.leaves.len()) * Digest::LEN);
+        for hash in [&self.chain, &self.root].into_iter().chain(&self.leaves) {
+            bytes.extend_from_slice(hash);
+        }
+        bytes.into()
+    }
+
+    fn from_stored(stored: Bytes) -> Result<Self, &'static str> {
+        let ([chain, root, leaves @ ..], []) = stored.as_chunks::<{ Digest::LEN }>() else {
+            return Err("length");
+        };
+        let leaves = leaves.iter().copied().map(Digest::from).collect();
+        Ok(Self { chain: (*chain).into(), root: (*root).into(), leaves })
     }
 }
 

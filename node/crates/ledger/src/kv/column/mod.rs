@@ -26,7 +26,7 @@ use weft_types::BlockNumber;
 
 use crate::Version;
 
-pub use chain::{HistoryKey, Savepoint, Tip, TransactionLocation};
+pub use chain::{BlockTree, HistoryKey, Savepoint, Tip, TransactionLocation};
 pub use parts::{KeyError, place_of};
 pub use private::{Ending, Expiry, WritesKey, ends_with};
 pub use state::{HashKey, PrivateKey, StateKey, VersionedValue};
@@ -154,6 +154,10 @@ pub const BLOCK_HASHES: Column<Digest, BlockNumber> = Column::new("block_hashes"
 /// Positions of transactions, by their ids.
 pub const TRANSACTIONS: Column<&str, TransactionLocation> = Column::new("transactions");
 
+/// The Merkle trees of a peer's blocks, by number. Stores from before this column get their trees when
+/// they are opened.
+pub const TREES: Column<BlockNumber, BlockTree> = Column::with_large_values("trees");
+
 /// Public state.
 pub const STATE: Column<StateKey<'_>, VersionedValue> = Column::new("state");
 
@@ -205,6 +209,7 @@ pub const PEER_COLUMNS: &[Column] = &[
     EXPIRY.raw(),
     HISTORY.raw(),
     TRANSIENT,
+    TREES.raw(),
 ];
 
 /// Every column of an orderer's chain.

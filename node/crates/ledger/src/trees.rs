@@ -1,0 +1,61 @@
+//! The index of the blocks' [Merkle trees](crate::merkle). It is a function of the stored blocks alone.
+
+use weft_crypto::{Digest, Suite};
+use weft_protos::common::Block;
+use weft_types::block::{self, metadata};
+use weft_types::{BlockNumber, TxFilter};
+
+use crate::block_store::{BlockStore, BlockStoreError, decode_number};
+use crate::kv::column::{BlockTree, TREES};
+use crate::kv::{Batch, Direction, Durability, KeyRange};
+use crate::merkle;
+
+/// The tree of a validated block; `previous` is the chain's value before it.
+pub(crate) fn of_block(
+    suite: Suite,
+    block: &Block,
+    codes: &TxFilter,
+    commit_hash: &[u8],
+    previous: Option<Digest>,
+) -> BlockTree {
+    let coded = codes.as_bytes().iter().zip(block::transactions(block));
+    let leaves = Vec::from_iter(coded.map(|(code, envelope)| merkle::leaf(suite, *code, envelope)));
+    let root = merkle::root(suite, &leaves);
+    BlockTree { chain: merkle::chain(suite, previous, &root, commit_hash), root, leaves }
+}
+
+/// Adds the trees of the blocks that a version without this index has committed, and returns the
+/// chain's newest value. What a crash loses of these writes is done again.
+pub(crate) fn complete(blocks: &BlockStore) -> Result<Option<Digest>, BlockStoreError> {
+    let failed = |step| move |source| BlockStoreError::Store { step, source };
+    let kv = blocks.kv();
+    let newest = TREES.scan(&**kv, &KeyRange::all(), Direction::Reverse, 1);
+    let (next, mut chain) = match newest.map_err(failed("read the newest tree"))?.pop() {
+        Some((key, tree)) => (decode_number(&key)?.saturating_add(1), Some(tree.chain)),
+        None => (0, None),
+    };
+    for number in next..blocks.height() {
+        let tree = of_stored(blocks, number, chain)?;
+        chain = Some(tree.chain);
+        let mut batch = Batch::new();
+        batch.put(TREES, number, tree);
+        kv.write(batch, Durability::Buffered).map_err(failed("write a tree"))?;
+    }
+    Ok(chain)
+}
+
+fn of_stored(
+    blocks: &BlockStore,
+    number: BlockNumber,
+    previous: Option<Digest>,
+) -> Result<BlockTree, BlockStoreError> {
+    let corrupt = |what| BlockStoreError::Corrupt { what: format!("block {number} {what}") };
+    let block = blocks.block(number)?.ok_or_else(|| corrupt("is missing"))?;
+    let codes = metadata::filter(&block).ok_or_else(|| corrupt("has no validation codes"))?;
+    // That of a genesis block is whatever its maker put there.
+    let commit_hash = match number {
+        0 => Default::default(),
+        _ => metadata::commit_hash(&block).map_err(|_| corrupt("has a malformed commit hash"))?,
+    };
+    Ok(of_block(blocks.suite(), &block, &codes, &commit_hash, previous))
+}
