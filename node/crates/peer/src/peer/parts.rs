@@ -310,7 +310,8 @@ impl Common<'_> {
             Arc::clone(channels),
             settings.chaincode.max_package_bytes,
         );
-        let system = SystemChaincodes::new(Arc::clone(channels), self.acl.clone(), installed)
+        let (acl, identity) = (self.acl.clone(), self.identity.clone());
+        let system = SystemChaincodes::new(Arc::clone(channels), acl, installed, identity)
             .with_message_limit(settings.limits.max_message_bytes);
         let endorser = Endorser::new(EndorserParts {
             channels: Arc::clone(channels),

@@ -1,7 +1,7 @@
 //! System chaincodes: functions of the peer itself, called with proposals like contracts.
 //!
 //! - `cscc` joins channels and returns their configuration;
-//! - `qscc` reads blocks and transactions;
+//! - `qscc` reads blocks and transactions, and signs proofs of them;
 //! - `_lifecycle` installs and defines chaincodes ([`weft_endorsing::lifecycle`] has its functions for channels);
 //! - `lscc` answers clients of the older lifecycle.
 //!
@@ -24,7 +24,7 @@ use weft_blocking::Blocking;
 use weft_committer::{Channel, Channels};
 use weft_config::Bundle;
 use weft_endorsing::syscc::{CSCC, LSCC, QSCC};
-use weft_msp::Authenticated;
+use weft_msp::{Authenticated, CurrentIdentity};
 use weft_protos::peer::Response;
 use weft_runtime::{BlockingState, LedgerState};
 use weft_types::Timestamp;
@@ -39,6 +39,7 @@ pub struct SystemChaincodes {
     channels: Arc<Channels>,
     acl: Acl,
     installed: Installed,
+    identity: CurrentIdentity,
     answer_bytes: usize,
 }
 
@@ -71,10 +72,15 @@ impl SystemCall<'_> {
 }
 
 impl SystemChaincodes {
-    /// The system chaincodes of a peer with these channels and packages.
+    /// The system chaincodes of a peer with these channels and packages, which signs as `identity`.
     #[must_use]
-    pub fn new(channels: Arc<Channels>, acl: Acl, installed: Installed) -> Self {
-        Self { channels, acl, installed, answer_bytes: ANSWER_BYTES }
+    pub fn new(
+        channels: Arc<Channels>,
+        acl: Acl,
+        installed: Installed,
+        identity: CurrentIdentity,
+    ) -> Self {
+        Self { channels, acl, installed, identity, answer_bytes: ANSWER_BYTES }
     }
 
     /// Limits answers according to the peer's largest message, bytes.

@@ -1,9 +1,12 @@
-//! `qscc`: queries of the ledger (Fabric: core/scc/qscc).
+//! `qscc`: queries of the ledger (Fabric: core/scc/qscc), and Weft's own [`weft_proof::FUNCTION`].
 
 use bytes::Bytes;
 use prost::Message;
 use weft_base::report;
 use weft_committer::Channel;
+use weft_endorsing::syscc::QSCC;
+use weft_msp::SigningIdentity;
+use weft_proof::Proof;
 use weft_protos::peer::Response;
 use weft_types::BlockNumber;
 
@@ -25,8 +28,17 @@ impl SystemChaincodes {
         let Some(Named { bundle, stored }) = self.named(&id) else {
             return error(format!("Invalid chain ID, {id}"));
         };
-        if let Err(denied) = self.check(call, Some(&bundle)) {
-            return error(format!("access denied for [{function}][{id}]: [{denied}]"));
+        // A proof shows a transaction, so it has that ACL; configs need no entry that Fabric lacks.
+        let is_proof = function == weft_proof::FUNCTION;
+        let guarded = if is_proof { "GetTransactionByID" } else { &*function };
+        if let Err(denied) = self.check_resource(call, &format!("{QSCC}/{guarded}"), Some(&bundle))
+        {
+            return error(format!("access denied for [{guarded}][{id}]: [{denied}]"));
+        }
+        let argument = call.args.get(2).cloned().unwrap_or_default();
+        if is_proof {
+            let peer = self.identity.current();
+            return self.answer(stored.run(|channel| proof(channel, &argument, &peer)).await);
         }
         let query: Query = match function.as_ref() {
             "GetChainInfo" => |channel, _| Ok(channel.ledger().info().encode_to_vec().into()),
@@ -36,7 +48,6 @@ impl SystemChaincodes {
             "GetTransactionByID" => transaction_by_id,
             _ => return error(format!("Requested function {function} not found.")),
         };
-        let argument = call.args.get(2).cloned().unwrap_or_default();
         self.answer(stored.run(|channel| query(channel, &argument)).await)
     }
 
@@ -88,6 +99,12 @@ fn transaction_by_id(channel: &Channel, argument: &[u8]) -> Result<Bytes, String
     let found = channel.ledger().transaction(&id).map_err(|e| failed(report(&e)))?;
     let found = found.ok_or_else(|| failed(format!("no such transaction ID [{id}] in index")))?;
     Ok(found.encode_to_vec().into())
+}
+
+fn proof(channel: &Channel, argument: &[u8], peer: &SigningIdentity) -> Result<Bytes, String> {
+    let id = String::from_utf8_lossy(argument);
+    let proof = Proof::issue(channel.ledger(), &id, peer).map_err(|e| report(&e))?;
+    serde_json::to_vec(&proof).map(Bytes::from).map_err(|e| report(&e))
 }
 
 /// The stored bytes of a block, which are its encoding.

@@ -35,6 +35,7 @@ fn reads(channel: &str) -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("qscc", vec![arg("GetBlockByHash"), id(), arg("0")]),
         ("qscc", vec![arg("GetBlockByTxID"), id(), arg("0")]),
         ("qscc", vec![arg("GetTransactionByID"), id(), arg("0")]),
+        ("qscc", vec![arg("GetTransactionProof"), id(), arg("0")]),
         ("cscc", vec![arg("GetConfigBlock"), id()]),
         ("cscc", vec![arg("GetChannelConfig"), id()]),
     ]
@@ -49,7 +50,8 @@ async fn reads_nothing_of(
     for (chaincode, args) in reads(channel) {
         let args: Vec<_> = args.iter().map(Vec::as_slice).collect();
         let reply = ask(peer, creator, proposed, (chaincode, &args)).await;
-        let function = String::from_utf8_lossy(args[0]);
+        // A proof has the ACL of the transaction.
+        let function = String::from_utf8_lossy(args[0]).replace("Proof", "ByID");
         assert_eq!((reply.status, reply.payload.len()), (500, 0), "{function}");
         let denied = format!("access denied for [{function}][{channel}]");
         assert!(reply.message.starts_with(&denied), "{function}: {}", reply.message);

@@ -102,6 +102,11 @@ async fn blocks_and_transactions_are_found() {
         block::transactions(&second)[0]
     );
 
+    let part = ask(&[b"GetTransactionProof", id, tx_id.as_bytes()]).await;
+    let part = weft_proof::Proof::from_json(&part.payload).unwrap();
+    part.check_part(&one.channel().bundle()).unwrap();
+    assert_eq!((part.block.number, &*part.statements[0].msp_id), (1, "Org1MSP"));
+
     let cases: [(&[&[u8]], &str); 9] = [
         (&[b"GetChainInfo"], "Incorrect number of arguments, 1"),
         (&[b"GetBlockByNumber", id], "missing 3rd argument for GetBlockByNumber"),

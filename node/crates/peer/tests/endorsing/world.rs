@@ -152,7 +152,12 @@ impl World {
             Arc::clone(&channels),
             1024 * 1024,
         );
-        let system = SystemChaincodes::new(Arc::clone(&channels), acl.clone(), installed);
+        let system = SystemChaincodes::new(
+            Arc::clone(&channels),
+            acl.clone(),
+            installed,
+            msp.identity().clone(),
+        );
         let parts = EndorserParts {
             channels: Arc::clone(&channels),
             acl,
