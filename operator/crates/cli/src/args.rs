@@ -18,6 +18,7 @@ use crate::network::{DownArgs, UpArgs, ValidateArgs};
 use crate::offline::OfflineCommand;
 use crate::peer::{ChaincodeCommand, JoinArgs};
 use crate::profile::ProfileArgs;
+use crate::proof::{ProofCommand, VerifyArgs};
 
 /// Runs permissioned ledger networks: on this machine from a manifest, and in a cluster.
 #[derive(Debug, Parser)]
@@ -117,6 +118,11 @@ pub enum Command {
     Block(BlockArgs),
     /// Show a transaction: the call, what it reads and writes, and what came of it. Or make one with a key that is kept offline.
     Tx(TxCommand),
+    /// Make a proof for somebody who has no ledger.
+    #[command(subcommand)]
+    Proof(ProofCommand),
+    /// Check a proof against a channel's genesis block, offline.
+    VerifyProof(VerifyArgs),
     /// Measure throughput and latency of the network on this machine.
     Bench(BenchArgs),
     /// Show a channel's config, sign a change of it, or have a peer join.

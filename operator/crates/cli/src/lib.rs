@@ -27,6 +27,7 @@ pub mod network;
 pub mod offline;
 mod peer;
 pub mod profile;
+pub mod proof;
 mod status;
 pub mod table;
 
@@ -93,6 +94,8 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
             None => block::transaction(args.show, output, reach).await,
         },
         Command::Lab(command) => lab::run(command, output),
+        Command::Proof(command) => proof::run(command, reach).await,
+        Command::VerifyProof(args) => proof::verify(args, output),
         Command::Genesis(args) => genesis::genesis(args),
         Command::Channel(ChannelCommand::Join(args)) => peer::join(args).await,
         Command::Channel(ChannelCommand::List) => peer::list(output).await,

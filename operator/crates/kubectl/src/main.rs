@@ -61,6 +61,8 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
             None => block::transaction(args.show, output, reach).await,
         },
         Command::Lab(command) => weft_cli::lab::run(command, output),
+        Command::Proof(command) => weft_cli::proof::run(command, reach).await,
+        Command::VerifyProof(args) => weft_cli::proof::verify(args, output),
         Command::Genesis(args) => weft_cli::genesis::genesis(args),
         Command::Channel(ChannelCommand::Join(_) | ChannelCommand::List) => {
             Err(elsewhere("this command", "a cluster has objects of the kind Channel"))

@@ -1,0 +1,62 @@
+//! `weft proof tx` and `weft verify-proof`: evidence that a transaction is in a ledger, for those who have
+//! none ([`weft_proof`]).
+
+mod gather;
+mod verify;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use weft_proof::Demand;
+
+pub use verify::{VerifyArgs, verify};
+
+use crate::answer::{CommandError, patiently, put, save};
+use crate::call::{Reached, Wanted};
+use crate::channel::AskArgs;
+
+/// What can be proved.
+#[derive(Debug, Subcommand)]
+pub enum ProofCommand {
+    /// Prove that a transaction is in the ledger, and whether it is valid.
+    Tx(TxArgs),
+}
+
+/// Arguments of `proof tx`.
+#[derive(Debug, Args)]
+pub struct TxArgs {
+    /// Id of a committed transaction.
+    #[arg(value_name = "ID")]
+    id: String,
+    /// Channel. When absent, the network's first one; in a cluster, the namespace's only one.
+    #[arg(long, value_name = "ID")]
+    channel: Option<String>,
+    /// Who asks.
+    #[command(flatten)]
+    ask: AskArgs,
+    /// Ask only the peers of these organizations, which must all answer. When absent, all members are
+    /// asked, and the answers must satisfy the channel's policy Application/Endorsement.
+    #[arg(long, value_name = "MSP_ID,…", value_delimiter = ',')]
+    from: Vec<String>,
+    /// Write the proof to this file instead of printing it.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+}
+
+/// Writes a proof. `reach` finds the peer through whose gateway the others are asked.
+///
+/// # Errors
+/// Those of `reach`; why peers do not answer; that they disagree, or are not enough.
+pub async fn run(
+    ProofCommand::Tx(args): ProofCommand,
+    reach: impl AsyncFnOnce(&Wanted) -> Result<Reached, CommandError>,
+) -> Result<(), CommandError> {
+    let reached = reach(&args.ask.about(args.channel)).await?;
+    let demand = Demand { organizations: args.from, ..Demand::default() };
+    let proof = patiently("asking the peers", gather::proof(&reached, &args.id, &demand)).await?;
+    let json = format!("{}\n", serde_json::to_string_pretty(&proof)?);
+    match &args.out {
+        Some(path) => save(path, json.as_bytes(), true),
+        None => put(&json),
+    }
+}
