@@ -66,6 +66,7 @@ use crate::block::{Applied, ConsenterSignature, Delivered, ProposedBlock};
 use crate::consenter_set::{ConsenterSet, ConsenterSetError};
 use crate::entry::Entry;
 use crate::error::EngineError;
+use crate::partition;
 use crate::proposal::{Decision, Proposal};
 use crate::units::{Index, Millis, NodeId};
 
@@ -95,6 +96,11 @@ pub trait Engine: Send {
 
     /// A snapshot of the engine's state for metrics, health and routing. Cheap.
     fn status(&self) -> Status;
+
+    /// Why this node orders nothing at present, for its operator, if the engine knows.
+    fn trouble(&self) -> Option<String> {
+        None
+    }
 
     /// Checks whether a config entry that leads to the consenters `next` may be proposed now. The
     /// orderer asks before it accepts a config update.
@@ -178,6 +184,13 @@ pub enum Event {
         /// The number of blocks in that chain.
         height: u64,
     },
+    /// Answers [`Action::Partition`].
+    Partition {
+        /// The ticket of the session.
+        ticket: u64,
+        /// What happened in it.
+        reply: partition::Reply,
+    },
     /// The transport failed to send to this node (connection lost, queue full).
     Unreachable {
         /// The unreachable node.
@@ -241,6 +254,7 @@ impl Event {
             Self::Signed { .. } => "signed",
             Self::Verified { .. } => "verified",
             Self::Recalled { .. } => "recalled",
+            Self::Partition { .. } => "partition",
             _ => "no answer at all",
         };
         EngineError::Unsolicited { event }
@@ -259,6 +273,8 @@ pub enum Action {
         /// Opaque bytes for its [`Event::Message`].
         message: Bytes,
     },
+    /// Use the channel's [partition], and answer [`Event::Partition`].
+    Partition(partition::Request),
     /// This block is final: write it.
     Deliver(Delivered),
     /// A proposal that this node's [leaderless](Properties::leaderless) engine accepted will not be

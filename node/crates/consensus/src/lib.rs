@@ -11,6 +11,7 @@
 //! | [`units`] | node ids, log indices, times |
 //! | [`rng`] | random choices that a seed repeats |
 //! | [`leaderless`] | what engines share in which every consenter proposes |
+//! | [`partition`] | requests to a log that Kafka keeps, and its replies |
 //! | [`solo`] | an engine of one node, for development |
 //! | [`raft`] | the crash-fault-tolerant engine |
 //! | [`bft`] | the engine that survives lying consenters |
@@ -25,6 +26,7 @@ pub mod engine;
 pub mod entry;
 pub mod error;
 pub mod leaderless;
+pub mod partition;
 pub mod proposal;
 pub mod raft;
 pub mod rng;

@@ -3,13 +3,14 @@
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGaugeVec, Opts, Registry,
 };
+use weft_consensus::partition::Fault;
 use weft_consensus::{Role, Status};
 use weft_ops::field;
 use weft_ordering::outcome::Loss;
 
 /// Label: the header type of an envelope.
 const TYPE: &str = "type";
-/// Label: why an envelope was dropped.
+/// Label: why an envelope was dropped, or a session with brokers failed.
 const REASON: &str = "reason";
 /// Buckets of durations, seconds.
 const BUCKETS: [f64; 13] =
@@ -33,6 +34,9 @@ pub struct Metrics {
     pub(crate) leader_changes: IntCounterVec,
     pub(crate) batch: HistogramVec,
     pub(crate) dropped: IntCounterVec,
+    pub(crate) kafka_appended: IntCounterVec,
+    pub(crate) kafka_read: IntCounterVec,
+    pub(crate) kafka_faults: IntCounterVec,
     pub(crate) log_write: Histogram,
     pub(crate) block_write: Histogram,
     pub(crate) messages_dropped: IntCounter,
@@ -127,6 +131,22 @@ impl Metrics {
                  the engine, or by a newer configuration), stopped (the channel ended).",
                 &[field::CHANNEL, REASON],
             )?,
+            kafka_appended: counter(
+                "consensus_kafka_appended_count",
+                "Records that this orderer appended to the channel's partition, repeated ones too.",
+                &[field::CHANNEL],
+            )?,
+            kafka_read: counter(
+                "consensus_kafka_read_count",
+                "Records that it read from there.",
+                &[field::CHANNEL],
+            )?,
+            kafka_faults: counter(
+                "consensus_kafka_faults_count",
+                "Sessions with the brokers that failed: unavailable, denied (credentials, ACLs), \
+                 missing (the topic), partitions (more than one), setting (of the topic).",
+                &[field::CHANNEL, REASON],
+            )?,
             log_write: histogram(
                 "consensus_etcdraft_data_persist_duration",
                 "Time to write the log durably, seconds.",
@@ -188,7 +208,12 @@ impl Metrics {
         ] {
             let _ = gauge.remove_label_values(&[channel]);
         }
-        let _ = self.leader_changes.remove_label_values(&[channel]);
+        for counter in [&self.leader_changes, &self.kafka_appended, &self.kafka_read] {
+            let _ = counter.remove_label_values(&[channel]);
+        }
+        for reason in Fault::NAMES {
+            let _ = self.kafka_faults.remove_label_values(&[channel, reason]);
+        }
         let _ = self.batch.remove_label_values(&[channel]);
         for reason in Loss::ALL {
             let _ = self.dropped.remove_label_values(&[channel, reason.as_str()]);

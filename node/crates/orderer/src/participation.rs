@@ -11,9 +11,10 @@
 //!
 //! A channel is `{"name","url","consensusRelation","status","height"}`, with `genesisHash` (SHA-256
 //! of the header of block 0, hexadecimal) once it has that block, and `failure` (why) when its
-//! status is `failed`. If consenters signed two blocks, `equivocations` has the proof against each:
+//! status is `failed`. `unavailable` says why a channel that runs orders nothing, if that is known.
+//! If consenters signed two blocks, `equivocations` has the proof against each:
 //! `{"consenter","block","view","evidence"}`, the last an `orderer.evidence.Equivocation` in Base64.
-//! Those three are not in Fabric, whose clients ignore them. A failed channel, or one that is
+//! Those four are not in Fabric, whose clients ignore them. A failed channel, or one that is
 //! reopened, is listed like any other and cannot be joined.
 //!
 //! Errors are `{"error":"…"}`. Other methods get 405 with `Allow`. The listener requires a client
@@ -119,6 +120,9 @@ fn describe(info: &ChannelInfo, genesis: Option<String>) -> Value {
     }
     if !info.equivocations.is_empty() {
         shown["equivocations"] = info.equivocations.iter().map(describe_lie).collect();
+    }
+    if let Some(trouble) = &info.trouble {
+        shown["unavailable"] = trouble.as_str().into();
     }
     if let Some(failure) = &info.failure {
         shown["failure"] = failure.as_str().into();

@@ -59,6 +59,8 @@ pub struct ChannelInfo {
     pub height: BlockNumber,
     /// The proof against each consenter that signed two blocks.
     pub equivocations: Vec<Equivocation>,
+    /// Why it orders nothing at present, although it runs.
+    pub trouble: Option<String>,
     /// Why it has failed.
     pub failure: Option<String>,
 }
@@ -168,6 +170,7 @@ impl Registrar {
             status: if number == 0 { "active" } else { "onboarding" },
             height: BlockNumber::from(number == 0),
             equivocations: Vec::new(),
+            trouble: None,
             failure: None,
         })
     }
@@ -349,6 +352,7 @@ impl Registrar {
                 _ => "onboarding",
             },
             height,
+            trouble: status.as_ref().and_then(|status| status.trouble.clone()),
             equivocations: status.map(|status| status.equivocations).unwrap_or_default(),
             failure,
         })

@@ -468,6 +468,7 @@ impl Engine for BftEngine {
             | Event::Signed { ticket, .. }
             | Event::Verified { ticket, .. }
             | Event::Recalled { ticket, .. } => self.answered(ticket, event),
+            answer => return Err(answer.unsolicited()),
         };
         self.settle();
         received

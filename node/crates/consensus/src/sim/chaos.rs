@@ -213,6 +213,8 @@ impl Run {
             self.step()?;
             if self.world.now() >= next {
                 self.fault()?;
+                // A removed node serves no blocks here, and may be the only one that has them.
+                self.world.trouble_brokers(!self.faults.contains(&Fault::Shrink));
                 next = self.world.now() + self.rng.range(20, self.timeout);
             }
         }

@@ -4,12 +4,14 @@
 //! messages that are delayed, lost, repeated or reordered, or that arrive after their sender
 //! restarted; links that are clogged, or cut in one or both directions; disks that take time to sync
 //! and lose what was not synced; processes that crash, restart and stall, also right after a promise and all at once;
-//! clocks that are fast, slow or jump forward; lost logs; consenters that are added and removed; blocks fetched from other nodes.
+//! clocks that are fast, slow or jump forward; lost logs; consenters that are added and removed; blocks fetched from other nodes;
+//! [`brokers`] that fail.
 //!
 //! The simulation checks the properties in `invariants` throughout ([`Violation`]): by the blocks that
 //! nodes deliver, and by the promises in the messages that they send ([`Promise`]).
 
 pub(crate) mod blocks;
+pub mod brokers;
 mod chaos;
 mod clock;
 mod disk;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use rayon::prelude::*;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
-use tracing::{debug, error};
+use tracing::{debug, error, warn};
 use weft_consensus::{Millis, NodeId, Role};
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::carry;
@@ -20,15 +20,17 @@ use weft_ordering::outcome::{Loss, Outcome};
 use weft_protos::orderer::SubmitRequest;
 use weft_rpc::clock;
 
+use super::partition::Partition;
 use super::published::{Cluster, Published};
 use super::queue::{Inbox, Queued, Received};
 use super::tasks::Tasks;
 use crate::context::nonce;
 use crate::links::{LinkOptions, Links};
 
-/// Messages and envelopes to process before the core's effects.
+/// Messages, envelopes and records to process before the core's effects.
 const MESSAGE_BURST: usize = 512;
 const SUBMIT_BURST: usize = 2048;
+const RECORD_BURST: usize = 16;
 /// Rounds of effects before the actor checks its other queues again.
 const ROUNDS: usize = 32;
 
@@ -81,6 +83,7 @@ pub(super) struct Actor {
     /// Answers to effects, processed before other inputs.
     answers: VecDeque<Input>,
     tasks: Tasks,
+    partition: Partition,
     waiters: Waiters,
     links: LinkOptions,
 }
@@ -103,6 +106,7 @@ impl Actor {
     ) -> Self {
         Self {
             tasks: Tasks::new(channel.context.clone(), channel.id.clone()),
+            partition: Partition::new(channel.clone()),
             links: LinkOptions::new(&channel.context, channel.silent.clone(), unreachable),
             channel,
             core: core.on(all_cores),
@@ -168,7 +172,7 @@ impl Actor {
             false => self.core.wakeup().map(|at| self.clock.instant(at)),
         };
         let takes = self.core.takes_submits();
-        let Self { inbox, tasks, .. } = self;
+        let Self { inbox, tasks, partition, .. } = self;
         tokio::select! {
             biased;
             stop = inbox.stops.recv() => Woken::Stop(stop),
@@ -177,6 +181,7 @@ impl Actor {
             }
             Some(node) = inbox.unreachable.recv() => Woken::Input(Input::Unreachable(node)),
             input = tasks.next() => Woken::Input(input),
+            input = partition.next() => Woken::Input(input),
             Some(submit) = inbox.submits.recv(), if takes => Woken::Submit(submit),
             () = until(deadline) => Woken::Input(Input::Time),
         }
@@ -202,6 +207,7 @@ impl Actor {
         for _ in 0..ROUNDS {
             // The effects of a round may wait for the disk. The others are not silent meanwhile.
             self.take_messages()?;
+            self.take_records()?;
             while let Some(answer) = self.answers.pop_front() {
                 self.give(answer)?;
             }
@@ -221,6 +227,14 @@ impl Actor {
         for _ in 0..MESSAGE_BURST {
             let Ok(Received { from, message, .. }) = self.inbox.messages.try_recv() else { break };
             self.give(Input::Message { from, message })?;
+        }
+        Ok(())
+    }
+
+    fn take_records(&mut self) -> Result<(), ChainError> {
+        for _ in 0..RECORD_BURST {
+            let Some(input) = self.partition.try_next() else { break };
+            self.give(input)?;
         }
         Ok(())
     }
@@ -290,7 +304,11 @@ impl Actor {
                 let signature = carry::sign(&statement, node, &*signer, nonce())?;
                 self.answers.push_back(Input::Signed(ticket, signature));
             }
-            Effect::Adopt(bundle) => self.channel.adopt(bundle),
+            Effect::Partition(request) => self.partition.execute(request),
+            Effect::Adopt(bundle) => {
+                self.answers.extend(self.partition.adopt(&bundle));
+                self.channel.adopt(bundle);
+            }
             Effect::Link(view) => self.update_links(view),
             Effect::LeaderChanged => {
                 let labels = [self.channel.id.as_str()];
@@ -376,6 +394,9 @@ impl Actor {
         let liars = i64::try_from(view.status.equivocations.len()).unwrap_or(i64::MAX);
         context.metrics.equivocations.with_label_values(&[id.as_str()]).set(liars);
         self.links.set_active(view.engine.as_ref().map_or(Vec::new(), active_nodes));
+        if view.status.trouble.is_some() && view.status.trouble != status.borrow().trouble {
+            warn!(channel = %id, reason = view.status.trouble, "orders nothing");
+        }
         if *status.borrow() != view.status {
             status.send_replace(view.status);
         }

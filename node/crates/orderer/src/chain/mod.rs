@@ -9,6 +9,7 @@
 //! | `queue` | the queues to the actor |
 //! | `actor` | running the core: inputs, effects, clocks |
 //! | `tasks` | work on the orderer's runtime: fetched blocks, probes, forwarded envelopes |
+//! | `partition` | the session with Kafka's brokers |
 //! | `published` | the state that the actor publishes |
 //!
 //! The actor persists before it sends anything that depends on the write. If the engine's log
@@ -18,6 +19,7 @@
 mod actor;
 mod channel;
 mod forward;
+mod partition;
 mod published;
 mod queue;
 mod submit;

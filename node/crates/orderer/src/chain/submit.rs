@@ -58,7 +58,11 @@ impl Channel {
         match (accepts, leader) {
             (true, _) => self.queue.submit(&envelope, config, sequence, true),
             (false, Some(leader)) => self.forward(envelope, sequence, config, leader),
-            (false, None) => Pending::Ready(unavailable("no leader of the channel is known")),
+            (false, None) => {
+                let trouble = self.published.status.borrow().trouble.clone();
+                let reason = trouble.as_deref().unwrap_or("no leader of the channel is known");
+                Pending::Ready(unavailable(reason))
+            }
         }
     }
 

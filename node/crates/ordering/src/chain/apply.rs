@@ -44,8 +44,9 @@ impl Core {
         match action {
             Action::Persist(persist) => self.persist(persist),
             Action::Send { to, message } => self.effects.push(Effect::Send { to, message }),
+            Action::Partition(request) => self.effects.push(Effect::Partition(request)),
             Action::Deliver(delivered) => self.write(delivered)?,
-            Action::Returned(entry) => self.take_back(entry),
+            Action::Returned(entry) => self.custody.recall(entry.envelopes, self.now.at),
             Action::CatchUp { height, .. } => self.catch_up(height)?,
             Action::LookAhead => self.look_ahead(),
             Action::LeaderChanged { leader, term } => self.leader_changed(leader, term),
@@ -127,6 +128,7 @@ impl Core {
             false => Durability::Synced,
         };
         self.custody.ordered(proposed.index, &proposed.entry.envelopes, self.now.at);
+        self.custody.written(&proposed.entry.envelopes);
         self.settle_held(&proposed.entry.envelopes, true);
         let metadata = assembled.metadata.consenter_metadata.clone();
         self.extend(assembled.clone().signed_by(&signatures), metadata, proposed.entry.is_config());
@@ -218,6 +220,7 @@ impl Core {
         let metadata = consenter_metadata(&block).map_err(ChainError::Metadata)?;
         self.extend(block.clone(), metadata, next.is_some());
         let envelopes = block::transactions(&block).to_vec();
+        self.custody.written(&envelopes);
         self.settle_held(&envelopes, true);
         // Where leaders take turns, this node may lead before these blocks and behind them.
         if self.batch_again() {

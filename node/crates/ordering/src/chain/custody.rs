@@ -48,6 +48,8 @@ pub(super) struct Custody {
     sent: BTreeMap<Ticket, Kept>,
     sent_bytes: usize,
     proposed: VecDeque<Proposed>,
+    /// The envelopes in a leaderless engine, and whether each is a configuration.
+    entrusted: BTreeMap<Bytes, bool>,
     again: Millis,
     /// The time of the last leader's loss, while there is none.
     leaderless: Option<Millis>,
@@ -60,6 +62,7 @@ impl Custody {
             sent: BTreeMap::new(),
             sent_bytes: 0,
             proposed: VecDeque::new(),
+            entrusted: BTreeMap::new(),
             again: now,
             leaderless: Some(now),
         }
@@ -186,9 +189,37 @@ impl Custody {
         }
     }
 
-    /// Drops all waiting and forwarded envelopes; returns their number.
+    /// Records a proposal that a leaderless engine accepted.
+    pub fn entrust(&mut self, envelopes: Vec<Bytes>, config: bool) {
+        self.entrusted.extend(envelopes.into_iter().map(|envelope| (envelope, config)));
+    }
+
+    /// Records a block, of this node's engine or a fetched one.
+    pub fn written(&mut self, envelopes: &[Bytes]) {
+        for envelope in envelopes {
+            self.entrusted.remove(envelope);
+        }
+    }
+
+    /// Takes envelopes back from a leaderless engine, unless a block has them. The first sequence has
+    /// them validated again.
+    pub fn recall(&mut self, envelopes: Vec<Bytes>, now: Millis) {
+        for envelope in envelopes {
+            if let Some(config) = self.entrusted.remove(&envelope) {
+                self.keep(Submit { envelope, config, sequence: 0, reply: None, share: None }, now);
+            }
+        }
+    }
+
+    /// Takes all back, because the engine ends.
+    pub fn recall_all(&mut self, now: Millis) {
+        self.recall(self.entrusted.keys().cloned().collect(), now);
+    }
+
+    /// Drops all waiting, forwarded and entrusted envelopes; returns their number.
     pub fn abandon(&mut self) -> usize {
-        let gone = self.waiting.len() + self.sent.len();
+        let gone = self.waiting.len() + self.sent.len() + self.entrusted.len();
+        self.entrusted.clear();
         self.waiting.clear();
         self.sent.clear();
         self.sent_bytes = 0;

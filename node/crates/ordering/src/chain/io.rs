@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use weft_config::Bundle;
 use weft_config::evidence::Equivocation;
+use weft_consensus::partition::{Reply, Request};
 use weft_consensus::{ConsenterSignature, Millis, NodeId, Persist, Statement};
 use weft_ledger::kv::Durability;
 use weft_protos::common::Block;
@@ -99,6 +100,8 @@ pub enum Input {
     /// Answers [`Effect::Reprocess`]: the new envelope with the sequence that it was validated
     /// against, or the refusal.
     Reprocessed(Submit, Result<(Bytes, u64), Outcome>),
+    /// Answers [`Effect::Partition`].
+    Partition(Ticket, Reply),
     /// Answers [`Effect::Sign`].
     Signed(Ticket, ConsenterSignature),
 }
@@ -124,6 +127,8 @@ pub enum Effect {
     Adopt(Arc<Bundle>),
     /// Send to another consenter; [`Input::Unreachable`] if that fails.
     Send { to: NodeId, message: Bytes },
+    /// Use the partition that the configuration names.
+    Partition(Request),
     /// Forward an accepted envelope to the leader. A leader that may lie gives no answer that counts.
     Forward { ticket: Ticket, to: NodeId, envelope: Bytes, sequence: u64 },
     /// Answer the sender of an envelope.

@@ -222,15 +222,6 @@ impl Core {
         }
     }
 
-    /// Takes a proposal back from a leaderless engine. The first sequence has it validated again.
-    pub(super) fn take_back(&mut self, entry: Entry) {
-        let config = entry.is_config();
-        for envelope in entry.envelopes {
-            let submit = Submit { envelope, config, sequence: 0, reply: None, share: None };
-            self.custody.keep(submit, self.now.at);
-        }
-    }
-
     pub(super) fn cut_and_propose(&mut self) -> Result<(), ChainError> {
         let Some(running) = self.engine.as_ref().filter(|_| self.leading) else { return Ok(()) };
         let in_flight = running.engine.status().in_flight;
@@ -271,7 +262,9 @@ impl Core {
                 self.proposed_hash = header_hash;
                 let index = running.engine.status().last_index;
                 // A leaderless engine keeps its proposals itself, and refuses more behind a config.
-                if !self.is_leaderless() {
+                if self.is_leaderless() {
+                    self.custody.entrust(envelopes, config);
+                } else {
                     if self.pool.is_none() {
                         self.custody.proposed(index, envelopes, config, sequence);
                     }

@@ -4,6 +4,7 @@
 use tracing::{info, warn};
 use weft_config::Bundle;
 use weft_config::block::bundle_from_block;
+use weft_consensus::partition::Request;
 use weft_consensus::{Applied, Event, Millis, NodeId, Spec, Start};
 
 use super::apply::number_of;
@@ -162,9 +163,12 @@ impl Core {
         self.start_engine(Spec { start, now: self.now.at, ..spec })
     }
 
-    fn start_engine(&mut self, spec: Spec) -> Result<(), ChainError> {
+    fn start_engine(&mut self, mut spec: Spec) -> Result<(), ChainError> {
         let Some(bundle) = &self.bundle else { return Ok(()) };
         let (protocol, config) = protocol::of(bundle).map_err(ChainError::Protocol)?;
+        if spec.applied.index == 0 && spec.applied.engine_data.is_empty() {
+            spec.applied.engine_data = protocol.first_engine_data(config, &self.tip.last_hash);
+        }
         let (node, height, start) = (spec.node, spec.applied.height, spec.start);
         let removed = !spec.applied.consenters.contains(node);
         let engine = match protocol.restore(config, &self.settings, spec) {
@@ -221,6 +225,10 @@ impl Core {
 
     /// Ends the engine. The next one continues its log, as after a restart.
     fn end_engine(&mut self) {
+        if self.is_leaderless() {
+            self.effects.push(Effect::Partition(Request::Close));
+            self.custody.recall_all(self.now.at);
+        }
         self.engine = None;
         self.lose_leadership();
         self.set_leader(None);

@@ -204,6 +204,7 @@ impl Core {
                 self.receive(Event::Message { from, message })?;
             }
             Input::Unreachable(node) => self.receive(Event::Unreachable { node })?,
+            Input::Partition(ticket, reply) => self.receive(Event::Partition { ticket, reply })?,
             Input::Submit(submit) => self.submit(submit),
             Input::Stop => {
                 self.stopping = Some(now.at.plus(HAND_OVER));
@@ -358,6 +359,7 @@ impl Core {
             accepts,
             onboarding: self.join_block.is_some(),
             equivocations: self.witness.proved().cloned().collect(),
+            trouble: self.engine.as_ref().and_then(|running| running.engine.trouble()),
             failure: None,
         };
         let lost = engine.as_ref().and_then(|engine| engine.leaderless_since);

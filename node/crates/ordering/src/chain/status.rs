@@ -25,6 +25,8 @@ pub struct ChannelStatus {
     pub onboarding: bool,
     /// The proof against each consenter that signed two blocks.
     pub equivocations: Vec<Equivocation>,
+    /// Why this orderer orders nothing at present, if its engine knows. It keeps trying.
+    pub trouble: Option<String>,
     /// Why the channel stopped.
     pub failure: Option<String>,
 }
@@ -44,6 +46,7 @@ impl ChannelStatus {
             accepts,
             onboarding,
             equivocations,
+            trouble: None,
             failure,
         }
     }

@@ -88,6 +88,13 @@ pub trait Protocol: Sync {
         height: u64,
     ) -> Result<Applied, ProtocolError>;
 
+    /// The [engine data](Applied::engine_data) before the engine's first block. `last_hash` is that of
+    /// the header of the config block before it.
+    fn first_engine_data(&self, config: &OrdererConfig, last_hash: &Bytes) -> Bytes {
+        let _ = (config, last_hash);
+        Bytes::new()
+    }
+
     /// Restores the engine of this node.
     ///
     /// # Errors

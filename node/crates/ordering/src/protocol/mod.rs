@@ -8,11 +8,13 @@
 //! | `raft` | `etcdraft` |
 //! | `solo` | `solo` |
 //! | `bft` | `BFT`, `ProofOfStake` |
+//! | `kafka` | `Kafka` |
 //!
 //! `listed` has what the types share that list their consenters as Raft does.
 
 mod bft;
 mod contract;
+mod kafka;
 #[cfg(any(test, feature = "liar"))]
 pub(crate) mod liar;
 mod listed;
@@ -27,7 +29,8 @@ pub use contract::{
 };
 
 /// The consensus types that this orderer runs.
-const PROTOCOLS: &[&dyn Protocol] = &[&raft::Raft, &bft::BY_NUMBER, &bft::BY_STAKE, &solo::Solo];
+const PROTOCOLS: &[&dyn Protocol] =
+    &[&raft::Raft, &bft::BY_NUMBER, &bft::BY_STAKE, &solo::Solo, &kafka::Kafka];
 
 /// The protocol of a channel, with the orderer group of its configuration.
 ///

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use weft_consensus::sim::Network;
 use weft_consensus::sim::Rng;
+use weft_consensus::sim::brokers::BROKERS;
 
 use super::fixture::{self, ELECTION_MS, Kind, Voting};
 use super::host::Down;
@@ -111,7 +112,7 @@ impl Run {
     fn new(kind: Kind, seed: u64, bug: Bug) -> Self {
         let mut rng = Rng::new(seed ^ 0x5eed);
         let sizes = match kind {
-            Kind::Raft => [1, 3, 3, 3, 4, 5],
+            Kind::Raft | Kind::Kafka => [1, 3, 3, 3, 4, 5],
             Kind::Bft | Kind::Fabric | Kind::Stake => [1, 4, 4, 4, 5, 7],
         };
         let size = sizes[rng.range(0, 6) as usize];
@@ -166,6 +167,7 @@ impl Run {
             self.step()?;
             if self.world.now() >= next {
                 self.fault();
+                self.world.trouble_brokers();
                 next = self.world.now() + self.rng.range(20, ELECTION_MS);
             }
         }
@@ -192,6 +194,7 @@ impl Run {
     fn heal_all(&mut self) -> bool {
         let world = &mut self.world;
         world.cuts.heal();
+        world.brokers.fault = None;
         world.network = Network::good();
         (world.sync_ms, world.fetch_ms, world.failing_syncs) = (3, 10, 0);
         for host in world.all() {
@@ -324,7 +327,7 @@ impl Run {
         let group: BTreeSet<u64> =
             all.iter().copied().filter(|_| self.rng.range(0, 2) == 0).collect();
         self.world.cuts.heal();
-        self.world.cuts.partition(&all, &group);
+        self.world.cuts.partition(&[&all[..], &[BROKERS]].concat(), &group);
     }
 
     /// Cuts all links from the host, or all links to it.
@@ -377,7 +380,7 @@ impl Run {
         let at = self.rng.range(0, others.len() as u64) as usize;
         // A consenter of a BFT channel that lost its log never votes again, and one that joins late may
         // have lost it. An operator waits for each.
-        let waits = self.world.kind != Kind::Raft && !self.all_vote();
+        let waits = self.world.kind.is_bft() && !self.all_vote();
         let Some(host) = others.get(at).copied().filter(|_| fits && !waits) else { return };
         let Some(running) = &self.world.hosts[leader as usize].running else { return };
         let listed = crate::consenters::listed(&running.bundle).into_iter().filter_map(|c| c.link);
@@ -386,7 +389,7 @@ impl Run {
             return;
         }
         let update = fixture::update(&running.bundle, |config| match self.world.kind {
-            Kind::Raft => fixture::change_consenter(config, node, add),
+            Kind::Raft | Kind::Kafka => fixture::change_consenter(config, node, add),
             Kind::Bft | Kind::Fabric | Kind::Stake => {
                 fixture::change_bft_consenter(&running.bundle, config, node, add);
             }

@@ -139,16 +139,23 @@ pub enum Kind {
     Fabric,
     /// BFT with votes weighted by stake.
     Stake,
+    /// Kafka.
+    Kafka,
 }
 
 /// The stakes of the first orderers, and of those that join later.
 const STAKES: [u64; 7] = [10, 9, 8, 7, 6, 5, 4];
 
 impl Kind {
+    /// Whether its consenters may lie.
+    pub fn is_bft(self) -> bool {
+        matches!(self, Self::Bft | Self::Fabric | Self::Stake)
+    }
+
     /// Number of orderers; some of them are the first consenters.
     pub fn hosts(self) -> usize {
         match self {
-            Self::Raft => 6,
+            Self::Raft | Self::Kafka => 6,
             Self::Bft | Self::Fabric | Self::Stake => STAKES.len(),
         }
     }
@@ -158,6 +165,7 @@ impl Kind {
 pub fn genesis_block(kind: Kind, consenters: usize) -> Block {
     match kind {
         Kind::Raft => raft_genesis(consenters),
+        Kind::Kafka => kafka_genesis(consenters),
         Kind::Bft => bft_genesis(network().bft_profile(channel().as_str()), consenters),
         Kind::Fabric => {
             let mut profile = network().bft_profile(channel().as_str());
@@ -204,6 +212,18 @@ fn raft_genesis(consenters: usize) -> Block {
         ..RaftOptions::default()
     };
     profile.orderer.consensus = Consensus::Raft(RaftConfig { consenters, options });
+    profile.orderer.batch_size = BatchSize { max_message_count: 5, ..BatchSize::default() };
+    genesis::block(&profile).expect("the profile is valid")
+}
+
+fn kafka_genesis(consenters: usize) -> Block {
+    let mut network = network().clone();
+    network.orderers.truncate(Kind::Kafka.hosts());
+    let mut profile =
+        network.kafka_profile(channel().as_str(), vec![Endpoint::new("broker", 9092)]);
+    if let Consensus::Kafka(kafka) = &mut profile.orderer.consensus {
+        kafka.consenters.truncate(consenters);
+    }
     profile.orderer.batch_size = BatchSize { max_message_count: 5, ..BatchSize::default() };
     genesis::block(&profile).expect("the profile is valid")
 }

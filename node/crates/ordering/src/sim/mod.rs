@@ -102,6 +102,14 @@ fn orderers_with_stakes_survive_every_seed() {
 }
 
 #[test]
+fn kafka_orderers_survive_every_seed() {
+    if let Some(counts) = campaign(Kind::Kafka, 12) {
+        let Counts { crashes, joins, catch_ups, grown, shrunk, .. } = counts;
+        enough(1, &[crashes, joins, catch_ups, grown, shrunk]);
+    }
+}
+
+#[test]
 fn a_seed_replays() {
     for seed in [3, 4] {
         assert_eq!(

@@ -71,6 +71,7 @@ impl World {
                 self.counts.catch_ups += 1;
                 self.begin_fetch(id, from, height);
             }
+            Action::Partition(request) => self.ask_brokers(id, request),
             Action::Returned(entry) => self.take_back(id, entry),
             Action::LookAhead => self.look_ahead(id),
             Action::LeaderChanged { .. } => self.counts.leader_changes += 1,

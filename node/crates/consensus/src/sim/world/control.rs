@@ -8,6 +8,7 @@ use crate::block::ProposedBlock;
 use crate::consenter_set::ConsenterSet;
 use crate::engine::{Event, Role, Start, Status};
 use crate::entry::Entry;
+use crate::sim::brokers::BROKERS;
 use crate::sim::invariants::durability;
 use crate::units::NodeId;
 
@@ -74,9 +75,9 @@ impl World {
         }
     }
 
-    /// Cuts all links between a group and the others, in both directions.
+    /// Cuts all links between a group and the others with the brokers, in both directions.
     pub fn partition(&mut self, group: &BTreeSet<NodeId>) {
-        let all: Vec<NodeId> = self.nodes.keys().copied().collect();
+        let all: Vec<NodeId> = self.nodes.keys().copied().chain([BROKERS]).collect();
         self.cuts.partition(&all, group);
     }
 
@@ -90,6 +91,7 @@ impl World {
     pub fn heal_all(&mut self) {
         self.heal();
         self.trap = None;
+        self.brokers.fault = None;
         let WorldOptions { network, sync_ms, late, .. } = WorldOptions::default();
         self.options = WorldOptions { network, sync_ms, late, ..self.options };
         for id in self.ids() {
@@ -114,6 +116,12 @@ impl World {
     #[must_use]
     pub fn status(&self, id: NodeId) -> Option<Status> {
         self.nodes.get(&id)?.engine.as_ref().map(|engine| engine.status())
+    }
+
+    /// See [`Engine::trouble`](crate::Engine::trouble).
+    #[must_use]
+    pub fn trouble(&self, id: NodeId) -> Option<String> {
+        self.nodes.get(&id)?.engine.as_ref()?.trouble()
     }
 
     /// A line about every node, for failures.

@@ -3,6 +3,7 @@
 mod actions;
 mod control;
 mod life;
+mod partition;
 mod proposals;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -10,6 +11,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::brokers::Brokers;
 use super::clock::Clock;
 use super::disk::Disk;
 use super::invariants::{Violation, no_refusal};
@@ -75,6 +77,7 @@ enum What {
     Timer { node: NodeId, life: u64 },
     Synced { node: NodeId, life: u64 },
     Fetch { node: NodeId, life: u64 },
+    Serve { node: NodeId, life: u64, ticket: u64 },
     Found { node: NodeId, height: u64 },
     Restart { node: NodeId },
 }
@@ -171,6 +174,8 @@ pub struct World {
     pub options: WorldOptions,
     /// If it is there, every message is added to it.
     pub transcript: Option<Vec<Sent>>,
+    /// The brokers, for engines that use them.
+    pub brokers: Brokers,
     rng: Rng,
     calendar: Calendar<What>,
     nodes: BTreeMap<NodeId, Node>,
@@ -221,6 +226,7 @@ impl World {
             make,
             options,
             transcript: None,
+            brokers: Brokers::default(),
             rng: Rng::new(seed),
             calendar: Calendar::default(),
             nodes,
@@ -343,9 +349,12 @@ impl World {
             }
             What::Synced { node, life } if self.is_life(node, life) => self.synced(node),
             What::Fetch { node, life } if self.is_life(node, life) => self.fetch(node),
+            What::Serve { node, life, ticket } if self.is_life(node, life) => {
+                self.serve(node, ticket)
+            }
             What::Found { node, height } => self.found(node, height),
             What::Restart { node } => self.start(node),
-            What::Timer { .. } | What::Synced { .. } | What::Fetch { .. } => {}
+            What::Timer { .. } | What::Synced { .. } | What::Fetch { .. } | What::Serve { .. } => {}
         }
     }
 

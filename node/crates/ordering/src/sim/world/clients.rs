@@ -5,7 +5,7 @@ use prost::Message as _;
 use weft_protos::common::{Envelope, HeaderType, Status};
 use weft_types::ParsedEnvelope;
 
-use super::super::fixture::{self, Kind, Steady};
+use super::super::fixture::{self, Steady};
 use super::super::host::Host;
 use super::{What, World, address_of};
 use crate::chain::{Answer, Submit, Ticket};
@@ -143,7 +143,7 @@ impl World {
     pub fn transact_large(&mut self, host: u64, padding: usize) {
         self.sent += 1;
         let envelope = fixture::envelope(self.sent, padding, &mut self.rng);
-        if self.kind == Kind::Raft {
+        if !self.kind.is_bft() {
             self.broadcast(host, envelope, Class::Normal);
             return;
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use weft_channels::{Aftermath, Backoff, Channels, JoinRefused, Run, Stores as _};
 use weft_protos::common::Block;
 
-use super::super::fixture::{self, Kind};
+use super::super::fixture;
 use super::super::host::{Down, Host, Running};
 use super::super::record::Violation;
 use super::{What, World};
@@ -54,7 +54,7 @@ impl World {
 
     fn end(&mut self, host: u64, down: Down) {
         let mut holds = std::mem::take(&mut self.host(host).holds);
-        if self.kind != Kind::Raft {
+        if self.kind.is_bft() {
             // Others hold most of them as well.
             holds.retain(|envelope| !self.hosts.iter().any(|host| host.holds.contains(envelope)));
         }

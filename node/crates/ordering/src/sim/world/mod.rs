@@ -3,12 +3,14 @@
 mod clients;
 mod control;
 mod fetching;
+mod partition;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_config::Bundle;
+use weft_consensus::sim::brokers::Brokers;
 use weft_consensus::sim::net::{Calendar, Cuts, Network};
 use weft_consensus::sim::{Promise, Rng};
 use weft_consensus::{Millis, NodeId, Role, raft};
@@ -30,6 +32,7 @@ pub(super) enum What {
     Timer { host: u64, life: u64 },
     Synced { host: u64, life: u64 },
     Fetch { host: u64, life: u64, ticket: Ticket },
+    Serve { host: u64, life: u64, ticket: Ticket },
     Probed { host: u64, life: u64, from: ChainEnd, trusted: Arc<Bundle> },
     EvictionChecked { host: u64, life: u64, from: ChainEnd, trusted: Arc<Bundle> },
     Handed(Handed),
@@ -68,6 +71,7 @@ pub struct World {
     pub rng: Rng,
     calendar: Calendar<What>,
     pub hosts: Vec<Host>,
+    pub brokers: Brokers,
     pub cuts: Cuts,
     pub network: Network,
     /// The longest that a sync takes, and a step of fetching blocks.
@@ -99,6 +103,7 @@ impl World {
             rng: Rng::new(seed),
             calendar: Calendar::default(),
             hosts: orderers.cloned().map(Host::new).collect(),
+            brokers: Brokers::default(),
             cuts: Cuts::default(),
             network: Network::good(),
             sync_ms: 3,
@@ -182,6 +187,9 @@ impl World {
             What::Synced { host, life } if self.lives(host, life) => self.synced(host),
             What::Fetch { host, life, ticket } if self.lives(host, life) => {
                 self.fetch(host, ticket);
+            }
+            What::Serve { host, life, ticket } if self.lives(host, life) => {
+                self.serve(host, ticket)
             }
             What::Probed { host, life, from, trusted } if self.lives(host, life) => {
                 let ahead = self.look_ahead(host, from, &trusted).is_some();
@@ -367,6 +375,7 @@ impl World {
         let Some(running) = &mut self.hosts[host as usize].running else { return };
         match effect {
             Effect::Send { to, message } => self.send(host, to, message),
+            Effect::Partition(request) => self.ask_brokers(host, request),
             Effect::Forward { ticket, to, envelope, sequence } => {
                 self.counts.forwards += 1;
                 self.record.handed(&envelope);
