@@ -6,6 +6,7 @@
 //! | Module | Type in the configuration |
 //! | --- | --- |
 //! | `raft` | `etcdraft` |
+//! | `paxos` | `Paxos` |
 //! | `solo` | `solo` |
 //! | `bft` | `BFT`, `ProofOfStake` |
 //! | `kafka` | `Kafka` |
@@ -18,6 +19,7 @@ mod kafka;
 #[cfg(any(test, feature = "liar"))]
 pub(crate) mod liar;
 mod listed;
+mod paxos;
 mod raft;
 mod solo;
 
@@ -30,7 +32,7 @@ pub use contract::{
 
 /// The consensus types that this orderer runs.
 const PROTOCOLS: &[&dyn Protocol] =
-    &[&raft::Raft, &bft::BY_NUMBER, &bft::BY_STAKE, &solo::Solo, &kafka::Kafka];
+    &[&raft::Raft, &bft::BY_NUMBER, &bft::BY_STAKE, &solo::Solo, &kafka::Kafka, &paxos::Paxos];
 
 /// The protocol of a channel, with the orderer group of its configuration.
 ///

@@ -112,7 +112,7 @@ impl Run {
     fn new(kind: Kind, seed: u64, bug: Bug) -> Self {
         let mut rng = Rng::new(seed ^ 0x5eed);
         let sizes = match kind {
-            Kind::Raft | Kind::Kafka => [1, 3, 3, 3, 4, 5],
+            Kind::Raft | Kind::Paxos | Kind::Kafka => [1, 3, 3, 3, 4, 5],
             Kind::Bft | Kind::Fabric | Kind::Stake => [1, 4, 4, 4, 5, 7],
         };
         let size = sizes[rng.range(0, 6) as usize];
@@ -235,7 +235,7 @@ impl Run {
     /// longer, so it may take as long as one of those.
     fn recover(&mut self, whole: bool) -> Result<u64, Violation> {
         let healed = self.world.now();
-        let at_once = whole && self.world.kind == Kind::Raft;
+        let at_once = whole && self.world.kind.trusts_leader();
         let bound = ELECTION_MS * if at_once { 2 } else { 16 };
         loop {
             self.step()?;
@@ -389,7 +389,7 @@ impl Run {
             return;
         }
         let update = fixture::update(&running.bundle, |config| match self.world.kind {
-            Kind::Raft | Kind::Kafka => fixture::change_consenter(config, node, add),
+            Kind::Raft | Kind::Paxos | Kind::Kafka => fixture::change_consenter(config, node, add),
             Kind::Bft | Kind::Fabric | Kind::Stake => {
                 fixture::change_bft_consenter(&running.bundle, config, node, add);
             }

@@ -8,8 +8,8 @@ use weft_config::block::bundle_from_block;
 use weft_config::consensus::StakeConfig;
 use weft_config::genesis::ChannelProfile;
 use weft_config::{
-    BatchSize, BftOptions, Bundle, Consensus, Endpoint, RaftConfig, RaftOptions, capabilities,
-    edit, genesis,
+    BatchSize, BftOptions, Bundle, Consensus, Endpoint, PaxosConfig, PaxosOptions, RaftConfig,
+    RaftConsenter, RaftOptions, capabilities, edit, genesis,
 };
 use weft_consensus::sim::Rng;
 use weft_crypto::{Digest, PrivateKey, Suite};
@@ -133,6 +133,8 @@ pub fn nonce(rng: &mut Rng) -> Nonce {
 pub enum Kind {
     /// Raft.
     Raft,
+    /// Paxos.
+    Paxos,
     /// BFT.
     Bft,
     /// BFT with the view changes of Fabric's orderers.
@@ -155,16 +157,22 @@ impl Kind {
     /// Number of orderers; some of them are the first consenters.
     pub fn hosts(self) -> usize {
         match self {
-            Self::Raft | Self::Kafka => 6,
+            Self::Raft | Self::Paxos | Self::Kafka => 6,
             Self::Bft | Self::Fabric | Self::Stake => STAKES.len(),
         }
+    }
+
+    /// Whether envelopes go to one elected leader, which is trusted with them.
+    pub fn trusts_leader(self) -> bool {
+        matches!(self, Self::Raft | Self::Paxos)
     }
 }
 
 /// The genesis block of a channel with this number of consenters.
 pub fn genesis_block(kind: Kind, consenters: usize) -> Block {
     match kind {
-        Kind::Raft => raft_genesis(consenters),
+        Kind::Raft => listed_genesis(consenters, raft),
+        Kind::Paxos => listed_genesis(consenters, paxos),
         Kind::Kafka => kafka_genesis(consenters),
         Kind::Bft => bft_genesis(network().bft_profile(channel().as_str()), consenters),
         Kind::Fabric => {
@@ -201,19 +209,33 @@ fn bft_genesis(mut profile: ChannelProfile, consenters: usize) -> Block {
     genesis::block(&profile).expect("the profile is valid")
 }
 
-fn raft_genesis(consenters: usize) -> Block {
+fn listed_genesis(consenters: usize, consensus: fn(Vec<RaftConsenter>) -> Consensus) -> Block {
     let mut network = network().clone();
     network.orderers.truncate(Kind::Raft.hosts());
     let mut profile = network.profile(channel().as_str());
     let consenters = network.orderers.iter().take(consenters).map(OrdererNode::consenter).collect();
+    profile.orderer.consensus = consensus(consenters);
+    profile.orderer.batch_size = BatchSize { max_message_count: 5, ..BatchSize::default() };
+    genesis::block(&profile).expect("the profile is valid")
+}
+
+fn raft(consenters: Vec<RaftConsenter>) -> Consensus {
     let options = RaftOptions {
         tick_interval: std::time::Duration::from_millis(ELECTION_MS / 10),
         snapshot_interval_size: 30_000,
         ..RaftOptions::default()
     };
-    profile.orderer.consensus = Consensus::Raft(RaftConfig { consenters, options });
-    profile.orderer.batch_size = BatchSize { max_message_count: 5, ..BatchSize::default() };
-    genesis::block(&profile).expect("the profile is valid")
+    Consensus::Raft(RaftConfig { consenters, options })
+}
+
+fn paxos(consenters: Vec<RaftConsenter>) -> Consensus {
+    let options = PaxosOptions {
+        heartbeat_interval: std::time::Duration::from_millis(ELECTION_MS / 10),
+        election_timeout: std::time::Duration::from_millis(ELECTION_MS),
+        snapshot_interval_bytes: 30_000,
+        ..PaxosOptions::default()
+    };
+    Consensus::Paxos(PaxosConfig { consenters, options })
 }
 
 fn kafka_genesis(consenters: usize) -> Block {

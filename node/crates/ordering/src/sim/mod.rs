@@ -22,7 +22,7 @@
 //! * **I7** a failed join deletes no existing ledger.
 //! * **I8** every block satisfies the block validation policy, so that peers accept it.
 //! * **I9** nobody is convicted of signing two blocks but a consenter that did so on purpose.
-//! * **I10** a Raft consenter restarts with the term and the log that it acknowledged.
+//! * **I10** a Raft or Paxos consenter restarts with the term and the log that it acknowledged.
 
 mod bft;
 mod chaos;
@@ -79,6 +79,14 @@ fn raft_orderers_survive_every_seed() {
     if let Some(counts) = campaign(Kind::Raft, 25) {
         let Counts { crashes, failures, joins, catch_ups, forwards, grown, shrunk, .. } = counts;
         enough(3, &[crashes, failures, joins, catch_ups, forwards, grown, shrunk]);
+    }
+}
+
+#[test]
+fn paxos_orderers_survive_every_seed() {
+    if let Some(counts) = campaign(Kind::Paxos, 12) {
+        let Counts { crashes, joins, catch_ups, forwards, grown, shrunk, .. } = counts;
+        enough(1, &[crashes, joins, catch_ups, forwards, grown, shrunk]);
     }
 }
 

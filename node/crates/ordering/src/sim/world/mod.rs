@@ -12,7 +12,7 @@ use bytes::Bytes;
 use weft_config::Bundle;
 use weft_consensus::sim::brokers::Brokers;
 use weft_consensus::sim::net::{Calendar, Cuts, Network};
-use weft_consensus::sim::{Promise, Rng};
+use weft_consensus::sim::{Promise, Reader, Rng, no_promises};
 use weft_consensus::{Millis, NodeId, Role, raft};
 use weft_msp::ValidAt;
 use weft_protos::common::Block;
@@ -383,7 +383,7 @@ impl World {
                     Some(address) => {
                         let Some(to) = self.at(&address) else { return };
                         // Consenters of a BFT channel do not answer.
-                        let ticket = Some(ticket).filter(|_| self.kind == Kind::Raft);
+                        let ticket = Some(ticket).filter(|_| self.kind.trusts_leader());
                         self.hand(Handed { from: host, life, ticket, to, envelope, sequence });
                     }
                     None => running.answers.push_back(Input::Answered(ticket, Answer::NotNow)),
@@ -462,8 +462,13 @@ impl World {
         let Some(address) = address_of(running, to) else {
             return running.answers.push_back(Input::Unreachable(to));
         };
-        if let (Kind::Raft, Some(node)) = (self.kind, running.node)
-            && let Some(Promise::Hold { term, index }) = raft::testing::promises(node, to, &message)
+        let promises: Reader = match self.kind {
+            Kind::Raft => raft::testing::promises,
+            Kind::Paxos => weft_paxos::testing::promises,
+            _ => no_promises,
+        };
+        if let Some(node) = running.node
+            && let Some(Promise::Hold { term, index }) = promises(node, to, &message)
         {
             self.host(from).held = Some((node, (term, index)));
         }

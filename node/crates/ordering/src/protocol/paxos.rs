@@ -1,0 +1,72 @@
+//! Multi-Paxos (`Paxos`).
+
+use bytes::Bytes;
+use weft_config::consensus::PAXOS;
+use weft_config::{Consensus, OrdererConfig, PaxosOptions};
+use weft_consensus::{Applied, Engine, ProposedBlock, Spec};
+use weft_paxos::{Options, PaxosEngine};
+use weft_settings::OrdererSettings;
+
+use super::contract::{Consenter, NodeIdentity, Protocol, ProtocolError, max_entry_bytes, millis};
+use super::listed;
+
+/// The consensus type `Paxos`.
+pub(super) struct Paxos;
+
+impl Protocol for Paxos {
+    fn name(&self) -> &'static str {
+        PAXOS
+    }
+
+    fn fits(&self, present: &OrdererConfig, next: &OrdererConfig) -> bool {
+        options(present) == options(next)
+    }
+
+    fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter> {
+        listed::consenters(config)
+    }
+
+    fn is_consenter(&self, consenter: &Consenter, node: &NodeIdentity) -> bool {
+        listed::is_consenter(consenter, node)
+    }
+
+    fn encode_metadata(&self, block: &ProposedBlock) -> Bytes {
+        listed::encode_metadata(block)
+    }
+
+    fn decode_metadata(
+        &self,
+        metadata: &Bytes,
+        config: &OrdererConfig,
+        height: u64,
+    ) -> Result<Applied, ProtocolError> {
+        listed::decode_metadata(metadata, &self.consenters(config), height)
+    }
+
+    fn restore(
+        &self,
+        config: &OrdererConfig,
+        _: &OrdererSettings,
+        spec: Spec,
+    ) -> Result<Box<dyn Engine>, ProtocolError> {
+        let unsupported = ProtocolError::Unsupported { kind: config.consensus.name() };
+        let channel = options(config).ok_or(unsupported)?;
+        let heartbeat_interval_ms = millis(channel.heartbeat_interval).max(1);
+        let options = Options {
+            heartbeat_interval_ms,
+            // Parts of a millisecond may be all that the two differ by.
+            election_timeout_ms: millis(channel.election_timeout)
+                .max(heartbeat_interval_ms.saturating_add(1)),
+            window: channel.window.into(),
+            snapshot_interval_bytes: channel.snapshot_interval_bytes as usize,
+            max_entry_bytes: max_entry_bytes(config),
+            ..Options::default()
+        };
+        let engine = PaxosEngine::restore(options, listed::read_kind, spec);
+        Ok(Box::new(engine.map_err(|error| ProtocolError::Restore(error.into()))?))
+    }
+}
+
+fn options(config: &OrdererConfig) -> Option<PaxosOptions> {
+    if let Consensus::Paxos(paxos) = &config.consensus { Some(paxos.options) } else { None }
+}
