@@ -174,6 +174,25 @@ fn private_data_is_checked() {
 }
 
 #[test]
+fn credentials_for_brokers_are_whole_and_in_use() {
+    let sasl = "kafka: { sasl: { usernameFile: user, passwordFile: password } }";
+    let mut settings = orderer(sasl, &[("WEFT_KAFKA_SASL_MECHANISM", "SCRAM-SHA-256")]).unwrap();
+    settings.resolve_paths(Path::new("/etc"));
+    assert_eq!(settings.kafka.sasl.password_file, Path::new("/etc/password"));
+    for (yaml, field) in [
+        (sasl, "kafka.sasl.mechanism"),
+        ("kafka: { sasl: { mechanism: PLAIN, usernameFile: user } }", "kafka.sasl.passwordFile"),
+        ("kafka: { tls: { enabled: true } }", "kafka.tls.rootCertificates"),
+        ("kafka: { tls: { rootCertificates: [ca.pem] } }", "kafka.tls.enabled"),
+        ("kafka: { tls: { key: key.pem } }", "kafka.tls.key"),
+        ("mining: { hashRate: 0 }", "mining.hashRate"),
+    ] {
+        let error = orderer(yaml, &[]).unwrap_err().to_string();
+        assert!(error.contains(field), "{error}");
+    }
+}
+
+#[test]
 fn development_stays_on_this_machine() {
     let check = |chaincode: &str, is_allowed: bool| {
         let yaml = format!("chaincode: {{ development: true, {chaincode} }}");
