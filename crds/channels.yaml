@@ -199,7 +199,7 @@ spec:
                 nullable: true
                 type: integer
               leader:
-                description: The consenter that leads.
+                description: The consenter that leads; absent with Kafka and ProofOfWork, where none does.
                 nullable: true
                 type: string
               members:

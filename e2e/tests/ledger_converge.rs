@@ -327,7 +327,7 @@ async fn a_retained_channel_loses_surplus_orderers_and_nothing_else() {
     case.settle("a config that is not that of the genesis block").await;
     let service = model::Ordering {
         msp_id: case.desired.orderer_msp_id.clone(),
-        consensus: case.desired.consensus,
+        consensus: case.desired.consensus.clone(),
         replicas: 1,
         stakes: vec![100],
         certificates: model::Certificates {

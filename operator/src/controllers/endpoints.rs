@@ -93,7 +93,7 @@ pub fn access(context: &Context, snapshot: &Snapshot, network: &Network) -> Acce
     let organizations =
         organizations.map(|one| (Group::Organization(one.name.clone()), one.msp_id.clone()));
     std::iter::once(ordering).chain(organizations).fold(
-        Access::new(context.connections.clone()),
+        Access::new(context.connections.clone()).with_delay(network.ordering.consensus.delay()),
         |access, (group, msp_id)| {
             let roots = tls_roots(context, &snapshot.namespace, &group);
             let admin = admin(context, &snapshot.namespace, &group, &msp_id);

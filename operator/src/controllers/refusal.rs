@@ -10,6 +10,7 @@ use weft_model::text;
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::group::NodeError;
 use weft_objects::identity::CaError;
+use weft_objects::kafka::SecretError;
 use weft_objects::resources::ResourceError;
 
 use super::context::Context;
@@ -78,8 +79,13 @@ pub fn of(error: &ReconcileError) -> Finding {
         GroupError::Identity(_) | GroupError::Random(_) => {
             Finding::no(kind::CERTIFICATES, "NotIssued", text)
         }
+        GroupError::Node(NodeError::Secret(SecretError::Missing { .. })) => {
+            Finding::no(kind::PROGRESSING, "SecretMissing", text)
+        }
         GroupError::Node(
-            NodeError::Settings { .. } | NodeError::Resource(ResourceError::Pod { .. }),
+            NodeError::Secret(SecretError::Ours { .. })
+            | NodeError::Settings { .. }
+            | NodeError::Resource(ResourceError::Pod { .. }),
         )
         | GroupError::MspId { .. } => invalid(text),
         GroupError::Node(NodeError::Resource(_)) | GroupError::Apply(_) => {

@@ -30,8 +30,8 @@ that it last carried out, and refuses such a change before it touches anything. 
 change until its definition is committed.
 
 The same types are the CustomResourceDefinitions in `crds/`. `weft up` refuses the few fields
-that need a cluster (`external`, `ca.identitySecretRef`, `ca.tlsSecretRef`, a Chaincode's `image` and
-`env[].valueFrom`) and says what to do instead. The kinds also have a `status`, which the operator writes
+that need a cluster (`external`, `ca.identitySecretRef`, `ca.tlsSecretRef`, `kafka.tls`, `kafka.sasl`,
+a Chaincode's `image` and `env[].valueFrom`) and says what to do instead. The kinds also have a `status`, which the operator writes
 in a cluster; `deletionPolicy` is for a cluster as well.
 
 ";

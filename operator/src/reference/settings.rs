@@ -115,6 +115,10 @@ impl Walk<'_> {
 
     fn kind(&self, schema: &Value) -> String {
         let schema = self.resolve(schema);
+        if let Some(present) = schema.pointer("/anyOf/0") {
+            // A type of its own, or null.
+            return self.kind(present);
+        }
         if let Some(variants) = schema.get("oneOf").and_then(Value::as_array) {
             let names = variants.iter().filter_map(|variant| variant.get("const"));
             return names.map(table::default_value).collect::<Vec<_>>().join(", ");

@@ -373,6 +373,11 @@ spec:
                   consensus: Raft
                   mspId: OrdererMSP
                   node: {}
+                  paxos:
+                    electionTimeout: 1s
+                    heartbeatInterval: 100ms
+                    snapshotIntervalBytes: 16777216
+                    window: 5
                   raft:
                     electionTicks: 10
                     heartbeatTicks: 1
@@ -382,6 +387,11 @@ spec:
                   replicas: 3
                   stake:
                     maxChange: 100
+                  work:
+                    blockInterval: 1s
+                    confirmations: 6
+                    difficulty: 4096
+                    retargetInterval: 32
                 description: The ordering service.
                 properties:
                   bft:
@@ -569,16 +579,121 @@ spec:
                     type: object
                   consensus:
                     default: Raft
-                    description: How the orderers agree.
+                    description: How the orderers agree. Paxos and ProofOfWork are for learning and comparing.
                     enum:
                     - Solo
                     - Raft
                     - BFT
                     - ProofOfStake
+                    - Kafka
+                    - Paxos
+                    - ProofOfWork
                     type: string
                     x-kubernetes-validations:
                     - message: the consensus type can change only between BFT and ProofOfStake
                       rule: self == oldSelf || [self, oldSelf].all(one, one in ['BFT', 'ProofOfStake'])
+                  kafka:
+                    description: The brokers, for Kafka; written into each channel's config, except for the Secrets.
+                    nullable: true
+                    properties:
+                      brokers:
+                        description: |-
+                          `host:port` of the brokers that orderers ask first. A change is ordered like a transaction, so
+                          one of the present brokers has to run until it is in every channel's config.
+                        items:
+                          maxLength: 261
+                          pattern: ^([A-Za-z0-9._-]+|\[[0-9a-fA-F:.]+\]):([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$
+                          type: string
+                        maxItems: 25
+                        minItems: 1
+                        type: array
+                      replicationFactor:
+                        default: 3
+                        description: Number of brokers that keep each topic.
+                        format: int64
+                        maximum: 25.0
+                        minimum: 1.0
+                        type: integer
+                        x-kubernetes-validations:
+                        - message: the replication factor of a network cannot change
+                          rule: self == oldSelf
+                      sasl:
+                        description: Orderers authenticate by name and password; not at all when absent.
+                        nullable: true
+                        properties:
+                          mechanism:
+                            description: How the password is proved.
+                            enum:
+                            - PLAIN
+                            - SCRAM-SHA-256
+                            - SCRAM-SHA-512
+                            type: string
+                          secretRef:
+                            description: Secret with `username` and `password`.
+                            properties:
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                        required:
+                        - mechanism
+                        - secretRef
+                        type: object
+                      tls:
+                        description: Brokers are reached by TLS; in plain text when absent.
+                        nullable: true
+                        properties:
+                          caSecretRef:
+                            description: 'Secret with `ca.crt`: the CAs of the brokers'' certificates.'
+                            properties:
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                          certificateSecretRef:
+                            description: Secret with `tls.crt` and `tls.key`, for brokers that ask for a client's certificate.
+                            nullable: true
+                            properties:
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                        required:
+                        - caSecretRef
+                        type: object
+                      topic:
+                        description: |-
+                          Prefix of the topics: each channel has the topic `TOPIC.CHANNEL`, of one partition. Networks
+                          that share brokers need different prefixes.
+                        maxLength: 100
+                        minLength: 1
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                        x-kubernetes-validations:
+                        - message: the topics of a network cannot change
+                          rule: self == oldSelf
+                    required:
+                    - brokers
+                    - topic
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'PLAIN sends the password as it is: set tls, or use SCRAM'
+                      rule: '!has(self.sasl) || self.sasl.mechanism != ''PLAIN'' || has(self.tls)'
                   mspId:
                     default: OrdererMSP
                     description: MSP id of the organization that runs the orderers.
@@ -817,6 +932,44 @@ spec:
                             type: string
                         type: object
                     type: object
+                  paxos:
+                    default:
+                      electionTimeout: 1s
+                      heartbeatInterval: 100ms
+                      snapshotIntervalBytes: 16777216
+                      window: 5
+                    description: Timing of Paxos; written into each channel's config.
+                    properties:
+                      electionTimeout:
+                        default: 1s
+                        description: |-
+                          Time without a heartbeat after which an orderer begins a higher ballot. Longer than
+                          `heartbeatInterval`.
+                        pattern: ^([0-9]+([.][0-9]*)?(ns|us|µs|ms|s|m|h))+$
+                        type: string
+                      heartbeatInterval:
+                        default: 100ms
+                        description: Time between a leader's heartbeats.
+                        pattern: ^([0-9]+([.][0-9]*)?(ns|us|µs|ms|s|m|h))+$
+                        type: string
+                      snapshotIntervalBytes:
+                        default: 16777216
+                        description: Bytes of log after which it is cut.
+                        format: int64
+                        maximum: 4294967295.0
+                        minimum: 1.0
+                        type: integer
+                      window:
+                        default: 5
+                        description: 'Blocks that a leader proposes before the first of them is chosen: Lamport''s α.'
+                        format: int64
+                        maximum: 256.0
+                        minimum: 1.0
+                        type: integer
+                        x-kubernetes-validations:
+                        - message: the window of Paxos cannot change
+                          rule: self == oldSelf
+                    type: object
                   raft:
                     default:
                       electionTicks: 10
@@ -866,8 +1019,8 @@ spec:
                   replicas:
                     default: 3
                     description: |-
-                      Number of orderers. With Raft, three survive the loss of one, five of two. With BFT, four
-                      survive one that fails or lies, seven two.
+                      Number of orderers. With Raft and Paxos, three survive the loss of one, five of two. With BFT,
+                      four survive one that fails or lies, seven two. With Kafka and ProofOfWork, one has to run.
                     format: int64
                     maximum: 25.0
                     minimum: 1.0
@@ -898,6 +1051,49 @@ spec:
                         maxItems: 25
                         type: array
                     type: object
+                  work:
+                    default:
+                      blockInterval: 1s
+                      confirmations: 6
+                      difficulty: 4096
+                      retargetInterval: 32
+                    description: |-
+                      The rules of mining, for ProofOfWork; written into each channel's config. A transaction takes
+                      about `confirmations` + 1 times `blockInterval`.
+                    properties:
+                      blockInterval:
+                        default: 1s
+                        description: The mean time between mined blocks, at which retargeting aims.
+                        maxLength: 32
+                        pattern: ^([0-9]+([.][0-9]*)?(ns|us|µs|ms|s|m|h))+$
+                        type: string
+                      confirmations:
+                        default: 6
+                        description: How deep a mined block lies before it goes to the ledger.
+                        format: int64
+                        maximum: 100.0
+                        minimum: 1.0
+                        type: integer
+                      difficulty:
+                        default: 4096
+                        description: |-
+                          Expected number of hashes for a block, until the first change of the difficulty. An orderer
+                          computes at most `mining.hashRate` of its settings a second.
+                        format: int64
+                        maximum: 4294967295.0
+                        minimum: 1.0
+                        type: integer
+                      retargetInterval:
+                        default: 32
+                        description: Mined blocks between changes of the difficulty.
+                        format: int64
+                        maximum: 100000.0
+                        minimum: 2.0
+                        type: integer
+                    type: object
+                    x-kubernetes-validations:
+                    - message: the rules of mining cannot change
+                      rule: self == oldSelf
                 type: object
                 x-kubernetes-validations:
                 - message: 'Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft'
@@ -906,6 +1102,8 @@ spec:
                   rule: self.consensus != 'BFT' || self.replicas >= 4
                 - message: 'ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4'
                   rule: self.consensus != 'ProofOfStake' || self.replicas >= 4
+                - message: kafka must be set if consensus is Kafka, and only then
+                  rule: (self.consensus == 'Kafka') == has(self.kafka)
             type: object
           status:
             description: The last observed state of a network.
@@ -975,7 +1173,7 @@ spec:
                 description: '`host:port` of each orderer, by name.'
                 type: object
               leader:
-                description: Node that leads the ordering service.
+                description: Node that leads the ordering service; absent with Kafka and ProofOfWork, where none does.
                 nullable: true
                 type: string
               message:

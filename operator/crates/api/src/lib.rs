@@ -15,6 +15,7 @@ mod ca;
 mod chaincode;
 mod channel;
 pub mod container;
+mod engines;
 mod network;
 mod organization;
 pub mod patterns;
@@ -29,6 +30,7 @@ pub use access::{GatewayOptions, ServiceOptions, ServiceType};
 pub use ca::{CaServerSpec, CaSpec, IssuerRef, RolloverSpec};
 pub use chaincode::{ChaincodeSpec, CollectionSpec};
 pub use channel::{ChannelSpec, PolicyOverrides};
+pub use engines::{KafkaOptions, KafkaSasl, KafkaTls, PaxosOptions, SaslMechanism, WorkOptions};
 pub use network::{
     BftOptions, ConsensusType, LedgerNetworkSpec, OrderingSpec, RaftOptions, StakeOptions,
 };

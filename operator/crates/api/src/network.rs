@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ca::CaSpec;
+use crate::engines::{KafkaOptions, PaxosOptions, WorkOptions};
 use crate::patterns::{DURATION, MSP_ID};
 use crate::rules::{FIXED_ENGINE, fixed, numbers, rule};
 use crate::shared::{BatchSpec, CertificateSpec, CryptoSuite, DeletionPolicy, NodeSpec};
@@ -82,6 +83,14 @@ pub enum ConsensusType {
     /// As BFT, but votes are weighted by stake, and each block's leader is drawn by it. Those that
     /// fail or lie may have less than a third of the stake.
     ProofOfStake,
+    /// A Kafka cluster of yours orders, and each orderer forms the same blocks from it: for those who
+    /// run Kafka already. It survives what the brokers survive; one orderer is enough.
+    Kafka,
+    /// Multi-Paxos, with the guarantees of Raft: for learning and comparing.
+    Paxos,
+    /// Orderers mine, and a block counts once it lies deep enough: for learning and comparing. It
+    /// takes seconds, and the channel stops if a fork goes deeper.
+    ProofOfWork,
 }
 
 impl std::fmt::Display for ConsensusType {
@@ -96,13 +105,14 @@ impl std::fmt::Display for ConsensusType {
 #[schemars(transform = rule("self.consensus != 'Solo' || self.replicas == 1", "Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft"))]
 #[schemars(transform = rule("self.consensus != 'BFT' || self.replicas >= 4", "BFT needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
 #[schemars(transform = rule("self.consensus != 'ProofOfStake' || self.replicas >= 4", "ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
+#[schemars(transform = rule("(self.consensus == 'Kafka') == has(self.kafka)", "kafka must be set if consensus is Kafka, and only then"))]
 pub struct OrderingSpec {
-    /// How the orderers agree.
+    /// How the orderers agree. Paxos and ProofOfWork are for learning and comparing.
     #[serde(default)]
     #[schemars(transform = rule(FIXED_ENGINE, "the consensus type can change only between BFT and ProofOfStake"))]
     pub consensus: ConsensusType,
-    /// Number of orderers. With Raft, three survive the loss of one, five of two. With BFT, four
-    /// survive one that fails or lies, seven two.
+    /// Number of orderers. With Raft and Paxos, three survive the loss of one, five of two. With BFT,
+    /// four survive one that fails or lies, seven two. With Kafka and ProofOfWork, one has to run.
     #[serde(default = "default_replicas")]
     #[schemars(range(min = 1, max = 25))]
     pub replicas: u32,
@@ -120,6 +130,17 @@ pub struct OrderingSpec {
     /// The orderers' stakes, for ProofOfStake; written into each channel's config.
     #[serde(default)]
     pub stake: StakeOptions,
+    /// The brokers, for Kafka; written into each channel's config, except for the Secrets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kafka: Option<KafkaOptions>,
+    /// Timing of Paxos; written into each channel's config.
+    #[serde(default)]
+    pub paxos: PaxosOptions,
+    /// The rules of mining, for ProofOfWork; written into each channel's config. A transaction takes
+    /// about `confirmations` + 1 times `blockInterval`.
+    #[serde(default)]
+    #[schemars(transform = fixed("the rules of mining cannot change"))]
+    pub work: WorkOptions,
     /// Where the CAs of the organization that runs the orderers come from.
     #[serde(default)]
     pub ca: CaSpec,
@@ -137,6 +158,9 @@ impl Default for OrderingSpec {
             raft: RaftOptions::default(),
             bft: BftOptions::default(),
             stake: StakeOptions::default(),
+            kafka: None,
+            paxos: PaxosOptions::default(),
+            work: WorkOptions::default(),
             ca: CaSpec::default(),
             node: NodeSpec::default(),
         }

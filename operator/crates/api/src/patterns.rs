@@ -9,6 +9,8 @@ pub const CHAINCODE_VERSION: &str = "^[A-Za-z0-9_.+-]+$";
 pub const COLLECTION_NAME: &str = "^[A-Za-z0-9-][A-Za-z0-9_-]*$";
 /// MSP id.
 pub const MSP_ID: &str = "^[a-zA-Z0-9][a-zA-Z0-9._-]*$";
+/// The beginning of a Kafka topic's name: the characters are those of an MSP id.
+pub const TOPIC_PREFIX: &str = MSP_ID;
 /// Name of a user.
 pub const USER_NAME: &str = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$";
 /// Name of an object of Kubernetes (RFC 1123, subdomain).

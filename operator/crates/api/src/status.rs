@@ -31,7 +31,7 @@ pub struct LedgerNetworkStatus {
     /// Number of channels that name this network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channels: Option<u32>,
-    /// Node that leads the ordering service.
+    /// Node that leads the ordering service; absent with Kafka and ProofOfWork, where none does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
     /// Term of Raft, or view of BFT.
@@ -131,7 +131,7 @@ pub struct ChannelStatus {
     /// that the config pins, hexadecimal.
     #[serde(default)]
     pub consenters: BTreeMap<String, String>,
-    /// The consenter that leads.
+    /// The consenter that leads; absent with Kafka and ProofOfWork, where none does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
     /// The engine's term.

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use weft_api::ConsensusType;
 use weft_client::{Connection, ConnectionSpec, Gateway};
@@ -162,6 +163,8 @@ fn ca_server(layout: &Layout, org: &Organization) -> Result<Option<CaSource>, Co
 pub(super) struct Ordering {
     pub channel: ChannelId,
     pub consensus: ConsensusType,
+    /// How much longer than others its consensus type may take for a block.
+    pub delay: Duration,
     /// The orderers, with their names.
     pub orderers: Vec<(String, ConnectionSpec)>,
     pub signer: Arc<SigningIdentity>,
@@ -208,6 +211,7 @@ pub(super) fn ordering(dir: &Path, channel: Option<&str>) -> Result<Ordering, Co
             .collect::<Result<_, _>>()?,
         signer: Arc::new(signer(msp_id, &user)?),
         consensus: network.ordering.consensus.kind(),
+        delay: network.ordering.consensus.delay(),
         state,
     })
 }

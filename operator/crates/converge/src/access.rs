@@ -118,12 +118,24 @@ struct Organization {
 pub struct Access {
     connections: Connections,
     organizations: BTreeMap<String, Organization>,
+    delay: Duration,
 }
 
 impl Access {
     /// Without any organization yet.
     pub fn new(connections: Connections) -> Access {
-        Access { connections, organizations: BTreeMap::new() }
+        Access { connections, ..Access::default() }
+    }
+
+    /// Allows for an ordering service that is [slow](weft_model::Consensus::delay) by design.
+    #[must_use]
+    pub fn with_delay(self, delay: Duration) -> Access {
+        Access { delay, ..self }
+    }
+
+    /// How much longer than another call one may take that waits for a block.
+    pub fn delay(&self) -> Duration {
+        self.delay
     }
 
     /// Adds an organization: the CAs of its nodes' TLS certificates (roots and intermediates), and
@@ -212,9 +224,29 @@ impl Access {
         what: &'static str,
         call: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, ClientError> {
-        let Ok(answer) = timeout(CALL, call).await else {
+        self.limited(CALL, node, what, call).await
+    }
+
+    /// The same for a call that waits for a block.
+    pub(super) async fn within_ordering<T>(
+        &self,
+        node: &NodeRef,
+        what: &'static str,
+        call: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        self.limited(CALL.saturating_add(self.delay), node, what, call).await
+    }
+
+    async fn limited<T>(
+        &self,
+        limit: Duration,
+        node: &NodeRef,
+        what: &'static str,
+        call: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        let Ok(answer) = timeout(limit, call).await else {
             self.connections.forget(&node.address);
-            let (node, seconds) = (node.name.clone(), CALL.as_secs());
+            let (node, seconds) = (node.name.clone(), limit.as_secs());
             return Err(ClientError::Timeout { node, what, seconds });
         };
         answer

@@ -340,7 +340,7 @@ impl Run<'_> {
         let peers: Vec<Peer> = own.iter().map(|view| view.peer.clone()).collect();
         let orderers = self.orderers_for(&first.node.organization)?;
         let call = lifecycle::approve(&peers, &orderers, channel, definition, Some(package_id));
-        self.access.within(&first.node, "the approval of the chaincode", call).await?;
+        self.access.within_ordering(&first.node, "the approval of the chaincode", call).await?;
         Ok(true)
     }
 
@@ -399,7 +399,7 @@ impl Run<'_> {
             lifecycle::commit(&peers, &orderers, channel, definition).await
         };
         if let Err(error) =
-            self.access.within(&first.node, "the commit of the chaincode", call).await
+            self.access.within_ordering(&first.node, "the commit of the chaincode", call).await
         {
             return Some(self.waiting("CommitFailed", &report(&error)));
         }

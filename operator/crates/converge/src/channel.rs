@@ -57,7 +57,7 @@ pub struct ChannelOutcome {
     pub consenters: Vec<String>,
     /// Number of blocks at each node that has joined.
     pub heights: BTreeMap<String, u64>,
-    /// The orderer that leads.
+    /// The orderer that leads, if the consensus type has a leader.
     pub leader: Option<String>,
     /// The term in which it does.
     pub term: Option<u64>,
@@ -151,7 +151,7 @@ fn with_orderers(channel: &Retained<'_>, genesis: &Bundle) -> DesiredChannel {
     let org = orderer.and_then(|orderer| orderer.org_of(&service.msp_id));
     DesiredChannel {
         id: channel.id.clone(),
-        consensus: service.consensus,
+        consensus: service.consensus.clone(),
         orderer_msp_id: service.msp_id.clone(),
         orderer_msp: org.map(|org| org.org.msp.clone()).unwrap_or_default(),
         orderers: channel.wanted.to_vec(),
@@ -401,6 +401,7 @@ impl<'a> Run<'a> {
                 && !consenters.contains(&node.endpoint)
         });
         let heights = self.seen.heights(channel);
+        let has_leader = self.input.desired.consensus.has_leader();
         Ok(ChannelOutcome {
             config,
             orderers,
@@ -408,8 +409,8 @@ impl<'a> Run<'a> {
             sequence: bundle.map(Bundle::sequence),
             members: bundle.map(members_of).unwrap_or_default(),
             consenters: consenters.iter().map(name).collect(),
-            leader: self.seen.leader(channel).map(str::to_owned),
-            term: self.seen.term(channel),
+            leader: self.seen.leader(channel).filter(|_| has_leader).map(str::to_owned),
+            term: self.seen.term(channel).filter(|_| has_leader),
             joined: heights.keys().cloned().collect(),
             heights,
             removable: removable.map(|node| node.name.clone()).collect(),

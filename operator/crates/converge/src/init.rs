@@ -20,7 +20,8 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const DONE: &str = "is already initialized but called as init";
 
 /// Makes the first call that the manifest names, unless it was made for this version; whether it did.
-/// The chaincode's definition is committed, and `peer` knows its endorsers.
+/// The chaincode's definition is committed, and `peer` knows its endorsers. `delay` is
+/// [`Access::delay`].
 ///
 /// # Errors
 /// [`ClientError`] with the contract's or a node's message.
@@ -28,17 +29,19 @@ pub async fn initialize(
     peer: &Peer,
     channel: &ChannelId,
     chaincode: &model::Chaincode,
+    delay: Duration,
 ) -> Result<bool, ClientError> {
     let [function, args @ ..] = chaincode.init.as_slice() else { return Ok(false) };
     let call = Call { is_init: true, ..Call::new(&chaincode.name, function, args) };
-    match timeout(PATIENCE, peer.gateway(channel).submit(call)).await {
+    let patience = PATIENCE.saturating_add(delay);
+    match timeout(patience, peer.gateway(channel).submit(call)).await {
         Ok(Ok(_)) => Ok(true),
         Ok(Err(error)) if is_done(&error) => Ok(false),
         Ok(Err(error)) => Err(error),
         Err(_) => Err(ClientError::Timeout {
             node: peer.address().to_owned(),
             what: "the contract's first call",
-            seconds: PATIENCE.as_secs(),
+            seconds: patience.as_secs(),
         }),
     }
 }
@@ -50,7 +53,7 @@ pub async fn complete(access: &Access, input: &ChaincodeInput<'_>, outcome: &mut
     };
     let model::Chaincode { name, version, .. } = input.chaincode;
     let called = match access.peer(node) {
-        Ok(peer) => initialize(&peer, input.channel, input.chaincode).await,
+        Ok(peer) => initialize(&peer, input.channel, input.chaincode, access.delay()).await,
         Err(error) => Err(error),
     };
     match called {

@@ -133,9 +133,18 @@ impl Watch {
                 }
             }
         }
+        sole_leaders(&mut loads);
         loads.extend(self.unreached.iter().map(|(node, problem)| unknown(node, problem)));
         loads.sort_by(|a, b| a.name.cmp(&b.name));
         loads
+    }
+}
+
+/// With Kafka and proof of work every orderer reports that it leads; then none is the leader.
+fn sole_leaders(loads: &mut [NodeLoad]) {
+    let claims: Vec<String> = loads.iter().flat_map(|load| load.leads.clone()).collect();
+    for load in loads {
+        load.leads.retain(|channel| claims.iter().filter(|one| *one == channel).count() == 1);
     }
 }
 
@@ -214,6 +223,17 @@ fn ledgers(load: &NodeLoad) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_channel_that_all_lead_has_no_leader() {
+        let leading = |channels: &[&str]| NodeLoad {
+            leads: channels.iter().map(|one| (*one).to_owned()).collect(),
+            ..unknown("orderer", "")
+        };
+        let mut loads = [leading(&["mined", "led"]), leading(&["mined"])];
+        sole_leaders(&mut loads);
+        assert_eq!(loads.map(|load| load.leads), [vec!["led"], vec![]]);
+    }
 
     const BEFORE: &str = "process_cpu_seconds_total 10\n\
         process_resident_memory_bytes 1048576\n\

@@ -153,8 +153,14 @@ impl Runner {
         if let Some(node) = self.channel_peers(channel).first() {
             let step = || LocalError::step(format!("make the first call of {}", chaincode.name));
             let peer = self.access.peer(node).map_err(step())?;
-            changes.initialized =
-                init::initialize(&peer, &channel.id, chaincode).await.map_err(step())?;
+            changes.initialized = init::initialize(
+                &peer,
+                &channel.id,
+                chaincode,
+                self.network.ordering.consensus.delay(),
+            )
+            .await
+            .map_err(step())?;
         }
         Ok(changes)
     }
@@ -294,7 +300,7 @@ impl Runner {
         if peers.is_empty() {
             return Err(failed("no member of its channel has a peer to run it on".to_owned()));
         }
-        let mut patience = Patience::new(PATIENCE);
+        let mut patience = Patience::new(PATIENCE + 3 * access.delay());
         let mut strangers = Patience::new(ENDORSERS_PATIENCE);
         loop {
             let lacks = match shared::converge(&access, &input).await {

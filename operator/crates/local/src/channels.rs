@@ -76,7 +76,7 @@ impl Runner {
         let (genesis, made) = self.genesis(channel, &desired)?;
         let mut changes = ChannelChanges { made, ..ChannelChanges::default() };
         let access = self.ledger_access();
-        let mut patience = Patience::new(PATIENCE);
+        let mut patience = Patience::new(PATIENCE + 2 * access.delay());
         loop {
             let lacks = match self.converge(&access, channel, &desired, &genesis, made).await {
                 Ok(outcome) => {
@@ -157,11 +157,15 @@ impl Runner {
     /// Reaches nodes in the names of all administrators.
     pub(super) fn ledger_access(&self) -> Access {
         let all = self.organizations.iter();
-        all.fold(Access::new(Connections::default()), |access, (name, material)| {
-            let roots = material.public_parts().tls_roots;
-            let admin = self.access.admin(name).cloned();
-            access.with_organization(name, material.msp_id.clone(), roots, admin)
-        })
+        let delay = self.network.ordering.consensus.delay();
+        all.fold(
+            Access::new(Connections::default()).with_delay(delay),
+            |access, (name, material)| {
+                let roots = material.public_parts().tls_roots;
+                let admin = self.access.admin(name).cloned();
+                access.with_organization(name, material.msp_id.clone(), roots, admin)
+            },
+        )
     }
 
     /// Records the greatest height of a channel, so that it is not created again when every orderer
@@ -209,7 +213,7 @@ impl Runner {
         }
         Ok(DesiredChannel {
             id: channel.id.clone(),
-            consensus: ordering.consensus,
+            consensus: ordering.consensus.clone(),
             orderer_msp_id: ordering.msp_id.clone(),
             orderer_msp: self.material(ORDERING)?.msp_config(&self.layout)?,
             orderers,

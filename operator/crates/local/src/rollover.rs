@@ -57,7 +57,7 @@ impl Runner {
         let goal = Goal { phase, msp_id: &material.msp_id, msp: &material.public_parts(), issuing };
         let (access, nodes) =
             (self.ledger_access(), Vec::from_iter(self.nodes.iter().map(node_ref)));
-        let mut patience = Patience::new(PATIENCE);
+        let mut patience = Patience::new(PATIENCE + 2 * self.network.ordering.consensus.delay());
         while let Err(missing) = goal.is_reached(&access, &nodes).await {
             if !patience.lasts().await {
                 return Err(LocalError::Unready(vec![Unready::new(

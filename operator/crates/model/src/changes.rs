@@ -181,6 +181,21 @@ mod tests {
     }
 
     #[test]
+    fn a_network_keeps_its_topics_its_window_and_its_rules_of_mining() {
+        let count = |old: &str, from, to| {
+            assert!(old.contains(from));
+            let [old, new] = [old, &old.replace(from, to)].map(|one| Manifest::parse(one).unwrap());
+            changes(&old, &BTreeMap::new(), &new).len()
+        };
+        let kafka = include_str!("../../../../examples/kafka.yaml");
+        assert_eq!(count(kafka, "19094", "19095"), 0);
+        assert_eq!(count(kafka, "topic: weft", "topic: other"), 1);
+        assert_eq!(count(kafka, "Factor: 3", "Factor: 2"), 1);
+        assert_eq!(count(include_str!("../../../../examples/paxos.yaml"), "dow: 5", "dow: 6"), 1);
+        assert_eq!(count(include_str!("../../../../examples/work.yaml"), "ons: 6", "ons: 7"), 1);
+    }
+
+    #[test]
     fn a_chaincode_that_was_never_committed_may_change() {
         let read = |text: &str| Manifest::parse(text).unwrap();
         let new = read(&OLD.replace("blockToLive: 2", "blockToLive: 3"));

@@ -18,7 +18,6 @@ use weft_protos::common::{Config, Policy};
 use weft_protos::msp::FabricMspConfig;
 use weft_types::{ChannelId, MspId, Timestamp};
 
-use crate::consensus::Quorum;
 use crate::network::Batch;
 
 mod consenters;
@@ -166,7 +165,7 @@ pub enum Edit {
     BatchSize,
     /// The longest wait for a batch.
     BatchTimeout,
-    /// The timing of the consensus type, or a stake.
+    /// The timing of the consensus type, a stake, or Kafka's brokers.
     Timing,
     /// BFT becomes ProofOfStake, or the reverse; with the timing.
     Voting,
@@ -343,9 +342,7 @@ fn ordering_edits(
     match consenters::has_timing(orderer, desired) {
         Some(true) => {}
         Some(false) => edits.push(Edit::Timing),
-        None if orderer.has_own_view_changes()
-            && desired.consensus.quorum() != Quorum::Majority =>
-        {
+        None if orderer.has_own_view_changes() && desired.consensus.is_byzantine() => {
             edits.push(Edit::Voting)
         }
         None => return Err(ChannelConfigError::ConsensusType { channel: desired.id.clone() }),

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use weft_api::PolicyOverrides;
-use weft_config::AnchorPeer;
+use weft_config::{AnchorPeer, PaxosOptions, WorkOptions};
 
 use super::*;
-use crate::consensus::{Bft, Consensus, Raft, Stake};
+use crate::consensus::{Bft, Consensus, Kafka, Raft, Stake};
 
 fn desired(network: &Network) -> DesiredChannel {
     DesiredChannel {
@@ -126,6 +126,31 @@ fn everything_but_consenters_takes_one_update() {
     let bundle = Bundle::new(after.id.clone(), config).unwrap();
     assert_eq!(bundle.orderer().unwrap().batch_size.max_message_count, 7);
     assert_eq!(bundle.application().unwrap().acls.len(), 1);
+}
+
+#[test]
+fn kafka_paxos_and_mining_change_their_consenters_one_at_a_time() {
+    let kafka = |port| {
+        let (brokers, prefix) = (vec![Endpoint::new("broker", port)], "weft".to_owned());
+        Consensus::Kafka(Kafka { brokers, prefix, replication_factor: 1, tls: None, sasl: None })
+    };
+    let paxos = |seconds| {
+        let election_timeout = Duration::from_secs(seconds);
+        Consensus::Paxos(PaxosOptions { election_timeout, ..PaxosOptions::default() })
+    };
+    let work = || Consensus::ProofOfWork(WorkOptions::default());
+    let network = Network::new(1, 4);
+    for (old, new) in [(kafka(1), kafka(2)), (paxos(1), paxos(2)), (work(), work())] {
+        let after = DesiredChannel { consensus: new, ..desired(&network) };
+        let mut before = DesiredChannel { consensus: old, ..after.clone() };
+        before.orderers.truncate(2);
+        before.orderers[0].tls_cert = network.orderer_org.tls("old", &["old"]).cert_pem();
+        let (config, taken) = settle(&network, genesis_config(&before), &after);
+        let consensus =
+            |config| bundle(&config, &after).unwrap().orderer().unwrap().consensus.clone();
+        assert_eq!((consensus(config), taken), (consensus(genesis_config(&after)), 3));
+        assert!(differences(&genesis_config(&desired(&network)), &after).is_err(), "was Raft");
+    }
 }
 
 #[test]

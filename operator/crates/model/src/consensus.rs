@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use weft_api::ConsensusType;
+use weft_api::{ConsensusType, KafkaSasl, KafkaTls};
 use weft_config::consensus::bft_quorum;
+use weft_config::{Endpoint, PaxosOptions, WorkOptions};
 
 /// The consensus type of a network with its timing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Consensus {
     /// One orderer.
     Solo,
@@ -16,6 +17,12 @@ pub enum Consensus {
     Bft(Bft),
     /// The same, with votes weighted by stake.
     ProofOfStake(Stake),
+    /// Orderers that read the order from Kafka.
+    Kafka(Kafka),
+    /// Orderers that may fail, as with Raft.
+    Paxos(PaxosOptions),
+    /// Orderers that mine.
+    ProofOfWork(WorkOptions),
 }
 
 /// Raft's timing, parsed.
@@ -63,6 +70,28 @@ pub struct Stake {
     pub max_change: u64,
 }
 
+/// Kafka's brokers, parsed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Kafka {
+    /// Those that are asked first.
+    pub brokers: Vec<Endpoint>,
+    /// What the topics' names begin with.
+    pub prefix: String,
+    /// Brokers that keep each topic.
+    pub replication_factor: u16,
+    /// The Secrets for TLS.
+    pub tls: Option<KafkaTls>,
+    /// The Secret for authentication.
+    pub sasl: Option<KafkaSasl>,
+}
+
+impl Kafka {
+    /// The topic of a channel.
+    pub fn topic(&self, channel: &str) -> String {
+        format!("{}.{channel}", self.prefix)
+    }
+}
+
 impl Consensus {
     /// The type alone.
     pub fn kind(&self) -> ConsensusType {
@@ -71,15 +100,37 @@ impl Consensus {
             Consensus::Raft(_) => ConsensusType::Raft,
             Consensus::Bft(_) => ConsensusType::Bft,
             Consensus::ProofOfStake(_) => ConsensusType::ProofOfStake,
+            Consensus::Kafka(_) => ConsensusType::Kafka,
+            Consensus::Paxos(_) => ConsensusType::Paxos,
+            Consensus::ProofOfWork(_) => ConsensusType::ProofOfWork,
         }
     }
 
     /// How many consenters of a channel it needs.
     pub fn quorum(&self) -> Quorum {
         match self {
-            Consensus::Solo | Consensus::Raft(_) => Quorum::Majority,
+            Consensus::Solo | Consensus::Raft(_) | Consensus::Paxos(_) => Quorum::Majority,
             Consensus::Bft(_) => Quorum::Byzantine,
             Consensus::ProofOfStake(_) => Quorum::Stake,
+            Consensus::Kafka(_) | Consensus::ProofOfWork(_) => Quorum::One,
+        }
+    }
+
+    /// Whether orderers may lie.
+    pub fn is_byzantine(&self) -> bool {
+        matches!(self, Consensus::Bft(_) | Consensus::ProofOfStake(_))
+    }
+
+    /// Whether one orderer leads. Otherwise each accepts transactions, and reports that it leads.
+    pub fn has_leader(&self) -> bool {
+        self.quorum() != Quorum::One
+    }
+
+    /// How much longer than a call to a node the ordering of a transaction may take.
+    pub fn delay(&self) -> Duration {
+        match self {
+            Consensus::ProofOfWork(work) => work.patience(),
+            _ => Duration::ZERO,
         }
     }
 }
@@ -95,6 +146,8 @@ pub enum Quorum {
     /// So many that one is missing at most. Each has less than a third of the stake; two may have
     /// more.
     Stake,
+    /// Any one: consenters do not vote, since brokers or a race of miners decide the order.
+    One,
 }
 
 impl Quorum {
@@ -104,6 +157,7 @@ impl Quorum {
             Quorum::Majority => consenters / 2 + 1,
             Quorum::Byzantine => bft_quorum(consenters),
             Quorum::Stake => self.least_running(consenters),
+            Quorum::One => 1,
         }
     }
 
@@ -114,6 +168,7 @@ impl Quorum {
             Quorum::Majority => others / 2,
             Quorum::Byzantine => others / 3,
             Quorum::Stake => (others / 3).min(1),
+            Quorum::One => others,
         }
     }
 
@@ -121,6 +176,11 @@ impl Quorum {
     pub fn least_running(self, consenters: usize) -> usize {
         consenters - self.spares(consenters)
     }
+}
+
+/// The config writes durations to the millisecond; finer ones would always differ.
+pub(crate) fn whole_millis(duration: Duration) -> Duration {
+    Duration::from_millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX))
 }
 
 #[cfg(test)]
@@ -143,6 +203,9 @@ mod tests {
         }
         for (all, needed, spares) in [(1, 1, 0), (3, 3, 0), (4, 3, 1), (7, 6, 1), (10, 9, 1)] {
             check(Quorum::Stake, all, needed, spares);
+        }
+        for (all, spares) in [(1, 0), (2, 1), (5, 4)] {
+            check(Quorum::One, all, 1, spares);
         }
     }
 }

@@ -22,7 +22,7 @@ pub mod text;
 mod validate;
 
 pub use changes::{Fixed, changes, fixed};
-pub use consensus::{Bft, Consensus, Quorum, Raft, Stake};
+pub use consensus::{Bft, Consensus, Kafka, Quorum, Raft, Stake};
 pub use network::{
     Batch, Certificates, Chaincode, Channel, Collection, Endorsement, Network, NodeKind, Ordering,
     Organization, Program,

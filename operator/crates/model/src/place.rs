@@ -59,6 +59,20 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
             }
         }
     }
+    for network in &manifest.networks {
+        let Some(kafka) = &network.spec.ordering.kafka else { continue };
+        for (part, is_set, settings) in [
+            ("tls", kafka.tls.is_some(), "kafka.tls.enabled and kafka.tls.rootCertificates"),
+            ("sasl", kafka.sasl.is_some(), "kafka.sasl.mechanism, usernameFile and passwordFile"),
+        ] {
+            if is_set {
+                let instead =
+                    format!("set {settings} in spec.ordering.node.config, with absolute paths");
+                let object = ObjectId::new(NETWORK, &network.name);
+                refuse(&object, &format!("spec.ordering.kafka.{part}"), &instead);
+            }
+        }
+    }
     for chaincode in &manifest.chaincodes {
         let object = ObjectId::new(CHAINCODE, &chaincode.name);
         if chaincode.spec.image.is_some() {
@@ -98,7 +112,8 @@ mod tests {
             "apiVersion: weft.dev/v1alpha1\nkind: Organization\nmetadata: {name: org1}\nspec:\n  \
              {networkRef: n, mspId: A, ca: {tlsSecretRef: {name: s}}, external: {bundleRef: {name: b}}}\n\
              ---\napiVersion: weft.dev/v1alpha1\nkind: LedgerNetwork\nmetadata: {name: n}\nspec:\n  \
-             {ordering: {ca: {identitySecretRef: {name: s}}}}\n\
+             {ordering: {ca: {identitySecretRef: {name: s}}, kafka: {brokers: ['a:1'], topic: t, \
+             sasl: {mechanism: PLAIN, secretRef: {name: s}}}}}\n\
              ---\napiVersion: weft.dev/v1alpha1\nkind: Chaincode\nmetadata: {name: a}\nspec:\n  \
              {channelRef: c, version: '1', image: a/b, env: [{name: A, value: b}, \
              {name: B, valueFrom: {secretKeyRef: {name: s, key: k}}}]}\n",
@@ -110,6 +125,7 @@ mod tests {
             "spec.external",
             "spec.ordering.ca.identitySecretRef",
             "spec.ca.tlsSecretRef",
+            "spec.ordering.kafka.sasl",
             "spec.image",
             "spec.env[1].valueFrom",
         ];

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use weft_api::{self as api, BatchSpec, CertificateSpec, UserRole, UserSpec};
+use weft_config::KafkaConfig;
 use weft_msp::policy::application::DEFAULT_ENDORSEMENT;
 use weft_settings::duration;
 use weft_types::{ChannelId, MspId};
@@ -269,6 +270,14 @@ impl Checker {
         if name.len() > MAX_CHANNEL {
             let message = format!("must be at most {MAX_CHANNEL} characters long");
             self.problem(&object, "metadata.name", message);
+        }
+        if let Some(kafka) = &network.spec.ordering.kafka {
+            let most = KafkaConfig::MAX_TOPIC.saturating_sub(kafka.topic.len() + 1);
+            if name.len() > most {
+                let message =
+                    format!("must be at most {most} characters long, for its Kafka topic");
+                self.problem(&object, "metadata.name", message);
+            }
         }
         for (index, organization) in channel.spec.organizations.iter().enumerate() {
             if !members.iter().any(|member| member.name == *organization) {

@@ -79,6 +79,9 @@ pub mod annotation {
     pub const FORCE_DELETE: &str = "weft.dev/force-delete";
     /// On pod templates: hash of the settings, so that a change of them restarts the node.
     pub const SETTINGS_HASH: &str = "weft.dev/settings-hash";
+    /// On an orderer's pod template: the versions of its Secrets for Kafka's brokers, so that a change
+    /// of one restarts the node.
+    pub const KAFKA_SECRETS: &str = "weft.dev/kafka-secrets";
     /// On a StatefulSet: hash of its pod template, by which a node with an old template is found.
     pub const TEMPLATE_HASH: &str = "weft.dev/template-hash";
     /// On node pods: hash of the identity Secret. A change makes the kubelet read the Secret at
@@ -230,6 +233,8 @@ pub mod path {
     pub const IDENTITY: &str = "/etc/weft/identity";
     /// A peer's view of the ordering service's MSP ConfigMap.
     pub const ORDERING: &str = "/etc/weft/ordering";
+    /// An orderer's certificates and credentials for Kafka's brokers.
+    pub const KAFKA: &str = "/etc/weft/kafka";
     /// The volume.
     pub const DATA: &str = "/var/lib/weft";
 }

@@ -3,10 +3,11 @@
 use weft_api::NodeSpec;
 use weft_model::node_settings::{self, NodeSettingsError};
 use weft_model::pki::{Leaf, RootUse};
-use weft_model::{Network, NodeKind, Organization};
+use weft_model::{Consensus, Network, NodeKind, Organization};
 use weft_settings::{OrdererSettings, PeerSettings, Settings as _};
 use weft_types::MspId;
 
+use crate::kafka::Credentials;
 use crate::names::{self, Group, key, path, port};
 
 /// A node that a network should have.
@@ -28,6 +29,8 @@ pub struct Node {
     pub msp_id: MspId,
     /// How it runs: the network's `node` under the orderers' or organization's own.
     pub spec: NodeSpec,
+    /// What it needs at Kafka's brokers.
+    pub kafka: Credentials,
 }
 
 impl Node {
@@ -43,6 +46,12 @@ impl Node {
             group,
             msp_id: network.ordering.msp_id.clone(),
             spec: network.ordering.node.clone(),
+            kafka: match &network.ordering.consensus {
+                Consensus::Kafka(kafka) => {
+                    Credentials { tls: kafka.tls.clone(), sasl: kafka.sasl.clone() }
+                }
+                _ => Credentials::default(),
+            },
         }
     }
 
@@ -58,6 +67,7 @@ impl Node {
             group,
             msp_id: organization.msp_id.clone(),
             spec: organization.node.clone(),
+            kafka: Credentials::default(),
         }
     }
 
@@ -140,6 +150,7 @@ impl Node {
             listen: everywhere(port::ORDERER),
             external_address: self.address(),
             data_dir: path::DATA.into(),
+            kafka: self.kafka.settings(),
             ..OrdererSettings::default()
         };
         self.set_msp(&mut settings.msp);

@@ -151,6 +151,12 @@ impl Observation {
             .is_some_and(|channels| channels.values().any(|channel| channel.is_leader))
     }
 
+    /// Whether an orderer has channels, and all of them have failed.
+    pub fn has_failed(&self, node: &str) -> bool {
+        let channels = self.orderers.get(node).and_then(|facts| facts.channels.as_ref());
+        channels.is_some_and(|all| !all.is_empty() && all.values().all(OrdererChannel::has_failed))
+    }
+
     /// Whether no channel of an orderer misses more consenters than may fail while that orderer is
     /// stopped. `quorum` is that of the network's consensus type.
     /// Every orderer of the network has to be in this observation. One that does not answer, or

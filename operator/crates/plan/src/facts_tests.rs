@@ -61,6 +61,8 @@ fn an_orderer_is_stopped_only_while_the_others_are_a_quorum() {
     check(vec![behind(), behind()], true);
     assert!(with(Quorum::Byzantine, vec![voter(), voter(), voter()]));
     assert!(!with(Quorum::Byzantine, vec![voter(), voter(), silent()]), "one more might lie");
+    assert!(with(Quorum::One, vec![voter(), silent(), silent()]));
+    assert!(!with(Quorum::One, vec![silent(), silent()]), "it is the last one");
     let mut ahead = voter();
     if let Some(channel) = ahead.channels.as_mut().and_then(|all| all.get_mut("supply")) {
         channel.height = 1000;
@@ -69,6 +71,17 @@ fn an_orderer_is_stopped_only_while_the_others_are_a_quorum() {
     assert!(
         observation(all).may_stop("o0", Quorum::Majority).is_err(),
         "the others have to catch up first"
+    );
+}
+
+#[test]
+fn an_orderer_has_failed_only_when_its_channels_have() {
+    let failed = OrdererChannel { status: "failed".to_owned(), ..OrdererChannel::default() };
+    let all = vec![orderer(Some(failed)), voter(), orderer(None), OrdererFacts::default()];
+    let seen = observation(all);
+    assert_eq!(
+        ["o0", "o1", "o2", "o3"].map(|one| seen.has_failed(one)),
+        [true, false, false, false]
     );
 }
 

@@ -61,6 +61,9 @@ pub struct OrdererState {
     pub leaders: BTreeSet<String>,
     /// Nodes that are behind the others of their channels.
     pub behind: BTreeSet<String>,
+    /// Nodes at which every channel has failed, as by a wrong password for Kafka's brokers. They serve
+    /// nobody, and their new template may be the remedy.
+    pub failed: BTreeSet<String>,
     /// Nodes that must not stop now, each with the reason.
     pub held: BTreeMap<String, String>,
 }
@@ -127,7 +130,8 @@ async fn roll_out(
         .map(|((one, template), live)| NodeState {
             name: one.node.name.clone(),
             template,
-            ready: live.as_deref().is_some_and(is_ready),
+            ready: live.as_deref().is_some_and(is_ready)
+                && !orderers.failed.contains(&one.node.name),
             caught_up: !orderers.behind.contains(&one.node.name),
             leads: orderers.leaders.contains(&one.node.name),
             held: orderers.held.get(&one.node.name).cloned(),

@@ -49,6 +49,13 @@ impl WorkOptions {
     /// The permitted periods: a time span needs two blocks.
     pub const RETARGET_INTERVALS: RangeInclusive<u32> = 2..=100_000;
 
+    /// A time within which nearly every envelope reaches the ledger: three times the mean, which is
+    /// that of its own block and the confirmations.
+    #[must_use]
+    pub fn patience(&self) -> Duration {
+        self.block_interval.saturating_mul(self.confirmations.saturating_add(1).saturating_mul(3))
+    }
+
     pub(super) fn read(options: &listed::WorkOptions) -> Result<Self, ConsensusError> {
         let &listed::WorkOptions { confirmations, retarget_interval: period, difficulty, .. } =
             options;

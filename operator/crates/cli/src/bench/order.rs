@@ -172,12 +172,16 @@ fn elsewhere(here: Ordering, file: &Path) -> Result<Ordering, CommandError> {
         channel: bundle.channel_id().clone(),
         consensus: match config.consensus {
             Consensus::Solo => ConsensusType::Solo,
-            Consensus::Raft(_)
-            | Consensus::Kafka(_)
-            | Consensus::Paxos(_)
-            | Consensus::ProofOfWork(_) => ConsensusType::Raft,
+            Consensus::Raft(_) => ConsensusType::Raft,
             Consensus::Bft(_) => ConsensusType::Bft,
             Consensus::ProofOfStake(_) => ConsensusType::ProofOfStake,
+            Consensus::Kafka(_) => ConsensusType::Kafka,
+            Consensus::Paxos(_) => ConsensusType::Paxos,
+            Consensus::ProofOfWork(_) => ConsensusType::ProofOfWork,
+        },
+        delay: match &config.consensus {
+            Consensus::ProofOfWork(work) => work.options.patience(),
+            _ => Duration::ZERO,
         },
         orderers: orderers.collect(),
         signer: here.signer,

@@ -4,7 +4,6 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use tokio::time::{Instant, sleep};
 use weft_client::ClientError;
 use weft_config::{Bundle, block, update};
-use weft_model::Consensus;
 use weft_model::channel_config::{self, Edit};
 use weft_model::text::report;
 use weft_plan::consenters::{self, Standing};
@@ -117,10 +116,8 @@ impl<'a> Run<'a> {
         let mut orderers: Vec<&NodeRef> =
             self.orderers().filter(|node| self.chain(node).is_some()).collect();
         orderers.sort_by_key(|node| Some(&node.name) != leader.as_ref());
-        let at_once = match self.input.desired.consensus {
-            Consensus::Solo | Consensus::Raft(_) => 1,
-            Consensus::Bft(_) | Consensus::ProofOfStake(_) => orderers.len().max(1),
-        };
+        let at_once =
+            if self.input.desired.consensus.is_byzantine() { orderers.len().max(1) } else { 1 };
         let mut last = "no orderer has the channel".to_owned();
         for asked in orderers.chunks(at_once) {
             let errors = match self.send_to(asked, &envelope, bundle.sequence() + 1).await {
@@ -178,7 +175,7 @@ impl<'a> Run<'a> {
             let orderer = self.access.orderer(node, self.input.ordering)?;
             orderer.broadcast(envelope.clone()).await
         };
-        self.access.within(node, "a config update", call).await
+        self.access.within_ordering(node, "a config update", call).await
     }
 
     /// Another party may have changed the config meanwhile; then the update is computed again.
@@ -192,7 +189,7 @@ impl<'a> Run<'a> {
     }
 
     async fn is_on_ledger(&self, node: &NodeRef, sequence: u64) -> bool {
-        let deadline = Instant::now() + SETTLE;
+        let deadline = Instant::now() + SETTLE + self.access.delay();
         while Instant::now() < deadline {
             if self.sequence_at(node).await.is_some_and(|at| at >= sequence) {
                 return true;

@@ -1,22 +1,21 @@
 //! The orderers in a channel's config: the consensus type with its timing, and the consenters.
 //!
-//! A consenter of a Raft channel has an address and TLS certificates; the orderers give it an id. In
+//! A consenter has an address and TLS certificates; with most types the orderers give it an id. In
 //! a BFT channel the config also has its id and the certificate that it signs blocks with (Fabric:
 //! `common/configuration.proto`, `Consenter`), and peers ask for the signatures of a quorum.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use weft_config::consensus::StakeConfig;
 use weft_config::edit::{self, EditError};
 use weft_config::{
-    BftConsenter, BftOptions, Bundle, Consensus as Configured, Endpoint, OrdererConfig, RaftConfig,
-    RaftConsenter, RaftOptions,
+    BftConsenter, BftOptions, Bundle, Consensus as Configured, Endpoint, KafkaConfig,
+    OrdererConfig, PaxosConfig, RaftConfig, RaftConsenter, RaftOptions, WorkConfig,
 };
 use weft_protos::common::Config;
 
 use super::desired::{DesiredChannel, DesiredOrderer};
-use crate::consensus::{Bft, Consensus, Raft, Stake};
+use crate::consensus::{Bft, Consensus, Raft, Stake, whole_millis};
 use crate::network::Batch;
 
 /// Ids of BFT consenters that are added to a running channel begin here.
@@ -29,15 +28,34 @@ pub(super) fn founded(desired: &DesiredChannel) -> (Configured, Vec<BftConsenter
     let orderers = &desired.orderers;
     let numbered = (1..).zip(orderers).map(|(id, one)| bft_consenter(desired, one, id));
     let numbered: Vec<BftConsenter> = numbered.collect();
-    match desired.consensus {
-        Consensus::Solo => (Configured::Solo, Vec::new()),
+    let configured = configured(desired, orderers.iter().map(raft_consenter).collect(), &numbered);
+    let numbered = if configured.bft().is_some() { numbered } else { Vec::new() };
+    (configured, numbered)
+}
+
+/// The wanted type and timing, with those of these consenters that the type has.
+fn configured(
+    desired: &DesiredChannel,
+    consenters: Vec<RaftConsenter>,
+    numbered: &[BftConsenter],
+) -> Configured {
+    match &desired.consensus {
+        Consensus::Solo => Configured::Solo,
         Consensus::Raft(raft) => {
-            let consenters = orderers.iter().map(raft_consenter).collect();
-            let options = raft_options(&raft);
-            (Configured::Raft(RaftConfig { consenters, options }), Vec::new())
+            Configured::Raft(RaftConfig { consenters, options: raft_options(raft) })
         }
-        Consensus::Bft(bft) => (Configured::Bft(bft_options(&bft, &desired.batch)), numbered),
-        Consensus::ProofOfStake(stake) => (first_stakes(&numbered, &stake, desired), numbered),
+        Consensus::Bft(bft) => Configured::Bft(bft_options(bft, &desired.batch)),
+        Consensus::ProofOfStake(stake) => first_stakes(numbered, stake, desired),
+        Consensus::Kafka(kafka) => Configured::Kafka(KafkaConfig {
+            consenters,
+            brokers: kafka.brokers.clone(),
+            topic: kafka.topic(desired.id.as_str()),
+            replication_factor: kafka.replication_factor,
+        }),
+        &Consensus::Paxos(options) => Configured::Paxos(PaxosConfig { consenters, options }),
+        &Consensus::ProofOfWork(options) => {
+            Configured::ProofOfWork(WorkConfig { consenters, options })
+        }
     }
 }
 
@@ -94,19 +112,8 @@ pub(super) fn is_current(
 
 /// Whether the config has the wanted timing and stakes; `None` if its consensus type is another.
 pub(super) fn has_timing(config: &OrdererConfig, desired: &DesiredChannel) -> Option<bool> {
-    match (&config.consensus, &desired.consensus) {
-        (Configured::Solo, Consensus::Solo) => Some(true),
-        (Configured::Raft(found), Consensus::Raft(raft)) => {
-            Some(found.options == raft_options(raft))
-        }
-        (Configured::Bft(found), Consensus::Bft(bft)) => {
-            Some(*found == bft_options(bft, &desired.batch))
-        }
-        (Configured::ProofOfStake(found), Consensus::ProofOfStake(stake)) => {
-            Some(*found == next_stakes(found, &config.consenters, stake, desired))
-        }
-        _ => None,
-    }
+    let wanted = with_timing(config, desired);
+    (wanted.name() == config.consensus.name()).then(|| wanted == config.consensus)
 }
 
 /// Sets the timing of the consensus type, and the next stakes: the first ones, or none any more.
@@ -115,21 +122,22 @@ pub(super) fn set_timing(
     before: &Bundle,
     desired: &DesiredChannel,
 ) -> Result<(), EditError> {
-    let listed = bft_consenters(before).unwrap_or_default();
-    let found = before.orderer().and_then(|orderer| orderer.consensus.stake());
-    let next = match (&desired.consensus, found) {
-        (Consensus::Solo, _) => return Ok(()),
-        (Consensus::Raft(raft), _) => return edit::set_raft_options(config, &raft_options(raft)),
-        (Consensus::Bft(bft), _) => Configured::Bft(bft_options(bft, &desired.batch)),
-        (Consensus::ProofOfStake(stake), None) => first_stakes(listed, stake, desired),
-        (Consensus::ProofOfStake(stake), Some(found)) => {
-            Configured::ProofOfStake(next_stakes(found, listed, stake, desired))
-        }
-    };
-    match found.is_some() == next.stake().is_some() {
-        true => edit::set_consensus(config, &next, listed),
-        false => edit::set_voting(config, &next, listed),
+    let Some(found) = before.orderer() else { return Ok(()) };
+    let next = with_timing(found, desired);
+    match found.consensus.stake().is_some() == next.stake().is_some() {
+        true => edit::set_consensus(config, &next, &found.consenters),
+        false => edit::set_voting(config, &next, &found.consenters),
     }
+}
+
+/// The wanted type and timing with the present consenters, and their next stakes.
+fn with_timing(found: &OrdererConfig, desired: &DesiredChannel) -> Configured {
+    if let (Some(stakes), Consensus::ProofOfStake(wanted)) =
+        (found.consensus.stake(), &desired.consensus)
+    {
+        return Configured::ProofOfStake(next_stakes(stakes, &found.consenters, wanted, desired));
+    }
+    configured(desired, found.consensus.listed().unwrap_or_default().to_vec(), &found.consenters)
 }
 
 /// Adds an orderer to the consenters, or replaces the certificates of one that is there.
@@ -277,9 +285,4 @@ fn bft_options(bft: &Bft, batch: &Batch) -> BftOptions {
         decisions_per_leader: bft.decisions_per_leader.map(u64::from),
         ..BftOptions::default()
     }
-}
-
-/// The config writes durations to the millisecond; finer ones would always differ.
-fn whole_millis(duration: Duration) -> Duration {
-    Duration::from_millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX))
 }

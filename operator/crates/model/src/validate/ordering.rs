@@ -1,11 +1,14 @@
 //! The ordering service: its consensus type, the timing of that, and the number of orderers.
 
-use weft_api::{self as api, ConsensusType};
+use std::time::Duration;
+
+use weft_api::{self as api, ConsensusType, SaslMechanism};
+use weft_config::{PaxosOptions, WorkOptions};
 use weft_types::MspId;
 
 use super::checker::Checker;
 use super::nodes::Level;
-use crate::consensus::{Bft, Consensus, Raft, Stake};
+use crate::consensus::{Bft, Consensus, Kafka, Raft, Stake, whole_millis};
 use crate::network::{Certificates, NodeKind, Ordering};
 use crate::problem::ObjectId;
 
@@ -29,6 +32,9 @@ impl Checker {
             self.problem(object, format!("{field}.replicas"), message);
         }
         let (raft, bft) = (self.raft(object, &ordering.raft), self.bft(object, &ordering.bft));
+        let (paxos, work) =
+            (self.paxos(object, &ordering.paxos), self.work(object, &ordering.work));
+        let kafka = self.kafka(object, ordering);
         let consensus = match ordering.consensus {
             ConsensusType::Solo => Some(Consensus::Solo),
             ConsensusType::Raft => raft.map(Consensus::Raft),
@@ -38,6 +44,9 @@ impl Checker {
                 let bft = bft.map(|bft| Bft { decisions_per_leader: None, ..bft });
                 bft.map(|bft| Consensus::ProofOfStake(Stake { bft, max_change }))
             }
+            ConsensusType::Kafka => kafka.map(Consensus::Kafka),
+            ConsensusType::Paxos => paxos.map(Consensus::Paxos),
+            ConsensusType::ProofOfWork => work.map(Consensus::ProofOfWork),
         };
         let stakes = self.stakes(object, ordering);
         let above = Level { object, field: "spec.node", spec: &spec.node };
@@ -85,6 +94,60 @@ impl Checker {
             max_inflight_blocks: raft.max_inflight_blocks,
             snapshot_interval_bytes: raft.snapshot_interval_bytes,
         })
+    }
+
+    fn kafka(&mut self, object: &ObjectId, ordering: &api::OrderingSpec) -> Option<Kafka> {
+        let field = "spec.ordering.kafka";
+        if ordering.kafka.is_some() != (ordering.consensus == ConsensusType::Kafka) {
+            self.problem(object, field, "must be set if consensus is Kafka, and only then");
+        }
+        let kafka = ordering.kafka.clone()?;
+        let is_plain = kafka.sasl.as_ref().is_some_and(|one| one.mechanism == SaslMechanism::Plain);
+        if is_plain && kafka.tls.is_none() {
+            let message = "PLAIN sends the password as it is: set tls, or use SCRAM";
+            self.problem(object, format!("{field}.sasl.mechanism"), message);
+        }
+        let brokers = kafka.brokers.iter().map(|broker| broker.parse()).collect();
+        let factor = u16::try_from(kafka.replication_factor);
+        Some(Kafka {
+            brokers: self.take(object, &format!("{field}.brokers"), brokers)?,
+            prefix: kafka.topic,
+            replication_factor: self.take(object, &format!("{field}.replicationFactor"), factor)?,
+            tls: kafka.tls,
+            sasl: kafka.sasl,
+        })
+    }
+
+    fn paxos(&mut self, object: &ObjectId, paxos: &api::PaxosOptions) -> Option<PaxosOptions> {
+        let field = |name: &str| format!("spec.ordering.paxos.{name}");
+        let heartbeat = self.millis(object, &field("heartbeatInterval"), &paxos.heartbeat_interval);
+        let election = self.millis(object, &field("electionTimeout"), &paxos.election_timeout);
+        let (heartbeat_interval, election_timeout) = heartbeat.zip(election)?;
+        if election_timeout <= heartbeat_interval {
+            self.problem(object, field("electionTimeout"), "must be longer than heartbeatInterval");
+        }
+        let &api::PaxosOptions { window, snapshot_interval_bytes, .. } = paxos;
+        Some(PaxosOptions { heartbeat_interval, election_timeout, window, snapshot_interval_bytes })
+    }
+
+    fn work(&mut self, object: &ObjectId, work: &api::WorkOptions) -> Option<WorkOptions> {
+        let field = "spec.ordering.work.blockInterval";
+        Some(WorkOptions {
+            block_interval: self.millis(object, field, &work.block_interval)?,
+            confirmations: work.confirmations,
+            retarget_interval: work.retarget_interval,
+            difficulty: work.difficulty.into(),
+        })
+    }
+
+    /// A duration as a channel's config has it.
+    fn millis(&mut self, object: &ObjectId, field: &str, text: &str) -> Option<Duration> {
+        let whole = whole_millis(self.take(object, field, weft_base::duration::parse(text))?);
+        if whole.is_zero() {
+            self.problem(object, field, "must be at least 1ms");
+            return None;
+        }
+        Some(whole)
     }
 
     /// The relations are those that nodes check (`weft_config::BftOptions::read`).

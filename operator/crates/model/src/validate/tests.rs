@@ -128,6 +128,27 @@ fn timing_of_bft_is_in_order() {
 }
 
 #[test]
+fn options_of_kafka_paxos_and_mining_are_checked() {
+    for (consensus, options, expected) in [
+        ("Raft", "kafka: {brokers: ['a:1'], topic: t}", "kafka: must be set if consensus is Kafka"),
+        ("Kafka", "kafka: {brokers: [], topic: t}", "kafka.brokers: must not be empty"),
+        ("Kafka", "kafka: {brokers: [a], topic: t}", "kafka.brokers[0]: must be host:port"),
+        ("Kafka", "kafka: {brokers: ['a:1'], topic: a/b}", "kafka.topic: must be letters"),
+        ("Paxos", "paxos: {electionTimeout: 100ms}", "electionTimeout: must be longer than heart"),
+        ("Paxos", "paxos: {window: 0}", "paxos.window: must be"),
+        ("ProofOfWork", "work: {blockInterval: 10us}", "blockInterval: must be at least 1ms"),
+        ("ProofOfWork", "work: {confirmations: 101}", "work.confirmations: must be"),
+    ] {
+        check("consensus: Raft", &format!("consensus: {consensus}\n    {options}"), expected);
+    }
+    let kafka =
+        BASIC.replace("Raft\n", "Kafka\n    kafka: {brokers: ['a:1'], topic: eleven-long}\n");
+    let named = |length| problems(&kafka.replace("supply", &"s".repeat(length)));
+    assert_eq!(named(237), [""; 0]);
+    assert!(named(238)[0].contains("at most 237 characters long, for its Kafka topic"));
+}
+
+#[test]
 fn an_organization_may_have_the_name_of_its_domain() {
     let named = |name: &str| problems(&BASIC.replace("org1", name));
     assert_eq!(named("org1.example.com"), [""; 0]);
@@ -296,6 +317,13 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
         ("Solo runs with", "consensus: Raft", "consensus: Solo"),
         ("BFT needs", "consensus: Raft", "consensus: BFT"),
         ("ProofOfStake needs", "consensus: Raft", "consensus: ProofOfStake"),
+        ("kafka must be set", "consensus: Raft", "consensus: Kafka"),
+        (
+            "PLAIN sends",
+            "consensus: Raft",
+            "consensus: Kafka\n    kafka: {brokers: ['a:1'], topic: t, \
+             sasl: {mechanism: PLAIN, secretRef: {name: s}}}",
+        ),
         ("electionTicks must", "replicas: 3", "replicas: 3\n    raft: {heartbeatTicks: 10}"),
         (
             "an external organization",

@@ -17,6 +17,7 @@ use weft_types::Timestamp;
 use super::rollout::ByTurn;
 use super::spec::GroupSpec;
 use crate::identity::{CaPair, Ensured, Hold, IdentityError, SecretData};
+use crate::kafka::{Outline, SecretError};
 use crate::names::annotation;
 use crate::quantity;
 use crate::resources::ResourceError;
@@ -34,6 +35,8 @@ pub struct Existing {
     pub sets: BTreeMap<String, Arc<StatefulSet>>,
     /// Volumes.
     pub volumes: BTreeMap<String, Arc<PersistentVolumeClaim>>,
+    /// The Secrets that the spec names for Kafka's brokers, by their own names.
+    pub secrets: BTreeMap<String, Outline>,
 }
 
 /// Why a node's objects cannot be built.
@@ -48,6 +51,9 @@ pub enum NodeError {
         #[source]
         source: NodeSettingsError,
     },
+    /// A Secret for Kafka's brokers cannot be used.
+    #[error(transparent)]
+    Secret(SecretError),
     /// An object cannot be built.
     #[error(transparent)]
     Resource(ResourceError),
@@ -204,6 +210,7 @@ fn node(
         tls_intermediates: !cas.parts().tls_intermediates.is_empty(),
         revocation_lists: !cas.parts().revocation_lists.is_empty(),
         restarted_at: existing.sets.get(&node.name).and_then(|set| restarted_at(set)),
+        kafka_secrets: node.kafka.versions(&existing.secrets).map_err(NodeError::Secret)?,
     };
     let set = build::stateful_set(node, &options, &spec.owner).map_err(NodeError::Resource)?;
     Ok(NodeObjects {

@@ -21,6 +21,7 @@ const CONTAINER: &str = "node";
 const SETTINGS: &str = "settings";
 const IDENTITY: &str = "identity";
 const ORDERING: &str = "ordering";
+const KAFKA: &str = "kafka";
 const DATA: &str = "data";
 /// Seconds that a node has to stop: it answers pending calls and closes its stores.
 const TERMINATION_SECONDS: i64 = 30;
@@ -49,6 +50,8 @@ pub struct RunOptions {
     pub revocation_lists: bool,
     /// Value of [`annotation::RESTARTED_AT`]: a new one restarts the node.
     pub restarted_at: Option<String>,
+    /// Value of [`annotation::KAFKA_SECRETS`]: a new one restarts the node.
+    pub kafka_secrets: Option<String>,
 }
 
 /// The template of the node's pod.
@@ -63,6 +66,9 @@ pub(super) fn template(
         BTreeMap::from([(annotation::SETTINGS_HASH.to_owned(), options.settings_hash.clone())]);
     if let Some(at) = &options.restarted_at {
         annotations.insert(annotation::RESTARTED_AT.to_owned(), at.clone());
+    }
+    if let Some(versions) = &options.kafka_secrets {
+        annotations.insert(annotation::KAFKA_SECRETS.to_owned(), versions.clone());
     }
     let mut template = PodTemplateSpec {
         metadata: Some(ObjectMeta {
@@ -88,6 +94,10 @@ fn spec(node: &Node, options: &RunOptions) -> PodSpec {
     };
     let ordering =
         (ORDERING, path::ORDERING, config_map(Group::Ordering(node.network.clone()).msp()));
+    let kafka = node
+        .kafka
+        .volume(KEY_MODE)
+        .map(|files| (KAFKA, path::KAFKA, Volume { projected: Some(files), ..Volume::default() }));
     let program = Program {
         name: &node.name,
         command: node.kind.word(),
@@ -95,7 +105,7 @@ fn spec(node: &Node, options: &RunOptions) -> PodSpec {
         ports: &port_numbers(node.kind),
         resources: resources(node),
         identity: Volume { secret: Some(secret), ..Volume::default() },
-        more: (node.kind == NodeKind::Peer).then_some(ordering),
+        more: (node.kind == NodeKind::Peer).then_some(ordering).or(kafka),
     };
     PodSpec { affinity: Some(apart(node)), ..program.pod() }
 }

@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// When a run ends.
 #[derive(Clone, Copy)]
 pub enum Until {
-    /// After a time.
+    /// After a time, and one block at least.
     Time(Duration),
     /// When so many envelopes were sent.
     Sent(u64),
@@ -71,7 +71,7 @@ pub async fn run(
 
     let end = begin + time.unwrap_or_default();
     let (mut latencies, mut blocks, mut last) = (Vec::new(), 0, begin);
-    let mut ended = None;
+    let (patience, mut ended) = (PATIENCE + ordering.delay, None);
     while !load.flights.are_over() {
         tokio::select! {
             block = delivered.next() => {
@@ -85,11 +85,12 @@ pub async fn run(
                     blocks += 1;
                 }
             }
-            () = sleep_until(end.into()), if time.is_some() && ended.is_none() => {
+            // Not before the first block: with proof of work that takes longer than a short run.
+            () = sleep_until(end.into()), if time.is_some() && ended.is_none() && blocks > 0 => {
                 ended = Some((begin.elapsed(), usages(&ordering.state)));
                 load.flights.close();
             }
-            () = sleep_until((last + PATIENCE).into()) => break,
+            () = sleep_until((last + patience).into()) => break,
             Some(failed) = tasks.join_next() => failed??,
         }
     }
@@ -97,7 +98,7 @@ pub async fn run(
     let (counts, lost) = (load.flights.counts(), load.flights.in_flight());
     let sent = load.flights.sent();
     if lost == sent {
-        let silence = || format!("no block in {} s", PATIENCE.as_secs());
+        let silence = || format!("no block in {} s", patience.as_secs());
         return Err(counts.first_failure.unwrap_or_else(silence).into());
     }
     let late = load.stock.late(sent);
@@ -117,9 +118,7 @@ fn start(
             ConsensusType::Bft | ConsensusType::ProofOfStake => {
                 (0..count).map(|index| orderer(ordering, index)).collect()
             }
-            ConsensusType::Solo | ConsensusType::Raft => {
-                orderer(ordering, index % count.max(1)).map(|one| vec![one])
-            }
+            _ => orderer(ordering, index % count.max(1)).map(|one| vec![one]),
         };
         clients::start(&mut tasks, load, orderers?, in_flight);
     }

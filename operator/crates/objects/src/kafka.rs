@@ -1,0 +1,156 @@
+//! What orderers need at Kafka's brokers: keys of the user's Secrets, as files of one folder. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::api::core::v1::{
+    KeyToPath, ProjectedVolumeSource, Secret, SecretProjection, VolumeProjection,
+};
+use kube::ResourceExt;
+use weft_api::{KafkaSasl, KafkaTls, SaslMechanism};
+use weft_settings as settings;
+
+use crate::names::{MANAGER, label, path};
+
+/// The keys of the Secrets, which are the names of the files as well.
+const CA: &str = "ca.crt";
+const CERTIFICATE: &str = "tls.crt";
+const KEY: &str = "tls.key";
+const USERNAME: &str = "username";
+const PASSWORD: &str = "password";
+
+/// The Secrets that a spec names for brokers; none by default.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Credentials {
+    /// For TLS.
+    pub tls: Option<KafkaTls>,
+    /// For authentication.
+    pub sasl: Option<KafkaSasl>,
+}
+
+/// A Secret without its values.
+#[derive(Clone, Debug)]
+pub struct Outline {
+    version: String,
+    keys: BTreeSet<String>,
+    is_ours: bool,
+}
+
+/// Why orderers cannot have a Secret.
+#[derive(Debug, thiserror::Error)]
+pub enum SecretError {
+    /// It does not exist, or lacks a key.
+    #[error("spec.ordering.kafka.{field}: there is no Secret {name} with the key {key}")]
+    Missing {
+        /// The field that names it.
+        field: &'static str,
+        /// Its name.
+        name: String,
+        /// The key.
+        key: &'static str,
+    },
+    /// The operator made it. Who may write a network would otherwise get every organization's keys.
+    #[error("spec.ordering.kafka.{field}: Secret {name} contains keys of a network")]
+    Ours {
+        /// The field that names it.
+        field: &'static str,
+        /// Its name.
+        name: String,
+    },
+}
+
+impl From<&Secret> for Outline {
+    fn from(secret: &Secret) -> Self {
+        Outline {
+            version: secret.resource_version().unwrap_or_default(),
+            keys: secret.data.iter().flat_map(BTreeMap::keys).cloned().collect(),
+            is_ours: secret.labels().get(label::MANAGED_BY).is_some_and(|by| by == MANAGER),
+        }
+    }
+}
+
+impl Credentials {
+    /// The names of the Secrets.
+    pub fn secrets(&self) -> BTreeSet<&str> {
+        self.references().map(|(_, name, _)| name).collect()
+    }
+
+    /// A text that changes with any of the Secrets; `None` if there are none. It has their versions
+    /// and no hash of their values, by which a password could be guessed.
+    ///
+    /// # Errors
+    /// [`SecretError`], where a pod would not start or must not.
+    pub fn versions(
+        &self,
+        found: &BTreeMap<String, Outline>,
+    ) -> Result<Option<String>, SecretError> {
+        let mut versions = BTreeSet::new();
+        for (field, name, keys) in self.references() {
+            for key in keys {
+                let secret = found.get(name).filter(|one| one.is_ours || one.keys.contains(*key));
+                let name = name.to_owned();
+                match secret {
+                    None => return Err(SecretError::Missing { field, name, key }),
+                    Some(secret) if secret.is_ours => {
+                        return Err(SecretError::Ours { field, name });
+                    }
+                    Some(secret) => versions.insert(format!("{name}={}", secret.version)),
+                };
+            }
+        }
+        Ok(versions.into_iter().reduce(|all, one| format!("{all},{one}")))
+    }
+
+    /// The part of an orderer's settings that names the files.
+    pub(crate) fn settings(&self) -> settings::Kafka {
+        let file = |key| format!("{}/{key}", path::KAFKA).into();
+        let mut kafka = settings::Kafka::default();
+        if let Some(tls) = &self.tls {
+            kafka.tls.enabled = true;
+            kafka.tls.root_certificates = vec![file(CA)];
+            if tls.certificate_secret_ref.is_some() {
+                (kafka.tls.certificate, kafka.tls.key) = (file(CERTIFICATE), file(KEY));
+            }
+        }
+        if let Some(sasl) = &self.sasl {
+            kafka.sasl.mechanism = Some(match sasl.mechanism {
+                SaslMechanism::Plain => settings::SaslMechanism::Plain,
+                SaslMechanism::ScramSha256 => settings::SaslMechanism::ScramSha256,
+                SaslMechanism::ScramSha512 => settings::SaslMechanism::ScramSha512,
+            });
+            (kafka.sasl.username_file, kafka.sasl.password_file) = (file(USERNAME), file(PASSWORD));
+        }
+        kafka
+    }
+
+    /// The folder with the files, and no other key of the Secrets; `None` if there are none.
+    pub(crate) fn volume(&self, mode: i32) -> Option<ProjectedVolumeSource> {
+        let item = |key: &&str| KeyToPath {
+            key: (*key).into(),
+            path: (*key).into(),
+            ..KeyToPath::default()
+        };
+        let sources = self.references().map(|(_, name, keys)| {
+            let items = Some(keys.iter().map(item).collect());
+            let secret = SecretProjection { name: name.to_owned(), items, optional: None };
+            VolumeProjection { secret: Some(secret), ..VolumeProjection::default() }
+        });
+        let sources: Vec<_> = sources.collect();
+        (!sources.is_empty()).then(|| ProjectedVolumeSource {
+            default_mode: Some(mode),
+            sources: Some(sources),
+            ..ProjectedVolumeSource::default()
+        })
+    }
+
+    /// Field, Secret and keys of each reference.
+    fn references(&self) -> impl Iterator<Item = (&'static str, &str, &'static [&'static str])> {
+        let (tls, sasl) = (self.tls.as_ref(), self.sasl.as_ref());
+        let certificate = tls.and_then(|tls| tls.certificate_secret_ref.as_ref());
+        let all: [(_, _, &[_]); 3] = [
+            ("tls.caSecretRef", tls.map(|tls| &tls.ca_secret_ref), &[CA]),
+            ("tls.certificateSecretRef", certificate, &[CERTIFICATE, KEY]),
+            ("sasl.secretRef", sasl.map(|sasl| &sasl.secret_ref), &[USERNAME, PASSWORD]),
+        ];
+        all.into_iter().filter_map(|(field, named, keys)| Some((field, &*named?.name, keys)))
+    }
+}
