@@ -4,11 +4,15 @@
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Network, commit, leads, query, until } from '../lib/network.mjs';
-import { here, logTails, weft } from '../lib/weft.mjs';
+import { here, logTails, run, weft } from '../lib/weft.mjs';
+
+const BROKERS = path.join(here, '../../examples/kafka/brokers');
+const hasJava = await run('mvn', ['--version']).then(() => true, () => false);
 
 const EXAMPLES = [
     { consensus: 'Solo', file: 'solo-network.yaml' },
@@ -16,6 +20,10 @@ const EXAMPLES = [
     { consensus: 'BFT', file: 'bft-network.yaml', victim: leader },
     // Each block has another leader; none has more stake than this one.
     { consensus: 'ProofOfStake', file: 'stake-network.yaml', victim: () => 'orderer0' },
+    { consensus: 'Paxos', file: 'paxos.yaml', victim: leader },
+    // No orderer leads.
+    { consensus: 'ProofOfWork', file: 'work.yaml', victim: () => 'orderer0' },
+    { consensus: 'Kafka', file: 'kafka.yaml', victim: () => 'orderer0', brokers: true },
 ];
 
 /** The name of the orderer that leads the channel, if there is one. */
@@ -50,13 +58,44 @@ async function exercise(network, victim) {
     await onlyKilled();
 }
 
-for (const { consensus, file, victim } of EXAMPLES) {
-    test(`${consensus} orders transactions${victim ? ', also when an orderer is killed' : ''}`, async () => {
-        const manifest = path.join(here, '../../examples', file);
+/** The first of `count` free ports in a row, below those of outgoing connections. */
+async function freeRange(count) {
+    const isFree = (port) => new Promise((resolve) => {
+        const server = net.createServer().once('error', () => resolve(false));
+        server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+    });
+    return until('some ports are free', async () => {
+        const first = 10_000 + Math.floor(Math.random() * 20_000);
+        const free = await Promise.all(Array.from({ length: count }, (_, index) => isFree(first + index)));
+        return free.every(Boolean) && first;
+    });
+}
+
+/** Starts three brokers in `dir`, and writes the manifest with their addresses there. */
+async function withBrokers(manifest, dir) {
+    const port = await freeRange(6);
+    const addresses = await run(BROKERS, ['start', dir, '--port', `${port}`], { limit: 300_000 });
+    const own = path.join(dir, 'kafka.yaml');
+    fs.writeFileSync(own, fs.readFileSync(manifest, 'utf8').replace(/brokers: \[.*\]/, `brokers: [${addresses.trim()}]`));
+    return own;
+}
+
+for (const { consensus, file, victim, brokers } of EXAMPLES) {
+    const skip = brokers && !hasJava && 'Java 17 and Maven are not installed';
+    test(`${consensus} orders transactions${victim ? ', also when an orderer is killed' : ''}`, { skip }, async (t) => {
+        let manifest = path.join(here, '../../examples', file);
         assert.match(fs.readFileSync(manifest, 'utf8'), new RegExp(`^ +consensus: ${consensus}$`, 'm'));
+        if (brokers) {
+            const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-brokers-'));
+            t.after(async () => {
+                await run(BROKERS, ['stop', folder]);
+                fs.rmSync(folder, { recursive: true, force: true });
+            });
+            manifest = await withBrokers(manifest, folder);
+        }
         const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-consensus-'));
         try {
-            await weft(['up', '-f', manifest, '--dir', dir, '--detach'], { limit: 90_000 });
+            await weft(['up', '-f', manifest, '--dir', dir, '--detach'], { limit: 120_000 });
             await exercise(new Network(dir), victim);
         } catch (error) {
             error.message += `\n${logTails(dir)}`;
