@@ -1,5 +1,6 @@
 //! Networks whose orderers may lie: with equal votes, and with votes weighted by stake. One of four
 //! orderers loses its volume, later another one lies, and transactions go on. Solo survives neither.
+//! Paxos and proof of work restart an orderer and get one more.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use anyhow::Context as _;
@@ -15,6 +16,8 @@ use weft_types::ChannelId;
 const SOLO: &str = include_str!("../../examples/solo-network.yaml");
 const BFT: &str = include_str!("../../examples/bft-network.yaml");
 const STAKE: &str = include_str!("../../examples/stake-network.yaml");
+const PAXOS: &str = include_str!("../../examples/paxos.yaml");
+const WORK: &str = include_str!("../../examples/work.yaml");
 const ORGS: [&str; 2] = ["org1", "org2"];
 const PEERS: [(&str, u32); 2] = [("org1", 0), ("org2", 0)];
 /// A node with the feature `liar`.
@@ -36,6 +39,41 @@ async fn stakes_survive_a_lost_volume_and_a_liar() {
 #[ignore = "needs a cluster: make e2e"]
 async fn solo_orders() {
     submit(&start("solo", SOLO).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn paxos_orders_while_its_orderers_change() {
+    let namespace = restarts_and_grows("paxos", PAXOS).await;
+    assert!(namespace.get("Channel", CHANNEL).await.unwrap()["status"]["leader"].is_string());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn proof_of_work_orders_while_its_orderers_change() {
+    let namespace = restarts_and_grows("work", WORK).await;
+    assert!(namespace.get("Channel", CHANNEL).await.unwrap()["status"]["leader"].is_null());
+    let shallow = json!({"spec": {"ordering": {"work": {"confirmations": 1}}}});
+    let refused = namespace.patch("LedgerNetwork", "work", shallow).await.unwrap_err();
+    assert!(format!("{refused:#}").contains("the rules of mining cannot change"), "{refused:#}");
+}
+
+async fn restarts_and_grows(network: &str, example: &str) -> Namespace {
+    let namespace = start(network, example).await;
+    let load = ClusterLoad::start(&namespace, &ORGS, CHANNEL).await.unwrap();
+    namespace.delete_pod(&namespace.leader(CHANNEL).await.unwrap()).await.unwrap();
+    load.progress(5).await.unwrap();
+    let four = json!({"spec": {"ordering": {"replicas": 4}}});
+    namespace.patch("LedgerNetwork", network, four).await.unwrap();
+    let added = async || {
+        let listed = ordering(&namespace, network).await?.consensus.listed().map(<[_]>::len);
+        Ok(listed.filter(|count| *count == 4))
+    };
+    namespace.until("a fourth consenter", added).await.unwrap();
+    namespace.wait_all_ready(READY).await.unwrap();
+    load.progress(5).await.unwrap();
+    load.finish(&PEERS).await.unwrap();
+    namespace
 }
 
 async fn start(network: &str, example: &str) -> Namespace {

@@ -59,11 +59,18 @@ impl Namespace {
     /// # Errors
     /// When none comes.
     pub async fn delete_pod(&self, node: &str) -> anyhow::Result<()> {
-        let name = format!("{node}-0");
-        let before = self.typed::<Pod>().get(&name).await?.metadata.uid;
-        self.delete("Pod", &name).await?;
+        self.replace_pod(&format!("{node}-0")).await
+    }
+
+    /// Deletes any pod of a StatefulSet and returns when another one is there.
+    ///
+    /// # Errors
+    /// When none comes.
+    pub async fn replace_pod(&self, name: &str) -> anyhow::Result<()> {
+        let before = self.typed::<Pod>().get(name).await?.metadata.uid;
+        self.delete("Pod", name).await?;
         self.until("another pod", async || {
-            let now = self.typed::<Pod>().get_opt(&name).await?;
+            let now = self.typed::<Pod>().get_opt(name).await?;
             Ok(now.filter(|pod| pod.metadata.uid != before).map(|_| ()))
         })
         .await
@@ -92,9 +99,16 @@ impl Namespace {
     /// # Errors
     /// When it does not become ready in time.
     pub async fn node_ready(&self, node: &str) -> anyhow::Result<()> {
-        let name = format!("{node}-0");
+        self.pod_ready(&format!("{node}-0")).await
+    }
+
+    /// Waits until any pod is ready.
+    ///
+    /// # Errors
+    /// When it does not become ready in time.
+    pub async fn pod_ready(&self, name: &str) -> anyhow::Result<()> {
         self.until(&format!("{name} to be ready"), async || {
-            let pod = self.typed::<Pod>().get_opt(&name).await?;
+            let pod = self.typed::<Pod>().get_opt(name).await?;
             Ok(pod.filter(is_ready).map(|_| ()))
         })
         .await
