@@ -24,9 +24,11 @@ async fn kafka_orders_with_credentials_of_a_secret_and_survives_its_brokers() {
     // The network becomes ready only if the corrected Secret reaches the orderers.
     set_password(&namespace, "mistyped").await;
     namespace.apply(&manifest(&hosts)).await.unwrap();
-    let is_refused = |id| log(&namespace, &format!("broker-{id}")).contains("invalid credentials");
-    let refused = async || Ok((0..3).any(is_refused).then_some(()));
-    namespace.until("a broker to refuse the password", refused).await.unwrap();
+    let refused = async || {
+        let status = namespace.get("Channel", CHANNEL).await?["status"].to_string();
+        Ok(status.contains("failed to get access to the channel's topic").then_some(()))
+    };
+    namespace.until("the report of the refusal", refused).await.unwrap();
     set_password(&namespace, PASSWORD).await;
     namespace.wait_all_ready(READY).await.unwrap();
     assert_eq!(namespace.get("Channel", CHANNEL).await.unwrap()["status"]["leader"], Value::Null);

@@ -32,6 +32,9 @@ pub struct ChannelInfo {
     /// The reason of the status `failed`; sent by Weft's orderers.
     #[serde(default)]
     pub failure: Option<String>,
+    /// Why a channel that runs orders nothing, if that is known; sent by Weft's orderers.
+    #[serde(default)]
+    pub unavailable: Option<String>,
 }
 
 #[derive(Deserialize)]

@@ -176,6 +176,7 @@ async fn orderer_channels(
             status: info.status,
             genesis: info.genesis_hash,
             failure: info.failure,
+            unavailable: info.unavailable,
             ..OrdererChannel::default()
         };
         channels.insert(info.name, channel);

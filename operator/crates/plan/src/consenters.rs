@@ -186,6 +186,9 @@ impl Standing {
                 let why = chain.failure.as_deref().unwrap_or("no reason is reported");
                 Some(("ChannelFailed", format!("the channel has failed at {name}: {why}")))
             }
+            Chain::Has(OrdererChannel { unavailable: Some(why), .. }) => {
+                Some(("OrderingUnavailable", format!("{name} orders nothing: {why}")))
+            }
             _ => None,
         }
     }

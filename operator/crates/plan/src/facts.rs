@@ -42,6 +42,8 @@ pub struct OrdererChannel {
     pub genesis: Option<String>,
     /// Why it has failed, if it has.
     pub failure: Option<String>,
+    /// Why it runs and orders nothing, such as a password that Kafka's brokers refuse.
+    pub unavailable: Option<String>,
 }
 
 /// What is known of an orderer.
@@ -151,10 +153,11 @@ impl Observation {
             .is_some_and(|channels| channels.values().any(|channel| channel.is_leader))
     }
 
-    /// Whether an orderer has channels, and all of them have failed.
-    pub fn has_failed(&self, node: &str) -> bool {
+    /// Whether an orderer has channels, and each of them has failed or is unavailable.
+    pub fn orders_nothing(&self, node: &str) -> bool {
         let channels = self.orderers.get(node).and_then(|facts| facts.channels.as_ref());
-        channels.is_some_and(|all| !all.is_empty() && all.values().all(OrdererChannel::has_failed))
+        let is_out = |one: &OrdererChannel| one.has_failed() || one.unavailable.is_some();
+        channels.is_some_and(|all| !all.is_empty() && all.values().all(is_out))
     }
 
     /// Whether no channel of an orderer misses more consenters than may fail while that orderer is

@@ -75,14 +75,12 @@ fn an_orderer_is_stopped_only_while_the_others_are_a_quorum() {
 }
 
 #[test]
-fn an_orderer_has_failed_only_when_its_channels_have() {
+fn an_orderer_orders_nothing_when_its_channels_say_so() {
     let failed = OrdererChannel { status: "failed".to_owned(), ..OrdererChannel::default() };
-    let all = vec![orderer(Some(failed)), voter(), orderer(None), OrdererFacts::default()];
-    let seen = observation(all);
-    assert_eq!(
-        ["o0", "o1", "o2", "o3"].map(|one| seen.has_failed(one)),
-        [true, false, false, false]
-    );
+    let denied = OrdererChannel { unavailable: Some("denied".into()), ..OrdererChannel::default() };
+    let is_out = |facts| observation(vec![facts]).orders_nothing("o0");
+    assert!(is_out(orderer(Some(failed))) && is_out(orderer(Some(denied))));
+    assert!(!is_out(voter()) && !is_out(orderer(None)) && !is_out(OrdererFacts::default()));
 }
 
 #[test]

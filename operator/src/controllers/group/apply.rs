@@ -61,9 +61,9 @@ pub struct OrdererState {
     pub leaders: BTreeSet<String>,
     /// Nodes that are behind the others of their channels.
     pub behind: BTreeSet<String>,
-    /// Nodes at which every channel has failed, as by a wrong password for Kafka's brokers. They serve
-    /// nobody, and their new template may be the remedy.
-    pub failed: BTreeSet<String>,
+    /// Nodes that order nothing, as with a wrong password for Kafka's brokers. A new template may be
+    /// the remedy for one, or the cause, which must not reach the others.
+    pub out_of_service: BTreeSet<String>,
     /// Nodes that must not stop now, each with the reason.
     pub held: BTreeMap<String, String>,
 }
@@ -131,7 +131,7 @@ async fn roll_out(
             name: one.node.name.clone(),
             template,
             ready: live.as_deref().is_some_and(is_ready)
-                && !orderers.failed.contains(&one.node.name),
+                && !orderers.out_of_service.contains(&one.node.name),
             caught_up: !orderers.behind.contains(&one.node.name),
             leads: orderers.leaders.contains(&one.node.name),
             held: orderers.held.get(&one.node.name).cloned(),

@@ -29,7 +29,7 @@ pub(super) async fn state(
     OrdererState {
         leaders: names().filter(|name| seen.leads(name)).collect(),
         behind: names().filter(|name| is_behind(&seen, name)).collect(),
-        failed: names().filter(|name| seen.has_failed(name)).collect(),
+        out_of_service: names().filter(|name| seen.orders_nothing(name)).collect(),
         held: names().filter_map(held).collect(),
     }
 }
