@@ -66,6 +66,7 @@ use crate::block::{Applied, ConsenterSignature, Delivered, ProposedBlock};
 use crate::consenter_set::{ConsenterSet, ConsenterSetError};
 use crate::entry::Entry;
 use crate::error::EngineError;
+use crate::mining::{Mining, Puzzle};
 use crate::partition;
 use crate::proposal::{Decision, Proposal};
 use crate::units::{Index, Millis, NodeId};
@@ -88,6 +89,12 @@ pub trait Engine: Send {
         let _ = bytes;
     }
 
+    /// Sets the channel's batch size, for an engine that joins proposals into blocks: the most
+    /// envelopes, and the most bytes of them.
+    fn limit_blocks(&mut self, envelopes: usize, bytes: usize) {
+        let _ = (envelopes, bytes);
+    }
+
     /// The latest time for the next [`Event::Tick`]; `None` if the engine needs no timer.
     fn wakeup(&self) -> Option<Millis>;
 
@@ -99,6 +106,11 @@ pub trait Engine: Send {
 
     /// Why this node orders nothing at present, for its operator, if the engine knows.
     fn trouble(&self) -> Option<String> {
+        None
+    }
+
+    /// The figures of an engine that mines, for metrics.
+    fn mining(&self) -> Option<Mining> {
         None
     }
 
@@ -207,6 +219,13 @@ pub enum Event {
         /// The term (view).
         term: u64,
     },
+    /// Answers [`Action::Mine`].
+    Mined {
+        /// The ticket of the puzzle.
+        ticket: u64,
+        /// Its solution.
+        nonce: u32,
+    },
     /// Answers [`Action::Assemble`].
     Assembled {
         /// The ticket of the action.
@@ -251,6 +270,7 @@ impl Event {
         let event = match self {
             Self::Assembled { .. } => "assembled",
             Self::Examined { .. } => "examined",
+            Self::Mined { .. } => "mined",
             Self::Signed { .. } => "signed",
             Self::Verified { .. } => "verified",
             Self::Recalled { .. } => "recalled",
@@ -311,6 +331,9 @@ pub enum Action {
     /// The config entry delivered just before removed this node. The engine is finished: the
     /// orderer stops it, deletes its log and continues as a follower without a vote.
     Evicted,
+    /// Search for this puzzle's solution instead of any earlier one, and answer [`Event::Mined`]
+    /// once; with `None`, stop. The engine goes on meanwhile.
+    Mine(Option<Puzzle>),
     /// Write this block as a proposal and answer [`Event::Assembled`].
     Assemble {
         /// Identifies the request in the answer.

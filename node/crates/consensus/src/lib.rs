@@ -12,6 +12,7 @@
 //! | [`rng`] | random choices that a seed repeats |
 //! | [`leaderless`] | what engines share in which every consenter proposes |
 //! | [`partition`] | requests to a log that Kafka keeps, and its replies |
+//! | [`mining`] | what an engine that mines asks for and reports |
 //! | [`solo`] | an engine of one node, for development |
 //! | [`raft`] | the crash-fault-tolerant engine |
 //! | [`bft`] | the engine that survives lying consenters |
@@ -26,6 +27,7 @@ pub mod engine;
 pub mod entry;
 pub mod error;
 pub mod leaderless;
+pub mod mining;
 pub mod partition;
 pub mod proposal;
 pub mod raft;
@@ -47,5 +49,6 @@ pub use engine::{
 };
 pub use entry::{Entry, EntryError, EntryKind, Hashes, LoggedBlock, ReadKind};
 pub use error::{EngineError, MessageError, Severity};
+pub use mining::{Mining, Puzzle};
 pub use proposal::{Decision, Proposal};
 pub use units::{Index, Millis, NodeId};

@@ -1,5 +1,7 @@
 //! The metrics of an orderer.
 
+mod mining;
+
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGaugeVec, Opts, Registry,
 };
@@ -40,6 +42,7 @@ pub struct Metrics {
     pub(crate) log_write: Histogram,
     pub(crate) block_write: Histogram,
     pub(crate) messages_dropped: IntCounter,
+    pub(crate) mining: mining::MiningMetrics,
 }
 
 impl Metrics {
@@ -156,6 +159,7 @@ impl Metrics {
                 "Time to form, sign and write a block, seconds.",
             )?,
             messages_dropped,
+            mining: mining::MiningMetrics::register(registry)?,
         })
     }
 
@@ -214,6 +218,7 @@ impl Metrics {
         for reason in Fault::NAMES {
             let _ = self.kafka_faults.remove_label_values(&[channel, reason]);
         }
+        self.mining.forget(channel);
         let _ = self.batch.remove_label_values(&[channel]);
         for reason in Loss::ALL {
             let _ = self.dropped.remove_label_values(&[channel, reason.as_str()]);

@@ -37,6 +37,16 @@ pub struct Chaos {
     pub votes: fn(NodeId) -> u64,
 }
 
+/// The assumption of an engine that is safe only while faults are short, and slow by design.
+#[derive(Clone, Copy, Debug)]
+pub struct Bounds {
+    /// Milliseconds after which all links and processes are restored; three times as many follow
+    /// without a new fault. Lost and late messages go on.
+    pub outage_ms: u64,
+    /// Takes the place of the election timeout once the faults are over.
+    pub patience_ms: u64,
+}
+
 /// A run that failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("seed {seed} at {at} ms: {violation}\n{nodes}")]
@@ -111,8 +121,17 @@ const FAULTS: [Fault; 15] = [
 /// # Errors
 /// The first violation, with what replays it.
 pub fn explore(chaos: &Chaos, seed: u64) -> Result<Report, Failure> {
+    explore_within(chaos, None, seed)
+}
+
+/// Runs one seed whose faults stay within bounds.
+///
+/// # Errors
+/// The first violation, with what replays it.
+pub fn explore_within(chaos: &Chaos, bounds: Option<Bounds>, seed: u64) -> Result<Report, Failure> {
     let mut run = None;
-    let outcome = catch_unwind(AssertUnwindSafe(|| run.insert(Run::new(chaos, seed)?).run_all()));
+    let all = || run.insert(Run::new(chaos, seed)?).run_all(bounds);
+    let outcome = catch_unwind(AssertUnwindSafe(all));
     let violation = match outcome {
         Ok(Ok(report)) => return Ok(report),
         Ok(Err(violation)) => violation,
@@ -187,8 +206,11 @@ impl Run {
         Ok(Self { world, rng, timeout, duration, faults, most, progress: (0, 0), wiped: None })
     }
 
-    fn run_all(&mut self) -> Result<Report, Violation> {
-        self.inject()?;
+    fn run_all(&mut self, bounds: Option<Bounds>) -> Result<Report, Violation> {
+        match bounds {
+            None => self.inject(self.duration)?,
+            Some(bounds) => self.inject_within(bounds)?,
+        }
         let moving =
             self.wiped.is_some() || self.world.has_quarantine() || self.world.has_leaving();
         self.world.heal_all();
@@ -207,9 +229,9 @@ impl Run {
     }
 
     /// Load and faults.
-    fn inject(&mut self) -> Result<(), Violation> {
-        let mut next = self.rng.range(0, self.timeout);
-        while self.world.now() < self.duration {
+    fn inject(&mut self, end: u64) -> Result<(), Violation> {
+        let mut next = self.world.now() + self.rng.range(0, self.timeout);
+        while self.world.now() < end {
             self.step()?;
             if self.world.now() >= next {
                 self.fault()?;
@@ -218,6 +240,18 @@ impl Run {
                 next = self.world.now() + self.rng.range(20, self.timeout);
             }
         }
+        Ok(())
+    }
+
+    fn inject_within(&mut self, bounds: Bounds) -> Result<(), Violation> {
+        while self.world.now() < self.duration {
+            self.inject(self.world.now() + bounds.outage_ms)?;
+            let options = self.world.options;
+            self.world.heal_all();
+            self.world.options = options;
+            self.load(3 * bounds.outage_ms)?;
+        }
+        self.timeout = bounds.patience_ms;
         Ok(())
     }
 

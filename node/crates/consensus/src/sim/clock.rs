@@ -3,6 +3,9 @@
 use crate::rng::Rng;
 use crate::units::{Millis, NodeId};
 
+/// The time that a miner takes for one hash, milliseconds.
+pub const HASH_MS: u64 = 25;
+
 /// A node's monotonic clock. It may be fast, slow and jump forward, but never goes back.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {

@@ -26,7 +26,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 pub use blocks::{config_envelope, digest, random, read_kind};
-pub use chaos::{Chaos, Failure, Report, explore};
+pub use chaos::{Bounds, Chaos, Failure, Report, explore, explore_within};
+pub use clock::HASH_MS;
 pub use invariants::Violation;
 pub use net::Network;
 pub use witness::{Promise, Reader, no_promises};

@@ -314,6 +314,7 @@ impl Actor {
                 let labels = [self.channel.id.as_str()];
                 self.channel.context.metrics.leader_changes.with_label_values(&labels).inc();
             }
+            Effect::Mine(puzzle) => self.tasks.mine(puzzle)?,
             Effect::Load => self.load()?,
             Effect::Probe { from, trusted } => self.tasks.probe(from, &trusted),
             Effect::Pull { ticket, from, until, trusted } => {
@@ -391,6 +392,9 @@ impl Actor {
         let view = self.core.view();
         let Published { id, context, store, status, .. } = &*self.channel;
         context.metrics.show_engine(id.as_str(), store.height(), view.engine.as_ref());
+        if let Some(mining) = &view.mining {
+            context.metrics.mining.show(id.as_str(), mining);
+        }
         let liars = i64::try_from(view.status.equivocations.len()).unwrap_or(i64::MAX);
         context.metrics.equivocations.with_label_values(&[id.as_str()]).set(liars);
         self.links.set_active(view.engine.as_ref().map_or(Vec::new(), active_nodes));

@@ -10,6 +10,7 @@
 //! | `actor` | running the core: inputs, effects, clocks |
 //! | `tasks` | work on the orderer's runtime: fetched blocks, probes, forwarded envelopes |
 //! | `partition` | the session with Kafka's brokers |
+//! | `miner` | the search for nonces, on a thread of its own |
 //! | `published` | the state that the actor publishes |
 //!
 //! The actor persists before it sends anything that depends on the write. If the engine's log
@@ -19,6 +20,7 @@
 mod actor;
 mod channel;
 mod forward;
+mod miner;
 mod partition;
 mod published;
 mod queue;

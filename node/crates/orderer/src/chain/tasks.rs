@@ -9,11 +9,13 @@ use futures::stream::FuturesUnordered;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use weft_config::Bundle;
-use weft_ordering::chain::{Answer, Input, Ticket};
+use weft_consensus::Puzzle;
+use weft_ordering::chain::{Answer, ChainError, Input, Ticket};
 use weft_ordering::pull::{Ahead, ChainEnd};
 use weft_protos::common::Status;
 use weft_types::{BlockNumber, ChannelId};
 
+use super::miner::Miner;
 use crate::context::Context;
 use crate::links::Submitted;
 use crate::replication::{self, Puller};
@@ -25,20 +27,30 @@ pub(super) struct Tasks {
     puller: Option<(Ticket, Puller)>,
     eviction_check: Option<JoinHandle<Option<Ahead>>>,
     probe: Option<JoinHandle<bool>>,
+    miner: Option<Miner>,
     forwards: FuturesUnordered<BoxFuture<'static, (Ticket, Answer)>>,
 }
 
 impl Tasks {
     pub fn new(context: Arc<Context>, channel: ChannelId) -> Self {
         let forwards = FuturesUnordered::new();
-        Self { context, channel, puller: None, eviction_check: None, probe: None, forwards }
+        Self {
+            context,
+            channel,
+            puller: None,
+            eviction_check: None,
+            probe: None,
+            miner: None,
+            forwards,
+        }
     }
 
     /// The next result.
     pub async fn next(&mut self) -> Input {
-        let Self { puller, eviction_check, probe, forwards, .. } = self;
+        let Self { puller, eviction_check, probe, miner, forwards, .. } = self;
         tokio::select! {
             biased;
+            Some(input) = Miner::next(miner) => input,
             input = pulled(puller) => input,
             newest = finished(eviction_check) => Input::EvictionChecked(newest.flatten()),
             ahead = finished(probe) => Input::Probed { ahead: ahead.unwrap_or_default() },
@@ -62,6 +74,14 @@ impl Tasks {
     ) {
         let (context, channel) = (self.context.clone(), self.channel.clone());
         self.puller = Some((ticket, Puller::start(context, channel, from, until, trusted.clone())));
+    }
+
+    /// Sets the miner's puzzle; the first one starts it.
+    pub fn mine(&mut self, puzzle: Option<Puzzle>) -> Result<(), ChainError> {
+        let started =
+            self.miner.take().map_or_else(|| Miner::start(&self.context, &self.channel), Ok);
+        self.miner.insert(started?).set(puzzle);
+        Ok(())
     }
 
     pub fn stop_pulling(&mut self) {

@@ -48,6 +48,7 @@ impl Core {
             Action::Deliver(delivered) => self.write(delivered)?,
             Action::Returned(entry) => self.custody.recall(entry.envelopes, self.now.at),
             Action::CatchUp { height, .. } => self.catch_up(height)?,
+            Action::Mine(puzzle) => self.effects.push(Effect::Mine(puzzle)),
             Action::LookAhead => self.look_ahead(),
             Action::LeaderChanged { leader, term } => self.leader_changed(leader, term),
             Action::Leading { term } => {

@@ -29,7 +29,7 @@ pub enum ChainError {
     #[error("failed to start the channel's thread: {0}")]
     Thread(#[source] std::io::Error),
     /// The engine stopped itself.
-    #[error("failed to continue consensus: {0}")]
+    #[error("{0}")]
     Engine(#[source] weft_consensus::EngineError),
     /// This orderer cannot sign as a consenter.
     #[error("failed to take part in consensus: {0}")]

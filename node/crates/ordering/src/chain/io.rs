@@ -6,7 +6,7 @@ use bytes::Bytes;
 use weft_config::Bundle;
 use weft_config::evidence::Equivocation;
 use weft_consensus::partition::{Reply, Request};
-use weft_consensus::{ConsenterSignature, Millis, NodeId, Persist, Statement};
+use weft_consensus::{ConsenterSignature, Millis, NodeId, Persist, Puzzle, Statement};
 use weft_ledger::kv::Durability;
 use weft_protos::common::Block;
 use weft_types::{BlockNumber, Timestamp};
@@ -104,6 +104,8 @@ pub enum Input {
     Partition(Ticket, Reply),
     /// Answers [`Effect::Sign`].
     Signed(Ticket, ConsenterSignature),
+    /// Answers [`Effect::Mine`]: the puzzle's ticket, and its solution.
+    Mined(Ticket, u32),
 }
 
 /// Work for the runner of a core.
@@ -117,6 +119,8 @@ pub enum Effect {
     Copy(Block),
     /// Sign this statement as a consenter.
     Sign { ticket: Ticket, node: NodeId, statement: Statement },
+    /// Solve this puzzle instead of any earlier one, while the core goes on; with `None`, stop.
+    Mine(Option<Puzzle>),
     /// Delete the engine's log.
     DeleteLog,
     /// Store the block that the chain has to lead to; `None` once the chain has reached it.

@@ -325,6 +325,9 @@ impl Core {
         self.batcher.configure(orderer);
         if let Some(running) = &mut self.engine {
             running.engine.limit_entries(protocol::max_entry_bytes(orderer));
+            let size = orderer.batch_size;
+            let (envelopes, bytes) = (size.max_message_count, size.preferred_max_bytes);
+            running.engine.limit_blocks(envelopes as usize, bytes as usize);
         }
     }
 }

@@ -35,6 +35,8 @@ pub struct View {
     pub status: ChannelStatus,
     /// The engine's status.
     pub engine: Option<weft_consensus::Status>,
+    /// Its figures, if it mines.
+    pub mining: Option<weft_consensus::Mining>,
     /// Whether the node is in contact with its cluster.
     pub available: bool,
 }
@@ -217,6 +219,7 @@ impl Core {
             Input::EvictionChecked(newest) => self.handle_eviction_check(newest)?,
             Input::Answered(ticket, answer) => self.answered(ticket, answer),
             Input::Reprocessed(submit, result) => self.reprocessed(submit, result),
+            Input::Mined(ticket, nonce) => self.receive(Event::Mined { ticket, nonce })?,
             Input::Signed(ticket, signature) => {
                 self.receive(Event::Signed { ticket, signature })?
             }
@@ -364,7 +367,8 @@ impl Core {
         };
         let lost = engine.as_ref().and_then(|engine| engine.leaderless_since);
         let available = lost.is_none_or(|since| self.now.at.since(since) < self.election_timeout());
-        View { status, engine, available }
+        let mining = self.engine.as_ref().and_then(|running| running.engine.mining());
+        View { status, engine, mining, available }
     }
 
     /// The engine's election timeout, milliseconds.

@@ -4,7 +4,7 @@ use super::World;
 use crate::block::Delivered;
 use crate::engine::{Action, Event};
 use crate::sim::blocks;
-use crate::sim::invariants::{Violation, signed_blocks};
+use crate::sim::invariants::{Violation, order, signed_blocks};
 use crate::units::NodeId;
 
 impl World {
@@ -50,6 +50,10 @@ impl World {
         if is_liar {
             return;
         }
+        if self.allows_forks() {
+            let ordered = order::check(id, &block, last.as_ref());
+            return ordered.unwrap_or_else(|violation| self.fail(violation));
+        }
         // Without a known leader, the term in which a block was decided is unknown.
         let moment = (self.calendar.now(), self.witness.last_term_led().unwrap_or(u64::MAX));
         if let Err(violation) = self.record.deliver(id, &block, last.as_ref(), moment) {
@@ -73,6 +77,7 @@ impl World {
             }
             Action::Partition(request) => self.ask_brokers(id, request),
             Action::Returned(entry) => self.take_back(id, entry),
+            Action::Mine(puzzle) => self.mine(id, puzzle),
             Action::LookAhead => self.look_ahead(id),
             Action::LeaderChanged { .. } => self.counts.leader_changes += 1,
             Action::Evicted => {

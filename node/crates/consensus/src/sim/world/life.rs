@@ -26,6 +26,7 @@ impl World {
             && !self.is_liar(source)
             && self.cuts.are_linked(source, id)
             && self.height_of(source) > self.height_of(id)
+            && self.continues(source, id)
     }
 
     pub(super) fn begin_fetch(&mut self, id: NodeId, from: Vec<NodeId>, height: u64) {
@@ -90,7 +91,7 @@ impl World {
 
     /// Starts a node's process if it is down.
     pub fn start(&mut self, id: NodeId) {
-        let (seed, is_liar) = (self.rng.draw(), self.is_liar(id));
+        let (seed, is_liar, may_halt) = (self.rng.draw(), self.is_liar(id), self.allows_forks());
         let Some(node) = self.nodes.get_mut(&id) else { return };
         let Some(applied) = node.disk.applied() else { return };
         if node.engine.is_some() || node.removed {
@@ -117,6 +118,7 @@ impl World {
             }
             // It stopped between its removal and the end of its engine.
             Err(_) if !is_consenter => node.removed = true,
+            Err(error) if may_halt => self.halt(id, error),
             Err(error) => self.fail(Violation::Restart { node: id, error }),
         }
     }

@@ -3,6 +3,7 @@
 mod actions;
 mod control;
 mod life;
+mod mining;
 mod partition;
 mod proposals;
 
@@ -78,6 +79,7 @@ enum What {
     Synced { node: NodeId, life: u64 },
     Fetch { node: NodeId, life: u64 },
     Serve { node: NodeId, life: u64, ticket: u64 },
+    Hash { node: NodeId, life: u64 },
     Found { node: NodeId, height: u64 },
     Restart { node: NodeId },
 }
@@ -184,6 +186,10 @@ pub struct World {
     clogs: BTreeMap<NodeId, u64>,
     record: Record,
     witness: Witness,
+    /// The puzzle of each process, by node and life, as long as a hash of it is planned.
+    puzzles: BTreeMap<(NodeId, u64), Option<crate::mining::Puzzle>>,
+    /// The last error of each engine that stopped or did not start; `None` if none may.
+    halts: Option<BTreeMap<NodeId, String>>,
     trap: Option<Trap>,
     /// Whether the current action sprang the trap.
     trapped: bool,
@@ -234,6 +240,8 @@ impl World {
             clogs: BTreeMap::new(),
             record: Record::new(genesis, options.liars != 0),
             witness: Witness::default(),
+            puzzles: BTreeMap::new(),
+            halts: None,
             trap: None,
             trapped: false,
             last_arrival: 0,
@@ -352,6 +360,7 @@ impl World {
             What::Serve { node, life, ticket } if self.is_life(node, life) => {
                 self.serve(node, ticket)
             }
+            What::Hash { node, life } => self.hash(node, life),
             What::Found { node, height } => self.found(node, height),
             What::Restart { node } => self.start(node),
             What::Timer { .. } | What::Synced { .. } | What::Fetch { .. } | What::Serve { .. } => {}
@@ -391,6 +400,9 @@ impl World {
             node.queue.extend(engine.drain());
             let idle = node.queue.is_empty();
             for error in errors {
+                if self.allows_forks() && matches!(error, EngineError::Broken { .. }) {
+                    return self.halt(id, error.to_string());
+                }
                 let rightly = no_refusal::check(id, &error, |node| self.is_liar(node));
                 rightly.unwrap_or_else(|violation| self.fail(violation));
             }

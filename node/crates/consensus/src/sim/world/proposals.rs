@@ -85,7 +85,7 @@ impl World {
 
     /// Takes an entry back. A config entry is void then, and one in a fetched block is done.
     pub(super) fn take_back(&mut self, id: NodeId, entry: Entry) {
-        let again = !entry.is_config() && !self.is_ordered(&entry);
+        let again = !entry.is_config() && !self.is_ordered(&entry) && !self.is_on_fork(id, &entry);
         if let Some(node) = self.nodes.get_mut(&id) {
             node.accepted.retain(|accepted| *accepted != entry);
             node.returned.extend(again.then_some(entry));

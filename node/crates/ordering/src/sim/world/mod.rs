@@ -3,6 +3,7 @@
 mod clients;
 mod control;
 mod fetching;
+mod mining;
 mod partition;
 
 use std::collections::BTreeMap;
@@ -39,6 +40,7 @@ pub(super) enum What {
     Answered { host: u64, life: u64, ticket: Ticket, answer: Answer, envelope: Bytes },
     Reopen { host: u64, life: u64 },
     Join { host: u64 },
+    Hash { host: u64, life: u64 },
 }
 
 /// A planted bug. It changes the simulation around the orderer, not the orderer itself.
@@ -89,6 +91,7 @@ pub struct World {
     sent: u64,
     replies: BTreeMap<Ticket, (u64, u64, Ticket, Bytes)>,
     replied: Ticket,
+    puzzles: BTreeMap<(u64, u64), Option<weft_consensus::Puzzle>>,
     trace: u64,
 }
 
@@ -118,6 +121,7 @@ impl World {
             sent: 0,
             replies: BTreeMap::new(),
             replied: 0,
+            puzzles: BTreeMap::new(),
             trace: 0,
         }
     }
@@ -178,6 +182,7 @@ impl World {
             What::Arrive { from, to, message } => self.arrive(from, to, message),
             What::Handed(handed) => self.handed(handed),
             What::Join { host } => self.join(host),
+            What::Hash { host, life } => self.hash(host, life),
             What::Timer { host, life } if self.lives(host, life) => {
                 if let Some(running) = &mut self.host(host).running {
                     running.timer = None;
@@ -419,6 +424,7 @@ impl World {
                 self.check_promises(host);
             }
             Effect::LeaderChanged => self.counts.leader_changes += 1,
+            Effect::Mine(puzzle) => self.mine(host, puzzle),
             Effect::Load => self.load(host),
             Effect::Probe { from, trusted } => {
                 let delay = self.rng.range(1, 1_000);
