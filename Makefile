@@ -125,6 +125,7 @@ SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-pa
 
 sim: deps ## simulate SEEDS (10000) of each consensus type under random faults
 	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test chaos --test bft_liars -- --nocapture
+	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-work --lib survive -- --nocapture
 	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) $(SIM) --lib survive -- --nocapture
 
 # Instrumented code is built apart from all other.

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use bytes::Buf;
+use bytes::{Buf, Bytes};
 
 use crate::hash::Hash;
 use crate::target::Target;
@@ -75,6 +75,16 @@ impl Header {
             target.is_met_by(&Hash::of(&bytes))
         })
     }
+}
+
+/// The encodings, one after the other.
+pub(crate) fn join(headers: &[Header]) -> Bytes {
+    headers.iter().flat_map(Header::to_bytes).collect()
+}
+
+/// The reverse of [`join`].
+pub(crate) fn split(bytes: &[u8]) -> Option<Vec<Header>> {
+    bytes.chunks(LENGTH).map(Header::from_bytes).collect()
 }
 
 #[cfg(test)]
