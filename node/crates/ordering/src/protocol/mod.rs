@@ -10,6 +10,7 @@
 //! | `solo` | `solo` |
 //! | `bft` | `BFT`, `ProofOfStake` |
 //! | `kafka` | `Kafka` |
+//! | `work` | `ProofOfWork` |
 //!
 //! `listed` has what the types share that list their consenters as Raft does.
 
@@ -22,6 +23,7 @@ mod listed;
 mod paxos;
 mod raft;
 mod solo;
+mod work;
 
 use weft_config::{Bundle, OrdererConfig};
 
@@ -31,8 +33,15 @@ pub use contract::{
 };
 
 /// The consensus types that this orderer runs.
-const PROTOCOLS: &[&dyn Protocol] =
-    &[&raft::Raft, &bft::BY_NUMBER, &bft::BY_STAKE, &solo::Solo, &kafka::Kafka, &paxos::Paxos];
+const PROTOCOLS: &[&dyn Protocol] = &[
+    &raft::Raft,
+    &bft::BY_NUMBER,
+    &bft::BY_STAKE,
+    &solo::Solo,
+    &kafka::Kafka,
+    &paxos::Paxos,
+    &work::Work,
+];
 
 /// The protocol of a channel, with the orderer group of its configuration.
 ///

@@ -112,7 +112,7 @@ impl Run {
     fn new(kind: Kind, seed: u64, bug: Bug) -> Self {
         let mut rng = Rng::new(seed ^ 0x5eed);
         let sizes = match kind {
-            Kind::Raft | Kind::Paxos | Kind::Kafka => [1, 3, 3, 3, 4, 5],
+            Kind::Raft | Kind::Paxos | Kind::Kafka | Kind::Work => [1, 3, 3, 3, 4, 5],
             Kind::Bft | Kind::Fabric | Kind::Stake => [1, 4, 4, 4, 5, 7],
         };
         let size = sizes[rng.range(0, 6) as usize];
@@ -146,7 +146,10 @@ impl Run {
     }
 
     fn run_all(&mut self) -> Result<Report, Violation> {
-        self.inject()?;
+        match self.world.kind {
+            Kind::Work => self.inject_briefly()?,
+            _ => self.inject(DURATION)?,
+        }
         let whole = self.heal_all();
         let recovered_ms = self.recover(whole)?;
         self.settle()?;
@@ -161,14 +164,29 @@ impl Run {
     }
 
     /// Load and faults.
-    fn inject(&mut self) -> Result<(), Violation> {
-        let mut next = self.rng.range(0, ELECTION_MS);
-        while self.world.now() < DURATION {
+    fn inject(&mut self, end: u64) -> Result<(), Violation> {
+        let mut next = self.world.now() + self.rng.range(0, ELECTION_MS);
+        while self.world.now() < end {
             self.step()?;
             if self.world.now() >= next {
                 self.fault();
                 self.world.trouble_brokers();
                 next = self.world.now() + self.rng.range(20, ELECTION_MS);
+            }
+        }
+        Ok(())
+    }
+
+    /// The assumption of proof of work: links and processes are back after four block intervals, and
+    /// twice as many pass without a new fault.
+    fn inject_briefly(&mut self) -> Result<(), Violation> {
+        while self.world.now() < DURATION * 3 / 2 {
+            self.inject(self.world.now() + 4 * fixture::BLOCK_MS)?;
+            self.world.cuts.heal();
+            let end = self.world.now() + 8 * fixture::BLOCK_MS;
+            while self.world.now() < end {
+                self.restart_some();
+                self.step()?;
             }
         }
         Ok(())
@@ -236,7 +254,8 @@ impl Run {
     fn recover(&mut self, whole: bool) -> Result<u64, Violation> {
         let healed = self.world.now();
         let at_once = whole && self.world.kind.trusts_leader();
-        let bound = ELECTION_MS * if at_once { 2 } else { 16 };
+        let confirming = if self.world.kind == Kind::Work { 80 * fixture::BLOCK_MS } else { 0 };
+        let bound = confirming + ELECTION_MS * if at_once { 2 } else { 16 };
         loop {
             self.step()?;
             let waited = self.world.now() - healed;
@@ -389,7 +408,9 @@ impl Run {
             return;
         }
         let update = fixture::update(&running.bundle, |config| match self.world.kind {
-            Kind::Raft | Kind::Paxos | Kind::Kafka => fixture::change_consenter(config, node, add),
+            Kind::Raft | Kind::Paxos | Kind::Kafka | Kind::Work => {
+                fixture::change_consenter(config, node, add)
+            }
             Kind::Bft | Kind::Fabric | Kind::Stake => {
                 fixture::change_bft_consenter(&running.bundle, config, node, add);
             }

@@ -143,6 +143,8 @@ pub enum Kind {
     Stake,
     /// Kafka.
     Kafka,
+    /// Proof of work.
+    Work,
 }
 
 /// The stakes of the first orderers, and of those that join later.
@@ -157,7 +159,7 @@ impl Kind {
     /// Number of orderers; some of them are the first consenters.
     pub fn hosts(self) -> usize {
         match self {
-            Self::Raft | Self::Paxos | Self::Kafka => 6,
+            Self::Raft | Self::Paxos | Self::Kafka | Self::Work => 6,
             Self::Bft | Self::Fabric | Self::Stake => STAKES.len(),
         }
     }
@@ -174,6 +176,7 @@ pub fn genesis_block(kind: Kind, consenters: usize) -> Block {
         Kind::Raft => listed_genesis(consenters, raft),
         Kind::Paxos => listed_genesis(consenters, paxos),
         Kind::Kafka => kafka_genesis(consenters),
+        Kind::Work => work_genesis(consenters),
         Kind::Bft => bft_genesis(network().bft_profile(channel().as_str()), consenters),
         Kind::Fabric => {
             let mut profile = network().bft_profile(channel().as_str());
@@ -247,6 +250,27 @@ fn kafka_genesis(consenters: usize) -> Block {
         kafka.consenters.truncate(consenters);
     }
     profile.orderer.batch_size = BatchSize { max_message_count: 5, ..BatchSize::default() };
+    genesis::block(&profile).expect("the profile is valid")
+}
+
+/// The block interval of proof of work, milliseconds.
+pub const BLOCK_MS: u64 = 200;
+
+fn work_genesis(consenters: usize) -> Block {
+    let mut network = network().clone();
+    network.orderers.truncate(Kind::Work.hosts());
+    let mut profile = network.profile(channel().as_str());
+    let options = weft_config::WorkOptions {
+        block_interval: std::time::Duration::from_millis(BLOCK_MS),
+        confirmations: 16,
+        retarget_interval: 16,
+        difficulty: consenters as u64 * BLOCK_MS / weft_consensus::sim::HASH_MS,
+    };
+    let consenters = network.orderers.iter().take(consenters).map(OrdererNode::consenter).collect();
+    let work = weft_config::WorkConfig { consenters, options };
+    profile.orderer.consensus = Consensus::ProofOfWork(work);
+    profile.orderer.batch_size = BatchSize { max_message_count: 25, ..BatchSize::default() };
+    profile.orderer.batch_timeout = options.block_interval;
     genesis::block(&profile).expect("the profile is valid")
 }
 

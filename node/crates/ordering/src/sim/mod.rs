@@ -118,6 +118,13 @@ fn kafka_orderers_survive_every_seed() {
 }
 
 #[test]
+fn mining_orderers_survive_short_faults() {
+    if let Some(Counts { crashes, joins, catch_ups, grown, shrunk, .. }) = campaign(Kind::Work, 5) {
+        enough(1, &[crashes, joins, catch_ups + grown + shrunk]);
+    }
+}
+
+#[test]
 fn a_seed_replays() {
     for seed in [3, 4] {
         assert_eq!(
