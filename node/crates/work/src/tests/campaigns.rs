@@ -47,6 +47,12 @@ fn ledgers_survive_short_faults() {
     assert!(reports.len() < 12 || !counts.contains(&0), "too little happened");
 }
 
+/// In this seed one of two consenters delivers its own removal while the other is down.
+#[test]
+fn the_last_consenter_catches_up_with_a_removed_one() {
+    short_faults(1363, None).unwrap();
+}
+
 #[test]
 fn a_seed_replays() {
     assert_eq!(short_faults(3, None), short_faults(3, None));

@@ -22,7 +22,8 @@ impl World {
     }
 
     fn has_more_for(&self, source: NodeId, id: NodeId) -> bool {
-        self.nodes.get(&source).is_some_and(|node| node.engine.is_some())
+        (self.nodes.get(&source).is_some_and(|node| node.engine.is_some())
+            || self.serves_after_removal(source, id))
             && !self.is_liar(source)
             && self.cuts.are_linked(source, id)
             && self.height_of(source) > self.height_of(id)

@@ -59,6 +59,12 @@ impl World {
         self.allows_forks() && self.entries_of(id).iter().any(has)
     }
 
+    /// A removed orderer goes on as a follower, and serves its ledger. Miners rely on that: no quorum
+    /// holds a block before one of them delivers it, so the removed one may be the only one to have it.
+    pub(super) fn serves_after_removal(&self, source: NodeId, id: NodeId) -> bool {
+        self.is_removed(source) && self.mining(id).is_some()
+    }
+
     /// Whether the hashes of a real ledger would let a node fetch blocks from `source`.
     pub(super) fn continues(&self, source: NodeId, id: NodeId) -> bool {
         let ledger = |id| self.nodes.get(&id).map_or(&[][..], |node| node.disk.ledger());
