@@ -27,7 +27,7 @@ SEEDS ?= 10000
 
 # What a network on this machine takes, and with what clusters take besides. The first has no
 # Kubernetes client in it: it is what a new user waits for.
-LOCAL := -p weft-node -p weft-cli -p asset-contract
+LOCAL := -p weft-node -p weft-cli -p asset-contract -p coin-contract
 PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # Programs and tests together. Cargo compiles a dependency anew for each set of features that a choice
 # of packages asks for, so everything that tests chooses the whole workspace.
@@ -41,7 +41,7 @@ help: ## list the targets
 deps: ## install what a build needs from Debian's packages, when it is missing
 	@.ci/deps build
 
-build: deps ## build every program: the node, weft, kubectl-weft, the operator, the sample contract
+build: deps ## build every program: the node, weft, kubectl-weft, the operator, the sample contracts
 	cargo build --locked $(PROGRAMS)
 
 run: deps ## start examples/basic.yaml, run a transaction, say what to try next
