@@ -19,6 +19,7 @@ use crate::offline::OfflineCommand;
 use crate::peer::{ChaincodeCommand, JoinArgs};
 use crate::profile::ProfileArgs;
 use crate::proof::{ProofCommand, VerifyArgs};
+use crate::wallet::WalletArgs;
 
 /// Runs permissioned ledger networks: on this machine from a manifest, and in a cluster.
 #[derive(Debug, Parser)]
@@ -144,6 +145,8 @@ pub enum Command {
     /// Experiment with consensus: mining, forks, attacks, traitors. Needs no network.
     #[command(subcommand)]
     Lab(LabCommand),
+    /// Keep keys, and pay with the coins of the coin contract.
+    Wallet(Box<WalletArgs>),
     /// Print the log of a node or contract.
     Logs(LogsArgs),
     /// Show CPU, memory and transactions of a cluster's nodes, continuously.

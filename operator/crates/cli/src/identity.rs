@@ -9,6 +9,7 @@ use serde_json::json;
 use weft_api::{OrganizationSpec, UserRole, UserSpec};
 use weft_crypto::{Certificate, PrivateKey};
 use weft_model::pki::{Replaced, serial_of};
+use zeroize::Zeroizing;
 
 use crate::answer::{CommandError, Output, put, save};
 use crate::table::Table;
@@ -140,6 +141,13 @@ pub struct Identity {
 
 const CERTIFICATE: &str = "msp/signcerts/cert.pem";
 
+/// An identity as the file system wallets of the SDKs keep it, from PEM.
+pub(crate) fn wallet_entry(msp_id: &str, certificate: &str, key: &str) -> Zeroizing<String> {
+    let credentials = json!({"certificate": certificate, "privateKey": key});
+    let entry = json!({"version": 1, "type": "X.509", "mspId": msp_id, "credentials": credentials});
+    entry.to_string().into()
+}
+
 /// What is shown of an identity.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -200,9 +208,8 @@ impl Identity {
         if args.wallet {
             let key =
                 PrivateKey::from_pkcs8_pem(self.file("msp/keystore/key.pem")?)?.to_pkcs8_pem()?;
-            let credentials = json!({"certificate": self.file(CERTIFICATE)?, "privateKey": *key});
-            let entry = json!({"version": 1, "type": "X.509", "mspId": self.msp_id, "credentials": credentials});
-            save(&folder.join(format!("{user}.id")), entry.to_string().as_bytes(), false)?;
+            let entry = wallet_entry(&self.msp_id, self.file(CERTIFICATE)?, &key);
+            save(&folder.join(format!("{user}.id")), entry.as_bytes(), false)?;
         } else {
             self.files
                 .iter()

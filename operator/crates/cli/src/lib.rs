@@ -30,6 +30,7 @@ pub mod profile;
 pub mod proof;
 mod status;
 pub mod table;
+pub mod wallet;
 
 use std::process::ExitCode;
 
@@ -101,6 +102,7 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Channel(ChannelCommand::List) => peer::list(output).await,
         Command::Chaincode(command) => peer::chaincode(command).await,
         Command::Identity(command) => amend::identity(&dir, command, output).await,
+        Command::Wallet(args) => wallet::run(*args, output, reach).await,
         Command::Ca(command) => amend::ca(&dir, command).await,
         Command::Bench(args) => bench::bench(&dir, args, output).await,
         Command::Channel(ChannelCommand::Inspect(args)) => {

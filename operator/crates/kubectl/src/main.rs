@@ -70,6 +70,7 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Chaincode(_) => {
             Err(elsewhere("chaincode", "a cluster has objects of the kind Chaincode"))
         }
+        Command::Wallet(args) => weft_cli::wallet::run(*args, output, reach).await,
         Command::Ca(command) => ca::run(&open().await?, command).await,
         Command::Channel(ChannelCommand::Inspect(args)) => {
             weft_cli::channel::inspect(args, output, reach).await
