@@ -14,10 +14,14 @@ JAVA_ENROLLMENT ?= $(HOME)/.cache/weft/clients/enrollment
 export JAVA_CONTRACT JAVA_ENROLLMENT
 MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 
+# The twin of the coin contract, in TypeScript.
+COIN := ../../examples/contracts/coin/typescript
+
 .PHONY: test install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-tools
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
+	@npm test --silent --prefix $(COIN)
 	@node run.mjs $(ONLY)
 
 # These two take built programs from FABRIC_SAMPLES; see README.md.
@@ -47,11 +51,16 @@ fabric-tools: node_modules/.installed ## compare `weft genesis` with configtxgen
 fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric and of weft order
 	@node fabric-bench.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10) $(BENCH)
 
-install: node_modules/.installed .venv/.installed $(if $(MAVEN),$(JAVA_CONTRACT)/.built $(JAVA_ENROLLMENT)/.built) ## install what is missing, as the lock files say
+install: node_modules/.installed .venv/.installed $(COIN)/dist/contract.js $(if $(MAVEN),$(JAVA_CONTRACT)/.built $(JAVA_ENROLLMENT)/.built) ## install what is missing, as the lock files say
 
 node_modules/.installed: package.json package-lock.json
-	npm ci --ignore-scripts --no-audit --no-fund
+$(COIN)/node_modules/.installed: $(COIN)/package.json $(COIN)/package-lock.json
+node_modules/.installed $(COIN)/node_modules/.installed:
+	cd $(@D:node_modules=). && npm ci --ignore-scripts --no-audit --no-fund
 	@touch $@
+
+$(COIN)/dist/contract.js: $(COIN)/node_modules/.installed $(COIN)/tsconfig.json $(wildcard $(COIN)/src/*.ts)
+	npm run --silent --prefix $(COIN) build
 
 .venv/.installed: requirements.txt
 	python3 -m venv .venv

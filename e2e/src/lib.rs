@@ -9,7 +9,7 @@
 //! [`cluster`] is the same for pods: namespaces of a Kubernetes cluster and the operator in it.
 //!
 //! The programs are those beside the test's own: build `weft-node`, `weft` and
-//! `asset-contract` first (`make test` does).
+//! the sample contracts first (`make test` does).
 
 pub mod cluster;
 pub mod load;
