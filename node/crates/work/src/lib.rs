@@ -65,4 +65,5 @@ mod tree;
 pub use block::BlockError;
 pub use engine::{RestoreError, WorkEngine};
 pub use evidence::Evidence;
+pub use message::blocks_in;
 pub use options::Options;

@@ -131,6 +131,18 @@ pub(crate) fn decode(bytes: Bytes, options: &Options) -> Result<(Summary, Body),
     Ok((summary, body))
 }
 
+/// The blocks that a message carries, each as header and envelopes, for accounts of a simulation.
+/// Nothing is verified.
+#[must_use]
+pub fn blocks_in(message: Bytes) -> Vec<(Header, Vec<Bytes>)> {
+    let Ok((_, Body::Blocks(blocks))) = decode(message, &Options::default()) else {
+        return Vec::new();
+    };
+    let envelopes =
+        |batches: Vec<Batch>| batches.into_iter().flat_map(|batch| batch.envelopes).collect();
+    blocks.into_iter().map(|block| (block.header, envelopes(block.batches))).collect()
+}
+
 fn chain(bytes: &[u8], summary: &Summary, options: &Options) -> Result<Vec<Header>, MessageError> {
     let value = (bytes.len() / header::LENGTH) as u64;
     let most = summary.height.min((TRAIL + 1 + options.max_blocks()) as u64);

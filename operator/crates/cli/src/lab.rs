@@ -9,6 +9,7 @@ use clap::{Args, Subcommand, value_parser};
 use serde::Serialize;
 use weft_lab::attack::{self, Attack, GIVEN_UP, MOST_BLOCKS, Model};
 use weft_lab::estimate::{Point, Report, Sampling};
+use weft_lab::forks::{self, Partition};
 use weft_lab::generals;
 use weft_lab::mine::{self, Mined};
 use weft_lab::plot::Figure;
@@ -30,6 +31,15 @@ pub enum LabCommand {
         /// The hashes that it takes on average.
         #[arg(long, default_value_t = 65_536, value_name = "HASHES", value_parser = value_parser!(u32).range(2..))]
         difficulty: u32,
+    },
+    /// Run the proof-of-work engine in the simulator, cut a miner off, and tell what happens.
+    Forks {
+        /// Keep it cut off until it has confirmed a block of its own.
+        #[arg(long)]
+        long: bool,
+        /// The same seed gives the same story.
+        #[arg(long, default_value_t = 1)]
+        seed: u64,
     },
     /// Simulate double spending by a secret chain, and compare with Nakamoto's and Rosenfeld's formulas.
     Attack {
@@ -102,6 +112,10 @@ pub fn run(command: LabCommand, output: Output) -> Result<(), CommandError> {
         LabCommand::Mine { text, difficulty } => {
             let mined = mine::mine(text.as_bytes(), difficulty);
             print(&mined, header(&mined), output)
+        }
+        LabCommand::Forks { long, seed } => {
+            let story = forks::tell(if long { Partition::Long } else { Partition::Short }, seed)?;
+            print(&story, &story, output)
         }
         LabCommand::Attack { share, confirmations, trial } => {
             let report = attack::simulate(&share.0, &confirmations.0, trial.sampling());
