@@ -67,7 +67,7 @@ pub async fn is_channel(network: &LocalNetwork, name: &str, state: &str) -> bool
 }
 
 /// The first sample that begins so, from a node's metrics.
-async fn metric(network: &LocalNetwork, name: &str, sample: &str) -> Option<f64> {
+pub async fn metric(network: &LocalNetwork, name: &str, sample: &str) -> Option<f64> {
     let node = node_named(network, name);
     let url = format!("http://{}/metrics", node.operations);
     let answer = http(network, &node, None).get(&url).await.ok()?;

@@ -2,6 +2,7 @@
 //! calls of raw bytes, and nodes that are children of the test.
 #![allow(dead_code)]
 
+pub mod brokers;
 pub mod faults;
 pub mod links;
 
