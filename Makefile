@@ -121,7 +121,7 @@ bench-functions: deps ## criterion benches of single functions
 	cargo bench --locked -p weft-crypto -p weft-msp -p weft-ledger -p weft-ledger-rocks
 
 # Whole orderers sign and verify for real, so they get a tenth of the seeds.
-SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-paxos -p weft-ordering
+SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-kafka -p weft-paxos -p weft-ordering
 
 sim: deps ## simulate SEEDS (10000) of each consensus type under random faults
 	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test chaos --test bft_liars -- --nocapture

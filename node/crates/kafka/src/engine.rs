@@ -430,3 +430,38 @@ impl Engine for KafkaEngine {
         self.consenters().difference(next).map(|_| ())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::testing::restore;
+
+    fn engine(start: Start) -> KafkaEngine {
+        let consenters = ConsenterSet::genesis(&["a".into(), "b".into()]).unwrap();
+        let applied = Applied::genesis(consenters);
+        restore(Spec { node: 1, applied, records: Vec::new(), start, seed: 1, now: Millis(0) })
+            .unwrap()
+    }
+
+    #[test]
+    fn a_consenter_that_lost_its_disk_fetches_a_block_before_it_reads() {
+        let mut engine = engine(Start::Rejoin);
+        engine.receive(Millis(60_000), Event::Tick).unwrap();
+        let mut actions = engine.drain();
+        actions.retain(|action| !matches!(action, Action::Send { .. }));
+        assert_eq!(actions, [Action::CatchUp { from: Vec::new(), height: 2 }]);
+    }
+
+    proptest! {
+        #[test]
+        fn no_message_causes_a_panic(bytes: Vec<u8>, height: u64, index: u64, loss: bool) {
+            let mut engine = engine(Start::Bootstrap);
+            for message in [bytes, Report { height, index, loss }.encode_to_vec()] {
+                let _ = engine.receive(Millis(0), Event::Message { from: 2, message: message.into() });
+                engine.drain();
+            }
+        }
+    }
+}
