@@ -58,7 +58,9 @@ spec:
   name: coin
   version: "1.0"
   command: [coin-contract]
-  init: [Init, coin, Org1MSP]
+  env:
+    - {name: COIN_NAME, value: coin}
+    - {name: COIN_ISSUER, value: Org1MSP}
   endorsementPolicy: AND('Org1MSP.peer', 'Org2MSP.peer')
 ---
 apiVersion: weft.dev/v1alpha1
@@ -70,5 +72,7 @@ spec:
   name: coin
   version: "1.0"
   command: [coin-contract]
-  init: [Init, coin, Org2MSP]
+  env:
+    - {name: COIN_NAME, value: coin}
+    - {name: COIN_ISSUER, value: Org2MSP}
   endorsementPolicy: AND('Org1MSP.peer', 'Org2MSP.peer')

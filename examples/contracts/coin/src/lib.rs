@@ -2,7 +2,6 @@
 //!
 //! | Key | Value |
 //! | --- | --- |
-//! | `currency` | the chaincode's name and the issuer's MSP id, as JSON; written once |
 //! | `supply` | all coins, in decimal; of mints alone |
 //! | `unspent~ADDRESS~PAYMENT~INDEX` | a [`Coin`], under each address that may spend it |
 //! | `payment~PAYMENT` | a [`Payment`] |
@@ -16,7 +15,7 @@
 use std::fmt::Display;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use weft_coin::answers::{Page, Record};
 use weft_coin::{
     Address, Amount, Coin, Encoding, Hex, Input, Output, Payment, Refusal, Scope, SignedPayment,
@@ -24,7 +23,6 @@ use weft_coin::{
 use weft_contract::{Context, Contract, ContractError, Functions, Json};
 use weft_crypto::{Digest, Timestamp, sha256};
 
-const CURRENCY: &str = "currency";
 const SUPPLY: &str = "supply";
 const UNSPENT: &str = "unspent";
 const PAYMENT: &str = "payment";
@@ -38,40 +36,44 @@ const COINS_A_PAGE: u32 = 200;
 /// Entries of a page of `History`: a payment can have 300 kB.
 const RECORDS_A_PAGE: u32 = 20;
 
-#[derive(PartialEq, Serialize, Deserialize)]
-struct Currency {
-    chaincode: String,
-    issuer: String,
+/// What each organization tells its own process of the contract, so that the endorsement policy
+/// decides it. A first call would not do: any member of the channel can be the first to make one.
+#[derive(Clone, Debug, Serialize)]
+pub struct Currency {
+    /// The name under which the contract is defined. Payments are signed for it.
+    pub chaincode: String,
+    /// The MSP id of the organization that mints.
+    pub issuer: String,
+}
+
+impl Currency {
+    fn scope(&self, ctx: &Context) -> Result<Scope, ContractError> {
+        Scope::new(ctx.channel_id(), &self.chaincode).map_err(invalid)
+    }
 }
 
 /// The contract: its functions by name.
 #[must_use]
-pub fn contract() -> impl Contract {
+pub fn contract(currency: Currency) -> impl Contract {
+    let [to_mint, to_pay] = [currency.clone(), currency.clone()];
     Functions::new()
-        .on("Init", init)
-        .on("Mint", mint)
-        .on("Pay", pay)
-        .on("Currency", async |ctx: Context| Ok(Json(currency(&ctx).await?.0)))
+        .on("Mint", move |ctx, to, amount| mint(ctx, to_mint.clone(), to, amount))
+        .on("Pay", move |ctx, signed| pay(ctx, to_pay.clone(), signed))
+        .on("Currency", move |_: Context| std::future::ready(Ok(Json(currency.clone()))))
         .on("Supply", supply)
         .on("Balance", balance)
         .on("Unspent", unspent)
         .on("History", history)
 }
 
-/// Records the contract's own name, which a peer does not tell it, and the issuer's MSP id. A new
-/// version may repeat the call, but not change it.
-async fn init(ctx: Context, chaincode: String, issuer: String) -> Result<(), ContractError> {
-    Scope::new(ctx.channel_id(), &chaincode).map_err(invalid)?;
-    let currency = Currency { chaincode, issuer };
-    if ctx.get_json::<Currency>(CURRENCY).await?.is_some_and(|known| known != currency) {
-        return Err(ContractError::conflict("name and issuer cannot change"));
-    }
-    ctx.put_json(CURRENCY, &currency).await
-}
-
 /// Creates coins, and returns the id that their output is named after.
-async fn mint(ctx: Context, to: String, amount: String) -> Result<String, ContractError> {
-    let (Currency { issuer, .. }, scope) = currency(&ctx).await?;
+async fn mint(
+    ctx: Context,
+    currency: Currency,
+    to: String,
+    amount: String,
+) -> Result<String, ContractError> {
+    let (scope, issuer) = (currency.scope(&ctx)?, currency.issuer);
     let creator = ctx.creator()?;
     if creator.msp_id() != issuer || creator.attribute(ISSUER)?.as_deref() != Some("true") {
         let rule = format!("only users of {issuer} with the attribute {ISSUER}=true may mint");
@@ -89,8 +91,8 @@ async fn mint(ctx: Context, to: String, amount: String) -> Result<String, Contra
 
 /// Makes a [`SignedPayment`], given in hexadecimal, and returns its id. Any client of the channel may
 /// bring it: what counts is the owners' signatures.
-async fn pay(ctx: Context, signed: String) -> Result<String, ContractError> {
-    let (_, scope) = currency(&ctx).await?;
+async fn pay(ctx: Context, currency: Currency, signed: String) -> Result<String, ContractError> {
+    let scope = currency.scope(&ctx)?;
     let signed = SignedPayment::from_hex(&signed).map_err(invalid)?;
     signed.verify(&scope, Timestamp::from_seconds(ctx.timestamp()?.seconds)).map_err(invalid)?;
     let (payment, id) = (&signed.payment, signed.payment.id());
@@ -176,13 +178,6 @@ async fn history(
         });
     }
     Ok(Json(Page { entries, bookmark: page.bookmark }))
-}
-
-async fn currency(ctx: &Context) -> Result<(Currency, Scope), ContractError> {
-    let currency: Option<Currency> = ctx.get_json(CURRENCY).await?;
-    let currency = currency.ok_or("the contract's first call is Init CHAINCODE ISSUER_MSP_ID")?;
-    let scope = Scope::new(ctx.channel_id(), &currency.chaincode).map_err(invalid)?;
-    Ok((currency, scope))
 }
 
 fn unspent_key(party: &Address, Coin { point, .. }: &Coin) -> Result<String, ContractError> {

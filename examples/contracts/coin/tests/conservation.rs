@@ -63,7 +63,6 @@ async fn run(attempts: Vec<Attempt>) {
     let addresses = [keys[0].into(), keys[1].into(), Address::new(2, keys.to_vec()).unwrap()];
     let ledger = support::ledger();
     ledger.set_creator("Org1MSP", certificate("true"));
-    ledger.submit("Init", &["coin", "Org1MSP"]).await.unwrap();
     let (mut minted, mut live, mut ever) = (0, Vec::<Coin>::new(), Vec::<Coin>::new());
     for attempt in attempts {
         match attempt {

@@ -101,12 +101,9 @@ impl Story {
 
     async fn the_issuer_alone_mints(&mut self) {
         let ann = self.ann.address.to_string();
-        self.refuses("Mint", &[&ann, "1"], "first call is Init").await;
-        self.refuses("Init", &["a coin", "Org1MSP"], "a name is not one of").await;
-        for _ in 0..2 {
-            self.call("Init", &["coin", "Org1MSP"]).await.unwrap();
-        }
-        self.refuses("Init", &["coin", "Org2MSP"], "cannot change").await;
+        // Whoever comes first gains nothing by it.
+        self.ledger.set_creator("Org2MSP", certificate("true"));
+        self.ledger.init("Init", &["coin", "Org2MSP"]).await.unwrap_err();
         self.call("Currency", &[]).await.unwrap();
         for creator in [("Org2MSP", "true"), ("Org1MSP", "false")] {
             self.creator = creator;

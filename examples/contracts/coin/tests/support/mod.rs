@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use coin_contract::Currency;
 use weft_coin::{Address, Amount, Input, Output, Payment, Scope};
 use weft_contract::testing::MockLedger;
 use weft_crypto::{
@@ -11,7 +12,8 @@ use weft_crypto::{
 pub const NOW: i64 = 1_700_000_000;
 
 pub fn ledger() -> MockLedger {
-    MockLedger::new("coin", coin_contract::contract())
+    let currency = Currency { chaincode: "coin".into(), issuer: "Org1MSP".into() };
+    MockLedger::new("coin", coin_contract::contract(currency))
 }
 
 /// A certificate that has this value of the issuer's attribute.

@@ -11,17 +11,8 @@ const COINS_A_PAGE = 200;
 const RECORDS_A_PAGE = 20;
 
 export class CoinContract extends Contract {
-    async Init(ctx: Context, chaincode: string, issuer: string) {
-        const wanted = Buffer.from(JSON.stringify({ chaincode: checkName(chaincode), issuer }));
-        const known = await get(ctx, 'currency');
-        if (known.length > 0 && !known.equals(wanted)) {
-            throw new Error('name and issuer cannot change');
-        }
-        await ctx.stub.putState('currency', wanted);
-    }
-
     async Mint(ctx: Context, to: string, amount: string) {
-        const { issuer, scope } = await currency(ctx);
+        const { issuer, scope } = currency(ctx);
         if (ctx.clientIdentity.getMSPID() !== issuer || ctx.clientIdentity.getAttributeValue(ISSUER) !== 'true') {
             throw new Error(`only users of ${issuer} with the attribute ${ISSUER}=true may mint`);
         }
@@ -35,7 +26,7 @@ export class CoinContract extends Contract {
     }
 
     async Pay(ctx: Context, hex: string) {
-        const { scope } = await currency(ctx);
+        const { scope } = currency(ctx);
         const signed = parseSignedPayment(hex);
         verify(signed, scope, Math.floor(millis(ctx) / 1000));
         const id = sha256(signed.payment.bytes);
@@ -54,7 +45,7 @@ export class CoinContract extends Contract {
     }
 
     async Currency(ctx: Context) {
-        const { issuer, scope } = await currency(ctx);
+        const { issuer, scope } = currency(ctx);
         return JSON.stringify({ chaincode: scope.chaincode, issuer });
     }
 
@@ -108,13 +99,17 @@ async function record(ctx: Context, id: string, payment: Payment): Promise<strin
     return id;
 }
 
-async function currency(ctx: Context) {
-    const known = await get(ctx, 'currency');
-    if (known.length === 0) {
-        throw new Error("the contract's first call is Init CHAINCODE ISSUER_MSP_ID");
+/** From the environment of each organization's own process, so that the endorsement policy decides it. */
+function currency(ctx: Context) {
+    return { issuer: variable('COIN_ISSUER'), scope: { channel: ctx.stub.getChannelID(), chaincode: checkName(variable('COIN_NAME')) } };
+}
+
+function variable(name: string): string {
+    const value = process.env[name];
+    if (value === undefined) {
+        throw new Error(`failed to read ${name}: environment variable not found`);
     }
-    const { chaincode, issuer }: { chaincode: string; issuer: string } = JSON.parse(known.toString());
-    return { issuer, scope: { channel: ctx.stub.getChannelID(), chaincode } };
+    return value;
 }
 
 async function page(ctx: Context, index: string, address: string, size: number, bookmark: string) {

@@ -7,6 +7,8 @@ import { test } from 'node:test';
 import shim from 'fabric-shim';
 import { CoinContract } from '../dist/contract.js';
 
+Object.assign(process.env, { COIN_NAME: 'coin', COIN_ISSUER: 'Org1MSP' });
+
 const steps = JSON.parse(fs.readFileSync(new URL('../../tests/vectors.json', import.meta.url), 'utf8'));
 
 function context(state, writes, { mspId, issuer, seconds, txId }) {
