@@ -10,6 +10,9 @@ use zeroize::Zeroizing;
 /// Children from this index on cannot be derived from the public key.
 pub(crate) const HARDENED: u32 = 1 << 31;
 
+/// The search for addresses in use ends after so many unused ones in a row (BIP 44).
+pub const GAP: u32 = 20;
+
 type ChainCode = [u8; 32];
 
 /// A private key from which others derive.

@@ -10,7 +10,7 @@ use weft_crypto::{Timestamp, sha256};
 pub struct Funds {
     /// The currency.
     pub scope: Scope,
-    /// The addresses.
+    /// The addresses; those of a wallet by their indexes.
     pub addresses: Vec<Address>,
     /// The outputs that one of them may come to spend, each once.
     pub coins: Vec<Coin>,
@@ -57,7 +57,12 @@ impl Funds {
         self.addresses.contains(spender) && until.is_none_or(|until| until <= self.now)
     }
 
-    /// A payment of `output`. The change returns to the address of the first input.
+    /// Where change goes: of the inputs' addresses the earliest, for which a signer can vouch.
+    fn home(&self, inputs: &[Input]) -> Option<&Address> {
+        self.addresses.iter().find(|&own| inputs.iter().any(|input| input.spender().0 == own))
+    }
+
+    /// A payment of `output`. The change returns to the address of an input.
     ///
     /// Of the outputs that suffice alone, `draw` picks one: payers who share a wallet and pass random
     /// numbers seldom pick the same. Without such an output, the largest ones are taken.
@@ -76,13 +81,13 @@ impl Funds {
                 inputs.push(coin.clone().into());
             }
         }
-        let (Some(first), Some(rest)) = (inputs.first(), sum.checked_sub(wanted.get())) else {
+        let (Some(home), Some(rest)) = (self.home(&inputs), sum.checked_sub(wanted.get())) else {
             return Err(FundsError::Insufficient { wanted, spendable: sum });
         };
         if inputs.len() > MAX_ITEMS {
             return Err(FundsError::Scattered(wanted));
         }
-        let change = Amount::new(rest).map(|rest| Output::open(rest, first.spender().0.clone()));
+        let change = Amount::new(rest).map(|rest| Output::open(rest, home.clone()));
         let outputs = std::iter::once(output).chain(change).collect();
         Ok(Payment { scope: self.scope.clone(), inputs, outputs })
     }
@@ -114,7 +119,7 @@ impl Funds {
         inputs.sort_by_key(|input| Reverse(input.coin.output.amount));
         inputs.truncate(MAX_ITEMS);
         let sum = Amount::sum(inputs.iter().map(|input| input.coin.output.amount))?;
-        let outputs = vec![Output::open(sum, inputs.first()?.spender().0.clone())];
+        let outputs = vec![Output::open(sum, self.home(&inputs)?.clone())];
         Some(Payment { scope: self.scope.clone(), inputs, outputs })
     }
 }

@@ -76,9 +76,9 @@ impl Keyring {
     pub fn review<'a>(&self, draft: &'a Draft) -> Result<Review<'a>, SignError> {
         let payment = &draft.payment.0.payment;
         let named = payment.parties().into_iter().flat_map(|party| party.keys().iter().copied());
-        let own: BTreeSet<Key> = self.find(named.collect(), draft).into_keys().collect();
+        let own = self.find(named.collect(), draft);
         payment.check().map_err(SignError::Unsound)?;
-        if own.is_disjoint(&spenders(payment)) {
+        if !spenders(payment).iter().any(|key| own.contains_key(key)) {
             return Err(SignError::Foreign);
         }
         Ok(Review::new(payment, own))

@@ -20,9 +20,10 @@ mod statement;
 mod wallet;
 
 pub use bip39::{Error as MnemonicError, Mnemonic};
+pub use derive::GAP;
 pub use funds::{Funds, FundsError};
 pub use keyring::{Draft, Keyring, SignError};
 pub use review::Review;
 pub use seal::SealError;
 pub use statement::{Line, statement};
-pub use wallet::{GAP, Wallet, WalletError, new_mnemonic};
+pub use wallet::{Wallet, WalletError, new_mnemonic};

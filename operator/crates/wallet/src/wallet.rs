@@ -11,9 +11,6 @@ use crate::derive::{ExtendedPublicKey, HARDENED, compress};
 use crate::keyring::Keyring;
 use crate::seal::{SealError, Sealed, Seed};
 
-/// The search for addresses in use ends after so many unused ones in a row (BIP 44).
-pub const GAP: u32 = 20;
-
 const VERSION: u32 = 1;
 
 /// The public key from which the addresses derive, and the sealed seed unless it only watches.

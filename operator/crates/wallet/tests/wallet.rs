@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use weft_coin::{Address, Amount, Coin, Hex, Lock, OutPoint, Output, Payment, Refusal, Scope};
 use weft_crypto::{Timestamp, sha256};
 use weft_wallet::{
-    Draft, Funds, FundsError, Keyring, Mnemonic, SealError, SignError, Wallet, WalletError,
+    Draft, Funds, FundsError, GAP, Keyring, Mnemonic, SealError, SignError, Wallet, WalletError,
 };
 
 const NOW: Timestamp = Timestamp::from_seconds(1_700_000_000);
@@ -103,6 +103,36 @@ fn only_what_stays_with_its_owners_is_shown_as_kept() {
     assert_eq!(refusal(draft(vec![output(5, &eve)], vec![output(5, &ann)])), SignError::Foreign);
     let unbalanced = draft(vec![output(5, &ann)], vec![output(4, &eve)]);
     assert_eq!(refusal(unbalanced), SignError::Unsound(Refusal::Unbalanced));
+}
+
+#[test]
+fn change_is_not_hidden_where_the_wallet_does_not_look() {
+    let keyring = open(&ANN, "right").unwrap();
+    let shown = |from: &[u32], to| {
+        let spent = from.iter().map(|&from| output(5, &ANN.address(from))).collect();
+        let draft = draft(spent, vec![output(5 * from.len() as u64, &ANN.address(to))]);
+        keyring.review(&draft).unwrap().to_string()
+    };
+    assert!(shown(&[0], GAP - 1).contains("keeps") && shown(&[40, 30], 30).contains("keeps"));
+    // The thief can pay to any of Ann's addresses, so an input there proves nothing.
+    for (from, to) in [(&[0][..], GAP), (&[0, 50], 50)] {
+        let (shown, warning) = (shown(from, to), format!("address {to} of this wallet"));
+        assert!(!shown.contains("keeps") && shown.contains(&warning), "{shown}");
+    }
+
+    let (near, far) = (ANN.address(0), ANN.address(30));
+    let mut funds = funds(vec![output(2, &near), output(5, &far)]);
+    funds.addresses.push(far);
+    assert_eq!(funds.pay(output(6, &EVE.address(0)), 0).unwrap().outputs[1], output(1, &near));
+}
+
+#[test]
+fn a_payment_does_not_drown_in_change() {
+    let (ann, eve) = (ANN.address(0), EVE.address(0));
+    let outputs = [vec![output(900, &eve)], vec![output(1, &ann); 100]].concat();
+    let draft = draft(vec![output(1000, &ann)], outputs);
+    let shown = open(&ANN, "right").unwrap().review(&draft).unwrap().to_string();
+    assert!(shown.ends_with("it pays 900\n"), "{shown}");
 }
 
 #[test]
