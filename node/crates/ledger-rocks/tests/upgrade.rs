@@ -2,10 +2,17 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
+use std::path::Path;
+
 use tempfile::TempDir;
-use weft_ledger::kv::column::{self, EXPIRY, MISSING_PRIVATE, PEER_COLUMNS, PURGED};
+use weft_ledger::kv::column::{
+    self, BlockTree, EXPIRY, MISSING_PRIVATE, PEER_COLUMNS, PURGED, TREES,
+};
 use weft_ledger::kv::{Batch, Column, Direction, Durability, KeyRange, Kv, KvRead};
+use weft_ledger::mvcc;
+use weft_ledger::{CommitInput, Ledger};
 use weft_ledger_rocks::{RocksKv, RocksOptions};
+use weft_types::{ChannelId, TxFilter, ValidationCode, block};
 
 /// The columns added with private data collections.
 const NEW: [Column; 4] = [PRIVATE_DATA, MISSING_PRIVATE.raw(), PURGED.raw(), EXPIRY.raw()];
@@ -44,6 +51,50 @@ fn columns_that_are_new_are_added() {
     for column in NEW {
         assert_eq!(kv.get(column, b"k").unwrap().unwrap(), column.name());
     }
+}
+
+/// Opens a ledger, commits blocks up to this height, and returns all its trees.
+fn grow(path: &Path, height: u64) -> Vec<BlockTree> {
+    let kv = RocksKv::open(path, PEER_COLUMNS, RocksOptions::default()).unwrap();
+    let ledger = Ledger::open(kv, ChannelId::new("supply").unwrap()).unwrap();
+    for number in ledger.height()..height {
+        // Enough for the tree to be kept as a large value.
+        let ids = Vec::from_iter((0..300).map(|index| format!("{number}-{index}")));
+        let data = ids.iter().map(|id| id.clone().into()).collect();
+        let nothing = mvcc::validate(number, &[], &ledger.state()).unwrap();
+        let input = CommitInput {
+            block: block::new(ledger.suite(), number, ledger.blocks().tip().last_hash, data),
+            codes: TxFilter::from_codes(&vec![ValidationCode::BadPayload; ids.len()]),
+            tx_ids: &ids,
+            updates: &nothing.updates,
+            history: &nothing.history,
+            extra: Batch::new(),
+        };
+        ledger.commit(input).unwrap();
+    }
+    (0..height).map(|number| ledger.tree(number).unwrap().unwrap()).collect()
+}
+
+#[test]
+fn trees_are_the_same_after_an_upgrade_a_rollback_and_another_upgrade() {
+    let (dir, reference) = (TempDir::new().unwrap(), grow(TempDir::new().unwrap().path(), 7));
+    let (path, trees, plain) = (dir.path(), TREES.raw(), rocksdb::Options::default());
+    let earlier = Vec::from_iter(PEER_COLUMNS.iter().copied().filter(|column| *column != trees));
+    let raw = || rocksdb::DB::open_cf(&plain, path, rocksdb::DB::list_cf(&plain, path).unwrap());
+    grow(path, 3);
+    raw().unwrap().drop_cf(trees.name()).unwrap();
+    assert_eq!(grow(path, 6), reference[..6]);
+
+    // The earlier version keeps the column, and its blocks 4 and 5 get no trees.
+    let kv = RocksKv::open(path, PEER_COLUMNS, RocksOptions::default()).unwrap();
+    let mut forget = Batch::new();
+    for number in [4_u64, 5] {
+        forget.delete(TREES, number);
+    }
+    kv.write(forget, Durability::Synced).unwrap();
+    drop(kv);
+    drop(RocksKv::open(path, &earlier, RocksOptions::default()).unwrap());
+    assert_eq!(grow(path, 7), reference);
 }
 
 /// A store of an earlier version without a record of synced writes: it opens with all its data, and
