@@ -34,6 +34,7 @@ pub use rwset::{
     CollectionView, HashedReadView, HashedWriteView, MetadataView, NamespaceView, RangeView,
     ReadView, VersionView, WriteView,
 };
+pub use text::printable;
 pub use value::IdentityView;
 use value::value;
 

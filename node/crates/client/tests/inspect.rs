@@ -264,3 +264,13 @@ fn a_message_of_another_type_is_shown_as_data() {
     let view = inspect::envelope(encoded(envelope(HeaderType::Message, "hello".into()))).unwrap();
     assert_eq!((view.r#type.as_str(), view.data), ("MESSAGE", Some(json!("hello"))));
 }
+
+#[test]
+fn a_sender_cannot_write_over_what_a_terminal_shows() {
+    let mut view = inspect::view(&calls()).unwrap();
+    let (forged, first) = ("\u{1b}[9A\r\nVALID", &mut view.transactions[0]);
+    (first.id, first.channel) = (forged.into(), forged.into());
+    let shown = view.to_string();
+    assert!(!shown.contains(['\u{1b}', '\r']) && !shown.contains("\nVALID"), "{shown:?}");
+    assert!(shown.contains(r"\u{1b}[9A\r\nVALID"), "{shown}");
+}

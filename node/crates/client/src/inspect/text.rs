@@ -13,7 +13,7 @@ const LONGEST: usize = 200;
 impl Display for BlockView {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         let channel = self.transactions.first().map(|one| format!(" of channel {}", one.channel));
-        writeln!(f, "block {}{}", self.number, channel.unwrap_or_default())?;
+        writeln!(f, "block {}{}", self.number, printable(&channel.unwrap_or_default()))?;
         line(f, "hash", &self.hash)?;
         line(
             f,
@@ -165,7 +165,17 @@ fn metadata(f: &mut Formatter<'_>, namespace: &str, writes: &[MetadataView]) -> 
 }
 
 fn line(f: &mut Formatter<'_>, what: &str, text: impl Display) -> Result {
-    writeln!(f, "  {what:<11}{text}")
+    writeln!(f, "  {what:<11}{}", printable(&text.to_string()))
+}
+
+/// A text of somebody else's with its control characters escaped, so that it cannot move a terminal's
+/// cursor or begin a line. The names and ids of an invalid transaction are whatever its sender chose.
+pub fn printable(text: &str) -> String {
+    let shown = |letter: char| match letter.is_control() {
+        true => letter.escape_default().to_string(),
+        false => letter.to_string(),
+    };
+    text.chars().map(shown).collect()
 }
 
 fn list(identities: &[IdentityView]) -> String {

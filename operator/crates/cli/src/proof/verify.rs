@@ -8,8 +8,9 @@ use clap::Args;
 use serde::Serialize;
 use weft_client::inspect::{self, TransactionView};
 use weft_crypto::Certificate;
+use weft_model::text::report;
 use weft_msp::Identity;
-use weft_proof::{Demand, Proof, Proved, Trust};
+use weft_proof::{Demand, Proof, ProofError, Proved, Trust};
 use weft_protos::ext::decode;
 use weft_types::ValidationCode;
 
@@ -45,10 +46,13 @@ pub struct VerifyArgs {
 /// # Errors
 /// Why the proof is refused; also that it holds and its transaction is invalid.
 pub fn verify(args: VerifyArgs, output: Output) -> Result<(), CommandError> {
-    let proof = Proof::from_json(&load(&args.proof)?)?;
-    let history = proof.history(&decode("the genesis block", load(&args.genesis)?)?)?;
+    // Reasons quote the file, whose maker would like them to read as "proved".
+    let refused = |error: ProofError| inspect::printable(&report(&error));
+    let proof = Proof::from_json(&load(&args.proof)?).map_err(refused)?;
+    let genesis = decode("the genesis block", load(&args.genesis)?)?;
+    let history = proof.history(&genesis).map_err(refused)?;
     let demand = Demand { organizations: args.from, sequence: args.min_config };
-    let proved = proof.verify_under(&history, &demand)?;
+    let proved = proof.verify_under(&history, &demand).map_err(refused)?;
     if let Some(path) = &args.export_trust {
         let signers = proved.orderers.iter().chain(&proved.peers);
         let signers = signers.map(|one| Ok(one.certificate().clone()));
@@ -117,7 +121,7 @@ impl fmt::Display for Verdict<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { code, meaning, channel, block, index, leaves, config_sequence, .. } = self;
         // The id of an invalid transaction is any text of its sender's.
-        let id = self.id.escape_debug();
+        let id = inspect::printable(self.id);
         match self.valid {
             true => writeln!(f, "proved: transaction {id} is in the ledger and VALID")?,
             false => writeln!(f, "INVALID: transaction {id} is in the ledger, but had no effect")?,
