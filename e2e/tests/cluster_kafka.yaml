@@ -47,6 +47,8 @@ spec:
           securityContext: *restricted
           volumeMounts: *mounts
           readinessProbe: {tcpSocket: {port: 9094}, periodSeconds: 2}
+          # Without a share of a busy machine, the brokers elect no controller.
+          resources: {requests: {cpu: 250m}}
       volumes:
         - {name: settings, secret: {secretName: brokers}}
         - {name: tmp, emptyDir: {}}
