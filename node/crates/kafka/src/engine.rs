@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_consensus::leaderless::{Outbox, Verdict};
+use weft_consensus::leaderless::{Batch, Outbox, Verdict};
 use weft_consensus::partition::{Reply, Request};
 use weft_consensus::rng::Rng;
 use weft_consensus::{
@@ -36,6 +36,9 @@ pub struct KafkaEngine {
     /// Since when it does not keep up with the partition, and the last reason.
     interrupted: Option<Millis>,
     trouble: Option<Trouble>,
+    /// The oldest own batch that was not read back by then. The interruption lasts until it is:
+    /// brokers may serve reads and refuse appends.
+    awaited: Option<Batch>,
     /// The last report of each other consenter.
     reports: BTreeMap<NodeId, Report>,
     report_at: Millis,
@@ -105,6 +108,7 @@ impl KafkaEngine {
             leading: false,
             interrupted: Some(now),
             trouble: None,
+            awaited: None,
             reports: BTreeMap::new(),
             report_at: now,
             repeat_at: now,
@@ -157,10 +161,15 @@ impl KafkaEngine {
         self.actions.push(Action::Partition(Request::Append(record.into())));
     }
 
+    /// Whether an own batch was read back, or is void.
+    fn is_past(&self, batch: &Batch) -> bool {
+        self.cutter.marks.judge(batch) == Verdict::Past
+    }
+
     /// Appends the own batches that have not been read back.
     fn repeat(&mut self) {
         self.repeat_at = self.now.plus(self.options.timeout_ms);
-        let unread = self.outbox.batches().filter(|b| self.cutter.marks.judge(b) != Verdict::Past);
+        let unread = self.outbox.batches().filter(|batch| !self.is_past(batch));
         for batch in unread.map(|batch| batch.to_bytes()).collect::<Vec<_>>() {
             self.append(Body::Batch(batch));
         }
@@ -195,12 +204,18 @@ impl KafkaEngine {
         if session.ticket != ticket {
             return;
         }
+        let was_current = session.is_current();
         match session.take(reply, &mut self.cutter) {
             Ok(blocks) => blocks.into_iter().for_each(|formed| self.deliver(formed)),
             Err(trouble) => self.rest(trouble),
         }
-        if self.is_current() && self.interrupted.take().is_some() {
-            (self.trouble, self.repeat_at) = (None, self.now);
+        if self.is_current() && !was_current {
+            self.trouble.take_if(|trouble| trouble.is_loss());
+            self.repeat_at = self.now;
+        }
+        let appends = self.awaited.as_ref().is_none_or(|batch| self.is_past(batch));
+        if self.is_current() && appends && self.interrupted.take().is_some() {
+            (self.trouble, self.awaited) = (None, None);
             self.lead(true);
         }
     }
@@ -233,6 +248,7 @@ impl KafkaEngine {
             self.actions.push(Action::Partition(Request::Close));
         }
         self.interrupted.get_or_insert(self.now);
+        self.awaited = self.outbox.batches().find(|batch| !self.is_past(batch)).cloned();
         self.wish = None;
     }
 

@@ -1,11 +1,16 @@
 //! Partitions that lose records, or are unfit: consenters stop and say why, and never fork.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
+use std::ops::Range;
+
 use bytes::Bytes;
-use weft_consensus::NodeId;
-use weft_consensus::partition::Fault;
+use weft_consensus::partition::{Fault, Reply, Request};
 use weft_consensus::sim::{World, WorldOptions};
-use weft_kafka::testing::make;
+use weft_consensus::{
+    Action, Applied, ConsenterSet, Engine, Entry, Event, Millis, NodeId, Spec, Start,
+};
+use weft_kafka::KafkaEngine;
+use weft_kafka::testing::{make, restore};
 
 const PATIENCE: u64 = 5_000;
 
@@ -139,4 +144,43 @@ fn a_consenter_bears_with_silent_brokers_for_a_while() {
     world.run(200).unwrap();
     assert!(world.status(1).unwrap().accepts_proposals);
     refused(&mut world, "failed to reach the channel's partition: no leader");
+}
+
+/// As with a full disk, or a producer that the brokers turn away.
+#[test]
+fn a_consenter_that_can_read_but_not_append_says_so() {
+    let applied = Applied::genesis(ConsenterSet::genesis(&["a".into()]).unwrap());
+    let (records, start) = (Vec::new(), Start::Bootstrap);
+    let spec = Spec { node: 1, applied, records, start, seed: 1, now: Millis(0) };
+    let (mut engine, mut ticket, mut end) = (restore(spec).unwrap(), 0, 0);
+    let mut run = |engine: &mut KafkaEngine, times: Range<u64>, refuses: bool| {
+        for now in times.map(Millis) {
+            engine.receive(now, Event::Tick).unwrap();
+            for action in engine.drain() {
+                let reply = match action {
+                    Action::Partition(Request::Open { ticket: new, .. }) => {
+                        ticket = new;
+                        Reply::Opened { first: 0, end }
+                    }
+                    Action::Partition(Request::Append(_)) if refuses => {
+                        Reply::Failed(Fault::Unavailable("disk error".into()))
+                    }
+                    Action::Partition(Request::Append(value)) => {
+                        end += 1;
+                        Reply::Record { offset: end - 1, value }
+                    }
+                    _ => continue,
+                };
+                engine.receive(now, Event::Partition { ticket, reply }).unwrap();
+            }
+        }
+    };
+    run(&mut engine, 0..10, true);
+    engine.receive(Millis(10), Event::Propose(Entry::normal(vec!["a".into()]))).unwrap();
+    run(&mut engine, 10..PATIENCE, true);
+    assert!(!engine.status().accepts_proposals);
+    assert!(engine.trouble().unwrap().ends_with("disk error"));
+    run(&mut engine, PATIENCE..2 * PATIENCE, false);
+    assert_eq!((engine.status().height, engine.trouble()), (2, None));
+    assert!(engine.status().accepts_proposals);
 }
