@@ -52,7 +52,7 @@ impl PaxosEngine {
     /// Proposes, chooses and delivers until nothing moves. Returns what the orderer has to know.
     fn advance(&mut self) -> Vec<Action> {
         let mut results = Vec::new();
-        let is_settled = loop {
+        loop {
             if self.is_removed() {
                 self.end = Some(End::Evicted);
                 results.push(Action::Evicted);
@@ -61,16 +61,15 @@ impl PaxosEngine {
             let before = (self.log.chosen(), self.learner.applied(), self.learner.announced());
             if self.deliver(&mut results) {
                 // The orderer may end this engine at a config block, so nothing follows it.
-                break false;
+                return results;
             }
             self.take_office();
             self.fill_and_count();
             if before == (self.log.chosen(), self.learner.applied(), self.learner.announced()) {
-                break true;
+                self.announce(&mut results);
+                return results;
             }
-        };
-        self.announce(is_settled, &mut results);
-        results
+        }
     }
 
     /// Whether this node was removed, and a majority of those that remain knows it.
@@ -129,7 +128,7 @@ impl PaxosEngine {
         }
     }
 
-    fn announce(&mut self, is_settled: bool, results: &mut Vec<Action>) {
+    fn announce(&mut self, results: &mut Vec<Action>) {
         let (leader, term) = (self.leader(), self.acceptor.promised());
         let (known, since) = std::mem::replace(&mut self.announced, (leader, term));
         if known != leader || (leader.is_some() && since != term) {
@@ -139,7 +138,6 @@ impl PaxosEngine {
             self.leaderless_since.or(Some(self.now)).filter(|_| leader.is_none());
         let acceptors = &self.learner.ledger().consenters;
         if let Office::Leading(leader) = &mut self.office
-            && is_settled
             && !leader.recovered
             && leader.fill <= self.learner.applied()
             && leader.proposer.is_prepared(acceptors)

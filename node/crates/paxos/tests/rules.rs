@@ -6,7 +6,7 @@ mod common;
 use bytes::Bytes;
 use common::{Node, batch, make, message, options, sent};
 use weft_consensus::sim::{World, WorldOptions, config_envelope};
-use weft_consensus::{Action, Engine, Event, NodeId, Role, Start};
+use weft_consensus::{Action, Engine, Event, Millis, NodeId, Role, Start};
 use weft_paxos::message::{Accept, Accepted, Body, Chosen, Promise, Seen};
 use weft_paxos::testing::promises;
 use weft_paxos::value::{Value, Vote};
@@ -98,6 +98,20 @@ fn a_removed_consenter_votes_for_a_window_and_leaves_after_its_successors_chose(
     assert_eq!(blocks(&delivered), [(1, config)]);
     assert!(!delivered.contains(&Action::Evicted));
     assert!(teach(&mut node, window + 1, vec![Value::default()]).contains(&Action::Evicted));
+}
+
+/// The orderer may end the engine at that block, and would go on believing what follows it.
+#[test]
+fn a_config_block_is_the_last_action_of_its_drain() {
+    let (mut node, window) = (Node::new(2, 3, Start::Bootstrap), options().window);
+    let mut values = vec![batch(config_envelope(1, &[]), NEW, (0, 0))];
+    values.resize(window as usize, Value::default());
+    for (chosen, body) in [(0, accept(1, values)), (window, accept(window + 1, Vec::new()))] {
+        let message = message(NEW, chosen, body).to_bytes();
+        node.engine.receive(Millis(0), Event::Message { from: 3, message }).unwrap();
+    }
+    assert!(matches!(node.engine.drain().last(), Some(Action::Deliver(_))));
+    assert_eq!(node.drain(), [Action::LeaderChanged { leader: Some(3), term: NEW }]);
 }
 
 #[test]
