@@ -60,8 +60,8 @@
 //! when it exceeds [`Options::snapshot_interval_bytes`], except for the last 2α slots.
 //!
 //! **The predecessor rule.** Slots are chosen independently. A batch that an old leader proposed for
-//! slot 6 may be chosen although slot 5 got a no-op, another batch or a config entry. But it was
-//! validated under one config, and its header has the hash of one block. So a batch names the block
+//! slot 6 may be chosen although slot 5 got a no-op, another batch or a config entry. But its
+//! header has one number, and the hash of one block. So a batch names the block
 //! that it was proposed behind, by slot and first ballot, which identify a value. *A chosen batch
 //! becomes a block only if it names the last block before it; otherwise it is a no-op*
 //! (`Learner::next`). All learners decide alike, from chosen values alone. By induction a block

@@ -59,6 +59,12 @@ impl Log {
         self.since(slot).take_while(|vote| vote.slot <= self.chosen).map(|vote| &vote.value)
     }
 
+    /// The votes from this slot on, for a planted bug to change.
+    #[cfg(feature = "sim")]
+    pub fn since_mut(&mut self, slot: Slot) -> impl Iterator<Item = &mut Vote> {
+        self.votes.range_mut(slot..).map(|(_, vote)| vote)
+    }
+
     /// Replaces the vote in a slot that is not known as chosen.
     pub fn put(&mut self, vote: Vote) {
         debug_assert!(vote.slot > self.chosen);

@@ -16,6 +16,7 @@ use weft_consensus::{
 };
 use weft_paxos::message::{Accepted, Body, Message, Promise};
 use weft_paxos::store::Head;
+use weft_paxos::testing::overlook_predecessors;
 use weft_paxos::{Options, PaxosEngine};
 
 /// Seeds within which a bug has to be found.
@@ -54,6 +55,8 @@ planted! {
         mutant(Bug { forge: forge_votes, hear: overlook_held, ..NONE });
     promise_counted_for_chosen_slots: V::Fork { .. } | V::Incomplete { .. },
         mutant(Bug { hear: hide_chosen, ..NONE });
+    batch_behind_another_block: V::Expected(_),
+        contested(Bug { tamper: overlook_predecessors, ..NONE });
     reconfiguration_at_once: V::Fork { .. } | V::Incomplete { .. },
         simulate(without_a_window());
     log_end_forgotten: V::ForgotLog { .. } | V::Restart { .. },
@@ -93,6 +96,8 @@ struct Bug {
     hear: fn(&Status, &mut Message) -> Option<Message>,
     /// Makes up the answer of one acceptor to a message that it sends.
     forge: fn(Message) -> Option<Message>,
+    /// Changes its state before it acts.
+    tamper: fn(&mut PaxosEngine),
     /// Changes its writes.
     persist: fn(&mut Persist),
     /// Changes its actions.
@@ -103,6 +108,7 @@ const NONE: Bug = Bug {
     restore: |spec| spec,
     hear: |_, _| None,
     forge: |_| None,
+    tamper: |_| {},
     persist: |_| {},
     act: |_, actions| actions,
 };
@@ -125,6 +131,7 @@ impl Engine for Mutant {
         self.engine.receive(now, event)
     }
     fn drain(&mut self) -> Vec<Action> {
+        (self.bug.tamper)(&mut self.engine);
         let mut actions = self.engine.drain();
         let Status { node, consenters, .. } = self.status();
         let forged = consenters.ids().find(|id| *id != node);

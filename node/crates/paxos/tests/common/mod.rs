@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_consensus::sim::{
-    Chaos, Failure, Make, Rng, World, WorldOptions, config_envelope, one_vote, read_kind,
+    Chaos, Failure, Make, Rng, Violation, World, WorldOptions, config_envelope, one_vote, read_kind,
 };
 use weft_consensus::{
-    Action, Applied, Change, ConsenterSet, Engine, Entry, Event, LogWrite, Millis, NodeId, Role,
-    Spec, Start, Status,
+    Action, Applied, Change, ConsenterSet, Engine, Entry, Event, LogWrite, Millis, NodeId,
+    ProposedBlock, Role, Spec, Start, Status,
 };
 use weft_paxos::message::{Body, Message};
 use weft_paxos::testing::promises;
@@ -55,13 +55,13 @@ pub fn duel(make: impl FnOnce(Options) -> Make, seed: u64) -> Result<(u64, usize
     let mut world = World::new(make, size, seed, world_options).unwrap();
     let leads = |it: &Status| it.role == Role::Leader;
     let mut run = |world: &mut World| {
-        let mut deposed = 0;
+        let (mut deposed, mut headers) = (0, Headers::default());
         while world.now() < 4_000 {
             world.run(rng.range(1, 4))?;
             for id in world.ids() {
                 let config = Entry::config(config_envelope(rng.draw(), &[]), Change::None);
                 let entry = if rng.range(0, 10) == 0 { config } else { world.batch() };
-                let _ = world.propose(id, entry);
+                headers.propose(world, id, entry);
             }
             let leaders = (1..=size).filter_map(|id| world.status(id)).filter(leads);
             let newest = leaders.max_by_key(|it| it.term).filter(|it| it.term > deposed);
@@ -73,12 +73,45 @@ pub fn duel(make: impl FnOnce(Options) -> Make, seed: u64) -> Result<(u64, usize
             }
         }
         world.heal();
-        world.run_until(2_000, "all blocks everywhere", |it| it.check_complete().is_ok())
+        world.run_until(2_000, "all blocks everywhere", |it| it.check_complete().is_ok())?;
+        headers.check(&world.blocks_of(1))
     };
     let ran = run(&mut world);
     let (at, nodes) = (world.now(), world.describe());
     ran.map_err(|violation| Failure { seed, at, violation, nodes })?;
     Ok((world.height(), world.terms_led()))
+}
+
+/// What an orderer fixes in a block's header when it proposes it. Entries go by their first envelopes.
+#[derive(Default)]
+struct Headers {
+    /// The last entry that each node proposed.
+    last: BTreeMap<NodeId, Bytes>,
+    /// The number of each, and the entry before it if that was no block yet.
+    places: BTreeMap<Bytes, (u64, Option<Bytes>)>,
+}
+
+impl Headers {
+    fn propose(&mut self, world: &mut World, id: NodeId, entry: Entry) {
+        let (status, name) = (world.status(id).unwrap(), entry.envelopes[0].clone());
+        if world.propose(id, entry).is_ok() {
+            let behind = self.last.insert(id, name.clone()).filter(|_| status.in_flight > 0);
+            self.places.insert(name, (status.height + status.in_flight as u64, behind));
+        }
+    }
+
+    /// The predecessor rule: every block follows the chain that its proposer saw.
+    fn check(&self, blocks: &[ProposedBlock]) -> Result<(), Violation> {
+        let mut before = None;
+        for ProposedBlock { number, entry, .. } in blocks {
+            let (proposed, behind) = &self.places[&entry.envelopes[0]];
+            if proposed != number || (behind.is_some() && behind.as_ref() != before) {
+                return Err(Violation::Expected(format!("block {number} where it was proposed")));
+            }
+            before = entry.envelopes.first();
+        }
+        Ok(())
+    }
 }
 
 pub fn decode(bytes: &Bytes) -> Message {
