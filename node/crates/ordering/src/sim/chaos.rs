@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use weft_config::{BatchSize, edit};
 use weft_consensus::sim::Network;
 use weft_consensus::sim::Rng;
 use weft_consensus::sim::brokers::BROKERS;
@@ -62,6 +63,7 @@ enum Fault {
     Loss,
     Damage,
     Voting,
+    Options,
     Heal,
     Restart,
 }
@@ -137,6 +139,8 @@ impl Run {
             faults.push(Fault::Damage);
         } else if seed % 4 > 1 && matches!(kind, Kind::Bft | Kind::Stake) {
             faults.push(Fault::Voting);
+        } else if seed.is_multiple_of(4) && matches!(kind, Kind::Paxos | Kind::Kafka) {
+            faults.push(Fault::Options);
         }
         for host in 0..size as u64 {
             let slow = rng.range(0, 4) == 0;
@@ -325,6 +329,7 @@ impl Run {
             Fault::Loss => self.world.network.lost = self.rng.range(0, 400),
             Fault::Damage => self.damage(host),
             Fault::Voting => self.change_voting(),
+            Fault::Options => self.change_options(),
             Fault::Heal => self.world.cuts.heal(),
             Fault::Restart => self.restart_some(),
         }
@@ -374,6 +379,20 @@ impl Run {
         let bundle = self.world.config.1.clone();
         let update =
             fixture::update(&bundle, |config| fixture::change_voting(&bundle, config, voting));
+        self.world.broadcast(leader, update, Class::ConfigUpdate);
+    }
+
+    /// Restarts the engines of Paxos, and has those of Kafka cut blocks elsewhere.
+    fn change_options(&mut self) {
+        let Some(leader) = self.world.leader() else { return };
+        let bundle = self.world.config.1.clone();
+        let update = fixture::update(&bundle, |config| {
+            fixture::change_paxos(&bundle, config, |options| options.snapshot_interval_bytes += 1);
+            let present = bundle.orderer().expect("an orderer group").batch_size;
+            let max_message_count = present.max_message_count % 7 + 3;
+            edit::set_batch_size(config, BatchSize { max_message_count, ..present })
+                .expect("a change that fits");
+        });
         self.world.broadcast(leader, update, Class::ConfigUpdate);
     }
 

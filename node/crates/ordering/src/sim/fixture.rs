@@ -324,6 +324,15 @@ pub fn change_consenter(config: &mut Config, node: &OrdererNode, add: bool) {
     changed.expect("a change that fits");
 }
 
+/// Changes the options of Paxos, if that is the channel's type.
+pub fn change_paxos(bundle: &Bundle, config: &mut Config, change: impl FnOnce(&mut PaxosOptions)) {
+    let mut next = bundle.orderer().expect("an orderer group").consensus.clone();
+    if let Consensus::Paxos(paxos) = &mut next {
+        change(&mut paxos.options);
+        edit::set_consensus(config, &next, &[]).expect("a change that fits");
+    }
+}
+
 /// Adds or removes a consenter of a BFT channel. No id is used twice.
 pub fn change_bft_consenter(bundle: &Bundle, config: &mut Config, node: &OrdererNode, add: bool) {
     let mut consenters = bundle.orderer().expect("an orderer group").consenters.clone();

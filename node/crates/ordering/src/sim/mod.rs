@@ -6,7 +6,8 @@
 //! messages that are delayed, lost, repeated or reordered; links cut in one or both directions;
 //! processes that crash, shut down, stall and restart; disks that lose unsynced writes, are full
 //! for a while, fail a sync, or flip bits; slow joins, with the genesis block or a later one, or with an
-//! existing ledger; consenters added and removed; changes between BFT, rotation and stakes.
+//! existing ledger; consenters added and removed; changes between BFT, rotation and stakes; other
+//! options of Paxos, and other batch sizes.
 //!
 //! The simulation checks these properties throughout ([`record::Violation`]):
 //!

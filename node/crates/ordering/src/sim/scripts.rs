@@ -1,6 +1,6 @@
 //! Scripted runs: accepted envelopes during changes of the leader, joins and removals.
 
-use weft_config::{BatchSize, edit};
+use weft_config::{BatchSize, PaxosOptions, edit};
 
 use super::fixture::{self, Kind};
 use super::world::{Bug, World};
@@ -129,6 +129,42 @@ fn what_the_engine_refuses_for_good_is_counted_until_the_configuration_lets_it_i
     world.transact_large(leader, 200_000);
     world.run(1_000).unwrap();
     assert_eq!((world.record.dropped, world.record.ordered_count()), (1, 1));
+}
+
+#[test]
+fn paxos_takes_other_times_under_load_but_no_other_window() {
+    for size in [1, 3] {
+        let mut world = World::new(Kind::Paxos, size, 7, Bug::default());
+        (0..size as u64).for_each(|host| world.plan_join(host, 0));
+        let (leader, bundle) = (elected(&mut world), world.config.1.clone());
+        let update = |change: fn(&mut PaxosOptions)| {
+            fixture::update(&bundle, |config| fixture::change_paxos(&bundle, config, change))
+        };
+        world.run(500).unwrap();
+        assert!(!world.broadcast(leader, update(|it| it.window += 1), Class::ConfigUpdate));
+        assert!(world.broadcast(
+            leader,
+            update(|it| it.election_timeout *= 9),
+            Class::ConfigUpdate
+        ));
+        for _ in 0..100 {
+            world.transact(leader);
+            world.run(5).unwrap();
+        }
+        world.run(2_000).unwrap();
+        // Clients are refused while nobody leads.
+        let accepted = world.record.accepted_count();
+        assert!(accepted > 50, "{accepted} of {size}");
+        assert_eq!((world.record.ordered_count(), world.record.dropped), (accepted, 0));
+        // By the former timeout, it would give up or be replaced.
+        let leader = elected(&mut world);
+        cut_off(&mut world, leader);
+        world.run(4 * fixture::ELECTION_MS).unwrap();
+        for host in &world.hosts[..size] {
+            let status = host.running.as_ref().unwrap().core.view().status;
+            assert_eq!(status.leader, Some(leader + 1));
+        }
+    }
 }
 
 #[test]
