@@ -57,7 +57,7 @@
 //!   that many messages share one fsync.
 //! * The same events at the same times produce the same actions: a failed run can be replayed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -107,6 +107,12 @@ pub trait Engine: Send {
     /// Why this node orders nothing at present, for its operator, if the engine knows.
     fn trouble(&self) -> Option<String> {
         None
+    }
+
+    /// The envelopes of a [leaderless](Properties::leaderless) engine's undelivered proposals that
+    /// another consenter has acknowledged, and goes on to order if this node stops.
+    fn passed_on(&self) -> BTreeSet<Bytes> {
+        BTreeSet::new()
     }
 
     /// The figures of an engine that mines, for metrics.

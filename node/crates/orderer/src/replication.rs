@@ -16,7 +16,9 @@ use tonic::Streaming;
 use tonic::transport::Channel as Transport;
 use tracing::{debug, info, warn};
 use weft_config::Bundle;
-use weft_ordering::pull::{Ahead, ChainEnd, Next, Pull, Pulled, RefusedBlock, Source, sources};
+use weft_ordering::pull::{
+    Ahead, ChainEnd, Fork, Next, Pull, Pulled, RefusedBlock, Source, sources,
+};
 use weft_protos::common::{Block, Status};
 use weft_protos::orderer::DeliverResponse;
 use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
@@ -63,7 +65,7 @@ const AHEAD: usize = 8;
 
 /// Fetches blocks until it is dropped or has them all.
 pub struct Puller {
-    blocks: mpsc::Receiver<Pulled>,
+    blocks: mpsc::Receiver<Result<Pulled, Fork>>,
     task: JoinHandle<()>,
     /// The number of blocks after which it ends.
     pub until: Option<BlockNumber>,
@@ -93,13 +95,13 @@ impl Puller {
         Self { blocks, task: runtime.spawn(work.run()), until }
     }
 
-    /// The next block; `None` after the last one.
-    pub async fn next(&mut self) -> Option<Pulled> {
+    /// The next block, or the fork that ends them; `None` after that or the last one.
+    pub async fn next(&mut self) -> Option<Result<Pulled, Fork>> {
         self.blocks.recv().await
     }
 
     /// The next block, if it has already arrived.
-    pub fn try_next(&mut self) -> Option<Pulled> {
+    pub fn try_next(&mut self) -> Option<Result<Pulled, Fork>> {
         self.blocks.try_recv().ok()
     }
 }
@@ -107,7 +109,7 @@ impl Puller {
 struct Work {
     context: Arc<Context>,
     pull: Pull,
-    sender: mpsc::Sender<Pulled>,
+    sender: mpsc::Sender<Result<Pulled, Fork>>,
 }
 
 /// Why a source is not used any more.
@@ -124,6 +126,7 @@ impl Work {
         loop {
             match self.pull.next_step() {
                 Next::Done => return,
+                Next::Forked(fork) => return self.sender.send(Err(fork)).await.unwrap_or(()),
                 Next::Ask(source) => match self.pull(&source).await {
                     Left::Done => return,
                     Left::Failed(error) => self.log(&source, &error),
@@ -160,7 +163,7 @@ impl Work {
                     Ok(pulled) => pulled,
                     Err(error) => return Left::Failed(error),
                 };
-            if self.sender.send(pulled).await.is_err() {
+            if self.sender.send(Ok(pulled)).await.is_err() {
                 return Left::Done;
             }
         }
@@ -309,7 +312,7 @@ pub async fn look_ahead(
     let mut bundle = from.bundle.clone().unwrap_or_else(|| trusted.clone());
     let mut puller = Puller::start(context, channel, from, Some(height), trusted);
     let mut last = None;
-    while let Ok(Some(pulled)) = timeout(limit * 2, puller.next()).await {
+    while let Ok(Some(Ok(pulled))) = timeout(limit * 2, puller.next()).await {
         last = Some(pulled.block);
         if let Some(next) = pulled.next {
             bundle = next;

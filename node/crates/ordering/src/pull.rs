@@ -11,7 +11,7 @@ use weft_protos::common::Block;
 use weft_types::block::{self, BlockError as LinkError};
 use weft_types::{BlockNumber, ChannelId};
 
-use crate::consenters;
+use crate::{consenters, protocol};
 
 /// An orderer to fetch blocks from.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +29,18 @@ pub enum RefusedBlock {
     /// It is invalid.
     #[error("failed to take block: {0}")]
     Block(#[source] BlockError),
+}
+
+/// An orderer has signed a block that continues another chain, and none continues this one. Only
+/// with a consensus type whose ledgers may fork.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "failed to catch up: the other orderers' chain lacks block {number}, the last of this \
+     ledger; the ledger is not rewritten, see docs/runbooks/ChannelFailed.md"
+)]
+pub struct Fork {
+    /// The ledger's last block, which the other chain lacks.
+    pub number: BlockNumber,
 }
 
 /// A verified block.
@@ -68,6 +80,8 @@ pub enum Next {
         /// Whether the last round brought blocks.
         grew: bool,
     },
+    /// Give up: all orderers were asked, and those with more blocks have another chain.
+    Forked(Fork),
     /// All blocks are fetched.
     Done,
 }
@@ -83,6 +97,8 @@ pub struct Pull {
     /// The remaining sources of this round; `None` between rounds.
     round: Option<VecDeque<Source>>,
     began_at: BlockNumber,
+    /// What this round has shown of the chain's present end.
+    fork: Option<Fork>,
 }
 
 impl Pull {
@@ -96,7 +112,7 @@ impl Pull {
         trusted: Bundle,
     ) -> Self {
         let began_at = from.height;
-        Self { channel, own, chain: from, until, trusted, round: None, began_at }
+        Self { channel, own, chain: from, until, trusted, round: None, began_at, fork: None }
     }
 
     /// The channel.
@@ -132,7 +148,8 @@ impl Pull {
             return Next::Ask(source);
         }
         self.round = None;
-        Next::Rest { grew: self.chain.height > self.began_at }
+        let grew = self.chain.height > self.began_at;
+        self.fork.take().filter(|_| !grew).map_or(Next::Rest { grew }, Next::Forked)
     }
 
     /// Verifies the next block and extends the chain with it.
@@ -148,6 +165,9 @@ impl Pull {
             return Err(RefusedBlock::Link(LinkError::Number { number, expected }));
         }
         if header.previous_hash != self.chain.last_hash {
+            if self.chain.bundle.as_ref().is_some_and(|bundle| shows_fork(bundle, &block)) {
+                self.fork = Some(Fork { number: number.saturating_sub(1) });
+            }
             return Err(RefusedBlock::Link(LinkError::PreviousHash { number }));
         }
         let next = match &self.chain.bundle {
@@ -171,6 +191,12 @@ fn genesis(channel: &ChannelId, block: &Block) -> Result<Bundle, RefusedBlock> {
         return Err(RefusedBlock::Block(BlockError::OtherChannel { number: 0, found, expected }));
     }
     Ok(bundle)
+}
+
+/// Whether a block that does not continue the chain is an orderer's, and no mere fault of its source.
+fn shows_fork(bundle: &Bundle, block: &Block) -> bool {
+    protocol::of(bundle).is_ok_and(|(protocol, _)| protocol.may_fork())
+        && config_block::verify(bundle, block, ValidAt::Issuance).is_ok()
 }
 
 /// Certificates have to be valid at the time of the block, not at the present time.
@@ -201,10 +227,10 @@ pub fn sources(own: &str, bundle: &Bundle) -> Vec<Source> {
 
 #[cfg(test)]
 mod tests {
-    use weft_config::genesis;
+    use weft_config::{Consensus, WorkConfig, genesis};
     use weft_consensus::Entry;
     use weft_ledger::block_store::Tip;
-    use weft_testkit::{Network, tx};
+    use weft_testkit::{Network, OrdererNode, tx};
     use weft_types::Signer;
 
     use super::*;
@@ -281,6 +307,27 @@ mod tests {
         let by_client = next_block(&network, &genesis, &network.org(1).client);
         assert!(matches!(pull.take(by_client), Err(RefusedBlock::Block(_))));
         assert_eq!(pull.height(), 1);
+    }
+
+    #[test]
+    fn a_signed_block_of_another_chain_ends_the_pull_of_a_miner() {
+        let network = Network::new(1, 2);
+        let consenters = network.orderers.iter().map(OrdererNode::consenter).collect();
+        let mut mined = network.profile("supply");
+        mined.orderer.consensus =
+            Consensus::ProofOfWork(WorkConfig { consenters, options: Default::default() });
+        let round = |profile, signer| {
+            let mut pull = pull(&network, Some(9));
+            pull.take(genesis::block(profile).unwrap()).unwrap();
+            assert!(matches!(pull.next_step(), Next::Ask(_)));
+            let forked = next_block(&network, &genesis_of(&network, "other"), signer);
+            assert!(pull.take(forked).is_err());
+            pull.next_step()
+        };
+        let (orderer, raft) = (&network.orderers[1].identity, network.profile("supply"));
+        assert_eq!(round(&mined, orderer), Next::Forked(Fork { number: 0 }));
+        assert_eq!(round(&mined, &network.org(1).client), Next::Rest { grew: false });
+        assert_eq!(round(&raft, orderer), Next::Rest { grew: false });
     }
 
     #[test]

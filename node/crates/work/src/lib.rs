@@ -34,8 +34,8 @@
 //!   majority has answered and none is ahead. Once it mines, it goes on alone in a partition.
 //! * **Delivered blocks come from ledgers.** Engines keep only their headers, the last 1,024. A
 //!   consenter that lacks such blocks catches up ([`Action::CatchUp`](weft_consensus::Action::CatchUp)).
-//!   If its ledger has forked and its last block is older than those headers, it gets no evidence: the
-//!   catch-up does not end, as no fetched block continues its chain.
+//!   If its ledger has forked and its last block is older than those headers, the engine may see no
+//!   evidence. The orderer stops the channel then, as the blocks that it fetches continue another chain.
 //!
 //! | Module | Owns |
 //! | --- | --- |

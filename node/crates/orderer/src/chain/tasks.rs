@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use weft_config::Bundle;
 use weft_consensus::Puzzle;
 use weft_ordering::chain::{Answer, ChainError, Input, Ticket};
-use weft_ordering::pull::{Ahead, ChainEnd};
+use weft_ordering::pull::{Ahead, ChainEnd, Fork, Pulled};
 use weft_protos::common::Status;
 use weft_types::{BlockNumber, ChannelId};
 
@@ -61,7 +61,7 @@ impl Tasks {
     /// The next fetched block, if there is one already.
     pub fn next_block(&mut self) -> Option<Input> {
         let (ticket, puller) = self.puller.as_mut()?;
-        puller.try_next().map(|block| Input::Pulled(*ticket, block))
+        puller.try_next().map(|next| input_of(*ticket, next))
     }
 
     /// Fetches blocks, instead of any earlier request.
@@ -122,8 +122,11 @@ fn answer_of(status: i32) -> Answer {
 
 async fn pulled(puller: &mut Option<(Ticket, Puller)>) -> Input {
     let Some((ticket, puller)) = puller else { return std::future::pending().await };
-    let block = puller.next().await;
-    block.map_or(Input::PullEnded(*ticket), |block| Input::Pulled(*ticket, block))
+    puller.next().await.map_or(Input::PullEnded(*ticket), |next| input_of(*ticket, next))
+}
+
+fn input_of(ticket: Ticket, next: Result<Pulled, Fork>) -> Input {
+    next.map_or_else(|fork| Input::PullForked(ticket, fork), |block| Input::Pulled(ticket, block))
 }
 
 /// The result of a task, which is removed then.

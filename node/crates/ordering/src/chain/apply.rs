@@ -206,7 +206,7 @@ impl Core {
         }
     }
 
-    fn pulls(&self, ticket: Ticket) -> bool {
+    pub(super) fn pulls(&self, ticket: Ticket) -> bool {
         self.pulling.is_some_and(|(present, _)| present == ticket)
     }
 

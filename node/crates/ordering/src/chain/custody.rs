@@ -194,6 +194,11 @@ impl Custody {
         self.entrusted.extend(envelopes.into_iter().map(|envelope| (envelope, config)));
     }
 
+    /// The envelopes in a leaderless engine.
+    pub fn entrusted(&self) -> impl Iterator<Item = &Bytes> {
+        self.entrusted.keys()
+    }
+
     /// Records a block, of this node's engine or a fetched one.
     pub fn written(&mut self, envelopes: &[Bytes]) {
         for envelope in envelopes {

@@ -5,6 +5,7 @@ use weft_types::block::metadata::MetadataError;
 
 use crate::proposal::ProposalError;
 use crate::protocol::ProtocolError;
+use crate::pull::Fork;
 use crate::store::StoreError;
 
 /// Why a channel stops, or does not start.
@@ -42,6 +43,9 @@ pub enum ChainError {
         /// The reason.
         what: String,
     },
+    /// Other orderers continue another chain.
+    #[error("{0}")]
+    Fork(#[source] Fork),
     /// The chain of other orderers does not lead to the join block.
     #[error("failed to onboard: block {number} is not the one that the channel was joined with")]
     JoinBlock {

@@ -15,7 +15,7 @@ use crate::assembler::AssembledBlock;
 use crate::consenters::ClusterView;
 use crate::outcome::{Loss, Outcome};
 use crate::protocol::NodeIdentity;
-use crate::pull::{Ahead, ChainEnd, Pulled};
+use crate::pull::{Ahead, ChainEnd, Fork, Pulled};
 use crate::store::LogOwner;
 
 /// Identifies a request, so that its answer can be matched.
@@ -93,6 +93,8 @@ pub enum Input {
     Pulled(Ticket, Pulled),
     /// The end of [`Effect::Pull`].
     PullEnded(Ticket),
+    /// Its end at a chain that other orderers do not continue.
+    PullForked(Ticket, Fork),
     /// Answers [`Effect::CheckEviction`].
     EvictionChecked(Option<Ahead>),
     /// Answers [`Effect::Forward`].

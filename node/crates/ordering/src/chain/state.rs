@@ -1,5 +1,6 @@
 //! The core's state, and its main functions.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -216,6 +217,10 @@ impl Core {
             Input::Probed { ahead } => self.probed(ahead)?,
             Input::Pulled(ticket, pulled) => self.pulled(ticket, pulled)?,
             Input::PullEnded(ticket) => self.pull_ended(ticket)?,
+            Input::PullForked(ticket, fork) if self.pulls(ticket) => {
+                return Err(ChainError::Fork(fork));
+            }
+            Input::PullForked(..) => {}
             Input::EvictionChecked(newest) => self.handle_eviction_check(newest)?,
             Input::Answered(ticket, answer) => self.answered(ticket, answer),
             Input::Reprocessed(submit, result) => self.reprocessed(submit, result),
@@ -307,7 +312,10 @@ impl Core {
         self.engine.as_ref().is_none_or(|running| {
             let status = running.engine.status();
             let alone = status.consenters.len() == 1;
-            if alone || self.is_leaderless() {
+            if self.is_leaderless() {
+                let passed_on = self.passed_on();
+                self.custody.entrusted().all(|envelope| passed_on.contains(envelope))
+            } else if alone {
                 status.in_flight == 0
             } else {
                 status.role != Role::Leader
@@ -315,9 +323,14 @@ impl Core {
         })
     }
 
-    /// Drops the accepted envelopes that are not ordered, because the channel ends. Returns their
-    /// number.
+    fn passed_on(&self) -> BTreeSet<Bytes> {
+        self.engine.as_ref().map(|running| running.engine.passed_on()).unwrap_or_default()
+    }
+
+    /// Drops the accepted envelopes that are not ordered, because the channel ends. Returns the
+    /// number of those that no other consenter has taken over.
     pub fn abandon(&mut self) -> usize {
+        self.custody.written(&Vec::from_iter(self.passed_on()));
         let held = self.pool.as_mut().map(|pool| pool.take_all().len());
         held.unwrap_or_else(|| self.batcher.take_all().envelopes.len()) + self.custody.abandon()
     }
@@ -341,8 +354,8 @@ impl Core {
 
     /// Proposed envelopes that may still be ordered.
     #[cfg(test)]
-    pub fn in_doubt(&self) -> std::collections::BTreeSet<Bytes> {
-        self.custody.in_doubt().cloned().collect()
+    pub fn in_doubt(&self) -> BTreeSet<Bytes> {
+        self.custody.in_doubt().cloned().chain(self.passed_on()).collect()
     }
 
     /// The state to publish.

@@ -34,6 +34,11 @@ pub trait Protocol: Sync {
         true
     }
 
+    /// Whether honest orderers may end up with different blocks.
+    fn may_fork(&self) -> bool {
+        false
+    }
+
     /// The consenters of a configuration, in its order.
     fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter>;
 

@@ -18,6 +18,10 @@ impl Protocol for Work {
         PROOF_OF_WORK
     }
 
+    fn may_fork(&self) -> bool {
+        true
+    }
+
     fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter> {
         listed::consenters(config)
     }

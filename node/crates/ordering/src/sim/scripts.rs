@@ -168,6 +168,22 @@ fn paxos_takes_other_times_under_load_but_no_other_window() {
 }
 
 #[test]
+fn a_miner_that_stops_counts_only_what_no_other_has() {
+    for (is_cut_off, dropped, ordered) in [(false, 0, 5), (true, 5, 0)] {
+        let mut world = World::new(Kind::Work, 3, 7, Bug::default());
+        (0..3).for_each(|host| world.plan_join(host, 0));
+        world.run(5_000).unwrap();
+        if is_cut_off {
+            cut_off(&mut world, 0);
+        }
+        (0..5).for_each(|_| world.transact(0));
+        world.stop(0);
+        world.run(30_000).unwrap();
+        assert_eq!((world.record.dropped, world.record.ordered_count()), (dropped, ordered));
+    }
+}
+
+#[test]
 fn a_join_where_a_ledger_is_leaves_it() {
     let (mut world, leader) = led();
     world.run(1_000).unwrap();

@@ -35,7 +35,7 @@ impl WorkEngine {
             let marks = &self.tree.tip().marks;
             let (epoch, sequence) = (marks.epoch(), self.pool.first_missing(to, marks));
             let (challenge, echo) =
-                (self.challenge, self.peers.get(&to).map_or(0, |p| p.challenge));
+                (self.challenge, self.peers.get(&to).map_or(0, |p| p.heartbeat.challenge));
             self.send(to, &Body::Heartbeat(Heartbeat { epoch, sequence, challenge, echo }));
         }
     }
@@ -63,9 +63,9 @@ impl WorkEngine {
 
     /// Sends this node's batches from the first that a consenter lacks, once in a block's time.
     fn take_heartbeat(&mut self, from: NodeId, heartbeat: Heartbeat) {
-        let Heartbeat { epoch, sequence, challenge, echo } = heartbeat;
+        let Heartbeat { epoch, sequence, .. } = heartbeat;
         let peer = self.peers.entry(from).or_default();
-        (peer.challenge, peer.echo) = (challenge, echo);
+        peer.heartbeat = heartbeat;
         if self.now < peer.next_offer {
             return;
         }

@@ -1,10 +1,11 @@
 //! The engine's state, its start, and its contract with the orderer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use tracing::debug;
-use weft_consensus::leaderless::Outbox;
+use weft_consensus::leaderless::{Batch, Outbox};
 use weft_consensus::rng::Rng;
 use weft_consensus::{
     Action, Applied, Change, ConsenterSet, ConsenterSetError, Engine, EngineError, Entry, Event,
@@ -15,7 +16,7 @@ use crate::block::Block;
 use crate::evidence::Evidence;
 use crate::hash::Hash;
 use crate::header::Header;
-use crate::message::{Body, Summary};
+use crate::message::{Body, Heartbeat, Summary};
 use crate::options::{Bug, Options};
 use crate::pool::{Pool, WINDOW};
 use crate::tree::Tree;
@@ -58,9 +59,8 @@ pub struct WorkEngine {
 pub(super) struct Peer {
     pub summary: Summary,
     pub heard: Millis,
-    /// From its last heartbeat.
-    pub challenge: u64,
-    pub echo: u64,
+    /// Its last one.
+    pub heartbeat: Heartbeat,
     /// The earliest times to ask it for blocks, and to send it batches again.
     pub next_ask: Millis,
     pub next_offer: Millis,
@@ -293,6 +293,16 @@ impl Engine for WorkEngine {
             consenters: Arc::clone(&self.applied.consenters),
             leaving: Vec::new(),
         }
+    }
+
+    fn passed_on(&self) -> BTreeSet<Bytes> {
+        let is_elsewhere = |batch: &&Batch| {
+            let mut heartbeats = self.present().map(|(_, peer)| peer.heartbeat);
+            heartbeats.any(|it| it.epoch == batch.epoch && it.sequence > batch.sequence)
+        };
+        // After a fork, the others' numbers are those of another chain.
+        let batches = self.outbox.batches().filter(|_| self.end.is_none());
+        batches.filter(is_elsewhere).flat_map(|batch| batch.envelopes.clone()).collect()
     }
 
     fn mining(&self) -> Option<Mining> {

@@ -59,7 +59,7 @@ impl WorkEngine {
         if self.syncing.is_none() || self.catch_up.is_some() || self.end.is_some() {
             return;
         }
-        let answered = self.present().filter(|(_, peer)| peer.echo == self.challenge);
+        let answered = self.present().filter(|(_, peer)| peer.heartbeat.echo == self.challenge);
         let informed = answered.count() + 1 >= self.applied.consenters.quorum();
         let level = informed && !self.present().any(|(_, peer)| self.is_ahead(peer));
         if !level && !self.options.has(Bug::MinesBeforeSync) {
@@ -78,7 +78,10 @@ impl WorkEngine {
         let root = self.tree.root();
         let reaches_root = summary.height - headers.len() as u64 <= root.height;
         let has_root = summary.tip == root.hash || headers.iter().any(|h| h.previous == root.hash);
-        if reaches_root && !has_root {
+        // Headers that begin above the root follow a block that was delivered later. On this chain,
+        // that would make the ledger longer.
+        let is_conclusive = reaches_root || summary.ledger <= self.applied.height;
+        if is_conclusive && !has_root {
             self.weigh_fork(from, summary, &headers);
         } else if self.has_more_blocks(summary) {
             self.begin_catch_up(summary.ledger, headers);

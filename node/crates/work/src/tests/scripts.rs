@@ -122,6 +122,16 @@ fn a_heavier_chain_below_the_ledger_stops_the_engine_for_good() {
     assert_eq!(table.ledger, ledger);
 }
 
+/// The other consenter has forgotten the headers at this ledger's end, and has no blocks to fetch.
+#[test]
+fn a_fork_below_the_other_headers_stops_the_engine() {
+    let mut table = Table::new(None);
+    let other = table.chain(STEP, &[3, 0, 0, 3, 0, 0, 3, 0, 0]);
+    table.show(&table.chain(STEP, &[2, 2, 0, 0]));
+    table.say(&other[8], &headers(&other[3..])).unwrap();
+    assert!(matches!(table.restart(), Err(RestoreError::Forked(_))));
+}
+
 #[test]
 fn a_stale_branch_does_not_stop_a_node_that_lost_its_confirmations() {
     let mut table = Table::new(None);

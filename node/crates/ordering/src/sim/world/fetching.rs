@@ -55,6 +55,10 @@ impl World {
         let Some((source, silent)) = fetch.asked.clone() else {
             return match fetch.pull.next_step() {
                 Next::Done => None,
+                Next::Forked(fork) => {
+                    self.fail(Violation::Stopped { host, error: fork.to_string() });
+                    None
+                }
                 Next::Rest { .. } => Some(settings.retry_interval.as_millis() as u64),
                 Next::Ask(source) => {
                     fetch.asked = Some((source, now + limit.as_millis() as u64));
