@@ -5,13 +5,14 @@
 mod support;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use bytes::Bytes;
-use support::{BASIC, PATIENCE, authority, channel, node_named, nonce, now, user, user_tls};
+use support::{
+    BASIC, PATIENCE, authority, channel, node_named, nonce, now, orderer, user, user_tls,
+};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
-use weft_client::{Call, ClientError, Connection, ConnectionSpec, Gateway, Orderer, Participation};
+use weft_client::{Call, ClientError, ConnectionSpec, Gateway, Participation};
 use weft_config::{BatchSize, Bundle, edit};
 use weft_e2e::LocalNetwork;
 use weft_local::layout::ORDERING;
@@ -24,19 +25,6 @@ use weft_types::{ChannelId, Signer, TxId, ValidationCode, block, transaction};
 
 fn supply() -> ChannelId {
     ChannelId::new("supply").unwrap()
-}
-
-fn orderer(network: &LocalNetwork, name: &str) -> Orderer {
-    let node = node_named(network, name);
-    let root = authority(network, ORDERING, RootUse::Tls);
-    let spec = ConnectionSpec {
-        address: node.grpc,
-        server_name: None,
-        roots: vec![root.certificate().clone()],
-        client: None,
-    };
-    let signer = Arc::new(user(network, ORDERING, "admin"));
-    Orderer::new(Connection::new(&spec).unwrap(), signer)
 }
 
 /// Codes of every copy of a transaction on an organization's first peer.

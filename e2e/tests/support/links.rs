@@ -28,7 +28,7 @@ impl Links {
 
     /// What becomes of all that an orderer sends and receives.
     pub fn set(&self, name: &str, sends: Flow, receives: Flow) {
-        let pid = self.network.pid(name).unwrap().as_raw_nonzero().get().unsigned_abs();
+        let pid = self.pid(name);
         for (other, (proxy, _)) in &self.proxies {
             if *other == name {
                 proxy.set(Link { to_node: receives, from_node: sends, is_cut: false });
@@ -37,6 +37,18 @@ impl Links {
                 proxy.set_for(pid, link);
             }
         }
+    }
+
+    /// Nothing passes between an orderer and the others. Clients and peers still reach it.
+    pub fn cut_off(&self, name: &str) {
+        for (other, (proxy, _)) in self.proxies.iter().filter(|(other, _)| **other != name) {
+            proxy.set_for(self.pid(name), Link::both(Flow::Drop));
+            self.proxies[name].0.set_for(self.pid(other), Link::both(Flow::Drop));
+        }
+    }
+
+    fn pid(&self, name: &str) -> u32 {
+        self.network.pid(name).unwrap().as_raw_nonzero().get().unsigned_abs()
     }
 
     pub fn heal(&self) {

@@ -9,6 +9,7 @@ pub mod links;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes};
@@ -19,6 +20,7 @@ use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
+use weft_client::{Connection, ConnectionSpec, Orderer};
 use weft_crypto::{Certificate, CertificateAuthority, PrivateKey, Validity};
 use weft_e2e::LocalNetwork;
 use weft_local::layout::ORDERING;
@@ -187,6 +189,20 @@ pub fn channel(
     };
     let tls = ReloadingTls::from_parts(None, RootSet::new(), RootSet::new());
     Connector::new(tls, options).channel(&endpoint).unwrap()
+}
+
+/// An orderer's Broadcast and Deliver, as its administrator.
+pub fn orderer(network: &LocalNetwork, name: &str) -> Orderer {
+    let node = node_named(network, name);
+    let root = authority(network, ORDERING, RootUse::Tls);
+    let spec = ConnectionSpec {
+        address: node.grpc,
+        server_name: None,
+        roots: vec![root.certificate().clone()],
+        client: None,
+    };
+    let signer = Arc::new(user(network, ORDERING, "admin"));
+    Orderer::new(Connection::new(&spec).unwrap(), signer)
 }
 
 /// A client for a node's HTTP ports.

@@ -1,0 +1,108 @@
+//! A miner that is cut off confirms a block that the heaviest chain lacks. It stops with evidence and
+//! stays stopped, the others go on, and the runbook brings it back.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+mod support;
+
+use bytes::Bytes;
+use support::faults::{ORDERERS, is_channel};
+use support::links::Links;
+use support::{eventually, http, node_named, nonce, now, orderer, user, user_tls};
+use weft_client::ChannelInfo;
+use weft_e2e::LocalNetwork;
+use weft_local::layout::ORDERING;
+use weft_protos::common::HeaderType;
+use weft_types::envelope::EnvelopeSpec;
+use weft_types::seek::Position;
+
+const WORK: &str = include_str!("../../examples/work.yaml");
+const LOSER: &str = "orderer2";
+const REASON: &str = "a heavier chain forks below block";
+
+/// Quicker blocks that all weigh the same, and no contract.
+fn manifest() -> String {
+    let (network, _) = WORK.rsplit_once("---").unwrap();
+    let rules = "confirmations: 6\n      difficulty: 1024\n      retargetInterval: 1000";
+    network.replace("confirmations: 6", rules)
+}
+
+async fn info(network: &LocalNetwork, name: &str) -> Option<ChannelInfo> {
+    let node = node_named(network, name);
+    let url = format!("https://{}/participation/v1/channels/supply", node.extra);
+    let client = http(network, &node, Some(user_tls(network, ORDERING, "admin")));
+    serde_json::from_str(&client.get(&url).await.ok()?.text()).ok()
+}
+
+async fn reaches(network: &LocalNetwork, name: &str, height: u64) {
+    let has = async || info(network, name).await.is_some_and(|info| info.height >= height);
+    eventually(&format!("{name} has {height} blocks"), has).await;
+}
+
+/// Has an orderer add a block to its ledger; returns the new height.
+async fn order(network: &LocalNetwork, name: &str) -> u64 {
+    let height = info(network, name).await.unwrap().height + 1;
+    let envelope = EnvelopeSpec {
+        header_type: HeaderType::EndorserTransaction,
+        channel_id: Some(network.channel().unwrap()),
+        data: Bytes::from_static(b"content"),
+        timestamp: now(),
+        nonce: nonce(),
+        tls_cert_hash: Bytes::new(),
+    };
+    let envelope = envelope.sign(&user(network, "org1", "user1")).unwrap();
+    let orderer = orderer(network, name);
+    eventually("its acceptance", async || orderer.broadcast(envelope.clone()).await.is_ok()).await;
+    reaches(network, name, height).await;
+    height
+}
+
+/// The participation API, the metrics and the health check all say why, and the ledger is as it was.
+async fn has_stopped(network: &LocalNetwork, height: u64) {
+    let says = |info: ChannelInfo| {
+        let has_reason = info.failure.is_some_and(|failure| failure.contains(REASON));
+        has_reason && info.status == "failed" && info.height == height
+    };
+    eventually("the status", async || info(network, LOSER).await.is_some_and(says)).await;
+    eventually("the metric", || is_channel(network, LOSER, "failed")).await;
+    let node = node_named(network, LOSER);
+    let (client, url) = (http(network, &node, None), format!("http://{}/healthz", node.operations));
+    eventually("the health", async || client.get(&url).await.unwrap().text().contains(REASON))
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_loser_of_a_deep_fork_stops_with_evidence() {
+    let links = Links::start(&manifest()).await;
+    let network = &links.network;
+    reaches(network, LOSER, 1).await;
+    let shared = order(network, LOSER).await;
+    for name in ORDERERS {
+        reaches(network, name, shared).await;
+    }
+    links.cut_off(LOSER);
+    // A miner rests behind its confirmations, so two blocks in a row outweigh one.
+    let (lost, _) = tokio::join!(order(network, LOSER), async {
+        order(network, "orderer0").await;
+        order(network, "orderer0").await
+    });
+    links.heal();
+    has_stopped(network, lost).await;
+    let node = node_named(network, LOSER);
+    assert!(node.log().contains("the headers of both branches"));
+
+    network.kill(LOSER).await.unwrap();
+    links.start_again(LOSER);
+    has_stopped(network, lost).await;
+    let height = order(network, "orderer1").await;
+
+    network.kill(LOSER).await.unwrap();
+    std::fs::remove_dir_all(node.folder.join("data")).unwrap();
+    links.start_again(LOSER);
+    network.up().await.unwrap();
+    reaches(network, LOSER, height).await;
+    let header = async |name| {
+        let (channel, at) = (network.channel().unwrap(), Position::Block(lost - 1));
+        orderer(network, name).block(&channel, at).await.unwrap().header
+    };
+    assert_eq!(header(LOSER).await, header("orderer0").await);
+}
