@@ -150,6 +150,16 @@ impl Certificate {
         Self::from_der(&der)
     }
 
+    /// Reads a certificate in an identity, a policy or a channel's config: the
+    /// [leading](pem::Leading) block of `bytes`.
+    ///
+    /// # Errors
+    /// [`CertificateError`] when there is none or it is no certificate.
+    pub fn from_channel_pem(bytes: &[u8]) -> Result<Self, CertificateError> {
+        let missing = CertificateError::Pem(PemError::Missing { label: pem::CERTIFICATE });
+        Self::from_der(&pem::Leading::of(bytes).ok_or(missing)?.contents)
+    }
+
     /// Reads all `CERTIFICATE` blocks of `text`, in order; none is an empty list.
     ///
     /// # Errors

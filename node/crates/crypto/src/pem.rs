@@ -1,10 +1,15 @@
 //! PEM text (RFC 7468): the armour around keys, certificates, requests and revocation lists.
 //!
 //! Reading tolerates the output of common tools: text before, between and after the blocks (what
-//! `openssl x509 -text` prints), CRLF line ends and RFC 1421 headers are skipped.
+//! `openssl x509 -text` prints), CRLF line ends and RFC 1421 headers are skipped. That is for files.
+//! PEM in a channel is read by [`Leading`].
+
+mod leading;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use zeroize::{Zeroize as _, Zeroizing};
+
+pub use leading::Leading;
 
 /// Label of a certificate.
 pub const CERTIFICATE: &str = "CERTIFICATE";

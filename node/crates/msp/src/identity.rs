@@ -3,7 +3,8 @@
 use std::fmt;
 
 use bytes::Bytes;
-use weft_crypto::{Certificate, Digest, SignatureError};
+use weft_crypto::{Certificate, Digest, SignatureError, pem::Leading};
+use weft_protos::{ext::decode, msp::SerializedIdentity};
 use weft_types::{MspId, Timestamp};
 
 use crate::own_signatures::OwnSignatures;
@@ -230,6 +231,14 @@ impl Identity {
     #[must_use]
     pub fn serialized(&self) -> &Bytes {
         &self.serialized
+    }
+
+    /// Whether every common reader of PEM finds this certificate in the serialized identity.
+    #[must_use]
+    pub fn is_plain(&self) -> bool {
+        decode("identity", self.serialized().clone()).is_ok_and(|identity: SerializedIdentity| {
+            Leading::of(&identity.id_bytes).is_some_and(|block| block.is_plain_certificate())
+        })
     }
 
     /// Its key among the identities of the same MSP.

@@ -184,12 +184,6 @@ pub enum DeserializeError {
         /// The id that it names.
         found: String,
     },
-    /// Its certificate is not PEM text.
-    #[error("failed to read an identity of {msp_id}: its certificate is not text")]
-    NotText {
-        /// The MSP.
-        msp_id: MspId,
-    },
     /// Its certificate cannot be read.
     #[error("failed to read an identity of {msp_id}")]
     Certificate {
@@ -370,9 +364,7 @@ impl Msp {
         certificate: &[u8],
     ) -> Result<Identity, DeserializeError> {
         let msp_id = || self.id.clone();
-        let text = std::str::from_utf8(certificate)
-            .map_err(|_| DeserializeError::NotText { msp_id: msp_id() })?;
-        let certificate = Certificate::from_pem(text)
+        let certificate = Certificate::from_channel_pem(certificate)
             .map_err(|source| DeserializeError::Certificate { msp_id: msp_id(), source })?;
         self.identity(certificate, serialized)
             .map_err(|source| DeserializeError::Untrusted { msp_id: msp_id(), source })
@@ -520,8 +512,11 @@ impl Reader<'_> {
         pems: &[Bytes],
     ) -> Result<Vec<Certificate>, MspError> {
         let read = |(index, pem): (usize, &Bytes)| {
-            Certificate::from_pem(&String::from_utf8_lossy(pem)).map_err(|source| {
-                MspError::Certificate { msp_id: self.id.clone(), list, index, source }
+            Certificate::from_channel_pem(pem).map_err(|source| MspError::Certificate {
+                msp_id: self.id.clone(),
+                list,
+                index,
+                source,
             })
         };
         pems.iter().enumerate().map(read).collect()

@@ -319,9 +319,8 @@ fn decode_unit(bytes: Bytes) -> Result<Principal, PrincipalError> {
 fn decode_identity(bytes: Bytes) -> Result<Principal, PrincipalError> {
     let identity: msp::SerializedIdentity =
         decode("identity principal", bytes).map_err(PrincipalError::Decode)?;
-    let unreadable = |reason: String| PrincipalError::Certificate { reason };
-    let text = std::str::from_utf8(&identity.id_bytes).map_err(|e| unreadable(e.to_string()))?;
-    let certificate = Certificate::from_pem(text).map_err(|e| unreadable(e.to_string()))?;
+    let certificate = Certificate::from_channel_pem(&identity.id_bytes)
+        .map_err(|error| PrincipalError::Certificate { reason: error.to_string() })?;
     Ok(Principal::Identity { msp_id: identity.mspid, id: certificate.canonical_fingerprint() })
 }
 

@@ -18,8 +18,6 @@ use crate::{
 pub(crate) enum UnitError {
     #[error("failed to read the certificate that it is tied to")]
     Certificate(#[source] CertificateError),
-    #[error("the certificate that it is tied to is not UTF-8")]
-    NotText,
     #[error("the certificate that it is tied to is not a CA of the MSP")]
     NotAuthority,
     #[error("the CA that it is tied to has intermediate CAs under it")]
@@ -124,8 +122,8 @@ fn certifiers(unit: &FabricOuIdentifier, cas: &Cas) -> Result<Digest, (String, U
 }
 
 fn tied_to(unit: &FabricOuIdentifier, cas: &Cas) -> Result<Digest, UnitError> {
-    let text = std::str::from_utf8(&unit.certificate).map_err(|_| UnitError::NotText)?;
-    let certificate = Certificate::from_pem(text).map_err(UnitError::Certificate)?;
+    let certificate =
+        Certificate::from_channel_pem(&unit.certificate).map_err(UnitError::Certificate)?;
     let ca = cas.find(&certificate).ok_or(UnitError::NotAuthority)?;
     // A root may be named although it has subordinates; an intermediate CA may not.
     let intermediate = cas.intermediates().any(|other| std::ptr::eq(other, ca));

@@ -100,7 +100,7 @@ pub fn verify(
 #[must_use]
 pub fn key_of(identity: &Bytes) -> Option<PublicKey> {
     let identity: SerializedIdentity = decode("identity", identity.clone()).ok()?;
-    let certificate = Certificate::from_pem(std::str::from_utf8(&identity.id_bytes).ok()?).ok()?;
+    let certificate = Certificate::from_channel_pem(&identity.id_bytes).ok()?;
     Some(certificate.public_key().clone())
 }
 

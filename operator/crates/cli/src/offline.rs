@@ -155,7 +155,7 @@ fn sign(file: &Path, key: Option<PathBuf>) -> Result<(), CommandError> {
     let (pending, Contents { message, creator, text, .. }) = Pending::read(file)?;
     put(&text)?;
     let Some(key) = key.as_deref().map(weft_keystore::open).transpose()? else { return Ok(()) };
-    let certificate = Certificate::from_pem(std::str::from_utf8(&creator.id_bytes)?)?;
+    let certificate = Certificate::from_channel_pem(&creator.id_bytes)?;
     if certificate.public_key() != key.public_key() {
         return Err(format!("this is not the key of {:?}", certificate.subject_text()).into());
     }

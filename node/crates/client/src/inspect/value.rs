@@ -40,8 +40,7 @@ impl IdentityView {
     /// Reads an encoded `msp.SerializedIdentity`.
     pub(super) fn read(bytes: &[u8]) -> Result<Self, DecodeError> {
         let identity: SerializedIdentity = decode("identity", bytes.to_vec())?;
-        let pem = std::str::from_utf8(&identity.id_bytes).ok();
-        let certificate = pem.and_then(|pem| Certificate::from_pem(pem).ok());
+        let certificate = Certificate::from_channel_pem(&identity.id_bytes).ok();
         let certificate = certificate.as_ref();
         Ok(Self {
             msp_id: identity.mspid,

@@ -102,7 +102,7 @@ impl BftConsenter {
     /// SHA-256 of the public key that verifies its blocks (SubjectPublicKeyInfo, DER).
     #[must_use]
     pub fn key_hash(&self) -> Option<Digest> {
-        let certificate = Certificate::from_pem(std::str::from_utf8(&self.identity).ok()?).ok()?;
+        let certificate = Certificate::from_channel_pem(&self.identity).ok()?;
         Some(sha256(certificate.public_key().spki_der()))
     }
 

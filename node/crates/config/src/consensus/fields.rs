@@ -219,9 +219,10 @@ pub(super) fn certificate(
     endpoint: &Endpoint,
     pem: &Bytes,
 ) -> Result<Certificate, ConsensusError> {
-    // The replacement of bytes that are no text makes the PEM invalid.
-    Certificate::from_pem(&String::from_utf8_lossy(pem)).map_err(|source| {
-        ConsensusError::Certificate { which, endpoint: endpoint.clone(), source: Box::new(source) }
+    Certificate::from_channel_pem(pem).map_err(|source| ConsensusError::Certificate {
+        which,
+        endpoint: endpoint.clone(),
+        source: Box::new(source),
     })
 }
 

@@ -41,8 +41,7 @@ const MAX_CHAIN: usize = 8;
 impl TlsCas {
     pub(super) fn of(orderer: &OrdererConfig) -> Self {
         let read = |certs: &[Bytes]| -> Vec<Certificate> {
-            let texts = certs.iter().filter_map(|pem| std::str::from_utf8(pem).ok());
-            texts.filter_map(|pem| Certificate::from_pem(pem).ok()).collect()
+            certs.iter().filter_map(|pem| Certificate::from_channel_pem(pem).ok()).collect()
         };
         let mut cas = Self { roots: Vec::new(), intermediates: Vec::new() };
         for org in orderer.orgs.values() {
@@ -54,8 +53,7 @@ impl TlsCas {
 
     /// The fault of a certificate; its validity period is checked only if a time is given.
     pub(super) fn fault(&self, pem: &Bytes, now: Option<Timestamp>) -> Option<CertificateFault> {
-        let text = std::str::from_utf8(pem).ok();
-        let Some(certificate) = text.and_then(|text| Certificate::from_pem(text).ok()) else {
+        let Ok(certificate) = Certificate::from_channel_pem(pem) else {
             return Some(CertificateFault::Malformed);
         };
         if now.is_some_and(|now| !certificate.is_valid_at(now)) {

@@ -191,7 +191,7 @@ fn consenter_set(config: &OrdererConfig) -> Result<ConsenterSet, ConsenterSetErr
 /// The MSP and the public key of a serialized identity.
 fn key(identity: &Bytes) -> Option<(String, Vec<u8>)> {
     let identity: SerializedIdentity = decode("identity", identity.clone()).ok()?;
-    let certificate = Certificate::from_pem(std::str::from_utf8(&identity.id_bytes).ok()?).ok()?;
+    let certificate = Certificate::from_channel_pem(&identity.id_bytes).ok()?;
     Some((identity.mspid, certificate.public_key().spki_der().to_vec()))
 }
 

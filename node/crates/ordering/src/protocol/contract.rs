@@ -178,8 +178,7 @@ impl ConsenterLink {
     /// # Errors
     /// [`CertificateError`].
     pub fn client_key(&self) -> Result<Vec<u8>, CertificateError> {
-        let pem = String::from_utf8_lossy(&self.client_tls_cert);
-        Ok(Certificate::from_pem(&pem)?.public_key().spki_der().to_vec())
+        Ok(Certificate::from_channel_pem(&self.client_tls_cert)?.public_key().spki_der().to_vec())
     }
 }
 

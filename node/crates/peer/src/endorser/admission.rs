@@ -96,6 +96,11 @@ fn creator(
         weft_rpc::sampled!(warn, "creator", %error, "the creator of a proposal is malformed");
         EndorserError::UnknownCreator { channel: channel() }
     })?;
+    if !creator.is_plain() {
+        // Contracts read the certificate themselves, and would believe another one's attributes.
+        weft_rpc::sampled!(warn, "creator", %creator, "the PEM of a proposal's creator is ambiguous");
+        return Err(EndorserError::UnknownCreator { channel: channel() });
+    }
     let denied =
         || EndorserError::Denied { channel: channel(), msp_id: creator.msp_id().to_string() };
     if let Err(error) = creator.validate(now) {

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use prost::Message;
 use tonic::Code;
 use weft_peer::endorser::{Endorser, EndorserError, EndorserParts};
+use weft_protos::msp::SerializedIdentity;
 use weft_protos::peer::SignedProposal;
 use weft_runtime::package::Connection;
 use weft_testkit::Org;
@@ -197,4 +198,45 @@ fn hostile_bytes_are_refused_without_a_panic() {
             Ok(())
         })
         .unwrap();
+}
+
+/// A signer with text in front of its certificate.
+struct Prefixed<'a>(String, &'a dyn Signer);
+
+impl Signer for Prefixed<'_> {
+    fn serialized_identity(&self) -> Bytes {
+        let own = SerializedIdentity::decode(self.1.serialized_identity()).unwrap();
+        let id_bytes = [self.0.as_bytes(), &own.id_bytes].concat().into();
+        SerializedIdentity { id_bytes, ..own }.encode_to_vec().into()
+    }
+
+    fn suite(&self) -> weft_crypto::Suite {
+        self.1.suite()
+    }
+
+    fn sign(&self, message: &[u8]) -> Result<Bytes, weft_types::SignError> {
+        self.1.sign(message)
+    }
+}
+
+/// A contract would take the forged certificate for the creator's.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_forged_certificate_in_front_of_a_valid_one_is_refused() {
+    let world = World::new().await;
+    let one = world.peer(1).await;
+    let forged = Org::new("Org1MSP").client.serialized_identity();
+    let forged = SerializedIdentity::decode(forged).unwrap().id_bytes;
+    let forged = String::from_utf8(forged.into()).unwrap();
+    let cases = [
+        ("Subject: CN=client\n".to_owned(), true),
+        (forged.replace("CERTIFICATE", "OTHER"), false),
+        (forged.replace("END CERTIFICATE", "END OTHER"), false),
+    ];
+    for (prefix, accepted) in cases {
+        let signed = spec("asset", &[b"Get"]).sign(&Prefixed(prefix, world.client(1))).unwrap();
+        match one.endorser.process_at(signed.signed, NOW).await {
+            Ok(_) => assert!(accepted),
+            Err(error) => assert!(!accepted && error.to_string().contains("malformed"), "{error}"),
+        }
+    }
 }
