@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use crate::shared::{ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 use crate::{
-    CaSettings, Kafka, OrdererSettings, PeerSettings, Problem, Settings, SettingsError,
-    SignerSettings,
+    CaSettings, Kafka, OrdererSettings, PeerSettings, Problem, SaslMechanism, Settings,
+    SettingsError, SignerSettings,
 };
 
 impl Settings for OrdererSettings {
@@ -312,6 +312,9 @@ impl Check {
         }
         if named(&tls.certificate) != named(&tls.key) {
             self.problem("kafka.tls.key", "must be set together with kafka.tls.certificate");
+        }
+        if sasl.mechanism == Some(SaslMechanism::Plain) && !tls.enabled {
+            self.problem("kafka.tls.enabled", "must be true for PLAIN, which sends the password");
         }
         if sasl.mechanism.is_some() {
             self.set("kafka.sasl.usernameFile", &sasl.username_file);

@@ -181,7 +181,14 @@ fn credentials_for_brokers_are_whole_and_in_use() {
     assert_eq!(settings.kafka.sasl.password_file, Path::new("/etc/password"));
     for (yaml, field) in [
         (sasl, "kafka.sasl.mechanism"),
-        ("kafka: { sasl: { mechanism: PLAIN, usernameFile: user } }", "kafka.sasl.passwordFile"),
+        (
+            "kafka: { sasl: { mechanism: SCRAM-SHA-256, usernameFile: u } }",
+            "kafka.sasl.passwordFile",
+        ),
+        (
+            "kafka: { sasl: { mechanism: PLAIN, usernameFile: u, passwordFile: p } }",
+            "kafka.tls.enabled",
+        ),
         ("kafka: { tls: { enabled: true } }", "kafka.tls.rootCertificates"),
         ("kafka: { tls: { rootCertificates: [ca.pem] } }", "kafka.tls.enabled"),
         ("kafka: { tls: { key: key.pem } }", "kafka.tls.key"),
