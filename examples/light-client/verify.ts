@@ -173,9 +173,9 @@ async function isSigned({ spki }: Key, { message, signature }: Signed): Promise<
     if (signature.length > 72 || r >= ORDER || s > ORDER / 2n || toHex(der(0x30, integer(r), integer(s))) !== toHex(signature)) {
         return false;
     }
-    const key = await crypto.subtle.importKey('spki', fromHex(spki), { name: 'ECDSA', namedCurve: 'P-256' }, false, ['verify']);
+    const key = await crypto.subtle.importKey('spki', fromHex(spki), { name: 'ECDSA', namedCurve: 'P-256' }, false, ['verify']).catch(() => null);
     const bare = fromHex([r, s].map((one) => one.toString(16).padStart(64, '0')).join(''));
-    return crypto.subtle.verify({ name: 'ECDSA', hash: 'SHA-256' }, key, bare, message);
+    return key !== null && crypto.subtle.verify({ name: 'ECDSA', hash: 'SHA-256' }, key, bare, message);
 }
 
 /** What orderers sign of a header, and what its hash covers. */

@@ -30,10 +30,12 @@ pub(super) async fn proof(
     let (genesis, configs) = configs(reached).await?;
     let newest = bundle_from_block(configs.last().unwrap_or(&genesis))?;
     let members = newest.application().into_iter().flat_map(|group| group.msp_ids());
-    let asked = match demand.organizations.is_empty() {
+    let mut asked: Vec<String> = match demand.organizations.is_empty() {
         true => members.map(ToString::to_string).collect(),
         false => demand.organizations.clone(),
     };
+    // The first part gives the orderers' signatures, and the own peer is trusted with them.
+    asked.sort_by_key(|org| org != reached.signer.msp_id().as_str());
     let parts = join_all(asked.iter().map(|org| part(reached, &newest, id, org))).await;
     let mut proof: Option<Proof> = None;
     for (org, part) in asked.iter().zip(parts) {
@@ -102,6 +104,9 @@ async fn part(
     part.check_part(newest)?;
     if part.transaction.id != id {
         return Err("its peer answered about another transaction".into());
+    }
+    if !matches!(&part.statements[..], [one] if one.msp_id == org) {
+        return Err("its peer answered with other statements than its own".into());
     }
     Ok(part)
 }

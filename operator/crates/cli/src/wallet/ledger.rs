@@ -15,8 +15,8 @@ use super::args::{Place, User};
 use crate::answer::{CommandError, patiently};
 use crate::call::{Reached, Wanted};
 
-/// The most entries that are read for one address.
-const MAX_ENTRIES: usize = 1_000_000;
+/// The most bytes of entries that are read for one list. Anybody can pay to an address.
+const MAX_BYTES: usize = 256 << 20;
 
 pub(super) struct Ledger(Reached);
 
@@ -44,9 +44,9 @@ impl Ledger {
         while asked < end + GAP {
             let indexes = asked..end + GAP;
             let ask = async |index| self.page("History", &wallet.address(index), "").await;
-            let pages: Vec<Page<IgnoredAny>> = try_join_all(indexes.clone().map(ask)).await?;
+            let pages: Vec<(Page<IgnoredAny>, _)> = try_join_all(indexes.clone().map(ask)).await?;
             asked = indexes.end;
-            for (index, page) in indexes.zip(pages) {
+            for (index, (page, _)) in indexes.zip(pages) {
                 match page.entries.is_empty() {
                     true => fresh = fresh.or(Some(index)),
                     false => end = index + 1,
@@ -93,16 +93,18 @@ impl Ledger {
         function: &str,
         addresses: &[Address],
     ) -> Result<Vec<T>, CommandError> {
-        let mut all = Vec::new();
+        let (mut all, mut read) = (Vec::new(), 0);
         for address in addresses {
-            let (start, mut bookmark) = (all.len(), String::new());
+            let mut bookmark = String::new();
             loop {
-                let page = self.page(function, address, &bookmark).await?;
+                let (page, bytes) = self.page(function, address, &bookmark).await?;
                 let is_last = page.bookmark.is_empty() || page.entries.is_empty();
                 all.extend(page.entries);
                 bookmark = page.bookmark;
-                if all.len() - start > MAX_ENTRIES {
-                    return Err(format!("{address} has more than {MAX_ENTRIES} entries").into());
+                read += bytes;
+                if read > MAX_BYTES {
+                    let limit = MAX_BYTES >> 20;
+                    return Err(format!("the entries up to {address} exceed {limit} MiB").into());
                 } else if is_last {
                     break;
                 }
@@ -111,16 +113,17 @@ impl Ledger {
         Ok(all)
     }
 
+    /// A page, and its size in bytes.
     async fn page<T: DeserializeOwned>(
         &self,
         function: &str,
         address: &Address,
         bookmark: &str,
-    ) -> Result<Page<T>, CommandError> {
+    ) -> Result<(Page<T>, usize), CommandError> {
         let call = Call::new(&self.0.chaincode, function, [&address.to_string(), bookmark]);
         let answer = self.0.gateway().evaluate(call).await.map_err(|error| self.0.error(error))?;
         let other = |error| format!("{} is no coin contract: {error}", self.0.chaincode);
-        Ok(serde_json::from_slice(&answer).map_err(other)?)
+        Ok((serde_json::from_slice(&answer).map_err(other)?, answer.len()))
     }
 }
 
