@@ -94,6 +94,13 @@ async fn the_loser_of_a_deep_fork_stops_with_evidence() {
     links.start_again(LOSER);
     has_stopped(network, lost).await;
     let height = order(network, "orderer1").await;
+    // A retry would serve the lost branch for a moment.
+    let log = node.log();
+    let failures = Vec::from_iter(log.lines().filter(|line| line.contains("a channel has failed")));
+    assert!(
+        !failures.is_empty() && failures.iter().all(|line| line.contains("again=false")),
+        "{log}"
+    );
 
     network.kill(LOSER).await.unwrap();
     std::fs::remove_dir_all(node.folder.join("data")).unwrap();

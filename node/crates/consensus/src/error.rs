@@ -97,6 +97,13 @@ pub enum EngineError {
         /// What was found.
         what: String,
     },
+    /// The other consenters continue a chain without one of the delivered blocks. The orderer must stop
+    /// this engine, and should not serve its ledger any more.
+    #[error("failed to continue consensus: {evidence}")]
+    Forked {
+        /// What shows it.
+        evidence: String,
+    },
 }
 
 /// How the caller handles an [`EngineError`].
@@ -127,7 +134,7 @@ impl EngineError {
             | Self::CatchUpMismatch { .. }
             | Self::NotAVoter { .. }
             | Self::Unsolicited { .. } => Severity::Drop,
-            Self::Evicted { .. } | Self::Broken { .. } => Severity::Stop,
+            Self::Evicted { .. } | Self::Broken { .. } | Self::Forked { .. } => Severity::Stop,
         }
     }
 }

@@ -272,9 +272,8 @@ impl Registrar {
             watched.until_closed().await;
             let failure = watched.status().failure;
             drop(watched);
-            if let (Some(reason), Some(registrar)) = (failure, registrar.upgrade()) {
-                // Only a new opening of the store shows the content of the disk.
-                registrar.fail(&run, Left::Ledger, &reason, Cure::Retry);
+            if let (Some((reason, cure)), Some(registrar)) = (failure, registrar.upgrade()) {
+                registrar.fail(&run, Left::Ledger, &reason, cure);
             }
         });
         true
@@ -338,7 +337,7 @@ impl Registrar {
         let status = slot.channel.as_ref().map(|channel| channel.status());
         let failure = match &state {
             State::Failed(failure) => Some(failure.reason.clone()),
-            _ => status.as_ref().and_then(|status| status.failure.clone()),
+            _ => status.as_ref().and_then(|status| Some(status.failure.clone()?.0)),
         };
         let onboarding = status.as_ref().is_some_and(|status| status.onboarding);
         let height = slot.channel.as_ref().map_or(slot.height, |one| one.store().height());

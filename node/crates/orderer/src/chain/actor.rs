@@ -124,7 +124,7 @@ impl Actor {
         if let Err(error) = self.channel.store.flush() {
             error!(channel = %self.channel.id, %error, "failed to flush the channel's store");
         }
-        self.channel.stopped(failure.as_ref().map(ToString::to_string));
+        self.channel.stopped(failure.as_ref());
         self.channel.close();
         match failure {
             Some(error) => error!(channel = %self.channel.id, %error, "stopped the channel"),

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 use weft_config::Bundle;
-use weft_ordering::chain::ChannelStatus;
+use weft_ordering::chain::{ChainError, ChannelStatus};
 use weft_ordering::consenters::ClusterView;
 use weft_ordering::store::ChainStore;
 use weft_types::{BlockNumber, ChannelId};
@@ -150,7 +150,8 @@ impl Published {
     }
 
     /// Publishes the end of consensus, with the reason if it failed.
-    pub fn stopped(&self, failure: Option<String>) {
+    pub fn stopped(&self, failure: Option<&ChainError>) {
+        let failure = failure.map(|error| (error.to_string(), error.cure()));
         self.cluster.store(Arc::default());
         self.status.send_modify(|status| {
             (status.leading, status.accepts) = (false, false);

@@ -1,5 +1,7 @@
 //! Why a channel stops, or does not start.
 
+use weft_channels::Cure;
+use weft_consensus::EngineError;
 use weft_types::BlockNumber;
 use weft_types::block::metadata::MetadataError;
 
@@ -31,7 +33,7 @@ pub enum ChainError {
     Thread(#[source] std::io::Error),
     /// The engine stopped itself.
     #[error("{0}")]
-    Engine(#[source] weft_consensus::EngineError),
+    Engine(#[source] EngineError),
     /// This orderer cannot sign as a consenter.
     #[error("failed to take part in consensus: {0}")]
     Sign(#[source] ProposalError),
@@ -52,4 +54,18 @@ pub enum ChainError {
         /// Its number.
         number: BlockNumber,
     },
+}
+
+impl ChainError {
+    /// What can help a channel that stopped. Only a new opening of the store shows the content of the
+    /// disk. But it also serves the blocks for a moment, which those of a lost branch must not be.
+    #[must_use]
+    pub fn cure(&self) -> Cure {
+        match self {
+            Self::Engine(EngineError::Forked { .. }) | Self::Protocol(ProtocolError::Forked(_)) => {
+                Cure::Repair
+            }
+            _ => Cure::Retry,
+        }
+    }
 }

@@ -1,5 +1,6 @@
 //! The state of a channel for the rest of the orderer.
 
+use weft_channels::Cure;
 use weft_config::evidence::Equivocation;
 use weft_consensus::NodeId;
 
@@ -27,8 +28,8 @@ pub struct ChannelStatus {
     pub equivocations: Vec<Equivocation>,
     /// Why this orderer orders nothing at present, if its engine knows. It keeps trying.
     pub trouble: Option<String>,
-    /// Why the channel stopped.
-    pub failure: Option<String>,
+    /// Why the channel stopped, and what can help.
+    pub failure: Option<(String, Cure)>,
 }
 
 impl ChannelStatus {

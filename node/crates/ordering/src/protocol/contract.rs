@@ -144,6 +144,9 @@ pub enum ProtocolError {
     /// Configuration and metadata do not match.
     #[error("failed to assign the consenters' ids")]
     Consenters(#[source] ConsenterSetError),
+    /// The engine stopped at a fork before: [`weft_consensus::EngineError::Forked`].
+    #[error("{0}")]
+    Forked(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The engine cannot be restored.
     #[error("{0}")]
     Restore(#[source] Box<dyn std::error::Error + Send + Sync>),

@@ -62,6 +62,9 @@ impl Protocol for Work {
             max_entry_bytes: max_entry_bytes(config),
         };
         let engine = WorkEngine::restore(options, listed::read_kind, spec);
-        Ok(Box::new(engine.map_err(|error| ProtocolError::Restore(error.into()))?))
+        Ok(Box::new(engine.map_err(|error| match error {
+            weft_work::RestoreError::Forked(_) => ProtocolError::Forked(error.into()),
+            _ => ProtocolError::Restore(error.into()),
+        })?))
     }
 }

@@ -201,7 +201,7 @@ impl WorkEngine {
         match (end, event) {
             (End::Evicted, _) => Err(EngineError::Evicted { node: self.node }),
             (End::Forked(evidence), Event::Tick) if self.actions.is_empty() => {
-                Err(EngineError::Broken { what: evidence.to_string() })
+                Err(EngineError::Forked { evidence: evidence.to_string() })
             }
             (End::Forked(_), Event::Propose(_)) => self.check_room(),
             (End::Forked(_), _) => Ok(()),

@@ -114,7 +114,9 @@ fn a_heavier_chain_below_the_ledger_stops_the_engine_for_good() {
 
     table.say(&other[4], &headers(&other)).unwrap();
     let error = table.give(Event::Tick).unwrap_err();
-    assert!(matches!(&error, EngineError::Broken { what } if what.contains("below block 2")));
+    assert!(
+        matches!(&error, EngineError::Forked { evidence } if evidence.contains("below block 2"))
+    );
     table.show(&other);
     let Err(RestoreError::Forked(evidence)) = table.restart() else { panic!("it started") };
     assert_eq!(Body::Headers(evidence.own), headers(&own[1..]));

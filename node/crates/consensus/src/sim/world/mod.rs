@@ -400,7 +400,7 @@ impl World {
             node.queue.extend(engine.drain());
             let idle = node.queue.is_empty();
             for error in errors {
-                if self.allows_forks() && matches!(error, EngineError::Broken { .. }) {
+                if self.allows_forks() && matches!(error, EngineError::Forked { .. }) {
                     return self.halt(id, error.to_string());
                 }
                 let rightly = no_refusal::check(id, &error, |node| self.is_liar(node));
