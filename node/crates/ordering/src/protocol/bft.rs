@@ -18,10 +18,9 @@ use weft_protos::ext::decode;
 use weft_protos::msp::SerializedIdentity;
 use weft_settings::OrdererSettings;
 
-use super::contract::{
-    Consenter, ConsenterLink, NodeIdentity, PoolOptions, Protocol, ProtocolError, max_entry_bytes,
-    millis,
-};
+use super::consenter::{Consenter, ConsenterLink, NodeIdentity};
+use super::contract::{PoolOptions, Protocol, max_entry_bytes, millis};
+use super::error::ProtocolError;
 use crate::proposal;
 
 /// The first byte of the consenter metadata of Raft and Solo, a wrapper. A channel that changes to

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use weft_config::{Endpoint, OrdererConfig};
+use weft_config::OrdererConfig;
 use weft_consensus::{Applied, ConsenterSet, ConsenterSetError, Engine, ProposedBlock, Spec};
-use weft_crypto::{Certificate, CertificateError};
 use weft_protos::common::HeaderType;
-use weft_protos::ext::DecodeError;
 use weft_settings::OrdererSettings;
+
+use super::consenter::{Consenter, NodeIdentity};
+use super::error::ProtocolError;
+use super::listed;
 
 /// The default limit on the size of an entry.
 const DEFAULT_ENTRY: usize = 100 << 20;
@@ -17,7 +19,8 @@ const FRAMING: usize = 1 << 20;
 /// The highest limit on the size of an entry that engines accept.
 const LARGEST_ENTRY: usize = 1 << 30;
 
-/// One consensus type.
+/// One consensus type. By default its consenters and their metadata are those of a type that
+/// [lists](weft_config::Consensus::listed) them as Raft does.
 pub trait Protocol: Sync {
     /// The type's name in a channel's configuration.
     fn name(&self) -> &'static str;
@@ -40,10 +43,14 @@ pub trait Protocol: Sync {
     }
 
     /// The consenters of a configuration, in its order.
-    fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter>;
+    fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter> {
+        listed::consenters(config)
+    }
 
     /// Whether the node with this identity is that consenter.
-    fn is_consenter(&self, consenter: &Consenter, node: &NodeIdentity) -> bool;
+    fn is_consenter(&self, consenter: &Consenter, node: &NodeIdentity) -> bool {
+        listed::is_consenter(consenter, node)
+    }
 
     /// The consenters of `next`, a configuration that follows the one with the consenters `present`.
     ///
@@ -79,7 +86,9 @@ pub trait Protocol: Sync {
     }
 
     /// The consenter metadata of a block, as it stands in the block.
-    fn encode_metadata(&self, block: &ProposedBlock) -> Bytes;
+    fn encode_metadata(&self, block: &ProposedBlock) -> Bytes {
+        listed::encode_metadata(block)
+    }
 
     /// The end of a ledger of this height, by the consenter metadata of the last block and the
     /// configuration after it. A genesis block has empty metadata.
@@ -91,7 +100,9 @@ pub trait Protocol: Sync {
         metadata: &Bytes,
         config: &OrdererConfig,
         height: u64,
-    ) -> Result<Applied, ProtocolError>;
+    ) -> Result<Applied, ProtocolError> {
+        listed::decode_metadata(metadata, &self.consenters(config), height)
+    }
 
     /// The [engine data](Applied::engine_data) before the engine's first block. `last_hash` is that of
     /// the header of the config block before it.
@@ -124,74 +135,6 @@ pub struct PoolOptions {
     pub suspect_ms: u64,
     /// Age at which the envelope is dropped, milliseconds.
     pub drop_ms: u64,
-}
-
-/// Why a channel's consensus type cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub enum ProtocolError {
-    /// The configuration has no orderer group.
-    #[error("failed to find the consenters: the configuration has no orderer group")]
-    NoOrderer,
-    /// This version does not run the type.
-    #[error("failed to take part in consensus: type {kind} is not supported by this version")]
-    Unsupported {
-        /// The consensus type.
-        kind: &'static str,
-    },
-    /// The consenter metadata of a block cannot be decoded.
-    #[error("failed to read the consenter metadata of the newest block")]
-    Metadata(#[source] DecodeError),
-    /// Configuration and metadata do not match.
-    #[error("failed to assign the consenters' ids")]
-    Consenters(#[source] ConsenterSetError),
-    /// The engine stopped at a fork before: [`weft_consensus::EngineError::Forked`].
-    #[error("{0}")]
-    Forked(#[source] Box<dyn std::error::Error + Send + Sync>),
-    /// The engine cannot be restored.
-    #[error("{0}")]
-    Restore(#[source] Box<dyn std::error::Error + Send + Sync>),
-}
-
-/// A consenter in a channel's configuration.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Consenter {
-    /// Distinguishes it from the others, see [`weft_consensus::Consenter::identity`]. For an engine
-    /// that signs its blocks this is the serialized MSP identity that signs.
-    pub identity: Bytes,
-    /// How other consenters connect with it; `None` in a channel without a cluster.
-    pub link: Option<ConsenterLink>,
-}
-
-/// The address and the TLS certificates of a consenter.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ConsenterLink {
-    /// Its address.
-    pub endpoint: Endpoint,
-    /// Its certificate as a client, PEM.
-    pub client_tls_cert: Bytes,
-    /// Its certificate as a server, PEM.
-    pub server_tls_cert: Bytes,
-}
-
-impl ConsenterLink {
-    /// The public key of the client certificate, SubjectPublicKeyInfo. A consenter is recognised by
-    /// this key and not by the certificate, so that a renewed certificate is accepted (Fabric:
-    /// `orderer/common/cluster/util.go`).
-    ///
-    /// # Errors
-    /// [`CertificateError`].
-    pub fn client_key(&self) -> Result<Vec<u8>, CertificateError> {
-        Ok(Certificate::from_channel_pem(&self.client_tls_cert)?.public_key().spki_der().to_vec())
-    }
-}
-
-/// The identity of this node, by which it finds itself among the consenters.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct NodeIdentity {
-    /// The public key of its TLS certificate, SubjectPublicKeyInfo; empty without one.
-    pub tls_key: Vec<u8>,
-    /// Its MSP identity, serialized.
-    pub msp_identity: Bytes,
 }
 
 /// The limit on the size of an entry: the largest batch with its framing. Raft's log may have larger

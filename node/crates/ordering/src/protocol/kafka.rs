@@ -4,12 +4,13 @@ use bytes::Bytes;
 use weft_config::block::bundle_from_block;
 use weft_config::consensus::KAFKA;
 use weft_config::{BatchSize, OrdererConfig};
-use weft_consensus::{Applied, Engine, ProposedBlock, Spec};
+use weft_consensus::{Engine, Spec};
 use weft_kafka::{KafkaEngine, Limits, Options, first_bookmark};
 use weft_protos::common::{Block, BlockData};
 use weft_settings::OrdererSettings;
 
-use super::contract::{Consenter, NodeIdentity, Protocol, ProtocolError};
+use super::contract::Protocol;
+use super::error::ProtocolError;
 use super::listed;
 
 /// See [`Options::timeout_ms`].
@@ -21,27 +22,6 @@ pub(super) struct Kafka;
 impl Protocol for Kafka {
     fn name(&self) -> &'static str {
         KAFKA
-    }
-
-    fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter> {
-        listed::consenters(config)
-    }
-
-    fn is_consenter(&self, consenter: &Consenter, node: &NodeIdentity) -> bool {
-        listed::is_consenter(consenter, node)
-    }
-
-    fn encode_metadata(&self, block: &ProposedBlock) -> Bytes {
-        listed::encode_metadata(block)
-    }
-
-    fn decode_metadata(
-        &self,
-        metadata: &Bytes,
-        config: &OrdererConfig,
-        height: u64,
-    ) -> Result<Applied, ProtocolError> {
-        listed::decode_metadata(metadata, &self.consenters(config), height)
     }
 
     fn first_engine_data(&self, config: &OrdererConfig, last_hash: &Bytes) -> Bytes {

@@ -11,7 +11,8 @@ use weft_protos::ext::decode;
 use weft_protos::listed::BlockMetadata;
 use weft_types::block;
 
-use super::contract::{Consenter, ConsenterLink, NodeIdentity, ProtocolError};
+use super::consenter::{Consenter, ConsenterLink, NodeIdentity};
+use super::error::ProtocolError;
 
 /// The consenters of a configuration, in its order.
 pub(super) fn consenters(config: &OrdererConfig) -> Vec<Consenter> {

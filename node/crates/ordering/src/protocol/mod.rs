@@ -15,7 +15,9 @@
 //! `listed` has what the types share that list their consenters as Raft does.
 
 mod bft;
+mod consenter;
 mod contract;
+mod error;
 mod kafka;
 #[cfg(any(test, feature = "liar"))]
 pub(crate) mod liar;
@@ -27,10 +29,9 @@ mod work;
 
 use weft_config::{Bundle, OrdererConfig};
 
-pub use contract::{
-    Consenter, ConsenterLink, NodeIdentity, PoolOptions, Protocol, ProtocolError, max_entry_bytes,
-    millis,
-};
+pub use consenter::{Consenter, ConsenterLink, NodeIdentity};
+pub use contract::{PoolOptions, Protocol, max_entry_bytes, millis};
+pub use error::ProtocolError;
 
 /// The consensus types that this orderer runs.
 const PROTOCOLS: &[&dyn Protocol] = &[

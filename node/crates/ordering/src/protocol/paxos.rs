@@ -1,13 +1,13 @@
 //! Multi-Paxos (`Paxos`).
 
-use bytes::Bytes;
 use weft_config::consensus::PAXOS;
 use weft_config::{Consensus, OrdererConfig, PaxosOptions};
-use weft_consensus::{Applied, Engine, ProposedBlock, Spec};
+use weft_consensus::{Engine, Spec};
 use weft_paxos::{Options, PaxosEngine};
 use weft_settings::OrdererSettings;
 
-use super::contract::{Consenter, NodeIdentity, Protocol, ProtocolError, max_entry_bytes, millis};
+use super::contract::{Protocol, max_entry_bytes, millis};
+use super::error::ProtocolError;
 use super::listed;
 
 /// The consensus type `Paxos`.
@@ -20,27 +20,6 @@ impl Protocol for Paxos {
 
     fn fits(&self, present: &OrdererConfig, next: &OrdererConfig) -> bool {
         options(present) == options(next)
-    }
-
-    fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter> {
-        listed::consenters(config)
-    }
-
-    fn is_consenter(&self, consenter: &Consenter, node: &NodeIdentity) -> bool {
-        listed::is_consenter(consenter, node)
-    }
-
-    fn encode_metadata(&self, block: &ProposedBlock) -> Bytes {
-        listed::encode_metadata(block)
-    }
-
-    fn decode_metadata(
-        &self,
-        metadata: &Bytes,
-        config: &OrdererConfig,
-        height: u64,
-    ) -> Result<Applied, ProtocolError> {
-        listed::decode_metadata(metadata, &self.consenters(config), height)
     }
 
     fn restore(

@@ -1,13 +1,13 @@
 //! Raft (`etcdraft`).
 
-use bytes::Bytes;
 use weft_config::consensus::RAFT;
 use weft_config::{OrdererConfig, RaftConfig};
 use weft_consensus::raft::{Options, RaftEngine};
-use weft_consensus::{Applied, Engine, ProposedBlock, Spec};
+use weft_consensus::{Engine, Spec};
 use weft_settings::OrdererSettings;
 
-use super::contract::{Consenter, NodeIdentity, Protocol, ProtocolError, max_entry_bytes, millis};
+use super::contract::{Protocol, max_entry_bytes, millis};
+use super::error::ProtocolError;
 use super::listed;
 
 /// Time after a start during which the first consenter campaigns without waiting for an election
@@ -20,27 +20,6 @@ pub(super) struct Raft;
 impl Protocol for Raft {
     fn name(&self) -> &'static str {
         RAFT
-    }
-
-    fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter> {
-        listed::consenters(config)
-    }
-
-    fn is_consenter(&self, consenter: &Consenter, node: &NodeIdentity) -> bool {
-        listed::is_consenter(consenter, node)
-    }
-
-    fn encode_metadata(&self, block: &ProposedBlock) -> Bytes {
-        listed::encode_metadata(block)
-    }
-
-    fn decode_metadata(
-        &self,
-        metadata: &Bytes,
-        config: &OrdererConfig,
-        height: u64,
-    ) -> Result<Applied, ProtocolError> {
-        listed::decode_metadata(metadata, &self.consenters(config), height)
     }
 
     fn restore(

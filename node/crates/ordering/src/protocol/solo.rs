@@ -5,11 +5,12 @@ use bytes::Bytes;
 use weft_config::OrdererConfig;
 use weft_config::consensus::SOLO;
 use weft_consensus::solo::SoloEngine;
-use weft_consensus::{Applied, Engine, ProposedBlock, Spec};
+use weft_consensus::{Engine, Spec};
 use weft_settings::OrdererSettings;
 
-use super::contract::{Consenter, NodeIdentity, Protocol, ProtocolError};
-use super::listed;
+use super::consenter::{Consenter, NodeIdentity};
+use super::contract::Protocol;
+use super::error::ProtocolError;
 
 /// The consensus type `solo`.
 pub(super) struct Solo;
@@ -25,19 +26,6 @@ impl Protocol for Solo {
 
     fn is_consenter(&self, _: &Consenter, _: &NodeIdentity) -> bool {
         true
-    }
-
-    fn encode_metadata(&self, block: &ProposedBlock) -> Bytes {
-        listed::encode_metadata(block)
-    }
-
-    fn decode_metadata(
-        &self,
-        metadata: &Bytes,
-        config: &OrdererConfig,
-        height: u64,
-    ) -> Result<Applied, ProtocolError> {
-        listed::decode_metadata(metadata, &self.consenters(config), height)
     }
 
     fn restore(

@@ -1,13 +1,13 @@
 //! Proof of work.
 
-use bytes::Bytes;
 use weft_config::consensus::PROOF_OF_WORK;
 use weft_config::{Consensus, OrdererConfig};
-use weft_consensus::{Applied, Engine, ProposedBlock, Spec};
+use weft_consensus::{Engine, Spec};
 use weft_settings::OrdererSettings;
 use weft_work::{Options, WorkEngine};
 
-use super::contract::{Consenter, NodeIdentity, Protocol, ProtocolError, max_entry_bytes, millis};
+use super::contract::{Protocol, max_entry_bytes, millis};
+use super::error::ProtocolError;
 use super::listed;
 
 /// The consensus type `ProofOfWork`.
@@ -20,27 +20,6 @@ impl Protocol for Work {
 
     fn may_fork(&self) -> bool {
         true
-    }
-
-    fn consenters(&self, config: &OrdererConfig) -> Vec<Consenter> {
-        listed::consenters(config)
-    }
-
-    fn is_consenter(&self, consenter: &Consenter, node: &NodeIdentity) -> bool {
-        listed::is_consenter(consenter, node)
-    }
-
-    fn encode_metadata(&self, block: &ProposedBlock) -> Bytes {
-        listed::encode_metadata(block)
-    }
-
-    fn decode_metadata(
-        &self,
-        metadata: &Bytes,
-        config: &OrdererConfig,
-        height: u64,
-    ) -> Result<Applied, ProtocolError> {
-        listed::decode_metadata(metadata, &self.consenters(config), height)
     }
 
     fn restore(
