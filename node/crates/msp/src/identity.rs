@@ -3,8 +3,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use weft_crypto::{Certificate, Digest, SignatureError, pem::Leading};
-use weft_protos::{ext::decode, msp::SerializedIdentity};
+use weft_crypto::{Certificate, Digest, SignatureError};
 use weft_types::{MspId, Timestamp};
 
 use crate::own_signatures::OwnSignatures;
@@ -203,6 +202,7 @@ pub struct Identity {
     pub(crate) msp_id: MspId,
     pub(crate) certificate: Certificate,
     pub(crate) serialized: Bytes,
+    pub(crate) plain: bool,
     pub(crate) id: IdentityId,
     pub(crate) certifiers: Digest,
     pub(crate) roles: Roles,
@@ -236,9 +236,7 @@ impl Identity {
     /// Whether every common reader of PEM finds this certificate in the serialized identity.
     #[must_use]
     pub fn is_plain(&self) -> bool {
-        decode("identity", self.serialized().clone()).is_ok_and(|identity: SerializedIdentity| {
-            Leading::of(&identity.id_bytes).is_some_and(|block| block.is_plain_certificate())
-        })
+        self.plain
     }
 
     /// Its key among the identities of the same MSP.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use weft_base::report;
+use weft_crypto::pem::Leading;
 use weft_crypto::{Certificate, CertificateError, Crl, KeyAlgorithm, Suite};
 use weft_protos::{
     common::MspPrincipal,
@@ -361,12 +362,14 @@ impl Msp {
     pub(crate) fn read_identity(
         &self,
         serialized: Bytes,
-        certificate: &[u8],
+        pem: &[u8],
     ) -> Result<Identity, DeserializeError> {
         let msp_id = || self.id.clone();
-        let certificate = Certificate::from_channel_pem(certificate)
+        let plain = Leading::of(pem).is_some_and(|block| block.is_plain_certificate());
+        let certificate = Certificate::from_channel_pem(pem)
             .map_err(|source| DeserializeError::Certificate { msp_id: msp_id(), source })?;
         self.identity(certificate, serialized)
+            .map(|identity| Identity { plain, ..identity })
             .map_err(|source| DeserializeError::Untrusted { msp_id: msp_id(), source })
     }
 
@@ -405,6 +408,7 @@ impl Msp {
         Ok(Identity {
             msp_id: self.id.clone(),
             serialized,
+            plain: false,
             id,
             certifiers: issuer.path.certifiers,
             roles: self.units.roles(certificate.subject_ous()),
