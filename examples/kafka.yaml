@@ -15,7 +15,7 @@ spec:
     replicas: 3
     kafka:
       brokers: [127.0.0.1:19092, 127.0.0.1:19093, 127.0.0.1:19094]
-      # The channel below has the topic `weft.supply`. A network that is made anew needs a new prefix.
+      # The channel below has the topic `weft.supply`. A network that is recreated needs a new prefix.
       topic: weft
       replicationFactor: 3
       # In a cluster, with brokers that ask for more:

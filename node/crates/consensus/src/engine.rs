@@ -304,7 +304,7 @@ pub enum Action {
     /// This block is final: write it.
     Deliver(Delivered),
     /// A proposal that this node's [leaderless](Properties::leaderless) engine accepted will not be
-    /// delivered: validate it again, and propose it anew. After a catch-up it may be in one of the
+    /// delivered: validate and propose it again. After a catch-up it may be in one of the
     /// fetched blocks.
     Returned(Entry),
     /// The engine needs blocks that are no longer in the log. Fetch blocks from other orderers

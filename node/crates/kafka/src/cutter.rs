@@ -88,7 +88,7 @@ impl Cutter {
 
     /// Takes the record at [`Self::next`], and returns the blocks that it completes: at most two.
     pub fn take(&mut self, value: &Bytes) -> Vec<Formed> {
-        let step = self.judge(value).unwrap_or_else(|reason| self.skip(&reason));
+        let step = self.step_of(value).unwrap_or_else(|reason| self.skip(&reason));
         let ends_before = match &step {
             Some(Step::Add(batch)) => !self.fits(batch),
             Some(Step::Configure(..)) => true,
@@ -105,7 +105,7 @@ impl Cutter {
     }
 
     /// The effect of a record; the error says why it is a stray.
-    fn judge(&self, value: &Bytes) -> Result<Option<Step>, String> {
+    fn step_of(&self, value: &Bytes) -> Result<Option<Step>, String> {
         let record = Record::decode(value.clone()).map_err(|error| error.to_string())?;
         let body = record.body.filter(|_| record.chain == self.chain);
         let batch = match body.ok_or("it is not of this channel")? {
@@ -113,7 +113,7 @@ impl Cutter {
             Body::Batch(batch) => Batch::from_bytes(batch).map_err(|error| error.to_string())?,
         };
         let consenters = &self.applied.consenters;
-        if self.marks.judge(&batch) != Verdict::Next || !consenters.contains(batch.origin) {
+        if self.marks.verdict(&batch) != Verdict::Next || !consenters.contains(batch.origin) {
             return Ok(None);
         }
         let entry = batch.entry(self.options.read_kind, consenters).map_err(|e| e.to_string())?;

@@ -163,7 +163,7 @@ impl KafkaEngine {
 
     /// Whether an own batch was read back, or is void.
     fn is_past(&self, batch: &Batch) -> bool {
-        self.cutter.marks.judge(batch) == Verdict::Past
+        self.cutter.marks.verdict(batch) == Verdict::Past
     }
 
     /// Appends the own batches that have not been read back.

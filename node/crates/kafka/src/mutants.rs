@@ -109,7 +109,7 @@ fn count_duplicates(engine: &mut KafkaEngine, event: &mut Event) {
     let Some(Body::Batch(encoded)) = &mut record.body else { return };
     let Ok(batch) = Batch::from_bytes(encoded.clone()) else { return };
     let marks = &engine.cutter.marks;
-    if *offset == engine.cutter.next && marks.judge(&batch) == Verdict::Past {
+    if *offset == engine.cutter.next && marks.verdict(&batch) == Verdict::Past {
         *encoded = Batch { sequence: marks.next_of(batch.origin), ..batch }.to_bytes();
         *value = record.encode_to_vec().into();
     }

@@ -143,7 +143,7 @@ impl PaxosEngine {
                     recovered: false,
                     batches: VecDeque::new(),
                     sent: proposer.next() - 1,
-                    told: 0,
+                    announced: 0,
                     held: BTreeMap::new(),
                     transfer: None,
                     proposer,

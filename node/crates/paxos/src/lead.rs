@@ -103,8 +103,8 @@ impl PaxosEngine {
     pub(crate) fn broadcast(&mut self, heartbeat: bool) -> Vec<Action> {
         let Office::Leading(leader) = &mut self.office else { return Vec::new() };
         let (first, next, chosen) = (leader.sent + 1, leader.proposer.next(), self.log.chosen());
-        let is_news = first < next || leader.told < chosen;
-        (leader.sent, leader.told) = (next - 1, chosen);
+        let is_news = first < next || leader.announced < chosen;
+        (leader.sent, leader.announced) = (next - 1, chosen);
         let mut messages = Vec::new();
         for to in self.others().into_iter().chain(self.leaving.map(|(id, _)| id)) {
             if is_news && (first < next || !heartbeat) {

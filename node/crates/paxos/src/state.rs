@@ -75,7 +75,7 @@ pub(crate) struct Leader {
     pub batches: VecDeque<Slot>,
     /// The last proposal and the last chosen slot that it has sent to all.
     pub sent: Slot,
-    pub told: Slot,
+    pub announced: Slot,
     /// The highest slot that each acceptor has accepted.
     pub held: BTreeMap<NodeId, Slot>,
     /// The successor, and when the hand-over is given up.

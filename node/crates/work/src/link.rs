@@ -107,7 +107,7 @@ impl Link {
         let (mut marks, mut last) = (self.marks.clone(), None);
         for batch in &block.batches {
             let Batch { origin, sequence, config, .. } = *batch;
-            if !self.consenters.contains(origin) || marks.judge(batch) != Verdict::Next {
+            if !self.consenters.contains(origin) || marks.verdict(batch) != Verdict::Next {
                 return Err(BlockError::Turn { origin, sequence });
             }
             if config && block.batches.len() > 1 {

@@ -48,7 +48,7 @@ impl Pool {
     /// Forgets what is past behind the ledger's `marks`.
     pub fn settle(&mut self, marks: &Marks) {
         self.0.retain(|_, queue| {
-            queue.batches.retain(|_, (batch, _)| marks.judge(batch) != Verdict::Past);
+            queue.batches.retain(|_, (batch, _)| marks.verdict(batch) != Verdict::Past);
             queue.bytes = queue.batches.values().map(|(batch, _)| batch.size()).sum();
             !queue.batches.is_empty()
         });

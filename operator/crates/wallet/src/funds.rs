@@ -14,7 +14,7 @@ pub struct Funds {
     pub addresses: Vec<Address>,
     /// The outputs that one of them may come to spend, each once.
     pub coins: Vec<Coin>,
-    /// The time by which locks are judged.
+    /// The time by which locks are checked.
     pub now: Timestamp,
 }
 

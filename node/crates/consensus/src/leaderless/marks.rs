@@ -41,9 +41,9 @@ impl Marks {
         self.next.get(&origin).copied().unwrap_or(0)
     }
 
-    /// Judges a batch. The caller checks that its origin is a consenter, which bounds the marks.
+    /// The verdict on a batch. The caller checks that its origin is a consenter, which bounds the marks.
     #[must_use]
-    pub fn judge(&self, batch: &Batch) -> Verdict {
+    pub fn verdict(&self, batch: &Batch) -> Verdict {
         match (batch.epoch, batch.sequence).cmp(&(self.epoch, self.next_of(batch.origin))) {
             std::cmp::Ordering::Less => Verdict::Past,
             std::cmp::Ordering::Equal => Verdict::Next,

@@ -72,7 +72,7 @@ impl Outbox {
     /// batches of that block, `marks` those behind it. Returns the others to the orderer.
     #[must_use]
     pub fn settle(&mut self, written: &[Batch], marks: &Marks) -> Vec<Action> {
-        let past = self.batches().take_while(|batch| marks.judge(batch) == Verdict::Past).count();
+        let past = self.batches().take_while(|batch| marks.verdict(batch) == Verdict::Past).count();
         self.remove(past, written)
     }
 
@@ -104,9 +104,9 @@ mod tests {
         let (mut outbox, mut marks) = (Outbox::new(1, 2), Marks::default());
         let [a, b] = ["a", "b"].map(|envelope| outbox.accept(entry(envelope), &marks).unwrap());
         assert!(matches!(outbox.accept(entry("c"), &marks), Err(EngineError::Busy { .. })));
-        assert_eq!([&a, &b].map(|batch| marks.judge(batch)), [Verdict::Next, Verdict::Early]);
+        assert_eq!([&a, &b].map(|batch| marks.verdict(batch)), [Verdict::Next, Verdict::Early]);
         marks.advance(&a);
-        assert_eq!([&a, &b].map(|batch| marks.judge(batch)), [Verdict::Past, Verdict::Next]);
+        assert_eq!([&a, &b].map(|batch| marks.verdict(batch)), [Verdict::Past, Verdict::Next]);
         assert_eq!(outbox.settle(&[a], &marks), []);
         assert_eq!(outbox.batches().collect::<Vec<_>>(), [&b]);
         assert_eq!(Batch::from_bytes(b.to_bytes()), Ok(b));
@@ -123,7 +123,7 @@ mod tests {
         marks.advance(&config);
         assert_eq!(own.settle(&[config], &marks), [Action::Returned(entry("a"))]);
         let again = own.accept(entry("a"), &marks).unwrap();
-        assert_eq!(marks.judge(&again), Verdict::Next);
+        assert_eq!(marks.verdict(&again), Verdict::Next);
     }
 
     #[test]

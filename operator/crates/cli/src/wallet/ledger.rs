@@ -74,7 +74,7 @@ impl Ledger {
         self.submit("Mint", vec![to.to_string(), amount.to_string()]).await
     }
 
-    /// Makes a payment, and returns its id. It is not built anew after a conflict: the transaction
+    /// Makes a payment, and returns its id. It is not rebuilt after a conflict: the transaction
     /// that won may have brought this very payment, and the recipient would be paid twice.
     pub(super) async fn pay(&self, signed: &SignedPayment) -> Result<String, CommandError> {
         self.submit("Pay", vec![signed.to_hex()]).await
