@@ -17,6 +17,7 @@ use crate::stores;
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let loaded = args.load::<CaSettings>()?;
     let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
+    weft_crypto::limit_key_tables(settings.limits.key_tables);
     let end = setup::until_asked_to_end()?;
     let cas: Vec<_> =
         settings.cas.iter().map(|ca| open(&settings, ca)).collect::<Result<_, _>>()?;

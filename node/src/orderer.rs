@@ -20,6 +20,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let loaded = args.load_or_fabrics::<OrdererSettings>()?;
     let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     setup::tighten(&settings.data_dir);
+    weft_crypto::limit_key_tables(settings.limits.key_tables);
     let build = setup::build_info("orderer");
     let registry = metrics::registry(&build)?;
     let health = Health::new();

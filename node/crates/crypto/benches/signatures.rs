@@ -14,8 +14,12 @@ fn signatures(c: &mut Criterion) {
     let spki = key.public_key().spki_der().to_vec();
     let mut group = c.benchmark_group("p256");
     group.bench_function("sign", |b| b.iter(|| key.sign(black_box(&message))));
-    group.bench_function("verify", |b| {
+    group.bench_function("verify, known key", |b| {
         b.iter(|| key.public_key().verify(black_box(&message), black_box(&signature)));
+    });
+    group.bench_function("verify, new key", |b| {
+        let new = || PublicKey::from_spki_der(&spki).expect("a key");
+        b.iter_batched(new, |key| key.verify(&message, &signature), BatchSize::SmallInput);
     });
     group.bench_function("parse_public_key", |b| {
         b.iter_batched(|| &spki, |der| PublicKey::from_spki_der(der), BatchSize::SmallInput);

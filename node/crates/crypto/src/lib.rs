@@ -48,3 +48,4 @@ pub use scheme::Scheme;
 pub use signer::{KeyError, SignError, SignatureError, Signer};
 pub use suite::Suite;
 pub use time::{Timestamp, TimestampError};
+pub use weft_curve::limit_tables as limit_key_tables;

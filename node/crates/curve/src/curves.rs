@@ -31,7 +31,8 @@ pub trait Curve: Prime {
 
 /// The tables of a curve's generator, each built at its first use.
 pub struct Generator<C> {
-    comb: OnceLock<Comb<C>>,
+    /// 256 KiB.
+    comb: OnceLock<Comb<C, 11>>,
     windows: OnceLock<Windows<C>>,
 }
 
@@ -45,7 +46,7 @@ impl<C: Curve> Generator<C> {
         Affine { x, y }
     }
 
-    pub(crate) fn comb(&self) -> &Comb<C> {
+    pub(crate) fn comb(&self) -> &Comb<C, 11> {
         self.comb.get_or_init(|| Comb::new(Self::point()))
     }
 
@@ -66,6 +67,40 @@ const fn number(text: &str) -> Limbs {
         at += 1;
     }
     words
+}
+
+/// NIST P-256 (SP 800-186, 3.2.1.3).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct P256;
+
+impl Prime for P256 {
+    const P: Limbs =
+        number("FFFFFFFF 00000001 00000000 00000000 00000000 FFFFFFFF FFFFFFFF FFFFFFFF");
+    const R2: Limbs =
+        number("00000004 FFFFFFFD FFFFFFFF FFFFFFFE FFFFFFFB FFFFFFFF 00000000 00000003");
+
+    /// (p + 1) / 2⁶⁴ is 2³², and the top word of p times 2¹²⁸.
+    #[inline(always)]
+    fn fold(m: u64) -> Limbs {
+        let top = u128::from(m) * u128::from(Self::P[3]);
+        [m << 32, m >> 32, top as u64, (top >> 64) as u64]
+    }
+}
+
+impl Curve for P256 {
+    const B: Limbs =
+        number("5AC635D8 AA3A93E7 B3EBBD55 769886BC 651D06B0 CC53B0F6 3BCE3C3E 27D2604B");
+    const ORDER: Limbs =
+        number("FFFFFFFF 00000000 FFFFFFFF FFFFFFFF BCE6FAAD A7179E84 F3B9CAC2 FC632551");
+    const G: [Limbs; 2] = [
+        number("6B17D1F2 E12C4247 F8BCE6E5 63A440F2 77037D81 2DEB33A0 F4A13945 D898C296"),
+        number("4FE342E2 FE1A7F9B 8EE7EB4A 7C0F9E16 2BCE3357 6B315ECE CBB64068 37BF51F5"),
+    ];
+
+    fn generator() -> &'static Generator<Self> {
+        static GENERATOR: Generator<P256> = Generator::new();
+        &GENERATOR
+    }
 }
 
 /// The curve of SM2 (GB/T 32918.5-2017, 2).

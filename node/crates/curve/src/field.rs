@@ -231,7 +231,7 @@ mod tests {
     use sm2::elliptic_curve::{PrimeField, hazmat::FieldArithmetic};
 
     use super::*;
-    use crate::Sm2;
+    use crate::curves::{P256, Sm2};
 
     /// Faults of carries hide from uniform numbers, so most words are extreme.
     fn extreme() -> impl Strategy<Value = Limbs> {
@@ -264,6 +264,11 @@ mod tests {
         #[test]
         fn the_field_of_sm2_agrees_with_the_library(a in extreme(), b in extreme()) {
             agrees::<Sm2, <sm2::Sm2 as FieldArithmetic>::FieldElement>(a, b);
+        }
+
+        #[test]
+        fn the_field_of_p256_agrees_with_the_library(a in extreme(), b in extreme()) {
+            agrees::<P256, <p256::NistP256 as FieldArithmetic>::FieldElement>(a, b);
         }
     }
 }

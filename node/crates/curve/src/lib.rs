@@ -2,24 +2,27 @@
 //! signature goes.
 //!
 //! A ledger verifies the same few keys again and again, which general libraries make no use of. A
-//! [`PublicPoint`] that is used often builds a table, which saves seven of eight doublings.
+//! [`PublicPoint`] that is used often builds a table, which saves all but 16 of 256 doublings.
 //!
 //! | Function | Inputs | Time |
 //! | --- | --- | --- |
 //! | [`secret_multiple`] | a key or a nonce | independent of the input: no branch and no address follows from it |
 //! | [`PublicPoint::combination_has_x`] | public | depends on the inputs |
 //!
-//! Numbers are 32 bytes, most significant first. Arithmetic modulo the group's order, encodings and
-//! the signature schemes themselves are the callers'.
+//! Numbers are 32 bytes, most significant first. Encodings are the callers', and so is SM2's scheme.
 
+mod cache;
 mod curves;
+mod ecdsa;
 mod field;
 mod point;
 mod public;
 mod secret;
 mod tables;
 
+pub use cache::limit_tables;
 pub use curves::{Curve, Generator, Sm2};
+pub use ecdsa::EcdsaKey;
 pub use public::PublicPoint;
 pub use secret::secret_multiple;
 

@@ -1,32 +1,25 @@
 //! The sum u·G + v·P that verifies a signature. All of it is public, so nothing takes constant time.
 
-use std::sync::{
-    OnceLock,
-    atomic::{AtomicU32, AtomicUsize, Ordering::Relaxed},
-};
+use std::sync::Arc;
 
 use multiversion::multiversion;
 
 use crate::{
     Number,
+    cache::{Slot, TABLES},
     curves::Curve,
     field::{Element, Limbs, add, limbs, sub},
     point::{Affine, Jacobian},
-    tables::{Comb, SPACING, multiples},
+    tables::{COLUMNS, Columns, Comb, multiples},
 };
 
-/// A table costs about three sums without one; a point gets it after so many.
-const USES_BEFORE_TABLE: u32 = 8;
-/// The most tables in a process, 8 MiB. Points that come later do without, until others are dropped.
-const MOST_TABLES: usize = 512;
+/// The table of a public point: 32 KiB.
+type Table<C> = Comb<C, 8>;
 
-static TABLES: Quota = Quota { taken: AtomicUsize::new(0), most: MOST_TABLES };
-
-/// A point of the curve, such as a public key. After a few uses it keeps a table of 16 KiB.
+/// A point of the curve, such as a public key. While it is used often, it has a table.
 pub struct PublicPoint<C> {
     point: Affine<C>,
-    uses: AtomicU32,
-    table: OnceLock<(Comb<C>, Permit)>,
+    table: Arc<Slot<Table<C>>>,
 }
 
 impl<C: Curve> PublicPoint<C> {
@@ -36,43 +29,47 @@ impl<C: Curve> PublicPoint<C> {
     pub fn new(x: &Number, y: &Number) -> Option<Self> {
         let (x, y) = (Element::new(limbs(x))?, Element::new(limbs(y))?);
         let is_on_curve = y.square() == x.square() * x - x.double() - x + Element::constant(C::B);
-        is_on_curve.then(|| Self { point: Affine { x, y }, uses: 0.into(), table: OnceLock::new() })
+        is_on_curve.then(|| Self { point: Affine { x, y }, table: Arc::default() })
     }
 
     /// Whether u·G + v·P is a point, other than the one at infinity, whose x is `x` modulo the order
     /// of the group. `x` must be below that order.
     #[must_use]
     pub fn combination_has_x(&self, u: &Number, v: &Number, x: &Number) -> bool {
-        let (u, v, x) = (limbs(u), limbs(v), limbs(x));
-        let sum = match self.table(&TABLES) {
-            Some(table) => combination(&u, &Factor::Combed(table, v)),
-            None => combination(&u, &Factor::windowed(self.point, v)),
-        };
-        // Two numbers below p may have that remainder. Multiplying them by z² saves the inversion.
-        let zz = sum.z.square();
-        let matches = |x| Element::new(x).is_some_and(|x| x * zz == sum.x);
-        let (larger, overflows) = add(x, C::ORDER);
-        !zz.is_zero() && (matches(x) || !overflows && matches(larger))
+        self.has_x_by_table(|| [*u, *v], x).unwrap_or_else(|| {
+            has_x(&combination(&limbs(u), &Factor::windowed(self.point, limbs(v))), x)
+        })
     }
 
-    fn table(&self, quota: &'static Quota) -> Option<&Comb<C>> {
-        if self.table.get().is_none() && self.uses.fetch_add(1, Relaxed) >= USES_BEFORE_TABLE {
-            let permit = quota.take()?;
-            self.table.get_or_init(|| (Comb::new(self.point), permit));
-        }
-        self.table.get().map(|(table, _)| table)
+    /// The same for the `factors` u and v; `None` while the point has no table.
+    pub(crate) fn has_x_by_table(
+        &self,
+        factors: impl FnOnce() -> [Number; 2],
+        x: &Number,
+    ) -> Option<bool> {
+        let table = TABLES.get(&self.table, || Table::new(self.point))?;
+        let [u, v] = factors().map(|factor| limbs(&factor));
+        Some(has_x(&combination(&u, &Factor::Combed(table.as_ref()?.columns(&v))), x))
     }
+}
+
+/// Two numbers below p may have the remainder `x`. Multiplying them by z² saves the inversion.
+fn has_x<C: Curve>(point: &Jacobian<C>, x: &Number) -> bool {
+    let (x, zz) = (limbs(x), point.z.square());
+    let matches = |x| Element::new(x).is_some_and(|x| x * zz == point.x);
+    let (larger, overflows) = add(x, C::ORDER);
+    !zz.is_zero() && (matches(x) || !overflows && matches(larger))
 }
 
 /// A factor and its point, as what is to be added at each bit.
 #[expect(clippy::large_enum_variant, reason = "there is one, on the stack")]
-enum Factor<'a, C> {
-    Combed(&'a Comb<C>, Limbs),
+enum Factor<C> {
+    Combed(Columns<C>),
     /// The points P to 15·P, and digits of which at most every fifth is not zero.
     Windowed(Vec<Affine<C>>, [i8; 257]),
 }
 
-impl<C: Curve> Factor<'_, C> {
+impl<C: Curve> Factor<C> {
     /// The non-adjacent form of width 5 (Hankerson, Menezes, Vanstone, "Guide to elliptic curve
     /// cryptography", algorithm 3.35).
     fn windowed(point: Affine<C>, mut factor: Limbs) -> Self {
@@ -92,19 +89,22 @@ impl<C: Curve> Factor<'_, C> {
 
     fn bits(&self) -> usize {
         match self {
-            Self::Combed(..) => SPACING,
+            Self::Combed(..) => COLUMNS,
             Self::Windowed(_, digits) => digits.len(),
         }
     }
 
     #[inline(always)]
-    fn at(&self, bit: usize) -> Option<Affine<C>> {
+    fn at(&self, bit: usize) -> [Option<Affine<C>>; 2] {
         match self {
-            Self::Combed(table, factor) => table.entry(factor, bit).copied(),
+            Self::Combed(columns) => columns.get(bit).copied().unwrap_or_default(),
             Self::Windowed(points, digits) => {
-                let Affine { x, y } =
-                    points[usize::from(digits[bit].unsigned_abs()).checked_sub(1)?];
-                Some(Affine { x, y: if digits[bit] < 0 { -y } else { y } })
+                let signed = |Affine { x, y }: Affine<C>| Affine {
+                    x,
+                    y: if digits[bit] < 0 { -y } else { y },
+                };
+                let place = usize::from(digits[bit].unsigned_abs()).checked_sub(1);
+                [place.map(|place| signed(points[place])), None]
             }
         }
     }
@@ -112,54 +112,14 @@ impl<C: Curve> Factor<'_, C> {
 
 /// Both products share their doublings (Straus, 1964).
 #[multiversion(targets("x86_64+avx2+bmi1+bmi2"))]
-fn combination<C: Curve>(u: &Limbs, v: &Factor<'_, C>) -> Jacobian<C> {
-    let generator = C::generator().comb();
+fn combination<C: Curve>(u: &Limbs, v: &Factor<C>) -> Jacobian<C> {
+    let u = Factor::Combed(C::generator().comb().columns(u));
     let mut sum = Jacobian::INFINITY;
     for bit in (0..v.bits()).rev() {
         sum = sum.double();
-        for point in [generator.entry(u, bit).copied(), v.at(bit)].iter().flatten() {
+        for point in [u.at(bit), v.at(bit)].as_flattened().iter().flatten() {
             sum = sum.plus(point);
         }
     }
     sum
-}
-
-/// Counts the tables that exist.
-struct Quota {
-    taken: AtomicUsize,
-    most: usize,
-}
-
-struct Permit(&'static Quota);
-
-impl Quota {
-    fn take(&'static self) -> Option<Permit> {
-        let one_more = |taken| (taken < self.most).then_some(taken + 1);
-        self.taken.fetch_update(Relaxed, Relaxed, one_more).ok().map(|_| Permit(self))
-    }
-}
-
-impl Drop for Permit {
-    fn drop(&mut self) {
-        self.0.taken.fetch_sub(1, Relaxed);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{Sm2, secret_multiple};
-
-    #[test]
-    fn only_points_in_use_get_tables_and_only_so_many() {
-        static ONE: Quota = Quota { taken: AtomicUsize::new(0), most: 1 };
-        let [x, y] = secret_multiple::<Sm2>(&[7; 32]);
-        let [first, second] = [(); 2].map(|()| PublicPoint::<Sm2>::new(&x, &y).unwrap());
-        for _ in 0..USES_BEFORE_TABLE {
-            assert!(first.table(&ONE).is_none() && second.table(&ONE).is_none());
-        }
-        assert!(first.table(&ONE).is_some() && second.table(&ONE).is_none());
-        drop(first);
-        assert!(second.table(&ONE).is_some());
-    }
 }

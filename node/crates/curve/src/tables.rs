@@ -9,35 +9,53 @@ use crate::{
     point::{Affine, Jacobian},
 };
 
-/// How many bits of a factor one entry of a [`Comb`] stands for.
-const TEETH: usize = 8;
-/// The distance between them, and so the number of doublings in a multiplication.
-pub const SPACING: usize = 256 / TEETH;
+/// The most doublings in a multiplication with a [`Comb`], which has 8 teeth at least.
+pub const COLUMNS: usize = 16;
 
-/// The 255 sums of the points 2^(32·i)·P, 16 KiB (Lim and Lee, "More flexible exponentiation with
+/// The points of a [`Comb`] for a factor, by the number of doublings that follow them.
+pub type Columns<F> = [[Option<Affine<F>>; 2]; COLUMNS];
+
+/// Two rows, for the lower and the upper half of a factor. Each has all sums of `TEETH` points that are
+/// [`SPACING`](Self::SPACING) doublings apart (Lim and Lee, "More flexible exponentiation with
 /// precomputation", 1994).
-pub struct Comb<F>(Vec<Affine<F>>);
+pub struct Comb<F, const TEETH: usize>([Vec<Affine<F>>; 2]);
 
-impl<F: Prime> Comb<F> {
+impl<F: Prime, const TEETH: usize> Comb<F, TEETH> {
+    /// The number of doublings in a multiplication; each is followed by two additions.
+    const SPACING: usize = 128_usize.div_ceil(TEETH);
+
     pub fn new(point: Affine<F>) -> Self {
-        let mut sums = vec![Jacobian::INFINITY];
-        for tooth in powers(point, SPACING, TEETH) {
-            for at in 0..sums.len() {
-                sums.push(sums[at].plus(&tooth));
+        let teeth = powers(point, Self::SPACING, 2 * TEETH);
+        Self([&teeth[..TEETH], &teeth[TEETH..]].map(|teeth| {
+            let mut sums = vec![Jacobian::INFINITY];
+            for tooth in teeth {
+                for at in 0..sums.len() {
+                    sums.push(sums[at].plus(tooth));
+                }
             }
-        }
-        Self(Jacobian::all_to_affine(&sums[1..]))
+            Jacobian::all_to_affine(&sums[1..])
+        }))
     }
 
-    /// What the bits `bit`, `bit` + 32, … of `factor` contribute; `None` for nothing.
+    /// What is to be added after each doubling. The entries are fetched in one go, so that the processor
+    /// waits for those that are not in its cache together.
     #[inline(always)]
-    pub fn entry(&self, factor: &Limbs, bit: usize) -> Option<&Affine<F>> {
-        if bit >= SPACING {
-            return None;
+    pub fn columns(&self, factor: &Limbs) -> Columns<F> {
+        let mut indices = [[0_usize; 2]; COLUMNS];
+        for tooth in 0..2 * TEETH {
+            for (column, indices) in indices.iter_mut().enumerate().take(Self::SPACING) {
+                let at = tooth * Self::SPACING + column;
+                let bit = factor.get(at / 64).map_or(0, |word| word >> (at % 64) & 1);
+                indices[tooth / TEETH] |= (bit as usize) << (tooth % TEETH);
+            }
         }
-        let tooth = |at: usize| (factor[at / 64] >> (at % 64)) as usize & 1;
-        let index = (0..TEETH).fold(0, |index, i| index | tooth(i * SPACING + bit) << i);
-        self.0.get(index.checked_sub(1)?)
+        let mut columns = [[None; 2]; COLUMNS];
+        for (column, indices) in columns.iter_mut().zip(indices) {
+            for row in 0..2 {
+                column[row] = indices[row].checked_sub(1).map(|index| self.0[row][index]);
+            }
+        }
+        columns
     }
 }
 

@@ -172,6 +172,10 @@ pub struct Limits {
     pub deliver_streams: usize,
     /// Blocks read ahead for one Deliver stream. Default 8.
     pub deliver_buffer: usize,
+    /// Public keys that have a table of 32 KiB at one time, with which their signatures are verified
+    /// in less than half the time; those in use get one. With 0, AWS-LC alone verifies P-256.
+    /// Default 256.
+    pub key_tables: usize,
     /// Timeout of the TLS handshake and the HTTP preface. Default 10 s.
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
@@ -213,6 +217,7 @@ impl Default for Limits {
             stranger_send_bytes: 32 * 1024 * 1024,
             deliver_streams: 3125,
             deliver_buffer: 8,
+            key_tables: 256,
             handshake_timeout: Duration::from_secs(10),
             first_message_timeout: Duration::from_secs(10),
             message_timeout: Duration::from_secs(60),
@@ -228,7 +233,7 @@ impl Default for Limits {
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Storage {
     /// Cache of uncompressed blocks of the store, bytes, shared by all channels.
-    /// Default 64 MiB.
+    /// Default 32 MiB.
     pub block_cache_bytes: usize,
     /// Memory that writes may take before they are flushed, bytes, for each channel.
     /// Default 16 MiB.
@@ -240,7 +245,7 @@ pub struct Storage {
 impl Default for Storage {
     fn default() -> Self {
         Self {
-            block_cache_bytes: 64 * 1024 * 1024,
+            block_cache_bytes: 32 * 1024 * 1024,
             write_buffer_bytes: 16 * 1024 * 1024,
             max_open_files: 512,
         }

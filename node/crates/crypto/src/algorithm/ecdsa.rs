@@ -2,6 +2,9 @@
 //!
 //! Signing and verifying run in aws-lc (about four times the speed of `p256`'s own); `p256` and `p384`
 //! read and write the signature's two numbers, where the low-S rule is applied.
+//!
+//! A key of P-256 that is used often has a table in [`weft_curve`], which accepts a valid signature
+//! in less than half the time. Every refusal is still aws-lc's.
 
 use aws_lc_rs::{
     encoding::{AsBigEndian, EcPrivateKeyBin, EcPublicKeyUncompressedBin},
@@ -12,11 +15,13 @@ use aws_lc_rs::{
     },
 };
 use p384::ecdsa::signature::hazmat::PrehashSigner as _;
+use weft_curve::EcdsaKey;
 use zeroize::Zeroizing;
 
 use super::vrf;
 use crate::{
     digest::Digest,
+    hash::sha256,
     scheme::Scheme,
     signer::{KeyError, KeyPair, Malleability, SignError, SignatureError, Signer, Verifier},
 };
@@ -64,7 +69,8 @@ impl Curve {
         }
         let sha256 = ParsedPublicKey::new(sha256, point)
             .map_err(|error| KeyError::Public { reason: error.to_string() })?;
-        Ok(Box::new(Public { curve: self, point: point.to_vec(), sha256, sha384 }))
+        let tabled = EcdsaKey::new(point);
+        Ok(Box::new(Public { curve: self, point: point.to_vec(), sha256, sha384, tabled }))
     }
 
     /// The signature with the smaller s, where it has the larger one.
@@ -132,6 +138,19 @@ struct Public {
     /// Parsed for the ledger's signatures, which are the many.
     sha256: ParsedPublicKey,
     sha384: &'static EcdsaVerificationAlgorithm,
+    /// `None` for P-384.
+    tabled: Option<EcdsaKey>,
+}
+
+impl Public {
+    /// Whether the key's table shows this to be a valid signature with SHA-256 and a low s.
+    fn table_accepts(&self, message: &[u8], der: &[u8]) -> bool {
+        let Some(key) = &self.tabled else { return false };
+        let Ok(signature) = p256::ecdsa::Signature::from_der(der) else { return false };
+        // Nodes with and without a table must agree, whatever else a parser lets pass.
+        signature.normalize_s().to_der().as_bytes() == der
+            && key.verifies(&|| *sha256(message).as_bytes(), &signature) == Some(true)
+    }
 }
 
 impl Verifier for Public {
@@ -142,6 +161,9 @@ impl Verifier for Public {
         signature: &[u8],
         malleability: Malleability,
     ) -> Result<(), SignatureError> {
+        if scheme == Scheme::EcdsaSha256 && self.table_accepts(message, signature) {
+            return Ok(());
+        }
         if self.curve.lowered(signature)?.is_some() && malleability == Malleability::Refuse {
             return Err(SignatureError::HighS);
         }
