@@ -6,7 +6,7 @@ use bytes::Bytes;
 use weft_crypto::{Certificate, Digest, SignatureError};
 use weft_types::{MspId, Timestamp};
 
-use crate::own_signatures::OwnSignatures;
+use crate::known_signatures::KNOWN;
 use crate::realm::Realm;
 
 /// The time at which a certificate must be within its validity period.
@@ -217,7 +217,6 @@ pub struct Identity {
     pub(crate) listed_admin: bool,
     pub(crate) window: Window,
     pub(crate) verdict: Result<(), IdentityError>,
-    pub(crate) own_signatures: OwnSignatures,
     pub(crate) realm: Realm,
 }
 
@@ -295,17 +294,25 @@ impl Identity {
     /// # Errors
     /// [`SignatureError`] when it is not.
     pub fn verify(&self, message: &[u8], signature: &[u8]) -> Result<(), SignatureError> {
-        if self.own_signatures.take(message, signature) {
-            return Ok(());
-        }
-        self.certificate.public_key().verify(message, signature)
+        let key = self.certificate.public_key();
+        if KNOWN.take(key, message, signature) { Ok(()) } else { key.verify(message, signature) }
+    }
+
+    /// As [`verify`](Self::verify), for a signature that this process will verify once more, which
+    /// then costs a hash: a gateway's proposal goes on to the endorser, and its transaction returns in
+    /// a block.
+    ///
+    /// # Errors
+    /// [`SignatureError`] when the signature is not this identity's.
+    pub fn verify_ahead(&self, message: &[u8], signature: &[u8]) -> Result<(), SignatureError> {
+        self.verify(message, signature).map(|()| self.remember_signature(message, signature))
     }
 
     /// Remembers that `signature` over `message` is valid, as this process made it with the
     /// identity's own key: a peer need not verify its own endorsement when the transaction returns
     /// in a block. The record serves one [`verify`](Self::verify); the last few thousand are kept.
     pub fn remember_signature(&self, message: &[u8], signature: &[u8]) {
-        self.own_signatures.add(message, signature);
+        KNOWN.add(self.certificate.public_key(), message, signature);
     }
 
     /// Checks that it is a valid member of its MSP.

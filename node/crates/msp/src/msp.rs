@@ -19,7 +19,6 @@ use weft_types::{MspId, MspIdError};
 use crate::{
     chain::{Cas, ChainError, Issuer, Roots, is_sm2},
     identity::{Identity, IdentityError, IdentityId, NodeRole, ValidAt, Window},
-    own_signatures::OwnSignatures,
     principal::PrincipalError,
     realm::Realm,
     revocation::{self, Revocations},
@@ -424,7 +423,6 @@ impl Msp {
             listed_admin: self.admin_ids.contains(&id),
             window: Window::of(&certificate).intersect(issuer.path.window),
             verdict: self.verdict_on(&certificate, issuer),
-            own_signatures: OwnSignatures::default(),
             realm: Realm::NONE,
             certificate,
         })

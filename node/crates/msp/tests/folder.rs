@@ -82,6 +82,18 @@ fn what_is_written_can_be_read() {
 }
 
 #[test]
+fn a_signature_that_is_verified_ahead_counts_for_nothing_else() {
+    let (msp, signer) = folder().load().unwrap();
+    let identity = msp.deserialize_identity(&signer.serialized_identity()).unwrap();
+    let signature = signer.sign(b"message").unwrap();
+    assert!(identity.verify_ahead(b"forged", &signature).is_err());
+    assert!(identity.verify(b"forged", &signature).is_err());
+    identity.verify_ahead(b"message", &signature).unwrap();
+    assert!(identity.verify(b"forged", &signature).is_err());
+    identity.verify(b"message", &signature).unwrap();
+}
+
+#[test]
 fn every_part_of_the_layout() {
     let org = Org::new("Org1MSP");
     let below = intermediate(&org.ca, "below");

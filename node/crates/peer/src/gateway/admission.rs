@@ -70,7 +70,7 @@ impl Inner {
             .check_suite(header)
             .map_err(|error| Status::failed_precondition(error.to_string()))?;
         let signed = bundle.msps().deserialize_identity(header.creator()).is_ok_and(|creator| {
-            creator.validate(clock::now()).is_ok() && creator.verify(data, signature).is_ok()
+            creator.validate(clock::now()).is_ok() && creator.verify_ahead(data, signature).is_ok()
         });
         Ok(signed.then(|| header.creator().clone()))
     }
