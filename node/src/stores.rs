@@ -10,7 +10,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use weft_channels::{Created, Opened, Removal, Stores};
 use weft_ledger::kv::{Column, KvError};
-use weft_ledger_rocks::{RocksKv, RocksOptions};
+use weft_ledger_rocks::{BlockCache, RocksKv, RocksOptions};
 use weft_settings::Storage;
 use weft_types::ChannelId;
 
@@ -27,10 +27,10 @@ pub struct RocksStores {
     encryption: Encryption,
 }
 
-/// The options of a store.
+/// The options of stores that share a cache.
 pub fn options(storage: &Storage) -> RocksOptions {
     RocksOptions {
-        block_cache_bytes: storage.block_cache_bytes,
+        block_cache: BlockCache::new(storage.block_cache_bytes),
         write_buffer_bytes: storage.write_buffer_bytes,
         // RocksDB reads -1 as "no limit".
         open_files: match storage.max_open_files {

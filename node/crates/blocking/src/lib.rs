@@ -4,17 +4,24 @@
 //! workers it delays everything that shares the worker: heartbeats, handshakes, other streams. So async
 //! code holds a store, a snapshot or a simulation as [`Blocking`], whose only access is
 //! [`run`](Blocking::run) and [`run_mut`](Blocking::run_mut): they run the work where it may block. Work
-//! without such a value, like opening a snapshot, goes through [`blocking`].
+//! without such a value, like opening a snapshot, goes through [`reading`], and work on files through
+//! [`blocking`].
 //!
 //! # How
 //!
-//! The calling thread stops being a worker during the work, and another thread of tokio replaces it
+//! The calling thread stops being a worker while it blocks, and another thread of tokio replaces it
 //! ([`tokio::task::block_in_place`]). So work may borrow from its task, cannot outlive it, and costs one
 //! wake-up of a thread instead of the two of `spawn_blocking`. At most [`MAX_AT_ONCE`] pieces of work run
 //! at once; others wait without a thread, so that a disk that hangs cannot use up the threads that replace
 //! workers. On a runtime with one thread, as in tests, the work runs in place.
 //!
+//! That wake-up costs more than a read from a store's cache, and a transaction has ten such reads. So
+//! [`blocking`] gives up the worker at once, but [`reading`] and [`Blocking`] only when the store says
+//! that it must go to the disk: see [`wait`] and [`is_on_worker`].
+//!
 //! The task itself is suspended during its work: its own timers and other futures that it polls wait too.
+
+use std::cell::Cell;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::Semaphore;
@@ -41,19 +48,19 @@ impl<T> Blocking<T> {
 
     /// Runs work that consumes the value.
     pub async fn finish<R>(self, work: impl FnOnce(T) -> R) -> R {
-        blocking(|| work(self.0)).await
+        reading(|| work(self.0)).await
     }
 }
 
 impl<T: ?Sized> Blocking<T> {
     /// Runs work that reads the value.
     pub async fn run<R>(&self, work: impl FnOnce(&T) -> R) -> R {
-        blocking(|| work(&self.0)).await
+        reading(|| work(&self.0)).await
     }
 
     /// Runs work that changes the value.
     pub async fn run_mut<R>(&mut self, work: impl FnOnce(&mut T) -> R) -> R {
-        blocking(|| work(&mut self.0)).await
+        reading(|| work(&mut self.0)).await
     }
 }
 
@@ -65,11 +72,52 @@ impl<T: ?Sized> std::fmt::Debug for Blocking<T> {
 
 /// Runs work that may block.
 pub async fn blocking<R>(work: impl FnOnce() -> R) -> R {
+    reading(|| wait(work)).await
+}
+
+/// Runs work that blocks only in [`wait`], as stores do.
+pub async fn reading<R>(work: impl FnOnce() -> R) -> R {
     // The semaphore is never closed.
     let _permit = PERMITS.acquire().await;
-    match Handle::try_current().map(|handle| handle.runtime_flavor()) {
-        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
-        _ => work(),
+    let flavor = Handle::try_current().map(|handle| handle.runtime_flavor());
+    let _marked = Marked::new(matches!(flavor, Ok(RuntimeFlavor::MultiThread)));
+    work()
+}
+
+/// Whether the caller is in [`reading`] and has a worker to give up, so that an answer from memory is
+/// worth a try.
+#[must_use]
+pub fn is_on_worker() -> bool {
+    ON_WORKER.get()
+}
+
+/// Runs work that blocks. In [`reading`], another thread becomes the worker first.
+pub fn wait<R>(work: impl FnOnce() -> R) -> R {
+    if !is_on_worker() {
+        return work();
+    }
+    let _marked = Marked::new(false);
+    tokio::task::block_in_place(work)
+}
+
+thread_local! {
+    static ON_WORKER: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Sets `ON_WORKER`, and restores it even after a panic.
+struct Marked {
+    before: bool,
+}
+
+impl Marked {
+    fn new(is_on_worker: bool) -> Self {
+        Self { before: ON_WORKER.replace(is_on_worker) }
+    }
+}
+
+impl Drop for Marked {
+    fn drop(&mut self) {
+        ON_WORKER.set(self.before);
     }
 }
 
@@ -97,7 +145,7 @@ mod tests {
             store
                 .run(|released| {
                     started.send(()).unwrap();
-                    released.lock().unwrap().recv_timeout(PATIENCE)
+                    wait(|| released.lock().unwrap().recv_timeout(PATIENCE))
                 })
                 .await
         });
@@ -136,6 +184,12 @@ mod tests {
             job.await.unwrap();
         }
         assert_eq!(most.load(Ordering::SeqCst), MAX_AT_ONCE);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn only_a_read_that_has_not_waited_is_on_a_worker() {
+        assert!(reading(|| is_on_worker() && !wait(is_on_worker) && is_on_worker()).await);
+        assert!(!is_on_worker() && !blocking(is_on_worker).await);
     }
 
     #[tokio::test]

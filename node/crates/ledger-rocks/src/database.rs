@@ -1,7 +1,8 @@
-//! Reads and writes an open database.
+//! Reads and writes an open database. Whatever may need the disk runs in [`wait`].
 
 use bytes::Bytes;
-use rocksdb::{ColumnFamily, DB, DBRawIterator, ReadOptions, WriteBatch};
+use rocksdb::{ColumnFamily, DB, DBRawIterator, ErrorKind, ReadOptions, ReadTier, WriteBatch};
+use weft_blocking::{is_on_worker, wait};
 use weft_ledger::kv::{Batch, Column, Direction, Entry, KeyRange, KvError, Operation};
 
 use crate::error;
@@ -38,11 +39,20 @@ impl Database {
         &self,
         column: Column,
         key: &[u8],
-        options: &ReadOptions,
+        mut options: ReadOptions,
     ) -> Result<Option<Bytes>, KvError> {
-        let found = self.db.get_pinned_cf_opt(self.family(column)?, key, options);
-        let found = found.map_err(|failure| error::read(column, failure))?;
-        Ok(found.map(|value| Bytes::copy_from_slice(&value)))
+        let family = self.family(column)?;
+        let mut read = |tier| {
+            options.set_read_tier(tier);
+            let found = self.db.get_pinned_cf_opt(family, key, &options)?;
+            Ok::<_, rocksdb::Error>(found.map(|value| Bytes::copy_from_slice(&value)))
+        };
+        let from_memory = is_on_worker() && !column.large_values();
+        let found = from_memory.then(|| read(ReadTier::BlockCache));
+        let found = found
+            .filter(|found| !matches!(found, Err(error) if error.kind() == ErrorKind::Incomplete));
+        let found = found.unwrap_or_else(|| wait(|| read(ReadTier::All)));
+        found.map_err(|failure| error::read(column, failure))
     }
 
     pub(crate) fn multi_get(
@@ -52,7 +62,9 @@ impl Database {
         options: &ReadOptions,
     ) -> Result<Vec<Option<Bytes>>, KvError> {
         let family = self.family(column)?;
-        let found = self.db.batched_multi_get_cf_opt(family, keys.iter().copied(), false, options);
+        // Never from memory alone: of several keys, RocksDB reports those that it cannot reach as found.
+        let keys = keys.iter().copied();
+        let found = wait(|| self.db.batched_multi_get_cf_opt(family, keys, false, options));
         let value = |found: Result<Option<rocksdb::DBPinnableSlice<'_>>, rocksdb::Error>| {
             let found = found.map_err(|failure| error::read(column, failure))?;
             Ok(found.map(|value| Bytes::copy_from_slice(&value)))
@@ -78,8 +90,8 @@ impl Database {
         if let Some(end) = &range.end {
             options.set_iterate_upper_bound(end.as_ref());
         }
-        let rows = self.db.raw_iterator_cf_opt(family, options);
-        collect(rows, direction, limit).map_err(|failure| error::read(column, failure))
+        wait(|| collect(self.db.raw_iterator_cf_opt(family, options), direction, limit))
+            .map_err(|failure| error::read(column, failure))
     }
 }
 

@@ -28,5 +28,5 @@ mod store;
 mod synced;
 mod wal;
 
-pub use options::RocksOptions;
+pub use options::{BlockCache, RocksOptions};
 pub use store::RocksKv;

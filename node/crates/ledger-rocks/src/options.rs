@@ -1,10 +1,11 @@
 //! Settings of a database.
 
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, DBRecoveryMode, LogLevel,
-    Options,
+    BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType,
+    DBRecoveryMode, LogLevel, Options,
 };
 use weft_ledger::kv::Column;
+use weft_ledger::kv::column::{CONSENSUS_LOG, STATE, TRANSACTIONS};
 
 const MIB: usize = 1024 * 1024;
 
@@ -18,16 +19,32 @@ const BLOB_FILE_BYTES: u64 = 64 * MIB as u64;
 /// vain.
 const BLOOM_BITS: f64 = 10.0;
 
+/// Columns in which most look-ups are of keys that are not there yet.
+const MOSTLY_MISSED: [Column; 2] = [TRANSACTIONS.raw(), STATE.raw()];
+
+/// A cache of the uncompressed blocks of tables, with their indexes and filters. Clones share it.
+#[derive(Clone)]
+pub struct BlockCache(Cache);
+
+impl BlockCache {
+    /// A cache of at most this many bytes.
+    #[must_use]
+    pub fn new(bytes: usize) -> Self {
+        Self(Cache::new_lru_cache(bytes))
+    }
+}
+
 /// How much memory and how many files a database may use. The defaults keep an idle node small;
 /// raise the sizes for a ledger with a machine of its own.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone)]
 pub struct RocksOptions {
-    /// Cache of uncompressed blocks of tables, their indexes and filters, in bytes.
-    pub block_cache_bytes: usize,
+    /// The cache of all databases that are opened with these options, or with a clone of them.
+    pub block_cache: BlockCache,
     /// Write buffer of all columns together before they are flushed to tables, in bytes.
     pub write_buffer_bytes: usize,
     /// The size of the log at which the oldest columns are flushed to tables, in bytes. It bounds
-    /// the recovery when the database is opened.
+    /// the recovery when the database is opened. Blocks fill the log, so a small one has the other
+    /// columns write many small tables, which must be merged.
     pub wal_bytes: u64,
     /// How many files may be open.
     pub open_files: i32,
@@ -38,9 +55,9 @@ pub struct RocksOptions {
 impl Default for RocksOptions {
     fn default() -> Self {
         Self {
-            block_cache_bytes: 8 * MIB,
+            block_cache: BlockCache::new(8 * MIB),
             write_buffer_bytes: 16 * MIB,
-            wal_bytes: 32 * MIB as u64,
+            wal_bytes: 128 * MIB as u64,
             open_files: 256,
             background_jobs: 2,
         }
@@ -78,20 +95,31 @@ impl RocksOptions {
     }
 
     pub(crate) fn columns(&self, columns: &[Column]) -> Vec<ColumnFamilyDescriptor> {
-        let cache = Cache::new_lru_cache(self.block_cache_bytes);
-        let descriptor = |column: &Column| {
-            ColumnFamilyDescriptor::new(column.name(), self.column(*column, &cache))
-        };
+        let descriptor =
+            |column: &Column| ColumnFamilyDescriptor::new(column.name(), self.column(*column));
         columns.iter().map(descriptor).collect()
     }
 
-    fn column(&self, column: Column, cache: &Cache) -> Options {
+    fn column(&self, column: Column) -> Options {
         let mut options = Options::default();
-        options.set_block_based_table_factory(&tables(cache));
+        options.set_block_based_table_factory(&tables(&self.block_cache.0));
         options.set_compression_type(DBCompressionType::Lz4);
-        options.set_write_buffer_size(self.write_buffer_bytes / 2);
+        // The entries of blocks and of the log are large and never merged, so small tables cost little.
+        let is_bulk = column.large_values() || column == CONSENSUS_LOG;
+        options.set_write_buffer_size(self.write_buffer_bytes / if is_bulk { 4 } else { 2 });
         // A column's memory grows by this much; most columns of most ledgers hold little.
         options.set_arena_block_size(64 * 1024);
+        // A merge rewrites the whole level below, which is 256 MiB by default.
+        options.set_max_bytes_for_level_base(2 * self.write_buffer_bytes as u64);
+        options.set_target_file_size_base(self.write_buffer_bytes as u64);
+        if MOSTLY_MISSED.contains(&column) {
+            options.set_memtable_whole_key_filtering(true);
+            options.set_memtable_prefix_bloom_ratio(0.01);
+        }
+        if column == CONSENSUS_LOG {
+            // Its entries are deleted within seconds, and read only at a start.
+            options.set_compression_type(DBCompressionType::None);
+        }
         if column.large_values() {
             options.set_enable_blob_files(true);
             options.set_min_blob_size(MIN_BLOB_BYTES);
@@ -115,5 +143,9 @@ fn tables(cache: &Cache) -> BlockBasedOptions {
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_pin_l0_filter_and_index_blocks_in_cache(true);
     tables.set_bloom_filter(BLOOM_BITS, false);
+    // In pages: the whole filter of a large table does not fit a shard of the cache, and would be read
+    // from its file for every look-up.
+    tables.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+    tables.set_partition_filters(true);
     tables
 }

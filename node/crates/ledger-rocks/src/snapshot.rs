@@ -41,7 +41,7 @@ impl RocksSnapshot {
 
 impl KvRead for RocksSnapshot {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Bytes>, KvError> {
-        self.database().get(column, key, &self.options())
+        self.database().get(column, key, self.options())
     }
 
     fn multi_get(&self, column: Column, keys: &[&[u8]]) -> Result<Vec<Option<Bytes>>, KvError> {

@@ -171,13 +171,13 @@ impl Kv for RocksKv {
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), KvError> {
         let batch = self.database.batch(&batch)?;
         self.check_running()?;
-        self.write_batch(batch, durability)
+        weft_blocking::wait(|| self.write_batch(batch, durability))
     }
 }
 
 impl KvRead for RocksKv {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Bytes>, KvError> {
-        self.database.get(column, key, &ReadOptions::default())
+        self.database.get(column, key, ReadOptions::default())
     }
 
     fn multi_get(&self, column: Column, keys: &[&[u8]]) -> Result<Vec<Option<Bytes>>, KvError> {

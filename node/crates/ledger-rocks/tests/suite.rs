@@ -4,8 +4,11 @@
 use std::cell::RefCell;
 
 use tempfile::TempDir;
-use weft_ledger::kv::suite;
-use weft_ledger_rocks::{RocksKv, RocksOptions};
+use weft_blocking::reading;
+use weft_crypto::sha256;
+use weft_ledger::kv::column::STATE;
+use weft_ledger::kv::{Batch, Durability, Kv as _, suite};
+use weft_ledger_rocks::{BlockCache, RocksKv, RocksOptions};
 
 #[test]
 fn passes_the_suite() {
@@ -17,4 +20,36 @@ fn passes_the_suite() {
         kv
     })
     .unwrap();
+}
+
+/// A worker first asks for what is in memory. Whatever is not there, a page or a whole table, must then
+/// come from the disk: never as absent, and never in an older version.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_worker_reads_what_is_not_in_memory() {
+    const KEYS: u32 = 20_000;
+    let (dir, column) = (TempDir::new().unwrap(), STATE.raw());
+    let options = || RocksOptions {
+        block_cache: BlockCache::new(64 * 1024),
+        write_buffer_bytes: 64 * 1024,
+        open_files: 20,
+        ..RocksOptions::default()
+    };
+    let value =
+        |key: u32, round: u32| sha256(&[key, round].map(u32::to_be_bytes).concat()).to_vec();
+    let kv = RocksKv::open(dir.path(), &[column], options()).unwrap();
+    for round in 1..=3 {
+        for keys in Vec::from_iter((0..KEYS).filter(|key| key % (round + 1) == 0)).chunks(100) {
+            let mut batch = Batch::new();
+            keys.iter().for_each(|key| batch.put(column, key.to_string(), value(*key, round)));
+            kv.write(batch, Durability::Buffered).unwrap();
+        }
+    }
+    drop(kv);
+    let kv = RocksKv::open(dir.path(), &[column], options()).unwrap();
+    let snapshot = kv.snapshot();
+    for key in (0..KEYS).map(|number| number * 7919 % KEYS) {
+        let round = (1..=3).rfind(|round| key % (round + 1) == 0);
+        let (name, expected) = (key.to_string(), round.map(|round| value(key, round).into()));
+        assert_eq!(reading(|| snapshot.get(column, name.as_bytes())).await.unwrap(), expected);
+    }
 }

@@ -2,6 +2,7 @@
 //!
 //! [`Channel`] is what the peer's services see. Blocks are committed to it by [`crate::commit`].
 
+mod published;
 mod recent;
 mod waiters;
 
@@ -11,12 +12,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use arc_swap::ArcSwap;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::watch;
-use weft_blocking::blocking;
+use weft_blocking::{blocking, reading};
 use weft_config::Bundle;
 use weft_ledger::{BlockStoreError, Ledger};
 use weft_protos::common::Block;
 use weft_types::{BlockNumber, ChannelId};
 
+pub use published::PublishedBlock;
 use recent::RecentBlocks;
 pub use waiters::CommitStatus;
 use waiters::Waiters;
@@ -154,33 +156,37 @@ impl Channel {
         }
     }
 
-    /// A committed block with its validation codes; `None` past the height. The newest blocks come
-    /// from memory.
+    /// One of the newest blocks, which are in memory.
+    #[must_use]
+    pub fn recent_block(&self, number: BlockNumber) -> Option<Arc<PublishedBlock>> {
+        self.recent.get(number)
+    }
+
+    /// A committed block with its validation codes; `None` past the height. Reads the store, which may
+    /// block.
     ///
     /// # Errors
     /// Fails when the ledger cannot be read.
-    pub fn block(&self, number: BlockNumber) -> Result<Option<Arc<Block>>, BlockStoreError> {
-        if let Some(block) = self.recent.get(number) {
-            return Ok(Some(block));
-        }
+    pub fn block(&self, number: BlockNumber) -> Result<Option<Block>, BlockStoreError> {
         if number >= self.height() {
             return Ok(None);
         }
-        Ok(self.ledger.blocks().block(number)?.map(Arc::new))
+        self.ledger.blocks().block(number)
     }
 
-    /// As [`block`](Self::block), for async code: reads of the store do not block the runtime.
+    /// As [`block`](Self::block), for async code. The newest blocks come from memory.
     ///
     /// # Errors
     /// Fails when the ledger cannot be read.
     pub async fn read_block(
         &self,
         number: BlockNumber,
-    ) -> Result<Option<Arc<Block>>, BlockStoreError> {
-        match self.recent.get(number) {
-            Some(block) => Ok(Some(block)),
-            None => blocking(|| self.block(number)).await,
+    ) -> Result<Option<Arc<PublishedBlock>>, BlockStoreError> {
+        if let Some(block) = self.recent_block(number) {
+            return Ok(Some(block));
         }
+        let stored = blocking(|| self.block(number)).await?;
+        Ok(stored.map(|block| Arc::new(PublishedBlock::new(block))))
     }
 
     /// The status of a transaction, if it is committed. Reads the store, which may block.
@@ -202,7 +208,7 @@ impl Channel {
     pub async fn commit_status(&self, tx_id: &str) -> Result<CommitStatus, StatusError> {
         // Registered before the look-up, so that no commit is missed in between.
         let waiter = self.waiters.register(tx_id);
-        let found = blocking(|| self.tx_status(tx_id)).await;
+        let found = reading(|| self.tx_status(tx_id)).await;
         if let Some(status) = found.map_err(StatusError::Ledger)? {
             return Ok(status);
         }

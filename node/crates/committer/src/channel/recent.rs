@@ -10,6 +10,8 @@ use parking_lot::RwLock;
 use weft_protos::common::Block;
 use weft_types::BlockNumber;
 
+use super::published::PublishedBlock;
+
 /// Blocks kept at most.
 const MAX_BLOCKS: usize = 16;
 /// Encoded size of the blocks kept at most; the newest block is kept whatever its size.
@@ -28,16 +30,20 @@ struct Ring {
 struct Recent {
     number: BlockNumber,
     bytes: usize,
-    block: Arc<Block>,
+    block: Arc<PublishedBlock>,
 }
 
 impl RecentBlocks {
     /// Adds the block that was just committed; `bytes` is its encoded size.
-    pub(crate) fn push(&self, number: BlockNumber, bytes: usize, block: Arc<Block>) {
+    pub(crate) fn push(&self, number: BlockNumber, bytes: usize, block: Block) {
         let mut ring = self.0.write();
         debug_assert!(ring.blocks.back().is_none_or(|newest| newest.number + 1 == number));
         ring.bytes = ring.bytes.saturating_add(bytes);
-        ring.blocks.push_back(Recent { number, bytes, block });
+        ring.blocks.push_back(Recent {
+            number,
+            bytes,
+            block: Arc::new(PublishedBlock::new(block)),
+        });
         while ring.blocks.len() > MAX_BLOCKS || (ring.bytes > MAX_BYTES && ring.blocks.len() > 1) {
             let Some(oldest) = ring.blocks.pop_front() else { break };
             ring.bytes = ring.bytes.saturating_sub(oldest.bytes);
@@ -45,7 +51,7 @@ impl RecentBlocks {
     }
 
     /// The block with this number, if it is one of the newest.
-    pub(crate) fn get(&self, number: BlockNumber) -> Option<Arc<Block>> {
+    pub(crate) fn get(&self, number: BlockNumber) -> Option<Arc<PublishedBlock>> {
         let ring = self.0.read();
         let first = ring.blocks.front()?.number;
         let index = usize::try_from(number.checked_sub(first)?).ok()?;
@@ -55,8 +61,6 @@ impl RecentBlocks {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use bytes::Bytes;
     use weft_types::block;
 
@@ -69,7 +73,7 @@ mod tests {
             recent.push(
                 number,
                 100,
-                Arc::new(block::new(weft_crypto::Suite::P256Sha256, number, Bytes::new(), vec![])),
+                block::new(weft_crypto::Suite::P256Sha256, number, Bytes::new(), vec![]),
             );
         }
         assert!(recent.get(39).is_some());
@@ -82,8 +86,7 @@ mod tests {
     fn keeps_no_more_bytes_than_allowed() {
         let recent = RecentBlocks::default();
         for number in 0..3 {
-            let block =
-                Arc::new(block::new(weft_crypto::Suite::P256Sha256, number, Bytes::new(), vec![]));
+            let block = block::new(weft_crypto::Suite::P256Sha256, number, Bytes::new(), vec![]);
             recent.push(number, MAX_BYTES / 2 + 1, block);
         }
         assert!(recent.get(2).is_some());

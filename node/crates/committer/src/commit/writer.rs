@@ -177,7 +177,7 @@ impl Writer<'_> {
             self.listener.configured(&next);
             channel.set_bundle(next);
         }
-        channel.recent().push(number, committed.encoded.len(), Arc::new(committed.block));
+        channel.recent().push(number, committed.encoded.len(), committed.block);
         channel.set_height(committed.tip.height);
         let statuses = tx_ids.iter().map(String::as_str).zip(codes.iter().copied());
         channel.waiters().notify(number, statuses);

@@ -17,7 +17,7 @@ use weft_msp::Authenticated;
 use weft_msp::policy::SignedData;
 use weft_protos::common::{self, Block, Envelope};
 use weft_protos::peer::{
-    BlockAndPrivateData, DeliverResponse, deliver_response, deliver_server::Deliver,
+    BlockAndPrivateData, DeliverResponse, FilteredBlock, deliver_response, deliver_server::Deliver,
 };
 use weft_rpc::clock;
 use weft_rpc::deliver::{
@@ -100,7 +100,11 @@ impl DeliverChannel for ChannelBlocks {
 
     async fn block(&self, number: BlockNumber) -> Result<Option<Block>, BoxError> {
         let block = self.channel.read_block(number).await?;
-        Ok(block.map(Arc::unwrap_or_clone))
+        Ok(block.map(|published| published.block().clone()))
+    }
+
+    fn filtered(&self, number: BlockNumber) -> Option<FilteredBlock> {
+        Some(self.channel.recent_block(number)?.filtered(self.channel.id()).clone())
     }
 
     fn authorize(

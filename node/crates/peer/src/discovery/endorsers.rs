@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message as _;
+use weft_blocking::wait;
 use weft_committer::Channel;
 use weft_config::Bundle;
 use weft_endorsing::discovery::analysis::{
@@ -85,8 +86,10 @@ impl Endorsers {
         }
         let lookup = |call: &ChaincodeCall| rules(&bundle, &state, call);
         let peers = self.gossip.channel_peers(channel);
-        let descriptor = describe(&peers, interest, &lookup, (bundle.msps(), now().into()))?;
-        let descriptor = Arc::new(descriptor);
+        // A policy of many organizations has many layouts.
+        let descriptor =
+            wait(|| describe(&peers, interest, &lookup, (bundle.msps(), now().into())));
+        let descriptor = Arc::new(descriptor?);
         let answer = Answer {
             config: bundle.sequence(),
             sequences,

@@ -41,7 +41,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use prost::Message;
-use weft_blocking::{Blocking, blocking};
+use weft_blocking::{Blocking, blocking, reading};
 use weft_committer::Channel;
 use weft_committer::private::{Push, transient};
 use weft_ledger::SimulationResults;
@@ -71,6 +71,8 @@ pub const ERROR_THRESHOLD: i32 = 400;
 pub const ERROR: i32 = 500;
 /// Default of [`EndorserParts::time_window`], as in Fabric.
 pub const TIME_WINDOW: Duration = Duration::from_secs(15 * 60);
+/// Bytes of a proposal from which on hashing it would hold a worker up.
+const LARGE: usize = 64 * 1024;
 
 /// The endorser. Clones share everything.
 #[derive(Clone)]
@@ -150,7 +152,10 @@ impl Endorser {
             weft_rpc::sampled!(warn, "proposal", reason = %error, "refused a proposal");
             error
         };
-        match blocking(|| admission::admit(&self.parts, signed, now)).await {
+        let is_large = signed.proposal_bytes.len() > LARGE;
+        let admit = || admission::admit(&self.parts, signed, now);
+        let admitted = if is_large { blocking(admit).await } else { reading(admit).await };
+        match admitted {
             Ok(admitted) => {
                 let _slot = self.slot(&admitted, call).map_err(refused)?;
                 if let Some(channel) = &admitted.channel {
@@ -267,7 +272,7 @@ impl Endorser {
     async fn run_system(&self, admitted: &Admitted) -> Result<Run, RunError> {
         let chaincode = admitted.proposal.chaincode.as_str();
         let mut state = match &admitted.channel {
-            Some(_) if syscc::simulates(chaincode) => blocking(|| self.state(admitted)).await,
+            Some(_) if syscc::simulates(chaincode) => reading(|| self.state(admitted)).await,
             _ => None,
         }
         .map(Blocking::new);
@@ -305,7 +310,7 @@ impl Endorser {
             channel: admitted.channel_id().to_owned(),
             source,
         };
-        let state = blocking(|| self.state(admitted)).await;
+        let state = reading(|| self.state(admitted)).await;
         let state = state.ok_or_else(|| undefined(ResolveError::NoChannel))?;
         let mut state = Blocking::new(state);
         let mut host = ProposalHost::new(&self.parts, admitted);

@@ -9,7 +9,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
-use weft_blocking::blocking;
+use weft_blocking::reading;
 use weft_committer::Channel;
 use weft_endorsing::discovery::analysis::Descriptor;
 use weft_endorsing::gossip::table::Member;
@@ -161,7 +161,7 @@ impl Inner {
         interest: &ChaincodeInterest,
     ) -> Result<Arc<Descriptor>, Status> {
         // Definitions are read from the state.
-        let described = blocking(|| self.deps.endorsers.describe(channel, interest)).await;
+        let described = reading(|| self.deps.endorsers.describe(channel, interest)).await;
         described.map_err(|error| {
             Status::failed_precondition(format!(
                 "no combination of peers can be derived which satisfy the endorsement policy: {error}"

@@ -7,26 +7,26 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures::{Stream, stream};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use weft_base::report;
 use weft_blocking::blocking;
-use weft_committer::Channel;
+use weft_committer::{Channel, PublishedBlock};
 use weft_crypto::Suite;
 use weft_endorsing::acl::GATEWAY_CHAINCODE_EVENTS;
 use weft_msp::policy::SignedData;
-use weft_protos::common::{Block, HeaderType};
-use weft_protos::ext::{decode, decode_bounded};
+use weft_protos::ext::decode_bounded;
 use weft_protos::gateway::{
     ChaincodeEventsRequest, ChaincodeEventsResponse, SignedChaincodeEventsRequest,
 };
 use weft_protos::orderer::seek_position;
 use weft_protos::peer::ChaincodeEvent;
 use weft_rpc::budget::Slot;
-use weft_types::block::metadata;
-use weft_types::{BlockNumber, ParsedEnvelope, transaction::ParsedTransaction};
+use weft_types::block::transactions;
+use weft_types::{BlockNumber, ParsedEnvelope};
 
 use super::admission::Admission;
 use super::inner::Inner;
@@ -163,38 +163,27 @@ impl Reader {
 
 impl Filter {
     /// The events of a block's valid transactions, in order.
-    fn events(&mut self, suite: Suite, block: &Block) -> Result<Vec<ChaincodeEvent>, Status> {
-        let codes = metadata::filter(block)
-            .ok_or_else(|| Status::aborted("a block has no validation codes"))?;
-        let mut events = Vec::new();
-        for (index, raw) in weft_types::block::transactions(block).iter().enumerate() {
-            if self.after.is_empty() && !codes.is_valid(index) {
-                continue;
-            }
-            // A transaction that cannot be parsed is invalid and has no events.
-            let Ok(envelope) = ParsedEnvelope::parse(raw.clone()) else { continue };
-            if !self.after.is_empty() {
-                if envelope.header().tx_id_text(suite) == self.after {
-                    self.after.clear();
-                }
-                continue;
-            }
-            if envelope.header().header_type() != Some(HeaderType::EndorserTransaction) {
-                continue;
-            }
-            events.extend(
-                event(suite, &envelope).filter(|event| event.chaincode_id == self.chaincode),
-            );
+    fn events(
+        &mut self,
+        suite: Suite,
+        block: &PublishedBlock,
+    ) -> Result<Vec<ChaincodeEvent>, Status> {
+        let events = block.events(suite);
+        let events = events.ok_or_else(|| Status::aborted("a block has no validation codes"))?;
+        let mut first = 0;
+        if !self.after.is_empty() {
+            let is_it = |raw: &Bytes| {
+                ParsedEnvelope::parse(raw.clone())
+                    .is_ok_and(|envelope| envelope.header().tx_id_text(suite) == self.after)
+            };
+            let Some(index) = transactions(block.block()).iter().position(is_it) else {
+                return Ok(Vec::new());
+            };
+            first = index + 1;
+            self.after.clear();
         }
-        Ok(events)
+        let wanted =
+            events.iter().filter(|(at, one)| *at >= first && one.chaincode_id == self.chaincode);
+        Ok(wanted.map(|(_, event)| event.clone()).collect())
     }
-}
-
-/// The event of a transaction.
-fn event(suite: Suite, envelope: &ParsedEnvelope) -> Option<ChaincodeEvent> {
-    let transaction = ParsedTransaction::parse(suite, &envelope.payload).ok()?;
-    if transaction.action.events.is_empty() {
-        return None;
-    }
-    decode("chaincode event", transaction.action.events).ok()
 }

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use prost::Message;
 use weft_base::report;
+use weft_blocking::wait;
 use weft_committer::Channel;
 use weft_endorsing::syscc::QSCC;
 use weft_msp::SigningIdentity;
@@ -38,7 +39,9 @@ impl SystemChaincodes {
         let argument = call.args.get(2).cloned().unwrap_or_default();
         if is_proof {
             let peer = self.identity.current();
-            return self.answer(stored.run(|channel| proof(channel, &argument, &peer)).await);
+            // The peer's key may be in a token or on another machine.
+            let proof = stored.run(|channel| wait(|| proof(channel, &argument, &peer))).await;
+            return self.answer(proof);
         }
         let query: Query = match function.as_ref() {
             "GetChainInfo" => |channel, _| Ok(channel.ledger().info().encode_to_vec().into()),
@@ -48,7 +51,7 @@ impl SystemChaincodes {
             "GetTransactionByID" => transaction_by_id,
             _ => return error(format!("Requested function {function} not found.")),
         };
-        self.answer(stored.run(|channel| query(channel, &argument)).await)
+        self.answer(stored.run(|channel| wait(|| query(channel, &argument))).await)
     }
 
     fn answer(&self, found: Result<Bytes, String>) -> Response {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use prost::Message;
 use tokio::runtime::Handle;
-use weft_blocking::Blocking;
+use weft_blocking::{Blocking, wait};
 use weft_channels::memory::MemoryStores;
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Batch, Column, Direction, Durability, KeyRange, Kv, KvError, KvRead};
@@ -49,7 +49,8 @@ impl Watch {
         self.reads.fetch_add(1, Ordering::SeqCst);
         let (done, is_done) = mpsc::channel();
         self.runtime.spawn(async move { done.send(()) });
-        if is_done.recv_timeout(PATIENCE).is_err() {
+        // As a store does before it goes to the disk. That frees a worker only behind the door.
+        if wait(|| is_done.recv_timeout(PATIENCE)).is_err() {
             // Once is enough.
             self.on.store(false, Ordering::SeqCst);
             self.held_up.store(true, Ordering::SeqCst);
@@ -124,7 +125,7 @@ async fn the_only_worker_goes_on_while_system_chaincodes_read() {
     let watch = Watch::new();
     let (world, peer, tx_id) = peer(&watch).await;
     let channel = peer.channel();
-    let hash = channel.block(1).unwrap().unwrap().header.clone().unwrap().previous_hash;
+    let hash = channel.block(1).unwrap().unwrap().header.unwrap().previous_hash;
     let all = QueryInstalledChaincodesArgs::default().encode_to_vec();
     let defined = QueryChaincodeDefinitionsArgs::default().encode_to_vec();
     let id = CHANNEL.as_bytes();

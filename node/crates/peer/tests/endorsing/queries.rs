@@ -92,7 +92,7 @@ async fn blocks_and_transactions_are_found() {
     for args in numbers {
         let response = ask(args).await;
         assert_eq!(response.status, 200, "{}", response.message);
-        assert_eq!(&Block::decode(response.payload).unwrap(), second.as_ref());
+        assert_eq!(Block::decode(response.payload).unwrap(), second);
     }
     let found = ask(&[b"GetTransactionByID", id, tx_id.as_bytes()]).await;
     let found = ProcessedTransaction::decode(found.payload).unwrap();

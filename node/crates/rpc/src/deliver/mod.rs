@@ -33,6 +33,7 @@ use std::error::Error;
 
 use tokio::sync::watch;
 use weft_protos::common::Block;
+use weft_protos::peer::FilteredBlock;
 use weft_types::{BlockNumber, ChannelId, Timestamp};
 
 pub use options::{Clock, DeliverMetrics, DeliverOptions, system_clock};
@@ -99,6 +100,11 @@ pub trait DeliverChannel: Send + Sync + 'static {
         &self,
         number: BlockNumber,
     ) -> impl Future<Output = Result<Option<Block>, BoxError>> + Send;
+
+    /// A block without its contents, if the channel has that at hand for all its readers.
+    fn filtered(&self, _number: BlockNumber) -> Option<FilteredBlock> {
+        None
+    }
 
     /// Checks the signature of a request and its creator's right to read. Returns the expiry of the
     /// creator's certificate.

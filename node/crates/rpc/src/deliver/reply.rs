@@ -11,7 +11,7 @@ use weft_protos::peer::{
 use weft_protos::{orderer, peer};
 use weft_types::{ParsedPayload, ValidationCode, block};
 
-use super::{DataType, SeekRequest};
+use super::{DataType, DeliverChannel, SeekRequest};
 
 /// Wraps the responses of a Deliver method. `C` is the channel, for replies that need more than the
 /// block.
@@ -84,7 +84,7 @@ impl<C: Sync> Reply<C> for BlockReply {
 #[derive(Debug, Clone, Copy, Default)]
 pub struct FilteredReply;
 
-impl<C: Sync> Reply<C> for FilteredReply {
+impl<C: DeliverChannel> Reply<C> for FilteredReply {
     type Message = peer::DeliverResponse;
 
     fn data_type(&self) -> DataType {
@@ -97,11 +97,12 @@ impl<C: Sync> Reply<C> for FilteredReply {
 
     async fn block(
         &self,
-        _: &C,
+        channel: &C,
         request: &SeekRequest,
         block: Block,
     ) -> Result<Self::Message, Status> {
-        let filtered = filtered_block(request.channel(), &block);
+        let shared = block.header.as_ref().and_then(|header| channel.filtered(header.number));
+        let filtered = shared.unwrap_or_else(|| filtered_block(request.channel(), &block));
         let content = peer::deliver_response::Type::FilteredBlock(filtered);
         Ok(peer::DeliverResponse { r#type: Some(content) })
     }
