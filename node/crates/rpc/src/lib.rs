@@ -22,6 +22,7 @@ mod holder;
 pub mod https;
 pub mod listen;
 pub mod metrics;
+mod missing;
 pub mod sample;
 pub mod server;
 pub mod tls;

@@ -8,13 +8,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use axum::extract::Request;
-use axum::middleware::{Next, from_fn};
-use axum::response::Response;
 use tokio::sync::oneshot;
 use tonic::service::Routes;
 use tonic::transport::Server;
-use tonic::{Code, Status};
 use tower::layer::util::{Identity, Stack};
 use weft_settings::Limits;
 
@@ -22,6 +18,7 @@ use crate::budget::{Budget, BudgetLayer, BudgetOptions, Refusals};
 use crate::deadline::DeadlineLayer;
 use crate::listen::{Connections, ListenError, ListenOptions, Listener, Security};
 use crate::metrics::{GrpcMetrics, MetricsLayer};
+use crate::missing::MissingLayer;
 use crate::tls::Alpn;
 
 /// Bytes that a client may send on one stream before the server has read them. Larger than
@@ -31,8 +28,6 @@ const STREAM_WINDOW: u32 = 256 * 1024;
 const CONNECTION_WINDOW: u32 = 1024 * 1024;
 /// Largest sum of a request's headers, bytes.
 const MAX_HEADER_LIST: u32 = 16 * 1024;
-/// Characters of an unknown path that an answer repeats.
-const MAX_PATH: usize = 200;
 
 /// The failure of a server.
 #[derive(Debug, thiserror::Error)]
@@ -85,7 +80,8 @@ pub struct GrpcServer {
 }
 
 /// The layers of a server.
-type Layers = Stack<BudgetLayer, Stack<DeadlineLayer, Stack<MetricsLayer, Identity>>>;
+type Layers =
+    Stack<MissingLayer, Stack<BudgetLayer, Stack<DeadlineLayer, Stack<MetricsLayer, Identity>>>>;
 
 impl GrpcServer {
     /// Binds `host:port` (port 0 picks a free one).
@@ -143,7 +139,7 @@ impl GrpcServer {
         let (begun, draining) = oneshot::channel();
         let deadline = self.options.shutdown_timeout;
         let server = self.builder().serve_with_incoming_shutdown(
-            Routes::from(routes.into_axum_router().layer(from_fn(name_the_missing))).prepare(),
+            routes.prepare(),
             self.listener.into_incoming(),
             async {
                 shutdown.await;
@@ -180,20 +176,6 @@ impl GrpcServer {
             .layer(MetricsLayer(self.metrics.clone()))
             .layer(DeadlineLayer)
             .layer(BudgetLayer(self.budget.clone()))
+            .layer(MissingLayer)
     }
-}
-
-/// Names the method in the answer to a call that no service implements: generated services say nothing
-/// but the code.
-async fn name_the_missing(request: Request, next: Next) -> Response {
-    let uri = request.uri().clone();
-    let response = next.run(request).await;
-    let status = Status::from_header_map(response.headers());
-    let silent =
-        |status: &Status| status.code() == Code::Unimplemented && status.message().is_empty();
-    if !status.as_ref().is_some_and(silent) {
-        return response;
-    }
-    let path: String = uri.path().chars().take(MAX_PATH).collect();
-    Status::unimplemented(format!("this node does not serve {path}")).into_http()
 }
