@@ -33,8 +33,8 @@ const CHUNK: usize = 256;
 const LAST_KEY: [u8; 32] = [u8::MAX; 32];
 /// Number of newest blocks that are kept decoded for readers.
 const CACHED_BLOCKS: usize = 128;
-/// Bytes of transactions in those blocks.
-const CACHED_BYTES: usize = 32 * 1024 * 1024;
+/// Bytes of transactions in those blocks; the newest one is kept whatever its size.
+const CACHED_BYTES: usize = 4 * 1024 * 1024;
 
 /// Who wrote a log of consensus.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -185,7 +185,9 @@ impl ChainStore {
         let mut cache = self.cache.lock();
         cache.blocks.push_back((number, size, block));
         cache.bytes += size;
-        while cache.blocks.len() > CACHED_BLOCKS || cache.bytes > CACHED_BYTES {
+        while cache.blocks.len() > CACHED_BLOCKS
+            || (cache.bytes > CACHED_BYTES && cache.blocks.len() > 1)
+        {
             let Some((_, size, _)) = cache.blocks.pop_front() else { break };
             cache.bytes -= size;
         }

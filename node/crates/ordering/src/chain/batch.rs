@@ -7,20 +7,12 @@ use weft_config::{BatchSize, OrdererConfig};
 use weft_consensus::{Change, Millis};
 
 use super::io::Ticket;
+use super::pace::Pace;
 use crate::blockcutter::BlockCutter;
 use crate::protocol::millis;
 
 /// Batches that wait for the engine. Further envelopes stay in the queue, where they count.
 const READY: usize = 2;
-/// Shortest time, milliseconds, between two blocks that are cut because nothing is in flight. A
-/// single envelope is cut at once. Under load blocks grow, since every block costs every node
-/// signatures, syncs and wake-ups.
-const PACE: u64 = 5;
-/// Additional time for every further envelope in the block before, so that the pace follows the
-/// load: few clients hardly wait, and many get large blocks.
-const PACE_PER_ENVELOPE: u64 = 1;
-/// The longest pace.
-const MAX_PACE: u64 = 25;
 
 /// A proposal for the engine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,8 +61,7 @@ pub struct Batcher {
     /// The latest time to cut the pending envelopes.
     deadline: Option<Millis>,
     last_cut: Option<Millis>,
-    /// Time from the last cut to the next, milliseconds.
-    pace: u64,
+    pace: Pace,
     /// The earliest time to cut them by the pace, while nothing is in flight.
     paced: Option<Millis>,
     ready: VecDeque<Proposal>,
@@ -85,7 +76,7 @@ impl Batcher {
             cut_when_idle,
             deadline: None,
             last_cut: None,
-            pace: PACE,
+            pace: Pace::default(),
             paced: None,
             ready: VecDeque::new(),
             config_waits: false,
@@ -101,6 +92,13 @@ impl Batcher {
     /// Whether more envelopes may be taken from the queue.
     pub fn has_room(&self) -> bool {
         self.ready.len() < READY && !self.config_waits
+    }
+
+    /// Tells the pace the age, in milliseconds, of the next envelope if that begins a batch.
+    pub fn sample(&mut self, age: impl FnOnce() -> Option<u64>) {
+        if let Some(age) = self.cutter.is_empty().then(age).flatten() {
+            self.pace.began(age);
+        }
     }
 
     pub fn add(&mut self, envelope: Bytes, now: Millis) {
@@ -126,8 +124,7 @@ impl Batcher {
     }
 
     fn cut(&mut self) {
-        let further = self.cutter.len().saturating_sub(1) as u64;
-        self.pace = PACE.saturating_add(PACE_PER_ENVELOPE.saturating_mul(further)).min(MAX_PACE);
+        self.pace.cut(self.cutter.len());
         self.deadline = None;
         self.ready.extend(self.cutter.cut().map(Proposal::Normal));
     }
@@ -140,7 +137,7 @@ impl Batcher {
         }
         let idle = self.cut_when_idle && in_flight == 0 && self.ready.is_empty();
         let earliest =
-            self.last_cut.map(|last| last.plus(self.pace)).filter(|earliest| *earliest > now);
+            self.last_cut.map(|last| last.plus(self.pace.get())).filter(|earliest| *earliest > now);
         let due = self.deadline.is_some_and(|deadline| deadline <= now);
         if due || (idle && earliest.is_none()) {
             self.last_cut = Some(now);
@@ -242,8 +239,8 @@ mod tests {
         batcher.add("b".into(), now);
         batcher.cut_if_due(now, 0);
         assert_eq!(normal(&mut batcher), None);
-        assert_eq!(batcher.deadline(), Some(now.plus(PACE)));
-        batcher.cut_if_due(now.plus(PACE), 0);
+        assert_eq!(batcher.deadline(), Some(now.plus(5)));
+        batcher.cut_if_due(now.plus(5), 0);
         assert_eq!(normal(&mut batcher), Some(1));
     }
 
@@ -258,16 +255,16 @@ mod tests {
         assert_eq!(normal(&mut batcher), Some(3));
         batcher.add("b".into(), now);
         batcher.cut_if_due(now, 0);
-        assert_eq!(batcher.deadline(), Some(now.plus(PACE + 2 * PACE_PER_ENVELOPE)));
+        assert_eq!(batcher.deadline(), Some(now.plus(7)));
         for _ in 0..99 {
             batcher.add("b".into(), now);
         }
-        let later = now.plus(MAX_PACE);
+        let later = now.plus(25);
         batcher.cut_if_due(later, 0);
         assert_eq!(normal(&mut batcher), Some(100));
         batcher.add("c".into(), later);
         batcher.cut_if_due(later, 0);
-        assert_eq!(batcher.deadline(), Some(later.plus(MAX_PACE)));
+        assert_eq!(batcher.deadline(), Some(later.plus(25)));
     }
 
     #[test]

@@ -42,6 +42,7 @@ mod error;
 mod hold;
 mod io;
 mod order;
+mod pace;
 mod pool;
 mod role;
 mod sign;

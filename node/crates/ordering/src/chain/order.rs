@@ -6,7 +6,7 @@ use tracing::{debug, info, warn};
 use weft_config::Bundle;
 use weft_consensus::{Change, Entry, Event, Hashes, Severity};
 use weft_protos::common::Status;
-use weft_types::block;
+use weft_types::{Timestamp, block};
 
 use super::batch::{Config, Proposal};
 use super::error::ChainError;
@@ -19,6 +19,12 @@ use crate::protocol;
 
 fn leadership_lost() -> Outcome {
     (Status::ServiceUnavailable, "leadership was lost".to_owned())
+}
+
+/// Milliseconds since an envelope's proposal was made; 0 for one from the future.
+fn age(envelope: &Bytes, now: Timestamp) -> Option<u64> {
+    let made = msgprocessor::parse(envelope).ok()?.header().channel_header.timestamp?;
+    Some(protocol::millis(now.since(made.try_into().ok()?).unwrap_or_default()))
 }
 
 impl Core {
@@ -120,6 +126,7 @@ impl Core {
                 return self.drop_envelopes(Loss::Refused, 1);
             }
         }
+        self.batcher.sample(|| age(&submit.envelope, self.now.wall));
         self.batcher.add(submit.envelope, self.now.at);
     }
 
