@@ -46,3 +46,8 @@ spec:
   version: "1.0"
   command: [asset-contract]
   endorsementPolicy: OR('Org1MSP.peer', 'Org2MSP.peer')
+  collections:
+    - name: shared
+      organizations: [org1, org2]
+      requiredPeerCount: 1
+      maxPeerCount: 1

@@ -2,7 +2,8 @@
 //!
 //! An asset is JSON under its id. The index is a composite key `owner~id` for each asset, which
 //! finds an owner's assets without reading the others. `Put` and `Get` are a plain pair of
-//! functions for load: `Put` writes without reading, so such transactions never conflict.
+//! functions for load: `Put` writes without reading, so such transactions never conflict. `Fill`
+//! writes many keys at once, and `Replace` reads a key before it writes it.
 //! `PutPrivate` and `GetPrivate` are the same for a collection of private data: the value comes as
 //! transient data, so that it is in no transaction, and everybody else has its hash.
 
@@ -15,6 +16,9 @@ const OWNER_INDEX: &str = "owner~id";
 const BLOB: &str = "blob";
 /// Value of an index entry: what matters is the key, and a value must not be empty.
 const ENTRY: &[u8] = &[0];
+/// Limits of one call of `Fill`.
+const MAX_FILLED_KEYS: u64 = 2000;
+const MAX_FILLED_BYTES: u32 = 4096;
 /// Name under which `PutPrivate` looks for its value among the transient data.
 pub const PRIVATE_VALUE: &str = "value";
 
@@ -70,6 +74,8 @@ pub fn contract() -> impl Contract {
         .on("GetAssetHistory", get_asset_history)
         .on("Put", put)
         .on("Get", get)
+        .on("Fill", fill)
+        .on("Replace", replace)
         .on("PutPrivate", put_private)
         .on("GetPrivate", get_private)
         .on("GetPrivateHash", get_private_hash)
@@ -209,6 +215,36 @@ async fn put(ctx: Context, key: String, value: Bytes) -> Result<(), ContractErro
 async fn get(ctx: Context, key: String) -> Result<Bytes, ContractError> {
     let value = ctx.get_state(&Context::composite_key(BLOB, &[&key])?).await?;
     value.ok_or_else(|| ContractError::not_found(format!("the key {key} does not exist")))
+}
+
+/// Writes `size` bytes under each key that is `prefix` and a number from `start` up to `end` (excluded).
+/// They look random, so that a store cannot compress them, and are the same at every endorser.
+async fn fill(
+    ctx: Context,
+    prefix: String,
+    start: u64,
+    end: u64,
+    size: u32,
+) -> Result<(), ContractError> {
+    if size > MAX_FILLED_BYTES || end.saturating_sub(start) > MAX_FILLED_KEYS {
+        return Err(ContractError::invalid(format!(
+            "at most {MAX_FILLED_KEYS} keys of {MAX_FILLED_BYTES} bytes are filled at once"
+        )));
+    }
+    for number in start..end {
+        // The multiplier is that of Knuth's generator for MMIX.
+        let next = |x: &u64| Some(x.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1));
+        let bytes = std::iter::successors(next(&number), next).map(|x| (x >> 56) as u8);
+        let value = bytes.take(size as usize).collect();
+        put(ctx.clone(), format!("{prefix}{number}"), value).await?;
+    }
+    Ok(())
+}
+
+/// Writes a value in place of one that must exist.
+async fn replace(ctx: Context, key: String, value: Bytes) -> Result<(), ContractError> {
+    get(ctx.clone(), key.clone()).await?;
+    put(ctx, key, value).await
 }
 
 /// Writes the transient data [`PRIVATE_VALUE`] to a collection.

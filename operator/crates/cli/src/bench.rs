@@ -8,29 +8,38 @@
 mod catch_up;
 mod figures;
 mod order;
+mod series;
+mod workload;
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use clap::{Args, Subcommand};
+use clap::{Args, Parser as _, Subcommand};
+use futures::{TryStreamExt as _, future, stream};
 use serde::Serialize;
 use tokio::task::JoinSet;
 use weft_client::{Call, ClientError, Gateway};
+use weft_local::connection::ConnectionFile;
 use weft_local::layout::Layout;
 use weft_local::process::Usage;
 use weft_local::state::State;
 use weft_model::text::report;
 use weft_types::ValidationCode;
 
-use crate::answer::{CommandError, Output, put};
+use crate::answer::{CommandError, Output, patiently};
 use crate::local;
 use figures::{
     CLIENT, Percentiles, ProcessCost, costs, cpu_each, percentiles, print_processes, seconds,
     usages,
 };
 use order::OrderArgs;
+use series::{Report, repeat};
+use workload::{Calls, Workload, WorkloadArgs};
+
+/// Clients that prepare a run at one time.
+const PREPARING: usize = 8;
 
 /// What to send, how much and how fast.
 #[derive(Clone, Debug, Args)]
@@ -54,12 +63,14 @@ pub struct BenchArgs {
     /// Send this many transactions a second (open loop) instead of as many as there is room for.
     #[arg(long)]
     rate: Option<u32>,
-    /// Size of the value that a transaction writes, in bytes.
-    #[arg(long, default_value_t = 100)]
-    value_size: usize,
-    /// Function that is called with a key and a value.
-    #[arg(long, default_value = "Put")]
-    function: String,
+    /// Measure this many times, and report the least, the median and the most.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
+    runs: u32,
+    #[command(flatten)]
+    work: WorkloadArgs,
+    /// Streams of the chaincode's events that are read meanwhile. Only transfer has events.
+    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u32).range(..=10_000))]
+    listeners: u32,
     /// Chaincode; the channel's first one when absent.
     #[arg(long)]
     chaincode: Option<String>,
@@ -72,7 +83,7 @@ pub struct BenchArgs {
     /// Measure how fast the network's last peer takes the chain from its first block on, started
     /// without a ledger. Its data are set aside meanwhile and put back. With --transactions, that
     /// many are sent first.
-    #[arg(long)]
+    #[arg(long, conflicts_with = "runs")]
     catch_up: bool,
 }
 
@@ -93,6 +104,8 @@ pub struct BenchReport {
     pub failed: u64,
     /// The first error.
     pub first_failure: Option<String>,
+    /// Events that all listeners together received, during the warm-up too.
+    pub events: u64,
     /// How long was measured, in seconds.
     pub seconds: f64,
     /// Transactions a second.
@@ -137,10 +150,7 @@ struct Tally {
 
 struct Plan {
     args: BenchArgs,
-    chaincode: String,
-    value: String,
-    /// Distinguishes this run's keys from those of earlier runs.
-    run: u64,
+    calls: Calls,
     next: AtomicU64,
     begin: Instant,
     measure_from: Instant,
@@ -149,8 +159,14 @@ struct Plan {
 
 /// Runs the load and prints the report.
 pub(super) async fn bench(dir: &Path, args: BenchArgs, output: Output) -> Result<(), CommandError> {
-    if let Some(BenchCommand::Order(args)) = args.command {
-        return order::order(dir, args, output).await;
+    let is_for_peers = args.rate.is_some() || args.listeners > 0 || args.query || args.catch_up;
+    if let Some(args) = args.of_ordering() {
+        if is_for_peers {
+            return Err(
+                "--rate, --listeners, --query and --catch-up are not for ordering alone".into()
+            );
+        }
+        return repeat(args.runs, output, async || order::order(dir, &args).await).await;
     }
     if args.catch_up {
         if args.transactions.is_some() {
@@ -161,61 +177,104 @@ pub(super) async fn bench(dir: &Path, args: BenchArgs, output: Output) -> Result
         weft_local::leave_supervisor(dir, &std::env::current_exe()?).await?;
         return done;
     }
-    let report = load(dir, args).await?;
-    match output.structured(&report)? {
-        Some(text) => put(&text)?,
-        None => print(&report),
+    repeat(args.runs, output, async || load(dir, args.clone()).await).await
+}
+
+impl BenchArgs {
+    /// What to measure, if it is the ordering service alone.
+    fn of_ordering(&self) -> Option<OrderArgs> {
+        if let Some(BenchCommand::Order(args)) = &self.command {
+            return Some(args.clone());
+        }
+        (self.work.workload == Workload::Order).then(|| {
+            let mut args = OrderArgs::parse_from(["order"]);
+            (args.seconds, args.warm_up) = (self.seconds, self.warm_up);
+            (args.transactions, args.runs) = (self.transactions, self.runs);
+            args
+        })
     }
-    Ok(())
 }
 
 async fn load(dir: &Path, args: BenchArgs) -> Result<BenchReport, CommandError> {
     let file = local::connection_file(dir)?;
     let chaincode = args.chaincode.clone().unwrap_or_else(|| file.chaincode.clone());
-    let mut gateways = Vec::new();
-    for org in &file.orgs {
-        if args.orgs.is_empty() || args.orgs.contains(&org.msp_id) {
-            gateways.push(local::gateway(&file, org, &org.peer, None)?);
-        }
-    }
-    if gateways.is_empty() {
-        return Err(match args.orgs.as_slice() {
-            [] => "the network has no peers; `weft bench order` measures its orderers".into(),
-            orgs => format!("no organization of {} is in the network", orgs.join(", ")).into(),
+    let gateways = gateways(&file, &args, &chaincode)?;
+    let each = |count: u32| (0..count).zip(gateways.iter().cloned().cycle());
+    let run = u32::from_be_bytes(weft_crypto::random_bytes()?);
+    let calls = Calls::new(args.work.clone(), chaincode.clone(), args.clients, run);
+    let prepared = stream::iter(each(args.clients).map(Ok))
+        .try_for_each_concurrent(PREPARING, |(client, gateway)| {
+            prepare(gateway, calls.preparation(client))
         });
+    patiently("writing the keys that the run reads", prepared).await?;
+    // They end with this set.
+    let mut listeners = JoinSet::new();
+    let heard = Arc::new(AtomicU64::new(0));
+    for (_, gateway) in each(args.listeners) {
+        let (events, heard) = (gateway.chaincode_events(&chaincode, None).await?, heard.clone());
+        listeners.spawn(events.try_for_each(move |block| {
+            heard.fetch_add(block.events.len() as u64, Ordering::Relaxed);
+            future::ok(())
+        }));
     }
     let state = State::load(&Layout::new(std::path::absolute(dir)?))?.unwrap_or_default();
-    run(args, chaincode, gateways, &state).await
+    let report = measure(Plan::new(args.clone(), calls), each(args.clients), &state).await?;
+    listeners.try_join_next().transpose()?.transpose()?;
+    Ok(BenchReport { events: heard.load(Ordering::Relaxed), ..report })
 }
 
-async fn run(
-    args: BenchArgs,
-    chaincode: String,
-    gateways: Vec<Gateway>,
+/// A client for each organization that has a peer, on each channel of the run.
+fn gateways(
+    file: &ConnectionFile,
+    args: &BenchArgs,
+    chaincode: &str,
+) -> Result<Vec<Gateway>, CommandError> {
+    let mut channels = vec![&file.channel];
+    if args.work.workload == Workload::Channels {
+        let having = file.chaincode_all.iter().filter(|one| one.chaincode == chaincode);
+        channels = having.map(|one| &one.channel).collect();
+        channels.first().ok_or_else(|| format!("no channel has a chaincode {chaincode:?}"))?;
+    }
+    let mut gateways = Vec::new();
+    for channel in channels {
+        for org in file.orgs.iter().filter(|org| org.channels.contains(channel)) {
+            if args.orgs.is_empty() || args.orgs.contains(&org.msp_id) {
+                gateways.push(local::gateway(file, org, &org.peer, Some(channel))?);
+            }
+        }
+    }
+    match (gateways.is_empty(), args.orgs.as_slice()) {
+        (false, _) => Ok(gateways),
+        (_, []) => Err("the network has no peers; `weft bench order` measures its orderers".into()),
+        (_, orgs) => {
+            Err(format!("no organization of {} is in the network", orgs.join(", ")).into())
+        }
+    }
+}
+
+async fn prepare(gateway: Gateway, calls: Vec<Call>) -> Result<(), ClientError> {
+    for call in calls {
+        gateway.submit(call).await?;
+    }
+    Ok(())
+}
+
+async fn measure(
+    plan: Plan,
+    gateways: impl Iterator<Item = (u32, Gateway)>,
     state: &State,
 ) -> Result<BenchReport, CommandError> {
-    let begin = Instant::now();
-    let warm_up = Duration::from_secs(args.warm_up);
-    let plan = Arc::new(Plan {
-        end: args
-            .transactions
-            .is_none()
-            .then(|| begin + warm_up + Duration::from_secs(args.seconds)),
-        measure_from: begin + warm_up,
-        begin,
-        chaincode,
-        value: "x".repeat(args.value_size),
-        run: std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?.as_secs(),
-        next: AtomicU64::new(0),
-        args,
-    });
-    let mut clients = JoinSet::new();
-    for index in 0..plan.args.clients {
-        let gateway = gateways[index as usize % gateways.len()].clone();
-        clients.spawn(client(plan.clone(), gateway));
-    }
+    let plan = Arc::new(plan);
+    let mut clients: JoinSet<_> =
+        gateways.map(|(index, gateway)| client(plan.clone(), index, gateway)).collect();
     tokio::time::sleep_until(plan.measure_from.into()).await;
     let before = usages(state);
+    // What is in flight at the end does not count, and neither does its CPU.
+    let mut after = None;
+    if let Some(end) = plan.end {
+        tokio::time::sleep_until(end.into()).await;
+        after = Some(usages(state));
+    }
     let mut all = Tally::default();
     while let Some(tally) = clients.join_next().await {
         let tally = tally?;
@@ -223,12 +282,11 @@ async fn run(
         all.failed += tally.failed;
         all.first_failure = all.first_failure.or(tally.first_failure);
     }
-    let elapsed = plan.measure_from.elapsed();
-    let measured = plan.end.map_or(elapsed, |_| Duration::from_secs(plan.args.seconds));
-    Ok(summarize(all, measured, &before, &usages(state)))
+    let measured = plan.end.unwrap_or_else(Instant::now) - plan.measure_from;
+    Ok(summarize(all, measured, &before, &after.unwrap_or_else(|| usages(state))))
 }
 
-async fn client(plan: Arc<Plan>, gateway: Gateway) -> Tally {
+async fn client(plan: Arc<Plan>, index: u32, gateway: Gateway) -> Tally {
     let mut tally = Tally::default();
     while let Some(number) = plan.take() {
         let due = plan.due(number);
@@ -238,7 +296,8 @@ async fn client(plan: Arc<Plan>, gateway: Gateway) -> Tally {
         }
         // Closed loop: a transaction is due when there is room for it.
         let started = if plan.args.rate.is_some() { due } else { Instant::now() };
-        let outcome = transact(&plan, &gateway, number, started).await;
+        let outcome =
+            transact(&plan, &gateway, plan.calls.transaction(index, number), started).await;
         let now = Instant::now();
         if now < plan.measure_from || plan.end.is_some_and(|end| now > end) {
             continue;
@@ -257,12 +316,9 @@ async fn client(plan: Arc<Plan>, gateway: Gateway) -> Tally {
 async fn transact(
     plan: &Plan,
     gateway: &Gateway,
-    number: u64,
+    call: Call,
     started: Instant,
 ) -> Result<Timing, ClientError> {
-    let key = format!("bench-{}-{number}", plan.run);
-    let args = [key, plan.value.clone()];
-    let call = Call::new(&plan.chaincode, &plan.args.function, args);
     if plan.args.query {
         gateway.evaluate(call).await?;
         let answered = started.elapsed();
@@ -281,6 +337,15 @@ async fn transact(
 }
 
 impl Plan {
+    /// A run that begins now.
+    fn new(args: BenchArgs, calls: Calls) -> Self {
+        let begin = Instant::now();
+        let measure_from = begin + Duration::from_secs(args.warm_up);
+        let end = measure_from + Duration::from_secs(args.seconds);
+        let end = args.transactions.is_none().then_some(end);
+        Self { args, calls, next: AtomicU64::new(0), begin, measure_from, end }
+    }
+
     fn take(&self) -> Option<u64> {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         self.args.transactions.is_none_or(|count| number < count).then_some(number)
@@ -322,6 +387,7 @@ fn summarize(
         transactions: count as u64,
         failed: tally.failed,
         first_failure: tally.first_failure,
+        events: 0,
         seconds: measured.as_secs_f64(),
         throughput: count as f64 / measured.as_secs_f64(),
         total: percentiles(total),
@@ -332,6 +398,16 @@ fn summarize(
     }
 }
 
+impl Report for BenchReport {
+    fn figures(&self) -> [f64; 3] {
+        [self.throughput, self.total.p50, self.node_cpu_per_transaction]
+    }
+
+    fn print(&self) {
+        print(self);
+    }
+}
+
 fn print(report: &BenchReport) {
     println!(
         "{} transactions in {:.1} s: {:.0} tx/s, {} failed",
@@ -339,6 +415,9 @@ fn print(report: &BenchReport) {
     );
     if let Some(failure) = &report.first_failure {
         println!("first failure: {failure}");
+    }
+    if report.events > 0 {
+        println!("the listeners received {} events", report.events);
     }
     println!("\n{:<10}{}{:>8}", "ms", Percentiles::HEADER, "share");
     let row = |name: &str, latency: &Percentiles, share: f64| {

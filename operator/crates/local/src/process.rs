@@ -71,7 +71,11 @@ struct Stat(Vec<String>);
 
 impl Stat {
     fn of(pid: u32) -> Option<Stat> {
-        let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+        Stat::read(format!("/proc/{pid}/stat").into())
+    }
+
+    fn read(file: PathBuf) -> Option<Stat> {
+        let stat = fs::read_to_string(file).ok()?;
         // The program's name, in parentheses, may hold spaces and parentheses itself.
         let (_, fields) = stat.rsplit_once(')')?;
         Some(Stat(fields.split_whitespace().map(str::to_owned).collect()))
@@ -80,6 +84,12 @@ impl Stat {
     /// A field by its number in the manual; the first after the name is 3.
     fn field(&self, number: usize) -> Option<u64> {
         self.0.get(number - 3)?.parse().ok()
+    }
+
+    /// In the program and in the kernel.
+    fn cpu(&self) -> Option<Duration> {
+        let ticks = self.field(14)? + self.field(15)?;
+        Some(Duration::from_millis(ticks * 1000 / rustix::param::clock_ticks_per_second().max(1)))
     }
 
     fn has_ended(&self) -> bool {
@@ -110,13 +120,18 @@ impl ProcessId {
             return None;
         }
         let stat = Stat::of(self.pid)?;
-        let cpu = stat.field(14)? + stat.field(15)?;
-        let pages = stat.field(24)?;
-        let rate = rustix::param::clock_ticks_per_second().max(1);
-        Some(Usage {
-            cpu: Duration::from_millis(cpu * 1000 / rate),
-            resident_bytes: pages * rustix::param::page_size() as u64,
-        })
+        let resident_bytes = stat.field(24)? * rustix::param::page_size() as u64;
+        Some(Usage { cpu: stat.cpu()?, resident_bytes })
+    }
+
+    /// The name and the CPU time of each thread that it has now.
+    pub fn threads(self) -> Vec<(String, Duration)> {
+        let thread = |task: fs::DirEntry| {
+            let name = fs::read_to_string(task.path().join("comm")).ok()?;
+            Some((name.trim_end().to_owned(), Stat::read(task.path().join("stat"))?.cpu()?))
+        };
+        let tasks = fs::read_dir(format!("/proc/{}/task", self.pid));
+        tasks.into_iter().flatten().flatten().filter_map(thread).collect()
     }
 
     /// Whether the process, or anything that it started in its group, is still there.

@@ -4,6 +4,7 @@
 //! channel from the genesis block and takes every block from the orderers, verifying all of it.
 //! Afterwards the data set aside is put back.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -47,6 +48,9 @@ pub struct CatchUpReport {
     pub throughput: f64,
     /// CPU of the peer in that time, for each transaction, in milliseconds.
     pub cpu_per_transaction: f64,
+    /// The same by thread: `verify`, `validate` and `write` are the stages of the commit, of which only
+    /// the first uses several cores; `rocksdb` merges tables; `tokio` receives blocks.
+    pub stages: BTreeMap<String, f64>,
     /// The most memory that the peer had resident, in bytes (proc(5), `VmHWM`).
     pub peak_resident_bytes: u64,
 }
@@ -96,7 +100,13 @@ async fn measure(
     let process = process(layout, peer)?;
     let usage = process.usage().ok_or("the peer's process has ended")?;
     let transactions = progress.transactions.max(1) as f64;
+    let mut stages = BTreeMap::new();
+    for (thread, cpu) in process.threads().into_iter().filter(|(_, cpu)| !cpu.is_zero()) {
+        let stage = thread.split(['-', ':']).next().unwrap_or_default().to_owned();
+        *stages.entry(stage).or_default() += cpu.as_secs_f64() * 1000.0 / transactions;
+    }
     Ok(CatchUpReport {
+        stages,
         peer: peer.name.clone(),
         blocks: progress.blocks,
         transactions: progress.transactions,
@@ -211,6 +221,9 @@ fn print(report: &CatchUpReport) {
         report.cpu_per_transaction,
         report.peak_resident_bytes as f64 / (1024.0 * 1024.0)
     );
+    for (stage, cpu) in &report.stages {
+        println!("  {stage:<10}{cpu:>8.3} ms");
+    }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ mod stock;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use clap::Args;
+use clap::Parser;
 use serde::Serialize;
 use weft_api::ConsensusType;
 use weft_client::ConnectionSpec;
@@ -24,7 +24,8 @@ use weft_protos::ext::decode;
 use super::figures::{
     Percentiles, ProcessCost, costs, cpu_each, percentiles, print_processes, seconds,
 };
-use crate::answer::{CommandError, Output, patiently, put};
+use super::series::Report;
+use crate::answer::{CommandError, patiently};
 use crate::local::{self, Ordering};
 use run::{Measured, Until, run};
 use stock::{Recipe, Stock};
@@ -37,7 +38,7 @@ const HEADERS: u64 = 1 << 10;
 const IDLE: f64 = 0.1;
 
 /// What to send, and how much.
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, Parser)]
 pub struct OrderArgs {
     /// Clients, each with a stream of its own to one of the orderers, in turn; in a BFT channel to
     /// each of them.
@@ -48,14 +49,17 @@ pub struct OrderArgs {
     in_flight: u32,
     /// How long to measure, in seconds.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    seconds: u64,
+    pub(super) seconds: u64,
     /// How long to run before measuring, in seconds. The rate decides how many envelopes are signed
     /// ahead.
     #[arg(long, default_value_t = 2)]
-    warm_up: u64,
+    pub(super) warm_up: u64,
     /// Send this many envelopes instead of measuring for a time.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
-    transactions: Option<u64>,
+    pub(super) transactions: Option<u64>,
+    /// Measure this many times, and report the least, the median and the most.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100))]
+    pub(super) runs: u32,
     /// Size of an envelope's content, in bytes. Headers, certificate and signature add about 800.
     #[arg(long, default_value_t = 1024)]
     size: usize,
@@ -113,8 +117,18 @@ pub struct OrderReport {
     pub all_cpu_per_envelope: f64,
 }
 
-/// Runs the load and prints the report.
-pub(super) async fn order(dir: &Path, args: OrderArgs, output: Output) -> Result<(), CommandError> {
+impl Report for OrderReport {
+    fn figures(&self) -> [f64; 3] {
+        [self.throughput, self.latency.p50, self.orderer_cpu_per_envelope]
+    }
+
+    fn print(&self) {
+        print(self);
+    }
+}
+
+/// Runs the load once.
+pub(super) async fn order(dir: &Path, args: &OrderArgs) -> Result<OrderReport, CommandError> {
     let mut ordering = local::ordering(dir, args.channel.as_deref())?;
     if let Some(file) = &args.config_block {
         ordering = elsewhere(ordering, file)?;
@@ -145,12 +159,7 @@ pub(super) async fn order(dir: &Path, args: OrderArgs, output: Output) -> Result
     let until =
         args.transactions.map_or(Until::Time(Duration::from_secs(args.seconds)), Until::Sent);
     let measured = run(&ordering, size, stock, until).await?;
-    let report = summarize(&ordering, envelope_bytes, measured);
-    match output.structured(&report)? {
-        Some(text) => put(&text)?,
-        None => print(&report),
-    }
-    Ok(())
+    Ok(summarize(&ordering, envelope_bytes, measured))
 }
 
 /// The ordering service that a config block names, with the member of `here` as its client.
