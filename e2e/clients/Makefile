@@ -20,7 +20,7 @@ MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 # The twin of the coin contract, in TypeScript.
 COIN := ../../examples/contracts/coin/typescript
 
-.PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-tools
+.PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -56,6 +56,9 @@ fabric-tools: node_modules/.installed ## compare `weft genesis` with configtxgen
 
 fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric and of weft order
 	@node fabric-bench.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10) $(BENCH)
+
+fabric-load: node_modules/.installed ## compare whole networks of Fabric and of weft under load
+	@node fabric-load.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10)
 
 install: node_modules/.installed .venv/.installed $(COIN)/dist/contract.js $(if $(MAVEN),$(JAVA)) ## install what is missing, as the lock files say
 

@@ -5,11 +5,11 @@
 //     make fabric-bench FABRIC_HOME=FOLDER [ROUNDS=3] [SECONDS=10] [BENCH='options of weft bench order']
 
 import assert from 'node:assert/strict';
-import fs from 'node:fs';
 import { dir, object, organization, scenario, up } from './lib/fabric.mjs';
 import { bft, genesis } from './lib/genesis.mjs';
+import { cpu, printTable, wipe } from './lib/measure.mjs';
 import { Orderer } from './lib/nodes.mjs';
-import { run, weft } from './lib/weft.mjs';
+import { weft } from './lib/weft.mjs';
 
 const [ROUNDS = 3, SECONDS = 10] = process.argv.slice(2, 4).map(Number);
 const CHANNEL = 'bench';
@@ -41,14 +41,6 @@ const KINDS = {
     weft: (orderer) => orderer.startWeft({ logging: { spec: 'warn' } }),
 };
 
-const TICK_MS = 1000 / Number(await run('getconf', ['CLK_TCK']));
-
-/** User and system time of the orderers so far, milliseconds. */
-function cpu(orderers) {
-    const times = ({ process }) => fs.readFileSync(`/proc/${process.pid}/stat`, 'utf8').split(') ').at(-1).split(' ').slice(11, 13);
-    return orderers.flatMap(times).reduce((sum, ticks) => sum + Number(ticks) * TICK_MS, 0);
-}
-
 /** One round of one kind. */
 async function measure(orderers, block, start) {
     const command = ['bench', 'order', '--dir', dir, '--config-block', block, '-o', 'json', ...process.argv.slice(4)];
@@ -62,30 +54,8 @@ async function measure(orderers, block, start) {
     const report = await bench('--warm-up', '0', '--transactions', `${count}`);
     const cpuEach = (cpu(orderers) - before) / report.envelopes;
     assert.equal(report.lost, 0, 'envelopes were lost');
-    for (const orderer of orderers) {
-        await orderer.stop('SIGKILL');
-        ['data', 'ledger', 'wal', 'snapshots'].forEach((name) => fs.rmSync(orderer.file(name), { recursive: true, force: true }));
-    }
+    await wipe(orderers);
     return { ...report, cpuEach };
-}
-
-/** Minimum, median and maximum. */
-function spread(values) {
-    const sorted = values.toSorted((a, b) => a - b);
-    const middle = (sorted.length - 1) / 2;
-    return [sorted[0], (sorted[Math.floor(middle)] + sorted[Math.ceil(middle)]) / 2, sorted.at(-1)];
-}
-
-function printTable(title, reports, field, digits) {
-    const row = (name, cells) => console.log(name.padEnd(32) + cells.map((cell) => cell.padStart(10)).join(''));
-    const medians = {};
-    row(title, ['min', 'median', 'max']);
-    for (const kind of Object.keys(KINDS)) {
-        const figures = spread(reports[kind].map((report) => report[field]));
-        row(`  ${kind}`, figures.map((figure) => figure.toFixed(digits)));
-        medians[kind] = figures[1];
-    }
-    row('  weft / Fabric', ['', (medians.weft / medians.Fabric).toFixed(2)]);
 }
 
 scenario('BFT orderers of Fabric and of weft', async () => {

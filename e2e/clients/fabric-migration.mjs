@@ -7,15 +7,15 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { COMMIT_HASH, headerHash, metadata, sha256 } from './lib/blocks.mjs';
+import { COMMIT_HASH, headerHash, metadata } from './lib/blocks.mjs';
 import { Configuration } from './lib/configuration.mjs';
 import { cryptogen } from './lib/cryptogen.mjs';
 import { PATIENCE, administer, dir, down, mspId, object, organization, scenario, start, tlsCa, up, via, work } from './lib/fabric.mjs';
 import { genesis, raft } from './lib/genesis.mjs';
 import { Load } from './lib/load.mjs';
 import { Network, leads, take, until } from './lib/network.mjs';
-import { Orderer, Peer, freePorts } from './lib/nodes.mjs';
-import { bin, run } from './lib/weft.mjs';
+import { Orderer, Peer, servicePackage } from './lib/nodes.mjs';
+import { bin } from './lib/weft.mjs';
 
 const CHANNEL = 'supply';
 const ORGS = ['org1', 'org2'];
@@ -56,15 +56,9 @@ function evaluate({ org, address }, ...Args) {
 
 /** Starts the contract as a service; gives the file and the id of its package. */
 async function serveContract() {
-    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-    const file = path.join(work, 'asset.tar.gz');
-    fs.writeFileSync(path.join(work, 'connection.json'), JSON.stringify({ address, dial_timeout: '10s', tls_required: false }));
-    fs.writeFileSync(path.join(work, 'metadata.json'), JSON.stringify({ type: 'ccaas', label: 'asset' }));
-    await run('tar', ['-czf', 'code.tar.gz', 'connection.json'], { cwd: work });
-    await run('tar', ['-czf', file, 'metadata.json', 'code.tar.gz'], { cwd: work });
-    const id = `asset:${sha256(fs.readFileSync(file)).toString('hex')}`;
-    start('asset', path.join(bin, 'asset-contract'), [], { CHAINCODE_ID: id, CHAINCODE_SERVER_ADDRESS: address });
-    return { file, id };
+    const contract = await servicePackage('asset');
+    start('asset', path.join(bin, 'asset-contract'), [], contract.environment);
+    return contract;
 }
 
 /** Installs the contract's package on peers, and has their organizations approve it. */

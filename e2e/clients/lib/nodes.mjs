@@ -2,6 +2,7 @@
 // Orderers and peers that are started by hand: each is a process of Fabric or of `weft-node`.
 
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
@@ -19,6 +20,18 @@ export async function freePorts(count) {
     const ports = servers.map((server) => server.address().port);
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
     return ports;
+}
+
+/** The file and the id of a package for a contract that is a service, and the environment in which it serves. */
+export async function servicePackage(label) {
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const file = path.join(work, `${label}.tar.gz`);
+    fs.writeFileSync(path.join(work, 'connection.json'), JSON.stringify({ address, dial_timeout: '10s', tls_required: false }));
+    fs.writeFileSync(path.join(work, 'metadata.json'), JSON.stringify({ type: 'ccaas', label }));
+    await run('tar', ['-czf', 'code.tar.gz', 'connection.json'], { cwd: work });
+    await run('tar', ['-czf', file, 'metadata.json', 'code.tar.gz'], { cwd: work });
+    const id = `${label}:${createHash('sha256').update(fs.readFileSync(file)).digest('hex')}`;
+    return { file, id, environment: { CHAINCODE_ID: id, CHAINCODE_SERVER_ADDRESS: address } };
 }
 
 /** An identity, its addresses, and the process that runs under them. */
@@ -72,7 +85,7 @@ class Node {
             ...settings,
         };
         fs.writeFileSync(this.file('node.yaml'), JSON.stringify(config));
-        this.process = start(this.name, path.join(bin, 'weft-node'), [this.role, '--config', this.file('node.yaml')]);
+        this.process = start(this.name, path.join(this.folderOfWeft ?? bin, 'weft-node'), [this.role, '--config', this.file('node.yaml')]);
     }
 
     stop(signal = 'SIGTERM') {
