@@ -21,7 +21,6 @@ endif
 endif
 
 BIN := $(CARGO_TARGET_DIR)/debug
-BENCH = $(CARGO_TARGET_DIR)/release/weft --dir .weft-bench
 DIR ?= .weft
 SEEDS ?= 10000
 CASES ?= 1000000
@@ -93,7 +92,7 @@ e2e: deps ## the end-to-end tests on the cluster of KUBECONFIG, or on one that k
 	@$(MAKE) --no-print-directory -C e2e/clients install
 	@e2e/cluster $(TESTS)
 
-verify: deps ## structure, formatting, lints, docs, licences and generated files; writes nothing
+verify: deps ## structure, formatting, lints, docs, licences, generated files, instruction counts; writes nothing
 	@.ci/deps verify
 	python3 .ci/structure/tests.py -q
 	python3 .ci/structure
@@ -105,6 +104,7 @@ verify: deps ## structure, formatting, lints, docs, licences and generated files
 	$(BIN)/weft-operator crd --check crds
 	$(BIN)/weft-operator crd --check charts/weft-operator/files/crds
 	$(BIN)/weft-operator docs --check docs
+	e2e/bench/instructions $(BIN)/weft-instructions
 
 fix: ## format and regenerate
 	cargo fmt --all
@@ -114,16 +114,12 @@ fix: ## format and regenerate
 	$(BIN)/weft-operator docs --write docs
 	WEFT_UPDATE=1 cargo test -q --workspace --test charts the_schema_of_networks_is_that_of_the_kinds
 
-bench: deps ## `weft bench` on a release build: throughput, latency, catching up
+bench: deps ## measure all workloads on a release build, in turn with the one in BEFORE; appends to the docs
 	cargo build --locked --release $(LOCAL)
-	@$(BENCH) up -f examples/bench.yaml --detach --quiet
-	@trap '$(BENCH) down --delete' EXIT; \
-	  $(BENCH) bench --clients 1 --seconds 10; echo; \
-	  $(BENCH) bench --clients 128 --seconds 20; echo; \
-	  $(BENCH) bench --clients 128 --transactions 50000 --catch-up
+	e2e/bench/table $(BEFORE:%=before=%) now=$(CARGO_TARGET_DIR)/release --append docs/performance.md
 
 bench-functions: deps ## criterion benches of single functions
-	cargo bench --locked -p weft-gm -p weft-crypto -p weft-msp -p weft-ledger -p weft-ledger-rocks
+	cargo bench --locked -p weft-gm -p weft-crypto -p weft-msp -p weft-types -p weft-validation -p weft-ledger-rocks
 
 # Whole orderers sign and verify for real, so they get a tenth of the seeds.
 SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-kafka -p weft-paxos -p weft-ordering
@@ -133,10 +129,11 @@ sim: deps ## simulate SEEDS (10000) of each consensus type under random faults
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-work --lib survive -- --nocapture
 	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) $(SIM) --lib survive -- --nocapture
 
-crosscheck: deps ## compare SM2, SM3 and SM4 with other implementations on CASES (1000000); constant time
+crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other implementations on CASES (1000000); constant time
 	@.ci/deps clients
 	@.ci/deps crosscheck
 	WEFT_CAMPAIGN=1 WEFT_CASES=$(CASES) cargo test --locked -p weft-gm --test library --test constant_time
+	WEFT_CASES=$(CASES) cargo test --locked -p weft-crypto --test key_tables
 	cargo build --locked $(ALL)
 	WEFT_CASES=$(CASES) $(MAKE) --no-print-directory -C e2e/clients gm-campaign
 
