@@ -22,7 +22,9 @@ async fn the_only_worker_goes_on_while_a_contract_reads() {
     let mut state = MemoryState::with(&[("cc", "a", "1")]);
     state.on_read = Some(Arc::new(move || {
         started.lock().take().unwrap().send(()).unwrap();
-        released.lock().recv_timeout(PATIENCE).expect("the other task ran only after the read");
+        // As a store does before it goes to the disk.
+        weft_blocking::wait(|| released.lock().recv_timeout(PATIENCE))
+            .expect("the other task ran only after the read");
     }));
     let read = tokio::spawn(async move { peer.ask(&mut state, &["Get", "a"]).await });
     has_started.await.unwrap();

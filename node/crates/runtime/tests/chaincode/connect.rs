@@ -132,7 +132,7 @@ async fn a_hundred_at_one_time() {
 #[tokio::test]
 async fn the_first_call_waits_for_the_contract() {
     let mut peer = Peer::new(config());
-    let address = free_address().await;
+    let address = free_address();
     let id = peer.install("cc", &Connection::plain(address.to_string()));
     let mut state = MemoryState::with(&[("cc", "a", "1")]);
     let late = async {
@@ -149,7 +149,7 @@ async fn a_contract_that_is_not_there() {
     let mut config = config();
     config.startup_timeout = Duration::from_millis(300);
     let mut peer = Peer::new(config);
-    let address = free_address().await;
+    let address = free_address();
     let id = peer.install("cc", &Connection::plain(address.to_string()));
     let mut state = MemoryState::default();
     let error = peer.invoke(&mut state, call("tx", &["Get", "a"])).await.unwrap_err();
@@ -199,7 +199,7 @@ async fn a_contract_that_announces_another_id() {
     let mut config = config();
     config.startup_timeout = Duration::from_millis(500);
     let mut peer = Peer::new(config);
-    let address = free_address().await;
+    let address = free_address();
     let id = peer.install("cc", &Connection::plain(address.to_string()));
     let _service = start("cc:other", address, None, contract()).await;
     let error = peer.invoke(&mut MemoryState::default(), call("tx", &["Get", "a"])).await;
@@ -279,7 +279,7 @@ pub fn tls(address: std::net::SocketAddr) -> Tls {
 
 #[tokio::test]
 async fn mutual_tls() {
-    let address = free_address().await;
+    let address = free_address();
     let Tls { server, mut connection, _dir } = tls(address);
     connection.domain = "asset.example.com".into();
     let mut peer = Peer::new(config());
@@ -291,7 +291,7 @@ async fn mutual_tls() {
 
 #[tokio::test]
 async fn tls_refusals() {
-    let address = free_address().await;
+    let address = free_address();
     let Tls { server, connection, _dir } = tls(address);
     let mut config = config();
     config.startup_timeout = Duration::from_millis(500);

@@ -74,7 +74,7 @@ async fn giving_up_frees_the_transaction() {
 #[tokio::test]
 async fn a_crash_fails_what_is_pending_at_once_and_a_restart_heals() {
     let mut peer = Peer::new(config());
-    let address = free_address().await;
+    let address = free_address();
     let id = peer.install("cc", &Connection::plain(address.to_string()));
     let process = Process::start(&id, address, contract()).await;
     let bystander = peer.serve("other", contract()).await;

@@ -182,7 +182,7 @@ async fn no_call_waits_for_a_silent_instance() {
 
 #[tokio::test]
 async fn instances_are_bounded() {
-    let port = free_address().await.port();
+    let port = free_address().port();
     let world = World::new(&Connection::plain("asset:9999"));
     let everywhere = SocketAddr::from(([0, 0, 0, 0], port));
     let _service = start(&world.id, everywhere, None, contract()).await;
@@ -220,7 +220,7 @@ async fn a_name_without_addresses() {
 
 #[tokio::test]
 async fn tls_keeps_the_name_of_the_package() {
-    let address = free_address().await;
+    let address = free_address();
     let Tls { server, mut connection, _dir } = tls(address);
     connection.address = "asset.example.com:9999".into();
     let world = World::new(&connection);

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tempfile::TempDir;
-use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tonic::service::Routes;
@@ -60,7 +59,7 @@ impl Peer {
 
     /// Installs and starts a contract as a service.
     pub async fn serve(&mut self, name: &str, contract: impl Contract) -> Service {
-        let address = free_address().await;
+        let address = free_address();
         let id = self.install(name, &Connection::plain(address.to_string()));
         start(&id, address, None, contract).await
     }
@@ -140,8 +139,8 @@ impl Drop for Process {
     }
 }
 
-pub async fn free_address() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap()
+pub fn free_address() -> SocketAddr {
+    ([127, 0, 0, 1], weft_testkit::free_port()).into()
 }
 
 pub async fn start(
