@@ -233,7 +233,7 @@ impl Default for Limits {
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Storage {
     /// Cache of uncompressed blocks of the store, bytes, shared by all channels.
-    /// Default 32 MiB.
+    /// Default 16 MiB; raise it where contracts read much of a large state.
     pub block_cache_bytes: usize,
     /// Memory that writes may take before they are flushed, bytes, for each channel.
     /// Default 16 MiB.
@@ -245,7 +245,7 @@ pub struct Storage {
 impl Default for Storage {
     fn default() -> Self {
         Self {
-            block_cache_bytes: 32 * 1024 * 1024,
+            block_cache_bytes: 16 * 1024 * 1024,
             write_buffer_bytes: 16 * 1024 * 1024,
             max_open_files: 512,
         }
