@@ -43,8 +43,7 @@ pub struct RocksOptions {
     /// Write buffer of all columns together before they are flushed to tables, in bytes.
     pub write_buffer_bytes: usize,
     /// The size of the log at which the oldest columns are flushed to tables, in bytes. It bounds
-    /// the recovery when the database is opened. Blocks fill the log, so a small one has the other
-    /// columns write many small tables, which must be merged.
+    /// the recovery when the database is opened.
     pub wal_bytes: u64,
     /// How many files may be open.
     pub open_files: i32,
@@ -57,7 +56,7 @@ impl Default for RocksOptions {
         Self {
             block_cache: BlockCache::new(8 * MIB),
             write_buffer_bytes: 16 * MIB,
-            wal_bytes: 128 * MIB as u64,
+            wal_bytes: 32 * MIB as u64,
             open_files: 256,
             background_jobs: 2,
         }
