@@ -37,8 +37,8 @@ pub const IMAGES: &[Image] = &[
         packages: &["weft-node"],
         programs: &["weft-node"],
         description: "Orderer or peer of a Weft network",
-        // gRPC of orderer and peer, contracts that dial the peer, participation, operations.
-        ports: &[7050, 7051, 7052, 7053, 8443, 9443],
+        // gRPC of orderer and peer, contracts that dial the peer, participation, copies, operations.
+        ports: &[7050, 7051, 7052, 7053, 7055, 8443, 9443],
         environment: &["PATH=/usr/bin"],
     },
     Image {

@@ -14,7 +14,7 @@ use weft_settings::EncryptionScope;
 
 /// The file with a store's wrapped data key. It is beside the database, whose files would keep
 /// the copy under an earlier key.
-const HEADER: &str = "DATA-KEY";
+pub const HEADER: &str = "DATA-KEY";
 /// More than any header has, bytes.
 const MAX_HEADER: u64 = 4096;
 const TO_CHANGE: &str =

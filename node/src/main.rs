@@ -5,6 +5,7 @@
 //! else is in the crates.
 
 mod args;
+mod backup;
 mod ca;
 mod encryption;
 mod identity;

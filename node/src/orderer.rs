@@ -10,6 +10,7 @@ use weft_orderer::{Orderer, OrdererParts, node};
 use weft_settings::OrdererSettings;
 
 use crate::args::NodeArgs;
+use crate::backup::Port;
 use crate::identity::{MspFolder, show_expiry};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
@@ -23,6 +24,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let build = setup::build_info("orderer");
     let registry = metrics::registry(&build)?;
+    weft_ops::volume::register(&registry, &settings.data_dir)?;
     let health = Health::new();
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
@@ -39,11 +41,17 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         OperationsPort::start(&settings.operations, &settings.tls, &settings.limits, shown).await?;
     let ports = port.iter().flat_map(|port| &port.tls).chain([&tls, &admins]);
     let _folder = folder.revoking_at(ports).watch(interval);
+    let stores = RocksStores::new(&settings.data_dir, ORDERER_COLUMNS, &settings.storage);
+    let own = (&tls, Vec::new());
+    let mut copies = Port::start(&settings.backup, &settings.limits, own, stores.shelf()).await?;
+    if !copies.is_filled(&mut signals).await {
+        return Ok(());
+    }
     let parts = OrdererParts {
         identity,
         tls,
         admin_roots: admins.client_roots().clone(),
-        stores: Arc::new(RocksStores::new(&settings.data_dir, ORDERER_COLUMNS, &settings.storage)),
+        stores: Arc::new(stores),
         registry,
         health: health.clone(),
         settings: settings.clone(),

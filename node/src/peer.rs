@@ -11,6 +11,7 @@ use weft_peer::peer::{Peer, PeerOptions, contract_tls};
 use weft_settings::PeerSettings;
 
 use crate::args::NodeArgs;
+use crate::backup::Port;
 use crate::encryption::Encryption;
 use crate::identity::{MspFolder, show_expiry};
 use crate::setup::{self, OperationsPort, Starting};
@@ -25,6 +26,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let build = setup::build_info("peer");
     let registry = metrics::registry(&build)?;
+    weft_ops::volume::register(&registry, &settings.data_dir)?;
     let health = Health::new();
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
@@ -35,8 +37,13 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let shown = setup::operations(registry.clone(), health.clone(), logging, build);
     let port =
         OperationsPort::start(&settings.operations, &settings.tls, &settings.limits, shown).await?;
-    let stores = RocksStores::new(&settings.data_dir, PEER_COLUMNS, &settings.storage)
-        .encrypted(Encryption::load(&settings.encryption)?)?;
+    let stores = RocksStores::new(&settings.data_dir, PEER_COLUMNS, &settings.storage);
+    let own = (&tls, Vec::new());
+    let mut copies = Port::start(&settings.backup, &settings.limits, own, stores.shelf()).await?;
+    if !copies.is_filled(&mut signals).await {
+        return Ok(());
+    }
+    let stores = stores.encrypted(Encryption::load(&settings.encryption)?)?;
     let existing = stores.list().context("failed to list the ledgers")?;
     let contract_tls = contract_tls(&settings)
         .context("failed to load the authorities of contracts' certificates")?;

@@ -9,11 +9,13 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use weft_channels::{Created, Opened, Removal, Stores};
+use weft_ledger::kv::column::ORDERER_COLUMNS;
 use weft_ledger::kv::{Column, KvError};
 use weft_ledger_rocks::{BlockCache, RocksKv, RocksOptions};
 use weft_settings::Storage;
 use weft_types::ChannelId;
 
+use crate::backup::{Content, Shelf};
 use crate::encryption::Encryption;
 
 /// The mark of a store that a join has created and not kept yet.
@@ -21,9 +23,7 @@ const UNFINISHED: &str = "UNFINISHED";
 
 /// The stores below one folder.
 pub struct RocksStores {
-    folder: PathBuf,
-    columns: &'static [Column],
-    options: RocksOptions,
+    shelf: Arc<Shelf>,
     encryption: Encryption,
 }
 
@@ -44,13 +44,14 @@ pub fn options(storage: &Storage) -> RocksOptions {
 impl RocksStores {
     /// Stores in `data_dir/channels`, each with these columns.
     pub fn new(data_dir: &Path, columns: &'static [Column], storage: &Storage) -> RocksStores {
-        let options = options(storage);
-        RocksStores {
-            folder: data_dir.join("channels"),
-            columns,
-            options,
-            encryption: Encryption::default(),
-        }
+        let content = if columns == ORDERER_COLUMNS { Content::Blocks } else { Content::Entries };
+        let shelf = Shelf::new(data_dir.join("channels"), columns, options(storage), content);
+        RocksStores { shelf, encryption: Encryption::default() }
+    }
+
+    /// The stores, for copies.
+    pub fn shelf(&self) -> Arc<Shelf> {
+        self.shelf.clone()
     }
 
     /// The same stores under a peer's encryption, which each existing one must have.
@@ -67,14 +68,14 @@ impl RocksStores {
     }
 
     fn list_folders(&self) -> Result<Vec<ChannelId>, KvError> {
-        let entries = match fs::read_dir(&self.folder) {
+        let entries = match fs::read_dir(&self.shelf.folder) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            Err(error) => return Err(self.failed(&self.folder, error)),
+            Err(error) => return Err(self.failed(&self.shelf.folder, error)),
         };
         let mut channels = Vec::new();
         for entry in entries {
-            let entry = entry.map_err(|error| self.failed(&self.folder, error))?;
+            let entry = entry.map_err(|error| self.failed(&self.shelf.folder, error))?;
             channels.extend(entry.file_name().to_str().and_then(|name| ChannelId::new(name).ok()));
         }
         channels.sort();
@@ -82,7 +83,7 @@ impl RocksStores {
     }
 
     fn path(&self, channel: &ChannelId) -> PathBuf {
-        self.folder.join(channel.as_str())
+        self.shelf.folder.join(channel.as_str())
     }
 
     fn failed(&self, path: &Path, error: io::Error) -> KvError {
@@ -99,7 +100,9 @@ impl Stores for RocksStores {
             fs::write(folder.join(UNFINISHED), [])?;
             self.encryption.begin(folder).map_err(io::Error::other)
         };
-        let store = RocksKv::open_marked(&path, self.columns, self.options.clone(), mark)?;
+        let store =
+            RocksKv::open_marked(&path, self.shelf.columns, self.shelf.options.clone(), mark)?;
+        self.shelf.opened(channel.as_str(), &store);
         let store = self.encryption.apply(&path, store);
         let store = store.map_err(|error| self.failed(&path, io::Error::other(error)))?;
         Ok(match path.join(UNFINISHED).exists() {
@@ -113,7 +116,7 @@ impl Stores for RocksStores {
         let kept = match fs::remove_file(path.join(UNFINISHED)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
-            Ok(()) => sync(&path).and_then(|()| sync(&self.folder)),
+            Ok(()) => sync(&path).and_then(|()| sync(&self.shelf.folder)),
         };
         kept.map_err(|error| KvError::Write { source: Arc::new(error) })
     }
@@ -128,7 +131,7 @@ impl Stores for RocksStores {
         let path = self.path(channel);
         // Renamed first: a crash in the middle of deleting must not leave half a ledger under
         // the channel's name. Upper case is in no channel's name.
-        let doomed = self.folder.join(format!("REMOVED-{channel}"));
+        let doomed = self.shelf.folder.join(format!("REMOVED-{channel}"));
         let _ = fs::remove_dir_all(&doomed);
         match fs::rename(&path, &doomed) {
             Ok(()) => fs::remove_dir_all(&doomed).map_err(|error| self.failed(&doomed, error)),

@@ -31,10 +31,7 @@ pub fn open(
         create(settings)?;
     }
     let issuer = read(&settings.cert, &settings.key)?;
-    let tls_issuer = match settings.tls_cert.as_os_str().is_empty() {
-        true => issuer.clone(),
-        false => read(&settings.tls_cert, &settings.tls_key)?,
-    };
+    let tls_issuer = tls_issuer(settings)?;
     let store = store(folder).map_err(Refusal::from)?;
     let authority =
         Authority::new(&settings.name, issuer, tls_issuer, settings.policy.clone(), store);
@@ -48,6 +45,17 @@ pub fn open(
         info!(ca = settings.name, id = first.registrar, secret_file = %path.display(), "registered the first registrar");
     }
     Ok(authority)
+}
+
+/// Who issues the TLS certificates of this CA.
+///
+/// # Errors
+/// [`StartError`] names the file at fault.
+pub fn tls_issuer(settings: &Ca) -> Result<Issuer, StartError> {
+    match settings.tls_cert.as_os_str().is_empty() {
+        true => read(&settings.cert, &settings.key),
+        false => read(&settings.tls_cert, &settings.tls_key),
+    }
 }
 
 fn read(cert: &Path, key: &Path) -> Result<Issuer, StartError> {

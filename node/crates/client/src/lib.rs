@@ -7,7 +7,7 @@
 //! - [`lifecycle`]: a chaincode definition from approval to commit.
 //! - [`Orderer`]: broadcast, and blocks by Deliver, one by one or as streams ([`Answers`],
 //!   [`Blocks`]); [`Participation`]: joining channels.
-//! - [`Operations`]: a node's health and metrics.
+//! - [`Operations`]: a node's health and metrics; [`Copies`]: its stores, out and in.
 //! - [`inspect`]: blocks and transactions in words.
 //!
 //! The caller's [`weft_types::Signer`] signs every call; this crate stores no keys. It finds out a
@@ -15,6 +15,7 @@
 //! node's message.
 
 mod connection;
+mod copies;
 mod error;
 mod gateway;
 pub mod inspect;
@@ -27,6 +28,7 @@ mod streams;
 mod suite;
 
 pub use connection::{Connection, ConnectionSpec};
+pub use copies::Copies;
 pub use error::{ClientError, EndorserError};
 pub use gateway::{Call, Gateway, Submitted};
 pub use operations::Operations;

@@ -177,6 +177,20 @@ pub async fn commit(
     transact(peers, orderers, channel, COMMIT, definition.commit()).await
 }
 
+/// The same where the endorsers are not at hand: a peer's gateway asks peers of these organizations,
+/// by MSP id.
+///
+/// # Errors
+/// As [`Gateway::submit`](crate::Gateway::submit).
+pub async fn commit_through(
+    peer: &Peer,
+    organizations: Vec<String>,
+    channel: &ChannelId,
+    definition: &Definition,
+) -> Result<(), ClientError> {
+    peer.gateway(channel).submit(Call { organizations, ..definition.commit() }).await.map(drop)
+}
+
 /// One transaction of `_lifecycle`: endorsed by all of `peers`, sent, and awaited at the first of
 /// them.
 async fn transact(

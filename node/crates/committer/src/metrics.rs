@@ -38,6 +38,7 @@ pub struct CommitMetrics {
     blocks_received: IntCounterVec,
     private_pulled: IntCounterVec,
     private_missing: IntCounterVec,
+    private_lacking: IntGaugeVec,
     private_reconciled: IntCounterVec,
     private_expired: IntCounterVec,
 }
@@ -116,6 +117,10 @@ impl CommitMetrics {
                 "Collections of transactions that were committed without their private writes.",
                 &[field::CHANNEL],
             )?,
+            private_lacking: gauge(
+                "private_data_lacking",
+                "Collections of transactions whose private writes the last search began without.",
+            )?,
             private_reconciled: counter(
                 "private_data_reconciled",
                 "Collections of transactions whose private writes were found after their block.",
@@ -173,6 +178,12 @@ impl CommitMetrics {
         for (counter, count) in counters.into_iter().filter(|(_, count)| *count > 0) {
             counter.with_label_values(&[channel.as_str()]).inc_by(count);
         }
+    }
+
+    pub(crate) fn lacks(&self, channel: &ChannelId, count: usize) {
+        self.private_lacking
+            .with_label_values(&[channel.as_str()])
+            .set(count.try_into().unwrap_or(i64::MAX));
     }
 
     pub(crate) fn reconciled(&self, channel: &ChannelId, count: u64) {

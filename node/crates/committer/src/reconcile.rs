@@ -139,7 +139,7 @@ impl Reconciler {
             true => self.left_at.remove(channel.id()),
             false => None,
         };
-        match self.search(channel, before, is_whole).await {
+        match self.search(channels, channel, before, is_whole).await {
             Ok((found, left_at)) => {
                 if let Some(left_at) = left_at.filter(|_| is_whole) {
                     self.left_at.insert(channel.id().clone(), left_at);
@@ -159,14 +159,19 @@ impl Reconciler {
     /// a whole one. Returns how many were found, and where the round ended if there are more.
     async fn search(
         &self,
+        channels: &Channels,
         channel: &Arc<Channel>,
         before: Option<Missing>,
         is_whole: bool,
     ) -> Result<(u64, Option<Missing>), ReconcileError> {
         let own = self.identity.current().authenticated();
         let limit = if is_whole { ROUND } else { BATCH };
+        let is_from_the_top = before.is_none();
         let list =
             blocking(channel, move |channel| list(channel, &own, before.as_ref(), limit)).await?;
+        if let Some(metrics) = channels.metrics().filter(|_| is_from_the_top) {
+            metrics.lacks(channel.id(), list.missing.len());
+        }
         let left_at = list.missing.last().filter(|_| list.is_cut).cloned();
         let list = Arc::new(list);
         let mut found = 0;

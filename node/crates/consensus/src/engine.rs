@@ -173,6 +173,9 @@ pub enum Start {
     Join,
     /// This node's id may have been active before and its log is lost, with the promises in it.
     Rejoin,
+    /// Every consenter begins again from the same blocks, none with a log, and none of those that
+    /// wrote the blocks runs any more.
+    Restore,
     /// This node ran before: an empty log is an error.
     Restart,
 }

@@ -14,5 +14,6 @@ pub mod metrics;
 pub mod private;
 pub mod rotate;
 pub mod service;
+pub mod volume;
 
 pub use weft_rpc::field;

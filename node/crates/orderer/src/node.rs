@@ -118,8 +118,9 @@ impl Orderer {
         let grpc_metrics = GrpcMetrics::register(&parts.registry).map_err(StartError::Metrics)?;
         let settings = &parts.settings;
         let options = ConnectOptions::new(settings.cluster.dial_timeout, &settings.limits);
+        let connector = Connector::new(parts.tls.clone(), options);
         let context = Arc::new(Context {
-            pool: ChannelPool::new(Connector::new(parts.tls.clone(), options), CONNECTIONS),
+            pool: ChannelPool::new(connector.overriding(&settings.address_overrides), CONNECTIONS),
             settings: settings.clone(),
             identity: parts.identity.clone(),
             tls: parts.tls.clone(),

@@ -4,7 +4,8 @@
 //! contains those of the orderer: `join_block`, the config block that the channel was joined with,
 //! until the chain has reached it; `node`, the id (u64, big-endian) under which this node last
 //! wrote a log, and the consensus type of that; `equivocation` with a consenter's id (u32,
-//! big-endian), the proof against it; `flushed`, empty, written at a shutdown.
+//! big-endian), the proof against it; `flushed`, empty, written at a shutdown; `restored`, the height
+//! (u64, big-endian) at which all consenters began again from a copy.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use crate::protocol;
 const JOIN_BLOCK: &[u8] = b"join_block";
 const NODE: &[u8] = b"node";
 const EQUIVOCATION: &[u8] = b"equivocation";
+const RESTORED: &[u8] = b"restored";
 const FLUSHED: &[u8] = b"flushed";
 /// Records of the engine per read.
 const CHUNK: usize = 256;
@@ -294,6 +296,27 @@ impl ChainStore {
         let key = [EQUIVOCATION, &found.consenter().to_be_bytes()].concat();
         batch.put(CONSENSUS_STATE, key, found.encode());
         self.kv.write(batch, Durability::Synced).map_err(kv("write the proof against a consenter"))
+    }
+
+    /// Records that the blocks are a copy from which every consenter begins again, and makes them
+    /// durable.
+    ///
+    /// # Errors
+    /// [`StoreError::Kv`].
+    pub fn set_restored(&self) -> Result<(), StoreError> {
+        let mut batch = Batch::new();
+        batch.put(CONSENSUS_STATE, RESTORED, self.height().to_be_bytes().to_vec());
+        self.kv.write(batch, Durability::Synced).map_err(kv("finish the copy"))
+    }
+
+    /// Whether the blocks are such a copy, and nothing was added to it.
+    ///
+    /// # Errors
+    /// [`StoreError::Kv`].
+    pub fn is_restored(&self) -> Result<bool, StoreError> {
+        let stored =
+            self.kv.get(CONSENSUS_STATE, RESTORED).map_err(kv("read the copy's height"))?;
+        Ok(stored.is_some_and(|height| *height == self.height().to_be_bytes()))
     }
 
     /// Makes all writes durable.

@@ -83,7 +83,7 @@ fn first_start(node: NodeId, applied: &Applied, start: Start) -> Result<(Head, L
         Start::Restart => Err(RestoreError::LogMissing(node)),
         Start::Bootstrap if index != 0 => Err(RestoreError::NotFresh(height)),
         Start::Rejoin if applied.consenters.len() == 1 => Err(RestoreError::SoleConsenter(node)),
-        Start::Bootstrap | Start::Join | Start::Rejoin => {
+        Start::Bootstrap | Start::Join | Start::Rejoin | Start::Restore => {
             let head = Head { quarantined: start == Start::Rejoin, ..Head::default() };
             Ok((head, Log::new(Snapshot { slot: index, height }, index, BTreeMap::new())))
         }

@@ -112,6 +112,11 @@ mod wire {
         package!("rwset");
     }
 
+    /// Copies of a node's stores (package `weft.backup`).
+    pub mod backup {
+        package!("weft.backup");
+    }
+
     /// A remote signer (package `weft.signer`).
     pub mod signer {
         package!("weft.signer");
@@ -126,6 +131,6 @@ mod wire {
 pub use wire::orderer::{evidence, listed, smartbft, stake};
 pub use wire::protos as peer;
 pub use wire::{
-    common, discovery, etcdraft, gateway, gossip, kvrwset, lifecycle, msp, orderer, queryresult,
-    rwset, signer, transientstore,
+    backup, common, discovery, etcdraft, gateway, gossip, kvrwset, lifecycle, msp, orderer,
+    queryresult, rwset, signer, transientstore,
 };

@@ -16,7 +16,7 @@ use tokio::sync::OnceCell;
 use tonic::transport::{Channel, Uri};
 use tower::service_fn;
 use weft_crypto::{Digest, Suite};
-use weft_settings::Limits;
+use weft_settings::{AddressOverride, Limits};
 
 pub(crate) use dial::Dialer;
 pub use error::{ConnectError, explain};
@@ -141,12 +141,19 @@ impl ConnectOptions {
 pub struct Connector {
     tls: ReloadingTls,
     options: ConnectOptions,
+    overrides: Arc<[AddressOverride]>,
 }
 
 impl Connector {
     /// A connector that presents `tls`'s certificate and trusts its server roots.
     pub fn new(tls: ReloadingTls, options: ConnectOptions) -> Self {
-        Self { tls, options }
+        Self { tls, options, overrides: Arc::default() }
+    }
+
+    /// Dials the addresses that these name elsewhere.
+    #[must_use]
+    pub fn overriding(self, overrides: &[AddressOverride]) -> Self {
+        Self { overrides: overrides.into(), ..self }
     }
 
     /// The node's TLS material.
@@ -224,8 +231,10 @@ impl Connector {
         let address = endpoint.address.clone();
         let malformed = || ConnectError::Address { address: address.clone() };
         let (host, port) = address.rsplit_once(':').ok_or_else(malformed)?;
-        port.parse::<u16>().map_err(|_| malformed())?;
+        let port = port.parse().map_err(|_| malformed())?;
         let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
+        let way = AddressOverride::way(&self.overrides, host, port);
+        let host = way.as_ref().map_or(host, |way| &way.server_name);
         let tls = match &endpoint.tls {
             None => None,
             Some(tls) => {
@@ -239,6 +248,7 @@ impl Connector {
                 Some(DialTls { name, own, roots, alpn, pinned: tls.pinned.clone(), speaks_first })
             }
         };
+        let address = way.map_or(address, |way| way.address);
         Ok(Dialer { address, tls, limit: self.options.dial_timeout })
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::shared::{Limits, Logging, Operations, Storage, Tls};
+use crate::shared::{Backup, Limits, Logging, Operations, Storage, Tls};
 
 const YEAR: Duration = Duration::from_secs(365 * 24 * 3600);
 
@@ -29,6 +29,8 @@ pub struct CaSettings {
     pub data_dir: PathBuf,
     /// Store on disk.
     pub storage: Storage,
+    /// Copies of the stores.
+    pub backup: Backup,
     /// Limits of every connection.
     pub limits: Limits,
     /// Logging.
@@ -45,6 +47,7 @@ impl Default for CaSettings {
             operations: Operations::default(),
             data_dir: PathBuf::new(),
             storage: Storage::default(),
+            backup: Backup::default(),
             limits: Limits::default(),
             logging: Logging::default(),
         }

@@ -20,6 +20,7 @@
 //! # Ok::<(), weft_settings::SettingsError>(())
 //! ```
 
+mod addresses;
 mod ca;
 pub mod duration;
 mod error;
@@ -31,6 +32,7 @@ mod shared;
 mod signer;
 mod validate;
 
+pub use addresses::{AddressOverride, Way};
 pub use ca::{Bootstrap, Ca, CaSettings, IssuingPolicy};
 pub use error::{Problem, SettingsError};
 pub use load::{Settings, ignored_overrides, override_names};
@@ -43,7 +45,7 @@ pub use peer::{
     LedgerOptions, PeerLimits, PeerSettings, PrivateData, Validation,
 };
 pub use shared::{
-    ClientAuth, Keepalive, Limits, LogFile, LogFormat, Logging, Msp, Operations, OperationsTls,
-    Storage, Tls,
+    Backup, ClientAuth, Keepalive, Limits, LogFile, LogFormat, Logging, Msp, Operations,
+    OperationsTls, Storage, Tls,
 };
 pub use signer::{SignerKey, SignerSettings};

@@ -16,7 +16,7 @@ use crate::SettingsError;
 const PREFIX: &str = "WEFT_";
 
 /// Lists of mappings have no form as one variable.
-const WITHOUT_VARIABLE: [&str; 3] = ["knownPeers", "cas", "keys"];
+const WITHOUT_VARIABLE: [&str; 4] = ["addressOverrides", "knownPeers", "cas", "keys"];
 
 /// The settings of one kind of node.
 pub trait Settings: Default + Serialize + DeserializeOwned {

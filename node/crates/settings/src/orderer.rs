@@ -6,7 +6,8 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::shared::{ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
+use crate::addresses::AddressOverride;
+use crate::shared::{Backup, ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 
 /// Settings of an orderer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -39,6 +40,11 @@ pub struct OrdererSettings {
     pub mining: Mining,
     /// Store on disk.
     pub storage: Storage,
+    /// Copies of the stores.
+    pub backup: Backup,
+    /// Where other nodes are dialled, if not where they announce; the first that fits counts. Default
+    /// none.
+    pub address_overrides: Vec<AddressOverride>,
     /// Limits of every connection.
     pub limits: Limits,
     /// Limits of an orderer's own services.
@@ -63,6 +69,8 @@ impl Default for OrdererSettings {
             kafka: Kafka::default(),
             mining: Mining::default(),
             storage: Storage::default(),
+            backup: Backup::default(),
+            address_overrides: Vec::new(),
             limits: Limits::default(),
             orderer_limits: OrdererLimits::default(),
             logging: Logging::default(),

@@ -6,7 +6,8 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::shared::{Limits, Logging, Msp, Operations, Storage, Tls};
+use crate::addresses::AddressOverride;
+use crate::shared::{Backup, Limits, Logging, Msp, Operations, Storage, Tls};
 
 /// Settings of a peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -46,6 +47,11 @@ pub struct PeerSettings {
     pub storage: Storage,
     /// Encryption of the ledgers on disk.
     pub encryption: Encryption,
+    /// Copies of the stores.
+    pub backup: Backup,
+    /// Where other nodes are dialled, if not where they announce; the first that fits counts. Default
+    /// none.
+    pub address_overrides: Vec<AddressOverride>,
     /// Limits of every connection.
     pub limits: Limits,
     /// Limits of a peer's own services.
@@ -73,6 +79,8 @@ impl Default for PeerSettings {
             ledger: LedgerOptions::default(),
             storage: Storage::default(),
             encryption: Encryption::default(),
+            backup: Backup::default(),
+            address_overrides: Vec::new(),
             limits: Limits::default(),
             peer_limits: PeerLimits::default(),
             logging: Logging::default(),

@@ -301,3 +301,14 @@ impl Default for Logging {
         Self { spec: "info".to_owned(), format: LogFormat::Text, file: LogFile::default() }
     }
 }
+
+/// The port at which the organization's administrators copy the node's stores.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Backup {
+    /// `host:port`. Clients need a TLS certificate with the unit `admin`, from the CA that issued the
+    /// node's own. Default empty: no port.
+    pub listen: String,
+    /// Whether a node without stores waits for a copy at that port before it starts. Default false.
+    pub await_copy: bool,
+}

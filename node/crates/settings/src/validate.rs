@@ -5,10 +5,10 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::shared::{ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
+use crate::shared::{Backup, ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 use crate::{
-    CaSettings, EncryptionScope, Kafka, OrdererSettings, PeerSettings, Problem, SaslMechanism,
-    Settings, SettingsError, SignerSettings,
+    AddressOverride, CaSettings, EncryptionScope, Kafka, OrdererSettings, PeerSettings, Problem,
+    SaslMechanism, Settings, SettingsError, SignerSettings,
 };
 
 impl Settings for OrdererSettings {
@@ -23,7 +23,9 @@ impl Settings for OrdererSettings {
         check.set("dataDir", &self.data_dir);
         check.limits(&self.limits);
         check.storage(&self.storage);
+        check.backup(&self.backup);
         check.logging(&self.logging);
+        check.overrides(&self.address_overrides);
         check.participation(self);
         check.cluster(self);
         check.positive("batching.maxInFlight", self.batching.max_in_flight);
@@ -73,7 +75,9 @@ impl Settings for PeerSettings {
         check.set("dataDir", &self.data_dir);
         check.limits(&self.limits);
         check.storage(&self.storage);
+        check.backup(&self.backup);
         check.logging(&self.logging);
+        check.overrides(&self.address_overrides);
         check.chaincode(self);
         if self.encryption.scope != EncryptionScope::None {
             check.set("encryption.keyFile", &self.encryption.key_file);
@@ -127,6 +131,7 @@ impl Settings for CaSettings {
         check.set("dataDir", &self.data_dir);
         check.limits(&self.limits);
         check.storage(&self.storage);
+        check.backup(&self.backup);
         check.logging(&self.logging);
         check.names("cas", self.cas.iter().map(|ca| ca.name.as_str()).collect());
         for (index, ca) in self.cas.iter().enumerate() {
@@ -397,6 +402,19 @@ impl Check {
         self.positive("storage.blockCacheBytes", storage.block_cache_bytes);
         if storage.write_buffer_bytes < 64 * 1024 {
             self.problem("storage.writeBufferBytes", "must be at least 65536 (64 KiB)");
+        }
+    }
+
+    fn backup(&mut self, backup: &Backup) {
+        if backup.await_copy || !backup.listen.is_empty() {
+            self.address("backup.listen", &backup.listen);
+        }
+    }
+
+    fn overrides(&mut self, overrides: &[AddressOverride]) {
+        for (index, one) in overrides.iter().enumerate() {
+            self.text(&format!("addressOverrides[{index}].from"), &one.from);
+            self.text(&format!("addressOverrides[{index}].to"), &one.to);
         }
     }
 

@@ -185,7 +185,11 @@ enum Unlisted {
 }
 
 /// The signatures of an update, each over its own header and the update.
-fn signed_data(update: &ConfigUpdateEnvelope) -> Result<Vec<SignedData>, UpdateError> {
+/// The signatures of an update, as policies take them.
+///
+/// # Errors
+/// [`UpdateError::Decode`] for a malformed one.
+pub fn signed_data(update: &ConfigUpdateEnvelope) -> Result<Vec<SignedData>, UpdateError> {
     let signatures = update.signatures.iter();
     signatures
         .map(|signature| {

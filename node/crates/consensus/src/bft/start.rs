@@ -66,7 +66,7 @@ impl BftEngine {
         let (store, promises) = Store::restore(node, records, options.digest)?;
         let promises = match (promises, start) {
             (Some(promises), _) => promises,
-            (None, Start::Bootstrap | Start::Join) => Promises::default(),
+            (None, Start::Bootstrap | Start::Join | Start::Restore) => Promises::default(),
             // Nobody relies on the promises of a sole consenter.
             (None, Start::Rejoin) => {
                 Promises { mute: applied.consenters.len() > 1, ..Promises::default() }

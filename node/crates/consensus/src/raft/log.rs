@@ -11,7 +11,8 @@ use raft::eraftpb::{ConfState, Entry, EntryType, HardState, Snapshot, SnapshotMe
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 
 use super::voters::{VoterChange, Voters};
-use crate::entry::{EntryError, LoggedBlock};
+use crate::block::Applied;
+use crate::entry::{EntryError, Hashes, LoggedBlock};
 use crate::units::Index;
 
 /// A point in the log, with the newest block there. It is what a snapshot contains (Fabric:
@@ -31,6 +32,21 @@ pub struct Base {
 }
 
 impl Base {
+    /// The base behind a ledger whose log is gone, in term 1. Of a snapshot's block only the number is
+    /// ever read.
+    pub(super) fn behind(applied: &Applied) -> Self {
+        let Applied { index, height, .. } = *applied;
+        let (hashes, envelopes) = (Hashes::default(), vec![Bytes::from_static(b"restored")]);
+        let block = LoggedBlock { number: height.saturating_sub(1), hashes, envelopes }.encode();
+        Self {
+            index,
+            term: 1,
+            voters: Voters::of(&applied.consenters),
+            height,
+            block: block.into(),
+        }
+    }
+
     /// Reads a snapshot.
     ///
     /// # Errors

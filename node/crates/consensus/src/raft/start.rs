@@ -146,8 +146,14 @@ fn first_start(node: NodeId, applied: &Applied, start: Start) -> Result<Persiste
             return Err(RestoreError::SoleConsenter { node });
         }
         Start::Rejoin => Quarantine::Waiting,
-        Start::Bootstrap | Start::Join => Quarantine::None,
+        Start::Bootstrap | Start::Join | Start::Restore => Quarantine::None,
     };
+    if start == Start::Restore {
+        // No node has the entries up to here: all logs begin as if they had been cut behind them.
+        let base = Base::behind(applied);
+        let hard_state = HardState { term: base.term, commit: index, ..HardState::default() };
+        return Ok(Persisted { quarantine, joined_at: 0, hard_state, base, entries: Vec::new() });
+    }
     let entries = match start {
         Start::Bootstrap => first_entries(&applied.consenters),
         _ => Vec::new(),

@@ -53,6 +53,8 @@ pub struct Loaded {
     pub records: Vec<(Bytes, Bytes)>,
     /// The genesis block, if the chain has it and there are no records.
     pub genesis: Option<Block>,
+    /// Whether the chain is a copy from which every consenter begins again.
+    pub restored: bool,
     /// This node's present identity.
     pub identity: NodeIdentity,
     /// Seeds the engine's random choices.

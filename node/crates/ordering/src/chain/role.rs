@@ -129,7 +129,7 @@ impl Core {
         loaded: Loaded,
     ) -> Result<(), ChainError> {
         let founded = applied.index > 0 && is_founder(node, &loaded);
-        let Loaded { owner, mut records, seed, .. } = loaded;
+        let Loaded { owner, mut records, seed, restored, .. } = loaded;
         let of_other_type = owner.as_ref().is_some_and(|owner| !self.is_of_present_type(owner));
         let known = owner.map(|owner| owner.node);
         if (of_other_type || known.is_some_and(|known| known != node)) && !records.is_empty() {
@@ -141,6 +141,7 @@ impl Core {
         let start = match records.is_empty() {
             // Since the channel changed its type, this node has promised nothing.
             true if of_other_type => Some(Start::Join),
+            true if restored && known.is_none() && applied.height > 1 => Some(Start::Restore),
             true => first_start(node, &applied, founded || known == Some(node)),
             false => Some(Start::Restart),
         };

@@ -264,7 +264,8 @@ impl Common<'_> {
             ConnectOptions::new(settings.deliver_client.dial_timeout, &settings.limits);
         let metrics = CommitMetrics::register(self.registry).map_err(StartError::Metrics)?;
         let orderers = Orderers {
-            connector: Connector::new(self.tls.clone(), connecting),
+            connector: Connector::new(self.tls.clone(), connecting)
+                .overriding(&settings.address_overrides),
             tls: self.tls.clone(),
             identity: self.identity.clone(),
             max_message_bytes: settings.limits.max_message_bytes,
@@ -334,7 +335,8 @@ impl Common<'_> {
     fn pool(&self) -> ChannelPool {
         let settings = self.settings;
         let connecting = ConnectOptions::new(settings.gateway.dial_timeout, &settings.limits);
-        let connector = Connector::new(self.tls.clone(), connecting);
+        let connector =
+            Connector::new(self.tls.clone(), connecting).overriding(&settings.address_overrides);
         ChannelPool::new(connector, settings.peer_limits.outgoing_connections)
     }
 

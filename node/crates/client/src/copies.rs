@@ -1,0 +1,48 @@
+//! Copies of a node's stores (`weft.backup.Backup`).
+
+use tokio_stream::{Stream, StreamExt};
+use tonic::transport::Channel;
+use weft_protos::backup::backup_client::BackupClient;
+use weft_protos::backup::{ExportRequest, Record};
+
+use crate::connection::Connection;
+use crate::error::ClientError;
+
+/// A node's port for copies. The connection has to show an administrator's TLS certificate.
+#[derive(Clone, Debug)]
+pub struct Copies(pub Connection);
+
+impl Copies {
+    /// The records of a copy of the node's stores.
+    ///
+    /// # Errors
+    /// [`ClientError::Rpc`], also in the stream.
+    pub async fn export(
+        &self,
+    ) -> Result<impl Stream<Item = Result<Record, ClientError>> + use<>, ClientError> {
+        let node = self.0.address().to_owned();
+        let failed = move |status| ClientError::rpc(&node, "export", status);
+        let records = self.rpc().export(ExportRequest {}).await.map_err(&failed)?.into_inner();
+        Ok(records.map(move |record| record.map_err(&failed)))
+    }
+
+    /// Fills a node that awaits a copy; `false` if it awaits none.
+    ///
+    /// # Errors
+    /// [`ClientError::Rpc`]; the node has then kept nothing, or all of it.
+    pub async fn import(
+        &self,
+        records: impl Stream<Item = Record> + Send + 'static,
+    ) -> Result<bool, ClientError> {
+        match self.rpc().import(records).await {
+            Ok(_) => Ok(true),
+            Err(status) if status.code() == tonic::Code::FailedPrecondition => Ok(false),
+            Err(status) => Err(ClientError::rpc(self.0.address(), "import", status)),
+        }
+    }
+
+    /// A record is as large as the largest block, which the channel's config limits.
+    fn rpc(&self) -> BackupClient<Channel> {
+        BackupClient::new(self.0.channel()).max_decoding_message_size(usize::MAX)
+    }
+}

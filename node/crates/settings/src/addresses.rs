@@ -1,0 +1,76 @@
+//! Where other nodes are dialled, if not at the addresses that they announce.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Another way to nodes (Fabric has a like setting for orderers: `deliveryclient.addressOverrides`).
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct AddressOverride {
+    /// The host that channel configs and peers announce. One `*` stands for any text. Required.
+    pub from: String,
+    /// The `host` or `host:port` to dial instead. A `*` is the text that it stood for. Required.
+    pub to: String,
+    /// Whether the node's TLS certificate has the new host. Default false: it has the announced one,
+    /// as behind a port of a machine or a gateway.
+    pub moved: bool,
+}
+
+/// How an address is reached.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Way {
+    /// `host:port` to dial.
+    pub address: String,
+    /// The host that the server's certificate must have.
+    pub server_name: String,
+}
+
+impl AddressOverride {
+    /// The way to `host:port` by the first of the overrides that fits; `None` if none does.
+    #[must_use]
+    pub fn way(overrides: &[Self], host: &str, port: u16) -> Option<Way> {
+        overrides.iter().find_map(|one| one.lead(host, port))
+    }
+
+    fn lead(&self, host: &str, port: u16) -> Option<Way> {
+        let matched = match self.from.split_once('*') {
+            Some((before, after)) => host.strip_prefix(before)?.strip_suffix(after)?,
+            None => (self.from == host).then_some("")?,
+        };
+        let to = self.to.replacen('*', matched, 1);
+        let with_port = to.rsplit_once(':').and_then(|(to, port)| Some((to, port.parse().ok()?)));
+        let (to, port) = with_port.unwrap_or((&to, port));
+        let server_name = if self.moved { to.trim_matches(['[', ']']) } else { host };
+        Some(Way { address: format!("{to}:{port}"), server_name: server_name.to_owned() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_override_that_fits_leads_the_way() {
+        let overrides = [
+            ("orderer-0.a.svc", "10.0.0.5:31050", false),
+            ("orderer-1.a.svc", "[fd00::1]", false),
+            ("orderer-*.a.svc", "edge.example.com:443", false),
+            ("*.a.svc", "*.b.svc", true),
+        ]
+        .map(|(from, to, moved)| AddressOverride {
+            from: from.into(),
+            to: to.into(),
+            moved,
+        });
+        for (host, address, server_name) in [
+            ("orderer-0.a.svc", "10.0.0.5:31050", "orderer-0.a.svc"),
+            ("orderer-1.a.svc", "[fd00::1]:7050", "orderer-1.a.svc"),
+            ("orderer-2.a.svc", "edge.example.com:443", "orderer-2.a.svc"),
+            ("peer-0.a.svc", "peer-0.b.svc:7050", "peer-0.b.svc"),
+        ] {
+            let way = Way { address: address.into(), server_name: server_name.into() };
+            assert_eq!(AddressOverride::way(&overrides, host, 7050), Some(way));
+        }
+        assert_eq!(AddressOverride::way(&overrides, "peer-0.data.svc", 7050), None);
+    }
+}

@@ -1,0 +1,69 @@
+//! Reads the stores of a node that serves, each from a snapshot.
+
+use std::{fs, io};
+
+use anyhow::Context;
+use weft_ledger::kv::{Column, Direction, Entries, KeyRange, Kv, KvRead};
+use weft_protos::backup::record::Kind;
+use weft_protos::backup::{self, End, Entry, Store};
+
+use super::shelf::{Shelf, is_store};
+use crate::encryption::HEADER;
+
+/// Most entries of a record.
+const ENTRIES: usize = 1024;
+
+/// Bytes from which a record is full.
+const BYTES: usize = 512 * 1024;
+
+/// Hands a copy to `send`, record by record. It blocks.
+pub fn export(shelf: &Shelf, send: &impl Fn(Kind) -> anyhow::Result<()>) -> anyhow::Result<()> {
+    for name in names(shelf).context("failed to list the stores")? {
+        let store = shelf.store(&name).with_context(|| format!("{name} is not open"))?;
+        let snapshot = store.snapshot();
+        let data_key = match fs::read(shelf.folder.join(&name).join(HEADER)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            read => read.with_context(|| format!("failed to read the data key of {name}"))?,
+        };
+        send(Kind::Store(Store { name: name.clone(), data_key: data_key.into() }))?;
+        for column in shelf.columns {
+            entries(&*snapshot, *column, send).with_context(|| format!("failed to copy {name}"))?;
+        }
+    }
+    send(Kind::End(End {}))
+}
+
+fn names(shelf: &Shelf) -> io::Result<Vec<String>> {
+    let mut names = Vec::new();
+    match fs::read_dir(&shelf.folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        found => {
+            for entry in found? {
+                names.extend(entry?.file_name().into_string().ok().filter(|name| is_store(name)));
+            }
+        }
+    }
+    Ok(names)
+}
+
+fn entries(
+    store: &dyn KvRead,
+    column: Column,
+    send: &impl Fn(Kind) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let record =
+        |entries| Kind::Entries(backup::Entries { column: column.name().to_owned(), entries });
+    // So many values are in memory at once, and those of the state may be large as well.
+    let at_once = if column.large_values() { 4 } else { 64 };
+    let (mut entries, mut bytes) = (Vec::new(), 0);
+    for entry in Entries::new(store, column, KeyRange::all(), Direction::Forward, at_once) {
+        let (key, value) = entry?;
+        bytes += key.len() + value.len();
+        entries.push(Entry { key, value });
+        if entries.len() == ENTRIES || bytes >= BYTES {
+            send(record(std::mem::take(&mut entries)))?;
+            bytes = 0;
+        }
+    }
+    if entries.is_empty() { Ok(()) } else { send(record(entries)) }
+}

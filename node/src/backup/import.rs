@@ -1,0 +1,192 @@
+//! Writes a copy beside the node's stores, and gives it their name when it is whole.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::{Context, bail, ensure};
+use bytes::Bytes;
+use weft_ledger::kv::{Batch, Durability, Kv};
+use weft_ledger_rocks::RocksKv;
+use weft_ordering::store::ChainStore;
+use weft_protos::backup::record::Kind;
+use weft_protos::backup::{Entries, Store};
+use weft_protos::common::{Block, BlockMetadataIndex};
+use weft_types::block::metadata;
+
+use super::shelf::{Content, Shelf, is_store};
+use crate::encryption::HEADER;
+
+/// Fills the shelf, whose folder must not exist. It blocks. A failure or a crash leaves the folder
+/// missing.
+pub fn import(shelf: &Shelf, records: impl Iterator<Item = Kind>) -> anyhow::Result<()> {
+    let beside = shelf.folder.with_extension("copy");
+    match fs::remove_dir_all(&beside) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
+        _ => weft_ops::private::make_folder(&beside)?,
+    }
+    let mut current: Option<Target> = None;
+    for record in records {
+        match (record, &mut current) {
+            (Kind::Store(store), _) => {
+                current.take().map(Target::finish).transpose()?;
+                let target = Target::create(shelf, &beside, &store);
+                current = Some(target.with_context(|| format!("failed to create {}", store.name))?);
+            }
+            (Kind::Entries(entries), Some(Target::Entries(store, last))) => {
+                // Only a write that changes something is sure to be synced: the last one is kept for it.
+                let batch = batch(shelf, entries)?;
+                store.write(std::mem::replace(last, batch), Durability::Buffered)?;
+            }
+            (Kind::Block(block), Some(Target::Blocks(chain))) => {
+                chain.append(as_ordered(block), Durability::Buffered)?;
+            }
+            (Kind::End(_), _) => {
+                current.take().map(Target::finish).transpose()?;
+                fs::rename(&beside, &shelf.folder)?;
+                return Ok(File::open(shelf.folder.parent().unwrap_or(&beside))?.sync_all()?);
+            }
+            _ => bail!("the copy is of another kind of node"),
+        }
+    }
+    bail!("the copy breaks off")
+}
+
+/// The store that is being written.
+enum Target {
+    Entries(Arc<RocksKv>, Batch),
+    Blocks(ChainStore),
+}
+
+impl Target {
+    fn create(shelf: &Shelf, folder: &Path, store: &Store) -> anyhow::Result<Self> {
+        let path = folder.join(&store.name);
+        ensure!(is_store(&store.name) && !path.exists(), "the name is invalid, or there twice");
+        let data_key = |folder: &Path| match store.data_key.is_empty() {
+            true => Ok(()),
+            false => File::create(folder.join(HEADER))
+                .and_then(|mut file| file.write_all(&store.data_key).and_then(|()| file.sync_all()))
+                .and_then(|()| File::open(folder)?.sync_all()),
+        };
+        let store = RocksKv::open_marked(path, shelf.columns, shelf.options.clone(), data_key)?;
+        Ok(match shelf.content {
+            Content::Entries => Self::Entries(store, Batch::new()),
+            Content::Blocks => Self::Blocks(ChainStore::open(store)?),
+        })
+    }
+
+    fn finish(self) -> anyhow::Result<()> {
+        match self {
+            Self::Entries(store, last) => Ok(store.write(last, Durability::Synced)?),
+            Self::Blocks(chain) => Ok(chain.set_restored()?),
+        }
+    }
+}
+
+fn batch(shelf: &Shelf, Entries { column, entries }: Entries) -> anyhow::Result<Batch> {
+    let known = shelf.columns.iter().find(|known| known.name() == column);
+    let known = known.with_context(|| {
+        format!("the copy has the column {column:.64}: it is of another kind of node, or a later version")
+    })?;
+    let mut batch = Batch::new();
+    for entry in entries {
+        batch.put(*known, entry.key, entry.value);
+    }
+    Ok(batch)
+}
+
+/// A block without what a peer has added to it.
+fn as_ordered(mut block: Block) -> Block {
+    for slot in [BlockMetadataIndex::TransactionsFilter, BlockMetadataIndex::CommitHash] {
+        metadata::set_slot(&mut block, slot, Bytes::new());
+    }
+    block
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use weft_ledger::kv::column::{CHAIN, ORDERER_COLUMNS, PEER_COLUMNS, TRANSIENT};
+    use weft_ledger::kv::{Direction, KeyRange, KvRead};
+    use weft_ledger_rocks::RocksOptions;
+    use weft_protos::backup::End;
+
+    use super::*;
+    use crate::backup::export::export;
+
+    fn shelf(folder: &Path, name: &str) -> Arc<Shelf> {
+        Shelf::new(folder.join(name), PEER_COLUMNS, RocksOptions::default(), Content::Entries)
+    }
+
+    fn open(shelf: &Shelf) -> Arc<RocksKv> {
+        let path = shelf.folder.join("supply");
+        let store = RocksKv::open(path, shelf.columns, shelf.options.clone()).unwrap();
+        shelf.opened("supply", &store);
+        store
+    }
+
+    fn put(store: &RocksKv, keys: std::ops::Range<u32>) {
+        let mut batch = Batch::new();
+        for key in keys {
+            batch.put(CHAIN, key.to_be_bytes().to_vec(), "a");
+            batch.put(TRANSIENT, key.to_be_bytes().to_vec(), "");
+        }
+        store.write(batch, Durability::Buffered).unwrap();
+    }
+
+    /// A copy of 3000 keys in two columns, to which more are written while it is made.
+    fn copy(folder: &Path) -> Vec<Kind> {
+        let source = shelf(folder, "source");
+        let store = open(&source);
+        put(&store, 0..3000);
+        fs::write(source.folder.join("supply").join(HEADER), "wrapped").unwrap();
+        let records = RefCell::new(Vec::new());
+        let send = |record| {
+            put(&store, 3000..3010);
+            records.borrow_mut().push(record);
+            Ok(())
+        };
+        export(&source, &send).unwrap();
+        records.into_inner()
+    }
+
+    #[test]
+    fn a_copy_has_the_store_of_one_moment() {
+        let folder = tempfile::tempdir().unwrap();
+        let target = shelf(folder.path(), "target");
+        import(&target, copy(folder.path()).into_iter()).unwrap();
+        for column in [CHAIN, TRANSIENT] {
+            let all = open(&target).scan(column, &KeyRange::all(), Direction::Forward, 9999);
+            assert_eq!(all.unwrap().len(), 3000);
+        }
+        assert_eq!(fs::read(target.folder.join("supply").join(HEADER)).unwrap(), b"wrapped");
+    }
+
+    #[test]
+    fn a_copy_that_does_not_fit_leaves_nothing_and_another_may_follow() {
+        let folder = tempfile::tempdir().unwrap();
+        let (records, target) = (copy(folder.path()), shelf(folder.path(), "target"));
+        let refusal = |shelf: &Shelf, records: &[Kind]| {
+            let error = import(shelf, records.iter().cloned()).unwrap_err();
+            assert!(!shelf.folder.exists());
+            format!("{error:#}")
+        };
+        assert_eq!(refusal(&target, &records[..records.len() - 1]), "the copy breaks off");
+        let outside = Kind::Store(Store { name: "../outside".into(), ..Store::default() });
+        assert!(refusal(&target, &[outside, Kind::End(End {})]).contains("name is invalid"));
+        let options = RocksOptions::default();
+        let orderer = Shelf::new(target.folder.clone(), ORDERER_COLUMNS, options, Content::Blocks);
+        assert_eq!(refusal(&orderer, &records), "the copy is of another kind of node");
+        import(&target, records.into_iter()).unwrap();
+    }
+
+    #[test]
+    fn a_store_that_is_not_open_fails_the_copy() {
+        let folder = tempfile::tempdir().unwrap();
+        let source = shelf(folder.path(), "source");
+        drop(open(&source));
+        assert_eq!(export(&source, &|_| Ok(())).unwrap_err().to_string(), "supply is not open");
+    }
+}

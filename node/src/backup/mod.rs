@@ -1,0 +1,191 @@
+//! The port at which administrators copy a node's stores: out of one that serves ([`export`]), and into
+//! one that awaits a copy before it starts ([`import`]).
+
+mod export;
+mod import;
+mod shelf;
+
+use std::sync::Arc;
+
+use anyhow::Context;
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::task::spawn_blocking;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::service::Routes;
+use tonic::{Request, Response, Status, Streaming};
+use tracing::{info, warn};
+use weft_crypto::Certificate;
+use weft_protos::backup::backup_server::{Backup, BackupServer};
+use weft_protos::backup::{ExportRequest, ImportResponse, Record};
+use weft_rpc::listen::{PeerInfo, Security};
+use weft_rpc::server::GrpcServer;
+use weft_rpc::tls::ReloadingTls;
+use weft_settings::{ClientAuth, Limits};
+
+pub use shelf::{Content, Shelf};
+
+use crate::shutdown::Signals;
+
+/// Records between the network and the disk.
+const AHEAD: usize = 4;
+
+/// Copies that are read at the same time. Each holds a snapshot, and a thread.
+const EXPORTS: usize = 2;
+
+/// The port, served until it is dropped.
+pub struct Port {
+    _stop: oneshot::Sender<()>,
+    awaits: watch::Receiver<bool>,
+}
+
+impl Port {
+    /// Binds and serves the port, if the settings have one. `roots` are CAs among which that of the
+    /// node's own certificate is, unless the node sends it along.
+    pub async fn start(
+        settings: &weft_settings::Backup,
+        limits: &Limits,
+        (tls, roots): (&ReloadingTls, Vec<Certificate>),
+        shelf: Arc<Shelf>,
+    ) -> anyhow::Result<Port> {
+        let (_stop, stopped) = oneshot::channel();
+        let (awaiting, awaits) = watch::channel(settings.await_copy && !shelf.folder.try_exists()?);
+        if settings.listen.is_empty() {
+            return Ok(Port { _stop, awaits });
+        }
+        let security = Security::tls(tls, ClientAuth::Required);
+        let server = GrpcServer::bind(&settings.listen, limits.into(), security, None)
+            .await
+            .with_context(|| format!("failed to serve copies at {}", settings.listen))?;
+        let service = Service {
+            tls: tls.clone(),
+            roots,
+            shelf,
+            awaiting,
+            exports: Arc::new(Semaphore::new(EXPORTS)),
+            import: Arc::new(Semaphore::new(1)),
+        };
+        // The server's budget limits messages.
+        let routes = Routes::new(BackupServer::new(service).max_decoding_message_size(usize::MAX));
+        tokio::spawn(server.serve(routes, async {
+            // Dropping the sender is what ends it.
+            let _ = stopped.await;
+        }));
+        Ok(Port { _stop, awaits })
+    }
+
+    /// Returns when the node may open its stores; `false` if it is asked to end before.
+    pub async fn is_filled(&mut self, signals: &mut Signals) -> bool {
+        if !*self.awaits.borrow() {
+            return true;
+        }
+        info!("waits for a copy of its stores");
+        tokio::select! {
+            filled = self.awaits.wait_for(|awaits| !awaits) => filled.is_ok(),
+            signal = signals.requested() => {
+                info!(signal, "ending before it served");
+                false
+            }
+        }
+    }
+}
+
+struct Service {
+    tls: ReloadingTls,
+    roots: Vec<Certificate>,
+    shelf: Arc<Shelf>,
+    awaiting: watch::Sender<bool>,
+    exports: Arc<Semaphore>,
+    import: Arc<Semaphore>,
+}
+
+impl Service {
+    /// The caller's name, if it is an administrator. TLS alone admits every member of a channel, and
+    /// everyone below a root that organizations share.
+    fn admin<T>(&self, request: &Request<T>) -> Result<String, Status> {
+        let leaf = PeerInfo::of(request).and_then(|peer| peer.certificates.leaf());
+        let leaf = leaf.and_then(|der| Certificate::from_der(der).ok());
+        let mut chain = self.tls.identity().map(|own| own.chain().to_vec()).unwrap_or_default();
+        chain.extend(self.tls.roots_of_files());
+        let chain = chain.iter().filter_map(|der| Certificate::from_der(der).ok());
+        let chain: Vec<Certificate> = chain.chain(self.roots.iter().cloned()).collect();
+        let is_colleague = |leaf: &Certificate| {
+            let Some((own, cas)) = chain.split_first() else { return false };
+            cas.iter().any(|ca| [own, leaf].iter().all(|one| one.verify_signed_by(ca).is_ok()))
+        };
+        // An affiliation may be called `admin` as well.
+        let has = |leaf: &Certificate, role: &str| leaf.subject_ous().iter().any(|one| one == role);
+        let is_admin = |leaf: &Certificate| {
+            has(leaf, "admin") && !["client", "peer", "orderer"].iter().any(|role| has(leaf, role))
+        };
+        let name = leaf.as_ref().and_then(Certificate::subject_cn).unwrap_or_default().to_owned();
+        if leaf.is_some_and(|leaf| is_admin(&leaf) && is_colleague(&leaf)) {
+            return Ok(name);
+        }
+        warn!(target: "audit", client = name, "refused to copy the stores");
+        Err(Status::permission_denied("only the organization's administrators copy stores"))
+    }
+}
+
+#[tonic::async_trait]
+impl Backup for Service {
+    type ExportStream = ReceiverStream<Result<Record, Status>>;
+
+    async fn export(
+        &self,
+        request: Request<ExportRequest>,
+    ) -> Result<Response<Self::ExportStream>, Status> {
+        let client = self.admin(&request)?;
+        if self.shelf.content == Content::Blocks || *self.awaiting.borrow() {
+            return Err(Status::failed_precondition("the node has no stores to export"));
+        }
+        let permit = self.exports.clone().try_acquire_owned();
+        let permit =
+            permit.map_err(|_| Status::resource_exhausted("other copies are being made"))?;
+        info!(target: "audit", client, "exports its stores");
+        let (shelf, (sender, records)) = (self.shelf.clone(), mpsc::channel(AHEAD));
+        spawn_blocking(move || {
+            let _permit = permit;
+            let send = |kind| Ok(sender.blocking_send(Ok(Record { kind: Some(kind) }))?);
+            if let Err(error) = export::export(&shelf, &send) {
+                // The client may be the reason.
+                let _ = sender.blocking_send(Err(Status::aborted(format!("{error:#}"))));
+            }
+        });
+        Ok(Response::new(ReceiverStream::new(records)))
+    }
+
+    async fn import(
+        &self,
+        request: Request<Streaming<Record>>,
+    ) -> Result<Response<ImportResponse>, Status> {
+        let client = self.admin(&request)?;
+        let permit = self.import.clone().try_acquire_owned();
+        let permit = permit.map_err(|_| Status::resource_exhausted("a copy is being written"))?;
+        if !*self.awaiting.borrow() {
+            return Err(Status::failed_precondition("the node awaits no copy"));
+        }
+        info!(target: "audit", client, "imports its stores");
+        let (shelf, awaiting) = (self.shelf.clone(), self.awaiting.clone());
+        let (sender, mut received) = mpsc::channel(AHEAD);
+        // It comes to its end also when the call is given up.
+        let writer = spawn_blocking(move || {
+            let _permit = permit;
+            import::import(&shelf, std::iter::from_fn(|| received.blocking_recv()))?;
+            awaiting.send_replace(false);
+            anyhow::Ok(())
+        });
+        let mut records = request.into_inner();
+        while let Some(Record { kind }) = records.message().await? {
+            let kind = kind.ok_or_else(|| Status::invalid_argument("a record is unknown"))?;
+            if sender.send(kind).await.is_err() {
+                break;
+            }
+        }
+        drop(sender);
+        match writer.await {
+            Ok(Ok(())) => Ok(Response::new(ImportResponse {})),
+            Ok(Err(error)) => Err(Status::aborted(format!("{error:#}"))),
+            Err(error) => Err(Status::internal(error.to_string())),
+        }
+    }
+}
