@@ -33,7 +33,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # of packages asks for, so everything that tests chooses the whole workspace.
 ALL := --workspace --bins --tests
 
-.PHONY: help deps build run down test e2e faults sim crosscheck fuzz fuzz-cmin verify fix bench bench-functions clean-run images images-load
+.PHONY: help deps build run down test e2e faults sim crosscheck fuzz fuzz-cmin verify fix bench bench-functions clean-run images images-load packages
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -112,7 +112,7 @@ fix: ## format and regenerate
 	$(BIN)/weft-operator crd --write crds
 	$(BIN)/weft-operator crd --write charts/weft-operator/files/crds
 	$(BIN)/weft-operator docs --write docs
-	WEFT_UPDATE=1 cargo test -q --workspace --test charts the_schema_of_networks_is_that_of_the_kinds
+	WEFT_UPDATE=1 cargo test -q --workspace --test charts -- the_schema_of_networks_is_that_of_the_kinds the_tables_of_values
 
 bench: deps ## measure all workloads on a release build, in turn with the one in BEFORE; appends to the docs
 	cargo build --locked --release $(LOCAL)
@@ -149,6 +149,11 @@ fuzz-cmin: deps ## keep in node/fuzz/corpus what campaigns have learnt about TAR
 images: deps ## build the container images of release programs as archives in dist/
 	cargo build --locked --release $(PROGRAMS)
 	@cargo run --locked -q -p weft-images -- build --bin-dir $(CARGO_TARGET_DIR)/release --out dist
+
+packages: ## write the kustomize base from the chart, and the OLM bundle to dist/bundle; needs Helm
+	charts/kustomize/render >charts/kustomize/operator.yaml
+	WEFT_UPDATE=1 cargo test -q --workspace --test charts packages
+	charts/olm/bundle dist/bundle
 
 images-load: images ## build the images and load them into the Docker engine
 	@images/load dist/*.tar

@@ -297,6 +297,9 @@ spec:
                 x-kubernetes-validations:
                 - message: that is the name of a system chaincode
                   rule: '!(self in [''cscc'', ''escc'', ''lscc'', ''qscc'', ''vscc''])'
+              paused:
+                description: Whether the operator leaves this chaincode alone, as with the annotation `weft.dev/paused`.
+                type: boolean
               pod:
                 description: |-
                   Where the contract's pod runs, and what it may use; what is absent comes from the network's

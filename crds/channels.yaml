@@ -123,6 +123,9 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: set
+              paused:
+                description: Whether the operator leaves this channel alone, as with the annotation `weft.dev/paused`.
+                type: boolean
               policies:
                 default: {}
                 description: Policies of the application that differ from the defaults.

@@ -46,8 +46,8 @@ tests:
       - {series: 'chaincode_connections{job="weft-node", namespace="n", network="demo", node="org1-peer-0", chaincode="asset"}', values: '1x60'}
       - {series: 'chaincode_launch_failures{job="weft-node", namespace="n", network="demo", node="org1-peer-0", chaincode="asset"}', values: '0x60'}
       - {series: 'process_start_time_seconds{job="weft-node", namespace="n", network="demo", node="org1-peer-0"}', values: '100x60'}
-      - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="demo-orderer-0"}', values: '9000000x60'}
-      - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="demo-orderer-0"}', values: '10000000x60'}
+      - {series: 'weft_volume_available_bytes{job="weft-node", namespace="n", node="demo-orderer-0"}', values: '9000000x60'}
+      - {series: 'weft_volume_capacity_bytes{job="weft-node", namespace="n", node="demo-orderer-0"}', values: '10000000x60'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 59m, exp_samples: []}
 
@@ -273,18 +273,31 @@ tests:
     input_series:
       - {series: 'up{job="weft-operator"}', values: '1x300'}
       - {series: 'weft_operator_ready{namespace="n", kind="LedgerNetwork", name="demo"}', values: '1x300'}
-      - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="demo-orderer-0"}', values: '2400-2x300'}
-      - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="demo-orderer-0"}', values: '10000x300'}
-      - {series: 'kubelet_volume_stats_available_bytes{namespace="n", persistentvolumeclaim="org1-peer-12"}', values: '100x300'}
-      - {series: 'kubelet_volume_stats_capacity_bytes{namespace="n", persistentvolumeclaim="org1-peer-12"}', values: '10000x300'}
-      - {series: 'kubelet_volume_stats_available_bytes{namespace="elsewhere", persistentvolumeclaim="org1-peer-0"}', values: '100x300'}
-      - {series: 'kubelet_volume_stats_capacity_bytes{namespace="elsewhere", persistentvolumeclaim="org1-peer-0"}', values: '10000x300'}
+      - {series: 'weft_volume_available_bytes{job="weft-node", namespace="n", node="demo-orderer-0"}', values: '2400-2x300'}
+      - {series: 'weft_volume_capacity_bytes{job="weft-node", namespace="n", node="demo-orderer-0"}', values: '10000x300'}
+      - {series: 'weft_volume_available_bytes{job="weft-node", namespace="n", node="org1-peer-12"}', values: '100x300'}
+      - {series: 'weft_volume_capacity_bytes{job="weft-node", namespace="n", node="org1-peer-12"}', values: '10000x300'}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 1200m
         exp_samples:
-          - {labels: 'ALERTS{alertname="VolumeFillingUp", alertstate="firing", severity="warning", namespace="n", persistentvolumeclaim="demo-orderer-0"}', value: 1}
-          - {labels: 'ALERTS{alertname="VolumeAlmostFull", alertstate="firing", severity="critical", namespace="n", persistentvolumeclaim="org1-peer-12"}', value: 1}
+          - {labels: 'ALERTS{alertname="VolumeFillingUp", alertstate="firing", severity="warning", namespace="n", node="demo-orderer-0"}', value: 1}
+          - {labels: 'ALERTS{alertname="VolumeAlmostFull", alertstate="firing", severity="critical", namespace="n", node="org1-peer-12"}', value: 1}
+
+  - name: a schedule that fails, one that was forgotten, one that works, and an update that waits
+    interval: 5m
+    input_series:
+      - {series: 'weft_operator_ready{namespace="n", kind="ChannelUpdate", name="waits"}', values: '0x30'}
+      - {series: 'weft_operator_ready{namespace="n", kind="ScheduledLedgerBackup", name="fails"}', values: '0x30'}
+      - {series: 'up{job="weft-operator"}', values: '1x30'}
+      - {series: 'weft_operator_backup_timestamp_seconds{namespace="n", kind="ScheduledLedgerBackup", name="old"}', values: '-700000x30'}
+      - {series: 'weft_operator_backup_timestamp_seconds{namespace="n", kind="ScheduledLedgerBackup", name="good"}', values: '0x30'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 90m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="BackupFailing", alertstate="firing", severity="warning", namespace="n", name="fails"}', value: 1}
+          - {labels: 'ALERTS{alertname="BackupFailing", alertstate="firing", severity="warning", namespace="n", name="old"}', value: 1}
 
   - name: no operator
     interval: 1m

@@ -12,3 +12,34 @@ keywords:
 annotations:
   artifacthub.io/license: Apache-2.0
   artifacthub.io/operator: "true"
+  artifacthub.io/category: database
+  artifacthub.io/operatorCapabilities: Deep Insights
+  artifacthub.io/prerelease: "true"
+  artifacthub.io/crds: |
+    - {kind: LedgerNetwork, version: v1alpha1, name: ledgernetworks.weft.dev, displayName: LedgerNetwork,
+      description: "A permissioned ledger: its ordering service and what all its nodes share."}
+    - {kind: Organization, version: v1alpha1, name: organizations.weft.dev, displayName: Organization,
+      description: "A member of a network, with its CAs, peers and users."}
+    - {kind: Channel, version: v1alpha1, name: channels.weft.dev, displayName: Channel,
+      description: "A ledger that some organizations share."}
+    - {kind: Chaincode, version: v1alpha1, name: chaincodes.weft.dev, displayName: Chaincode,
+      description: "A contract on a channel."}
+    - {kind: ChannelUpdate, version: v1alpha1, name: channelupdates.weft.dev, displayName: ChannelUpdate,
+      description: "A change of a channel's config that several owners sign."}
+    - {kind: LedgerBackup, version: v1alpha1, name: ledgerbackups.weft.dev, displayName: LedgerBackup,
+      description: "One backup of a network."}
+    - {kind: ScheduledLedgerBackup, version: v1alpha1, name: scheduledledgerbackups.weft.dev, displayName: ScheduledLedgerBackup,
+      description: "Backups of a network at regular times."}
+  artifacthub.io/crdsExamples: |
+    - apiVersion: weft.dev/v1alpha1
+      kind: LedgerNetwork
+      metadata: {name: basic}
+      spec: {ordering: {replicas: 3}}
+    - apiVersion: weft.dev/v1alpha1
+      kind: Organization
+      metadata: {name: org1}
+      spec: {networkRef: basic, mspId: Org1MSP, peers: {replicas: 2}, users: [{name: user1}]}
+    - apiVersion: weft.dev/v1alpha1
+      kind: Channel
+      metadata: {name: supply}
+      spec: {networkRef: basic, organizations: [org1]}

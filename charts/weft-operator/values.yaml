@@ -23,6 +23,12 @@ crds:
   keep: true
   annotations: {}
 
+admissionPolicies:
+  enabled: true
+
+backups:
+  existingClaim: ""
+
 rbac:
   create: true
   userRoles: true
@@ -37,6 +43,7 @@ leaderElection:
   leaseDuration: 15s
   renewDeadline: 10s
   renewInterval: 5s
+apiRate: 200
 logging:
   format: json
   level: info
@@ -55,6 +62,8 @@ podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
 securityContext:
@@ -62,10 +71,13 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities:
     drop: [ALL]
+deploymentAnnotations: {}
 podLabels: {}
 podAnnotations: {}
 priorityClassName: ""
 terminationGracePeriodSeconds: 30
+dnsPolicy: ""
+dnsConfig: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}
@@ -80,6 +92,7 @@ networkPolicy:
   apiServer:
     ports: [443, 6443]
     cidrs: []
+  extraEgress: []
 
 monitoring:
   enabled: true

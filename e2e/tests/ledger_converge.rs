@@ -13,10 +13,9 @@ use weft_client::Call;
 use weft_config::genesis;
 use weft_config::{AnchorPeer, Endpoint};
 use weft_converge::chaincode::{self, ChaincodeInput, ChaincodeState};
-use weft_converge::channel::{
-    self, ChannelInput, ChannelOutcome, ConfigState, Retained, SignedUpdate,
-};
+use weft_converge::channel::{self, ChannelInput, ChannelOutcome, ConfigState, Retained};
 use weft_converge::rollover::Goal;
+use weft_converge::update::{self, UpdateState};
 use weft_converge::{Access, Connections, LedgerError, NodeRef, init};
 use weft_e2e::LocalNetwork;
 use weft_local::access::{ADMIN, load_actor};
@@ -32,7 +31,6 @@ use weft_msp::{Msp, folder::FolderParts};
 use weft_plan::chaincode::package;
 use weft_protos::common::Block;
 use weft_testkit::suite;
-use weft_types::config::sign_update;
 use weft_types::{ChannelId, MspId, Timestamp};
 
 const BASIC: &str = include_str!("../../examples/basic.yaml");
@@ -175,7 +173,7 @@ impl Case {
         self.desired.orderers = orderers.map(desired_orderer).collect();
     }
 
-    async fn once(&self, signatures: &[SignedUpdate]) -> ChannelOutcome {
+    async fn once(&self) -> ChannelOutcome {
         let (orderers, all) = (self.of(NodeKind::Orderer), self.of(NodeKind::Peer));
         let here = |node: &NodeRef| self.access.admin(&node.organization).is_some();
         let peers: Vec<NodeRef> = all.into_iter().filter(here).collect();
@@ -188,7 +186,6 @@ impl Case {
             peers: &peers,
             ordering: ORDERING,
             signers: &signers,
-            signatures,
             known_height: self.known_height,
             never_created: self.known_height == 0,
         };
@@ -199,13 +196,12 @@ impl Case {
     async fn until(
         &mut self,
         what: &str,
-        signatures: &[SignedUpdate],
         done: impl Fn(&ChannelOutcome) -> bool,
     ) -> (ChannelOutcome, Vec<String>) {
         let deadline = Instant::now() + PATIENCE;
         let mut did = Vec::new();
         loop {
-            let outcome = self.once(signatures).await;
+            let outcome = self.once().await;
             let height = outcome.heights.values().copied().max().unwrap_or(0);
             self.known_height = self.known_height.max(height);
             did.extend(outcome.did.iter().cloned());
@@ -222,22 +218,29 @@ impl Case {
         let in_sync = |outcome: &ChannelOutcome| {
             outcome.config == ConfigState::InSync && outcome.peers.is_none()
         };
-        self.until(what, &[], in_sync).await
+        self.until(what, in_sync).await
     }
 
     /// Gives the one signature that a change must lack; what was done before and after it.
     async fn sign_as_org2(&mut self) -> [Vec<String>; 2] {
         let needs = |one: &ChannelOutcome| matches!(one.config, ConfigState::NeedsSignatures(_));
-        let (outcome, before) = self.until("a signature is missing", &[], needs).await;
+        let (outcome, before) = self.until("a signature is missing", needs).await;
         let ConfigState::NeedsSignatures(needed) = outcome.config else { panic!("not needed") };
-        assert_eq!((needed.missing, needed.problem), (vec!["Org2MSP".to_owned()], None));
+        assert_eq!(needed.missing, ["Org2MSP"]);
         let org2 = MspId::new("Org2MSP").unwrap();
         let other = load_actor(&self.network.layout(), "org2", ADMIN, &org2).unwrap();
-        let nonce = weft_crypto::random_bytes().unwrap();
-        let signature = sign_update(&needed.update, other.signer.as_ref(), nonce).unwrap();
-        let given = [SignedUpdate { update: needed.update, signatures: vec![signature] }];
+        let (mut signed, orderers) = (needed.signed, self.of(NodeKind::Orderer));
+        signed.sign(&other.signer).unwrap();
+        let advance = || {
+            update::advance(&self.access, (&orderers, ORDERING), &self.desired.id, signed.clone())
+        };
+        let deadline = Instant::now() + PATIENCE;
+        while !matches!(advance().await, Ok(UpdateState::Applied)) {
+            assert!(Instant::now() < deadline, "{:?}", advance().await);
+            sleep(Duration::from_millis(100)).await;
+        }
         let in_sync = |outcome: &ChannelOutcome| outcome.config == ConfigState::InSync;
-        [before, self.until("it is signed", &given, in_sync).await.1]
+        [before, self.until("it is signed", in_sync).await.1]
     }
 
     /// Kills an orderer, deletes its volume and starts it again.
@@ -266,7 +269,7 @@ async fn orderers_come_go_and_lose_their_volumes() {
     assert_eq!(begun.consenters, ["orderer0", "orderer1", "orderer2"]);
     assert_eq!(did.len(), 5, "three orderers and two peers join: {did:#?}");
     assert!(!begun.joined.contains("orderer3"));
-    let again = case.once(&[]).await;
+    let again = case.once().await;
     assert_eq!((again.did, again.config), (Vec::new(), ConfigState::InSync));
 
     case.want_orderers(&["orderer0", "orderer1", "orderer2", "orderer3"]);
@@ -296,7 +299,7 @@ async fn orderers_come_go_and_lose_their_volumes() {
     case.network.kill("orderer0").await.unwrap();
     case.want_orderers(&["orderer0", "orderer1"]);
     let refused = |outcome: &ChannelOutcome| matches!(&outcome.config, ConfigState::Refused(refused) if refused.reason == "QuorumAtRisk");
-    case.until("a removal that costs the quorum", &[], refused).await;
+    case.until("a removal that costs the quorum", refused).await;
     case.network.up().await.unwrap();
     let (two, _) = case.settle("two orderers").await;
     assert_eq!(two.consenters, ["orderer0", "orderer1"]);
@@ -332,6 +335,7 @@ async fn a_retained_channel_loses_surplus_orderers_and_nothing_else() {
         consensus: case.desired.consensus.clone(),
         replicas: 1,
         stakes: vec![100],
+        external: None,
         certificates: model::Certificates {
             suite: suite(),
             tls_suite: suite(),
@@ -378,7 +382,7 @@ async fn a_channel_that_every_orderer_has_lost_is_not_begun_anew() {
     assert_eq!((outcome.sequence, case.known_height), (Some(1), 2));
     let orderers = case.of(NodeKind::Orderer);
     assert!(channel::leave(&case.access, &orderers[0], &case.desired.id).await.unwrap());
-    let outcome = case.once(&[]).await;
+    let outcome = case.once().await;
     let ConfigState::Refused(refused) = outcome.config else { panic!("{:?}", outcome.config) };
     assert_eq!(refused.reason, "LedgerLost");
 }
@@ -459,7 +463,7 @@ async fn renewed_certificates_are_exchanged_and_a_hanging_node_is_left_out() {
         let orderers = &outcome.observation.orderers;
         wanted.iter().all(|(node, wanted)| orderers[node].served_tls == Some(*wanted))
     };
-    case.until("the certificates of the config to be served", &[], taken_over).await;
+    case.until("the certificates of the config to be served", taken_over).await;
 
     let process = case.network.state().unwrap().processes["orderer2"];
     let pid = Pid::from_raw(i32::try_from(process.pid).unwrap()).unwrap();
@@ -468,7 +472,7 @@ async fn renewed_certificates_are_exchanged_and_a_hanging_node_is_left_out() {
     let changed = |outcome: &ChannelOutcome| {
         outcome.config == ConfigState::InSync && outcome.did.iter().any(|one| one.contains("batch"))
     };
-    let (outcome, _) = case.until("a change beside a hanging node", &[], changed).await;
+    let (outcome, _) = case.until("a change beside a hanging node", changed).await;
     let facts = &outcome.observation.orderers["orderer2"];
     assert!(facts.channels.is_none() && facts.problem.is_some());
     assert!(outcome.observation.may_stop("orderer0", Quorum::Majority).is_err());

@@ -173,7 +173,19 @@ fn again(mut event: Event) -> Event {
 
 /// Parts that are still starting need no attention; refused and broken ones do.
 fn is_alarming(finding: &Finding) -> bool {
-    let on_its_way = ["Starting", "Waiting", "Joining", "RollingOut", "Hibernated", "Paused"];
+    let on_its_way = [
+        "Starting",
+        "Waiting",
+        "Joining",
+        "RollingOut",
+        "Hibernated",
+        "Paused",
+        "Restoring",
+        "Running",
+        "Discarded",
+        "Sent",
+        "MovingVolumes",
+    ];
     let rolls_over = ["Trusting", "Reissuing", "Retiring"].contains(&finding.reason);
     finding.status == Some(false) && !on_its_way.contains(&finding.reason) && !rolls_over
 }

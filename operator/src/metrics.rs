@@ -71,6 +71,7 @@ pub struct Metrics {
     wanted: IntGaugeVec,
     needed: IntGaugeVec,
     heights: IntGaugeVec,
+    backups: IntGaugeVec,
     leader: IntGauge,
     /// Channels and nodes whose heights are shown.
     shown: Arc<Mutex<BTreeSet<(ObjectKey, String, String)>>>,
@@ -142,6 +143,11 @@ impl Metrics {
                 "weft_operator_orderers_needed",
                 "How many orderers of a network have to run for it to order transactions.",
                 &[field::NAMESPACE, field::NETWORK],
+            )?,
+            backups: gauge(
+                "weft_operator_backup_timestamp_seconds",
+                "When a backup, or the last good one of a schedule, was taken, in seconds since 1970.",
+                &[field::NAMESPACE, field::KIND, field::NAME],
             )?,
             heights: gauge(
                 "weft_operator_ledger_height",
@@ -249,6 +255,15 @@ impl Metrics {
         self.heights.with_label_values(&labels).set(height);
     }
 
+    /// When a backup was taken, RFC 3339; `None` while there is no good one.
+    pub fn backup(&self, object: &ObjectKey, kind: &str, taken: Option<&str>) {
+        let labels = [object.namespace.as_str(), kind, object.name.as_str()];
+        match taken.and_then(|text| text.parse::<k8s_openapi::jiff::Timestamp>().ok()) {
+            Some(time) => self.backups.with_label_values(&labels).set(time.as_second()),
+            None => drop(self.backups.remove_label_values(&labels)),
+        }
+    }
+
     /// Whether this replica reconciles.
     pub fn leads(&self, leads: bool) {
         self.leader.set(i64::from(leads));
@@ -259,6 +274,7 @@ impl Metrics {
         // A series that never was has nothing to remove.
         let (namespace, name) = (object.namespace.as_str(), object.name.as_str());
         let _ = self.ready.remove_label_values(&[namespace, kind, name]);
+        self.backup(object, kind, None);
         self.forget_certificates(namespace, name);
         let group = match kind {
             "LedgerNetwork" => {

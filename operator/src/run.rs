@@ -1,12 +1,16 @@
 //! The running operator: a port for health and metrics, leader election, controllers.
 
 use std::future::Future;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::Client;
+use kube::client::ClientBuilder;
+use kube::{Client, Config};
+use tokio::sync::Semaphore;
 use tokio::sync::watch::{Receiver, Sender};
 use tokio::task::JoinSet;
+use tower::limit::RateLimitLayer;
 use weft_converge::Connections;
 use weft_ops::health::Health;
 use weft_ops::logging::{self, LogHandle, LoggingError};
@@ -28,12 +32,21 @@ const PRUNE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_sec
 /// After which time an object that nobody applied is forgotten; each is applied more often.
 const FORGOTTEN: Duration = Duration::from_secs(3600);
 
+/// Ledgers that are on their way to or from backups at the same time.
+const TRANSFERS: usize = 3;
+
 /// Arguments of `weft-operator run`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct RunArgs {
     /// Image of nodes whose spec names none.
     #[arg(long, env = "WEFT_NODE_IMAGE", default_value = concat!("weft-node:", env!("CARGO_PKG_VERSION")))]
     pub node_image: String,
+    /// Folder of the backups whose destination is a volume.
+    #[arg(long, env = "WEFT_BACKUP_DIR")]
+    pub backup_dir: Option<PathBuf>,
+    /// Most requests to the API server in a second. Those for the Lease do not count.
+    #[arg(long, env = "WEFT_API_RATE", default_value_t = 200, value_parser = clap::value_parser!(u64).range(1..))]
+    pub api_rate: u64,
     /// Namespaces to watch, separated by commas; all when empty.
     #[arg(long, env = "WEFT_NAMESPACE", default_value = "", value_delimiter = ',')]
     pub namespace: Vec<String>,
@@ -123,13 +136,25 @@ pub async fn run(args: RunArgs) -> Result<(), RunError> {
     };
     let registry = ops_metrics::registry(&build).map_err(RunError::Metrics)?;
     let metrics = Metrics::register(&registry).map_err(RunError::Metrics)?;
-    let client = Client::try_default().await.map_err(|error| RunError::Client(Box::new(error)))?;
+    let clients =
+        clients(args.api_rate).await.map_err(|error| RunError::Client(Box::new(error)))?;
     let (stopping, stopped) = tokio::sync::watch::channel(false);
     let port = serve(&args, registry, logging, build, ended(stopped.clone())).await?;
     signals(stopping)?;
-    let result = lead(&args, &client, &metrics, stopped).await;
+    let result = lead(&args, &clients, &metrics, stopped).await;
     port.abort();
     result
+}
+
+/// A client for the controllers, and one for the Lease, which must not wait behind them. Both repeat a
+/// request that the API server's priority and fairness turns away, after the pause that it names.
+async fn clients(rate: u64) -> Result<(Client, Client), kube::Error> {
+    let config = Config::infer().await.map_err(kube::Error::InferConfig)?;
+    let limit = RateLimitLayer::new(rate, Duration::from_secs(1));
+    Ok((
+        ClientBuilder::try_from(config.clone())?.with_layer(&limit).build(),
+        Client::try_from(config)?,
+    ))
 }
 
 async fn serve(
@@ -172,7 +197,7 @@ async fn ended(mut stopped: Receiver<bool>) {
 
 async fn lead(
     args: &RunArgs,
-    client: &Client,
+    (client, for_lease): &(Client, Client),
     metrics: &Metrics,
     stopped: Receiver<bool>,
 ) -> Result<(), RunError> {
@@ -192,7 +217,7 @@ async fn lead(
     let identity = args.identity.clone().unwrap_or_else(own_name);
     let (namespace, name) = (&args.lease_namespace, &args.lease_name);
     loop {
-        let election = Election::new(client.clone(), namespace, name, &identity, times);
+        let election = Election::new(for_lease.clone(), namespace, name, &identity, times);
         let mut leadership = tokio::select! {
             leadership = election.lead() => leadership,
             () = ended(stopped.clone()) => return Ok(()),
@@ -234,6 +259,8 @@ async fn reconcile(
         events: Events::new(client.clone(), args.identity.clone()),
         connections: Connections::default(),
         node_image: args.node_image.clone(),
+        backup_dir: args.backup_dir.clone(),
+        transfers: Arc::new(Semaphore::new(TRANSFERS)),
     });
     let (ending, ended_here) = tokio::sync::watch::channel(false);
     let controllers = scopes
@@ -263,6 +290,8 @@ struct Shared {
     events: Events,
     connections: Connections,
     node_image: String,
+    backup_dir: Option<PathBuf>,
+    transfers: Arc<Semaphore>,
 }
 
 async fn in_scope(
@@ -272,6 +301,7 @@ async fn in_scope(
     namespace: Option<String>,
     stop: impl Future<Output = ()>,
 ) {
+    let began = std::time::Instant::now();
     let (stores, requests, drive) = watch::start(client, namespace.as_deref(), metrics);
     let context = Context {
         stores: stores.clone(),
@@ -280,6 +310,8 @@ async fn in_scope(
         metrics: metrics.clone(),
         connections: shared.connections.clone(),
         node_image: shared.node_image.clone(),
+        backup_dir: shared.backup_dir.clone(),
+        transfers: shared.transfers.clone(),
     };
     // The watches run in their own task: controllers wait for the caches that they fill. It ends with
     // this function, also when that is dropped because the Lease was lost.
@@ -291,7 +323,10 @@ async fn in_scope(
         () = &mut stop => Ok(()),
     };
     match seen {
-        Ok(()) => controllers::run(context, requests, stop).await,
+        Ok(()) => {
+            tracing::info!(seconds = began.elapsed().as_secs_f64(), "listed its objects");
+            controllers::run(context, requests, stop).await;
+        }
         Err(error) => tracing::error!(%error, "the operator has no access to the cluster"),
     }
 }
@@ -333,7 +368,7 @@ mod tests {
         let args = Command::parse_from(["run", "--identity=a"].into_iter().chain(TIMES)).run;
         let metrics = Metrics::register(&prometheus::Registry::new()).unwrap();
         let (stopping, stopped) = tokio::sync::watch::channel(false);
-        let client = server.client();
+        let client = (server.client(), server.client());
         let operator =
             tokio::spawn(async move { lead(&args, &client, &metrics, stopped).await.is_ok() });
         leads(&server).await;

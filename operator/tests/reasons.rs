@@ -7,17 +7,18 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Where reasons are given.
-const SOURCES: [&str; 6] = [
+const SOURCES: [&str; 7] = [
     "src/controllers",
     "crates/converge/src",
     "crates/objects/src/conditions.rs",
+    "crates/objects/src/restore.rs",
     "crates/plan/src/consenters.rs",
     "crates/plan/src/facts.rs",
     "crates/plan/src/joining.rs",
 ];
 
 /// Words in CamelCase that are no reasons: kinds, words of conditions, and Kubernetes' own.
-const OTHER_WORDS: [&str; 14] = [
+const OTHER_WORDS: [&str; 15] = [
     "Chaincode",
     "Channel",
     "Connections",
@@ -25,6 +26,7 @@ const OTHER_WORDS: [&str; 14] = [
     "False",
     "LedgerNetwork",
     "None",
+    "Opaque",
     "Organization",
     "PersistentVolumeClaim",
     "PodInitializing",

@@ -306,7 +306,7 @@ groups:
   - name: weft-networks
     rules:
       - alert: NetworkNotReady
-        expr: max by (namespace, kind, name) (weft_operator_ready{kind!="Channel"}) == 0
+        expr: max by (namespace, kind, name) (weft_operator_ready{kind=~"LedgerNetwork|Organization|Chaincode"}) == 0
         for: 15m
         labels:
           severity: warning
@@ -327,39 +327,49 @@ groups:
             Channel {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 15 minutes: a
             config update is pending or refused, or a node has not joined.
           runbook_url: docs/runbooks/ConfigOutOfSync.md
-      - alert: VolumeFillingUp
+      - alert: BackupFailing
         expr: |
-          (
-            kubelet_volume_stats_available_bytes{persistentvolumeclaim=~".+-(orderer|peer)-[0-9]+"}
-              / kubelet_volume_stats_capacity_bytes{persistentvolumeclaim=~".+-(orderer|peer)-[0-9]+"} < 0.2
-            and predict_linear(
-              kubelet_volume_stats_available_bytes{persistentvolumeclaim=~".+-(orderer|peer)-[0-9]+"}[6h],
-              4 * 86400
-            ) < 0
-          )
-          and on (namespace) group by (namespace) (weft_operator_ready)
+          max by (namespace, name) (weft_operator_ready{kind="ScheduledLedgerBackup"}) == 0
+          or time() - max by (namespace, name) (
+            weft_operator_backup_timestamp_seconds{kind="ScheduledLedgerBackup"}
+          ) > 8 * 86400
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: The volume of {{ $labels.persistentvolumeclaim }} will be full within 4 days
+          summary: The schedule {{ $labels.name }} takes no backups
           description: >-
-            {{ $value | humanizePercentage }} of the volume of
-            {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is free.
+            The newest backup of {{ $labels.namespace }}/{{ $labels.name }} has failed for an hour, or its
+            last good one is older than eight days.
+          runbook_url: docs/runbooks/BackupFailing.md
+      # By the nodes' own figures: kubelets have none for local volumes.
+      - alert: VolumeFillingUp
+        expr: |
+          max by (namespace, node) (
+            weft_volume_available_bytes{job="weft-node"} / weft_volume_capacity_bytes < 0.2
+            and predict_linear(weft_volume_available_bytes[6h], 4 * 86400) < 0
+          )
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The volume of {{ $labels.node }} will be full within 4 days
+          description: >-
+            {{ $value | humanizePercentage }} of the volume of {{ $labels.namespace }}/{{ $labels.node }} is free.
           runbook_url: docs/runbooks/VolumeFillingUp.md
       - alert: VolumeAlmostFull
         expr: |
-          kubelet_volume_stats_available_bytes{persistentvolumeclaim=~".+-(orderer|peer)-[0-9]+"}
-            / kubelet_volume_stats_capacity_bytes{persistentvolumeclaim=~".+-(orderer|peer)-[0-9]+"} < 0.05
-          and on (namespace) group by (namespace) (weft_operator_ready)
+          max by (namespace, node) (
+            weft_volume_available_bytes{job="weft-node"} / weft_volume_capacity_bytes < 0.05
+          )
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: The volume of {{ $labels.persistentvolumeclaim }} is almost full
+          summary: The volume of {{ $labels.node }} is almost full
           description: >-
-            {{ $value | humanizePercentage }} of the volume of
-            {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is free. A node that cannot write stops.
+            {{ $value | humanizePercentage }} of the volume of {{ $labels.namespace }}/{{ $labels.node }} is free.
+            A node that cannot write stops.
           runbook_url: docs/runbooks/VolumeAlmostFull.md
 
   - name: weft-operator

@@ -5,12 +5,27 @@
 # In every namespace that the operator serves: all of them (ClusterRole), or those of
 # `watchNamespaces` (a Role in each).
 operator:
-  # The kinds that users write. The operator adds its finalizer, and never makes or deletes one.
+  # The kinds that users write. The operator adds its finalizer, and never deletes one.
   - apiGroups: [weft.dev]
-    resources: [ledgernetworks, organizations, channels, chaincodes]
+    resources: [ledgernetworks, scheduledledgerbackups]
     verbs: [get, list, watch, patch, update]
+  # A restore creates those that are missing.
   - apiGroups: [weft.dev]
-    resources: [ledgernetworks/status, organizations/status, channels/status, chaincodes/status]
+    resources: [organizations, channels, chaincodes]
+    verbs: [get, list, watch, create, patch, update]
+  # Changes that need signatures from elsewhere; the backups of a schedule.
+  - apiGroups: [weft.dev]
+    resources: [channelupdates, ledgerbackups]
+    verbs: [get, list, watch, create, patch, update, delete]
+  - apiGroups: [weft.dev]
+    resources:
+      - ledgernetworks/status
+      - organizations/status
+      - channels/status
+      - chaincodes/status
+      - channelupdates/status
+      - ledgerbackups/status
+      - scheduledledgerbackups/status
     verbs: [get, patch, update]
   # For `blockOwnerDeletion` in the ownerReferences of what it makes.
   - apiGroups: [weft.dev]
@@ -67,11 +82,18 @@ leaseCreate:
 # For people: added to the cluster's own roles `view`, `edit` and `admin`.
 view:
   - apiGroups: [weft.dev]
-    resources: [ledgernetworks, organizations, channels, chaincodes]
+    resources: &kinds
+      - ledgernetworks
+      - organizations
+      - channels
+      - chaincodes
+      - channelupdates
+      - ledgerbackups
+      - scheduledledgerbackups
     verbs: [get, list, watch]
 edit:
   - apiGroups: [weft.dev]
-    resources: [ledgernetworks, organizations, channels, chaincodes]
+    resources: *kinds
     verbs: [get, list, watch, create, patch, update, delete]
   # `kubectl scale`.
   - apiGroups: [weft.dev]

@@ -1,12 +1,21 @@
 {{- if and (not .Values.leaderElection.enabled) (gt (int .Values.replicas) 1) }}
 {{- fail "replicas: more than one replica needs leaderElection.enabled" }}
 {{- end }}
+{{- $volumes := .Values.extraVolumes }}
+{{- $mounts := .Values.extraVolumeMounts }}
+{{- with .Values.backups.existingClaim }}
+{{- $volumes = append $volumes (dict "name" "backups" "persistentVolumeClaim" (dict "claimName" .)) }}
+{{- $mounts = append $mounts (dict "name" "backups" "mountPath" "/backups") }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ include "weft-operator.fullname" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{- include "weft-operator.labels" . | nindent 4 }}
+  {{- with .Values.deploymentAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   revisionHistoryLimit: 3
@@ -39,6 +48,12 @@ spec:
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
+      {{- end }}
+      {{- with .Values.dnsPolicy }}
+      dnsPolicy: {{ . }}
+      {{- end }}
+      {{- with .Values.dnsConfig }}
+      dnsConfig: {{- toYaml . | nindent 8 }}
       {{- end }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       containers:
@@ -73,6 +88,12 @@ spec:
               value: {{ .Values.leaderElection.renewDeadline | quote }}
             - name: WEFT_LEASE_RENEWAL
               value: {{ .Values.leaderElection.renewInterval | quote }}
+            - name: WEFT_API_RATE
+              value: {{ .Values.apiRate | int | quote }}
+            {{- if .Values.backups.existingClaim }}
+            - name: WEFT_BACKUP_DIR
+              value: /backups
+            {{- end }}
             - name: WEFT_LOG_FORMAT
               value: {{ .Values.logging.format | quote }}
             - name: WEFT_LOG
@@ -108,10 +129,10 @@ spec:
           {{- with .Values.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
-          {{- with .Values.extraVolumeMounts }}
+          {{- with $mounts }}
           volumeMounts: {{- toYaml . | nindent 12 }}
           {{- end }}
-      {{- with .Values.extraVolumes }}
+      {{- with $volumes }}
       volumes: {{- toYaml . | nindent 8 }}
       {{- end }}
       affinity:

@@ -29,14 +29,14 @@ spec:
             cidr: {{ . }}
         {{- end }}
       {{- end }}
-    # Orderers and peers: gRPC, participation, operations.
+    # Nodes: gRPC, participation, CA server, copies, operations.
     - to:
         - namespaceSelector: {}
           podSelector:
             matchLabels:
               app.kubernetes.io/managed-by: weft-operator
       ports:
-        {{- range list 7050 7051 7053 8443 9443 }}
+        {{- range list 7050 7051 7053 7054 7055 8443 9443 }}
         - port: {{ . }}
         {{- end }}
     # DNS.
@@ -44,4 +44,7 @@ spec:
         - port: 53
         - port: 53
           protocol: UDP
+    {{- with .Values.networkPolicy.extraEgress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
 {{- end }}

@@ -1,8 +1,10 @@
 //! What every controller works with.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use kube::{Resource, ResourceExt};
+use tokio::sync::Semaphore;
 use weft_converge::Connections;
 use weft_rpc::clock;
 use weft_types::Timestamp;
@@ -27,6 +29,10 @@ pub struct Context {
     pub connections: Connections,
     /// Image of nodes whose spec names none.
     pub node_image: String,
+    /// The volume for backups.
+    pub backup_dir: Option<PathBuf>,
+    /// A permit for each ledger that may be on its way: each takes some 30 MiB.
+    pub transfers: Arc<Semaphore>,
 }
 
 impl Context {

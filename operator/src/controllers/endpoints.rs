@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use weft_config::Endpoint;
-use weft_converge::{Access, Actor, NodeRef};
+use weft_converge::{Access, Actor, ELSEWHERE, NodeRef};
 use weft_crypto::Certificate;
 use weft_model::channel_config::DesiredOrderer;
 use weft_model::{Network, NodeKind, Ordering};
-use weft_objects::names::{Group, key, port};
+use weft_objects::names::{self, Group, key, port};
 use weft_objects::resources::group;
 use weft_objects::topology::Node;
 use weft_types::MspId;
@@ -56,9 +56,10 @@ pub fn peers(snapshot: &Snapshot, network: &Network, organizations: &[String]) -
 }
 
 /// The nodes of a group with the addresses that load balancers have given to their Services: their
-/// certificates name them.
-pub fn with_outside_hosts(context: &Context, mut nodes: Vec<Node>) -> Vec<Node> {
+/// certificates name them. And with the ways to nodes that are elsewhere.
+pub fn placed(context: &Context, snapshot: &Snapshot, mut nodes: Vec<Node>) -> Vec<Node> {
     for node in &mut nodes {
+        node.overrides = snapshot.overrides();
         for service in [Some(node.group.service()), node.access()].into_iter().flatten() {
             let service = find(&context.stores.services, &node.namespace, &service);
             let outside = service.as_deref().map(group::outside).unwrap_or_default();
@@ -67,6 +68,27 @@ pub fn with_outside_hosts(context: &Context, mut nodes: Vec<Node>) -> Vec<Node> 
         }
     }
     nodes
+}
+
+/// The orderers that take a network's transactions: those here, and those of an external service.
+pub fn ordering(
+    context: &Context,
+    snapshot: &Snapshot,
+    network: &Network,
+    access: &Access,
+) -> Vec<NodeRef> {
+    let own = orderers(context, snapshot, network).wanted;
+    own.iter().map(|node| node_ref(context, node)).chain(external(network, access)).collect()
+}
+
+/// The orderers of an external ordering service.
+pub fn external(network: &Network, access: &Access) -> impl Iterator<Item = NodeRef> {
+    network.ordering.external.iter().flat_map(|external| {
+        let of = |at: &String| {
+            Some(access.elsewhere(at.parse().ok()?, MspId::new(&external.msp_id).ok()?))
+        };
+        external.endpoints.iter().filter_map(of)
+    })
 }
 
 /// How a node is dialled.
@@ -92,19 +114,23 @@ pub fn access(context: &Context, snapshot: &Snapshot, network: &Network) -> Acce
     let organizations = network.organizations.iter().filter(|one| one.external.is_none());
     let organizations =
         organizations.map(|one| (Group::Organization(one.name.clone()), one.msp_id.clone()));
-    std::iter::once(ordering).chain(organizations).fold(
-        Access::new(context.connections.clone()).with_delay(network.ordering.consensus.delay()),
-        |access, (group, msp_id)| {
-            let roots = tls_roots(context, &snapshot.namespace, &group);
-            let admin = admin(context, &snapshot.namespace, &group, &msp_id);
-            access.with_organization(&group.name(), msp_id, roots, admin)
-        },
-    )
+    let mut access = Access::new(context.connections.clone())
+        .with_delay(network.ordering.consensus.delay())
+        .overriding(snapshot.overrides());
+    if network.ordering.external.is_some() {
+        let roots = tls_roots(context, &snapshot.namespace, &names::external_msp(&network.name));
+        access = access.with_organization(ELSEWHERE, ordering.1.clone(), roots, None);
+    }
+    std::iter::once(ordering).chain(organizations).fold(access, |access, (group, msp_id)| {
+        let roots = tls_roots(context, &snapshot.namespace, &group.msp());
+        let admin = admin(context, &snapshot.namespace, &group, &msp_id);
+        access.with_organization(&group.name(), msp_id, roots, admin)
+    })
 }
 
-/// Roots and intermediates of a group's TLS certificates.
-fn tls_roots(context: &Context, namespace: &str, group: &Group) -> Vec<Certificate> {
-    let map = find(&context.stores.config_maps, namespace, &group.msp());
+/// Roots and intermediates of TLS certificates in the ConfigMap of an MSP.
+fn tls_roots(context: &Context, namespace: &str, msp: &str) -> Vec<Certificate> {
+    let map = find(&context.stores.config_maps, namespace, msp);
     let data = map.as_deref().and_then(|map: &ConfigMap| map.data.as_ref());
     let texts = data.into_iter().flat_map(|data| {
         [key::TLS_CA_CERTS, key::TLS_INTERMEDIATE_CERTS].map(|name| data.get(name))

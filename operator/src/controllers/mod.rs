@@ -13,8 +13,11 @@
 //! | [`network`] | the ordering service; the state of the whole network |
 //! | [`channel`] | genesis block, joins, config |
 //! | [`chaincode`] | programs, packages, approvals, definitions |
+//! | [`update`] | signatures of a config update |
+//! | [`backup`] | backups, their schedules, restores |
 
 pub mod actor;
+pub mod backup;
 pub mod chaincode;
 pub mod channel;
 pub mod context;
@@ -31,6 +34,8 @@ mod rollover;
 pub mod snapshot;
 pub mod stores;
 pub mod triggers;
+pub mod update;
+mod volumes;
 pub mod watch;
 
 use std::collections::HashMap;
@@ -75,8 +80,26 @@ pub async fn run(context: Context, requests: Requests, stop: impl Future<Output 
             Box::pin(async move { chaincode::reconcile(&c, &o).await })
         }),
     );
+    // A transfer is not waited for: it begins again with the next process.
+    let transfers = futures::future::join4(
+        control(&context, &stores.updates, requests.updates, &ended, |c, o| {
+            Box::pin(async move { update::reconcile(&c, &o).await })
+        }),
+        control(&context, &stores.backups, requests.backups, &ended, |c, o| {
+            Box::pin(async move { backup::reconcile(&c, &o).await })
+        }),
+        control(&context, &stores.schedules, requests.schedules, &ended, |c, o| {
+            Box::pin(async move { backup::schedule::reconcile(&c, &o).await })
+        }),
+        control(&context, &stores.networks, requests.restores, &ended, |c, o| {
+            Box::pin(async move { backup::restore::reconcile(&c, &o).await })
+        }),
+    );
     let signal = async {
-        stop.await;
+        tokio::select! {
+            () = stop => {}
+            _ = transfers => {}
+        }
         let _ = ending.send(true);
     };
     futures::future::join(controllers, signal).await;

@@ -78,6 +78,21 @@ pub async fn of_external(
     Ok(read(name, map.as_ref(), &organization.msp_id, suites))
 }
 
+/// The MSP of an external ordering service, in the ConfigMap of that name.
+///
+/// # Errors
+/// [`MspUnusable`].
+pub fn of_ordering(
+    name: String,
+    map: Option<&ConfigMap>,
+    ordering: &model::Ordering,
+) -> Result<(MspId, FabricMspConfig), MspUnusable> {
+    let id = ordering.external.as_ref().and_then(|one| MspId::new(&one.msp_id).ok());
+    let id = id.unwrap_or_else(|| ordering.msp_id.clone());
+    let msp = read(name, map, &id, [(RootUse::Tls, ordering.certificates.tls_suite)])?;
+    Ok((id, msp))
+}
+
 fn read(
     name: String,
     map: Option<&ConfigMap>,

@@ -7,8 +7,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, OwnerReference, 
 use kube::ResourceExt;
 use serde::Serialize;
 use weft_api::{
-    Chaincode, ChaincodeStatus, Channel, ChannelStatus, LedgerNetwork, LedgerNetworkStatus,
-    Organization, OrganizationStatus,
+    Chaincode, ChaincodeStatus, Channel, ChannelStatus, ChannelUpdate, ChannelUpdateStatus,
+    LedgerBackup, LedgerBackupStatus, LedgerNetwork, LedgerNetworkStatus, Organization,
+    OrganizationStatus, ScheduledLedgerBackup, ScheduledLedgerBackupStatus,
 };
 use weft_model::{Problem, Remedy};
 use weft_objects::conditions::{self, Finding, kind};
@@ -67,6 +68,9 @@ managed! {
     Organization, OrganizationStatus;
     Channel, ChannelStatus;
     Chaincode, ChaincodeStatus;
+    ChannelUpdate, ChannelUpdateStatus;
+    LedgerBackup, LedgerBackupStatus;
+    ScheduledLedgerBackup, ScheduledLedgerBackupStatus;
 }
 
 /// The status of an object as last seen.
@@ -92,6 +96,12 @@ pub struct Report<S> {
 }
 
 impl<S> Report<S> {
+    /// The report of a kind that has no condition but `Ready`.
+    pub fn plain(status: S, ready: Finding, again: Duration) -> Report<S> {
+        let (text, parts) = (ready.message.clone(), vec![ready]);
+        Report { status, parts, others: Vec::new(), ready: text, notes: Vec::new(), again }
+    }
+
     /// A report that says why nothing was done.
     pub fn held<K: Managed<Status = S>>(
         object: &K,
@@ -123,6 +133,7 @@ pub async fn conclude<K: Managed>(
     let ready = Finding::roll_up(&findings, report.ready);
     context.metrics.ready(&context.key(object), K::KIND, ready.status == Some(true));
     let message = ready.message.clone();
+    findings.retain(|part| part.kind != kind::READY);
     findings.insert(0, ready);
     findings.extend(report.others);
     let known = K::conditions(&before);

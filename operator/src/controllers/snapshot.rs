@@ -4,12 +4,16 @@ use std::sync::Arc;
 
 use kube::core::object::HasSpec;
 use kube::{Resource, ResourceExt};
-use weft_api::{Chaincode, LedgerNetwork};
+use weft_api::{Address, Chaincode, LedgerNetwork, RestoreFrom};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::{self as model, Network, Problem, Remedy};
-use weft_objects::names::annotation;
+use weft_objects::conditions::Finding;
+use weft_objects::names::{self, annotation};
 use weft_objects::resources::labels::is_set;
+use weft_objects::restore::{Phase, Record};
+use weft_settings::AddressOverride;
 
+use super::report;
 use super::stores::{Stores, find, select};
 
 /// A network and the objects that name it, validated.
@@ -23,6 +27,8 @@ pub struct Snapshot {
     pub network: Option<Network>,
     /// Every rule that an object breaks.
     pub problems: Vec<Problem>,
+    /// The record of its last restore; an empty one if it had none.
+    pub restore: Record,
 }
 
 impl Snapshot {
@@ -42,7 +48,15 @@ impl Snapshot {
             channels: oldest_first(channels),
         };
         let (mut networks, problems) = model::admissible(manifest);
-        Snapshot { namespace: namespace.to_owned(), object, network: networks.pop(), problems }
+        let record = find(&stores.config_maps, namespace, &names::restore(name));
+        let restore = record.and_then(|map| Record::read(&map)).unwrap_or_default();
+        Snapshot {
+            namespace: namespace.to_owned(),
+            object,
+            network: networks.pop(),
+            problems,
+            restore,
+        }
     }
 
     /// The problems of an object: first the rules that it breaks itself, then the references that it
@@ -70,14 +84,52 @@ impl Snapshot {
         Some((network, channel, chaincode))
     }
 
-    /// Whether the object, or its whole network, is paused.
-    pub fn is_paused<K: Resource>(&self, object: &K) -> bool {
-        is_set(object, annotation::PAUSED) || self.is_annotated(annotation::PAUSED)
+    /// Why an object is left alone: it is paused (`paused` is its field), or its whole network is, or that
+    /// waits for the objects of a backup.
+    pub fn hindrance<K: Resource>(&self, object: &K, paused: bool) -> Option<Finding> {
+        if paused || is_set(object, annotation::PAUSED) || self.is_paused() {
+            return Some(report::paused());
+        }
+        self.restored()
+            .filter(|_| self.awaits_objects() && object.meta().deletion_timestamp.is_none())
+    }
+
+    fn awaits_objects(&self) -> bool {
+        let from = self.restore_from().filter(|from| from.replace.is_empty());
+        self.restore.phase_of(from) == Some(Phase::Reading)
+    }
+
+    /// Whether objects or ledgers are still to come from a backup.
+    pub fn is_restoring(&self) -> bool {
+        self.awaits_objects() || self.restore.phase_of(self.restore_from()) == Some(Phase::Filling)
+    }
+
+    /// Whether the whole network is paused.
+    pub fn is_paused(&self) -> bool {
+        self.is_annotated(annotation::PAUSED)
+            || self.object.as_ref().is_some_and(|one| one.spec.paused)
     }
 
     /// Whether the network's pods are to be stopped.
     pub fn is_hibernated(&self) -> bool {
         self.is_annotated(annotation::HIBERNATE)
+            || self.object.as_ref().is_some_and(|one| one.spec.hibernate)
+    }
+
+    /// The condition of the restore that the network asks for.
+    pub fn restored(&self) -> Option<Finding> {
+        self.restore.condition(self.restore_from())
+    }
+
+    fn restore_from(&self) -> Option<&RestoreFrom> {
+        self.object.as_ref()?.spec.restore_from.as_ref()
+    }
+
+    /// Where nodes are dialled, if not where they announce.
+    pub fn overrides(&self) -> Vec<AddressOverride> {
+        let given = self.object.iter().flat_map(|one| one.spec.addresses.clone());
+        let given = given.map(|Address { from, to, moved }| AddressOverride { from, to, moved });
+        given.chain(self.restore.overrides(&self.namespace)).collect()
     }
 
     /// Whether the network is being deleted.

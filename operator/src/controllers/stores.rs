@@ -12,7 +12,10 @@ use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Secret, 
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Resource, ResourceExt};
-use weft_api::{Chaincode, Channel, LedgerNetwork, Organization};
+use weft_api::{
+    Chaincode, Channel, ChannelUpdate, LedgerBackup, LedgerNetwork, Organization,
+    ScheduledLedgerBackup,
+};
 use weft_objects::names::service_host;
 
 use crate::apply::Object;
@@ -28,6 +31,12 @@ pub struct Stores {
     pub channels: Store<Channel>,
     /// Chaincodes.
     pub chaincodes: Store<Chaincode>,
+    /// Updates of channels.
+    pub updates: Store<ChannelUpdate>,
+    /// Backups.
+    pub backups: Store<LedgerBackup>,
+    /// Their schedules.
+    pub schedules: Store<ScheduledLedgerBackup>,
     /// One for each node.
     pub stateful_sets: Store<StatefulSet>,
     /// One for each contract's program.
@@ -72,6 +81,9 @@ impl Stores {
         self.organizations.wait_until_ready().await.map_err(|_| WatchEnded)?;
         self.channels.wait_until_ready().await.map_err(|_| WatchEnded)?;
         self.chaincodes.wait_until_ready().await.map_err(|_| WatchEnded)?;
+        self.updates.wait_until_ready().await.map_err(|_| WatchEnded)?;
+        self.backups.wait_until_ready().await.map_err(|_| WatchEnded)?;
+        self.schedules.wait_until_ready().await.map_err(|_| WatchEnded)?;
         self.stateful_sets.wait_until_ready().await.map_err(|_| WatchEnded)?;
         self.deployments.wait_until_ready().await.map_err(|_| WatchEnded)?;
         self.pods.wait_until_ready().await.map_err(|_| WatchEnded)?;
@@ -101,6 +113,7 @@ macro_rules! cached {
 }
 
 cached! {
+    ChannelUpdate updates,
     StatefulSet stateful_sets,
     Deployment deployments,
     Service services,

@@ -6,7 +6,10 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{Resource, ResourceExt};
-use weft_api::{Chaincode, Channel, LedgerNetwork, Organization};
+use weft_api::{
+    Chaincode, Channel, ChannelUpdate, LedgerBackup, LedgerNetwork, Organization,
+    ScheduledLedgerBackup,
+};
 use weft_objects::names::{component, label};
 use weft_objects::resources::labels::label_of;
 
@@ -23,6 +26,14 @@ pub enum Target {
     Channel(String),
     /// A `Chaincode`.
     Chaincode(String),
+    /// A `ChannelUpdate`.
+    Update(String),
+    /// A `LedgerBackup`.
+    Backup(String),
+    /// A `ScheduledLedgerBackup`.
+    Schedule(String),
+    /// The restore of a `LedgerNetwork`.
+    Restore(String),
 }
 
 /// The last state of those parts of each object that matter to others, so that other changes (a
@@ -77,18 +88,39 @@ pub fn of_network(network: &LedgerNetwork, stores: &Stores, seen: &mut Seen) -> 
     let namespace = network.namespace().unwrap_or_default();
     let mut targets = Vec::new();
     if own {
-        targets.push(Target::Network(name.clone()));
+        targets.extend([Target::Network(name.clone()), Target::Restore(name.clone())]);
     }
     if others {
-        targets.extend(members(stores, &namespace, &name));
-        let channels = select(&stores.channels, &namespace, |one| one.spec.network_ref == name);
-        for channel in channels {
-            let channel = channel.name_any();
-            targets.extend(chaincodes_of(stores, &namespace, &channel));
-            targets.push(Target::Channel(channel));
-        }
+        targets.extend(within(stores, &namespace, &name));
     }
     targets
+}
+
+/// Everything in a network.
+fn within(stores: &Stores, namespace: &str, network: &str) -> Vec<Target> {
+    let mut targets = members(stores, namespace, network);
+    for channel in stores.channels_of(namespace, network) {
+        targets.extend(chaincodes_of(stores, namespace, &channel.name_any()));
+        targets.push(Target::Channel(channel.name_any()));
+    }
+    targets
+}
+
+/// An update changed, also by a label that approves it.
+pub fn of_update(update: &ChannelUpdate, _: &Stores, _: &mut Seen) -> Vec<Target> {
+    vec![Target::Update(update.name_any())]
+}
+
+/// A backup changed: its schedule's status.
+pub fn of_backup(backup: &LedgerBackup, _: &Stores, seen: &mut Seen) -> Vec<Target> {
+    let own = seen.changed(backup, ()).0.then(|| Target::Backup(backup.name_any()));
+    let schedule = label_of(backup, label::SCHEDULE).map(|name| Target::Schedule(name.to_owned()));
+    own.into_iter().chain(schedule).collect()
+}
+
+/// A schedule changed.
+pub fn of_schedule(schedule: &ScheduledLedgerBackup, _: &Stores, seen: &mut Seen) -> Vec<Target> {
+    Vec::from_iter(seen.changed(schedule, ()).0.then(|| Target::Schedule(schedule.name_any())))
 }
 
 fn members(stores: &Stores, namespace: &str, network: &str) -> Vec<Target> {
@@ -205,6 +237,9 @@ pub fn of_part<K: Resource>(part: &K, stores: &Stores) -> Vec<Target> {
     }
     let Some(network) = label_of(part, label::NETWORK) else { return Vec::new() };
     let mut targets = vec![Target::Network(network.to_owned())];
+    if label_of(part, label::COMPONENT) == Some(component::RESTORE) {
+        targets.extend(within(stores, &namespace, network));
+    }
     if is_node {
         let channels = select(&stores.channels, &namespace, |one| one.spec.network_ref == network);
         targets.extend(channels.iter().map(|one| Target::Channel(one.name_any())));

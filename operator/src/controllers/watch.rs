@@ -16,7 +16,10 @@ use kube::{Client, Resource, ResourceExt};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
-use weft_api::{Chaincode, Channel, LedgerNetwork, Organization};
+use weft_api::{
+    Chaincode, Channel, ChannelUpdate, LedgerBackup, LedgerNetwork, Organization,
+    ScheduledLedgerBackup,
+};
 use weft_objects::names::{MANAGER, label};
 
 use super::stores::Stores;
@@ -29,44 +32,45 @@ const QUEUE: usize = 1024;
 /// Drives the watches; it ends only when it is dropped.
 pub type Drive = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// The objects to reconcile, a stream for each controller.
-pub struct Requests {
-    /// Networks.
-    pub networks: mpsc::Receiver<ObjectRef<LedgerNetwork>>,
-    /// Organizations.
-    pub organizations: mpsc::Receiver<ObjectRef<Organization>>,
-    /// Channels.
-    pub channels: mpsc::Receiver<ObjectRef<Channel>>,
-    /// Chaincodes.
-    pub chaincodes: mpsc::Receiver<ObjectRef<Chaincode>>,
+macro_rules! queues {
+    ($($target:ident $kind:ident $queue:ident,)*) => {
+        /// The objects to reconcile, a stream for each controller.
+        pub struct Requests {
+            $(pub $queue: mpsc::Receiver<ObjectRef<$kind>>,)*
+        }
+
+        #[derive(Clone)]
+        struct Senders {
+            $($queue: mpsc::Sender<ObjectRef<$kind>>,)*
+        }
+
+        impl Senders {
+            /// A receiver closes with its controller: no request is lost.
+            async fn send(&self, namespace: &str, target: Target) {
+                match target {
+                    $(Target::$target(name) => {
+                        let _ = self.$queue.send(ObjectRef::new(&name).within(namespace)).await;
+                    })*
+                }
+            }
+        }
+
+        fn queues() -> (Senders, Requests) {
+            $(let $queue = mpsc::channel(QUEUE);)*
+            (Senders { $($queue: $queue.0,)* }, Requests { $($queue: $queue.1,)* })
+        }
+    };
 }
 
-#[derive(Clone)]
-struct Senders {
-    networks: mpsc::Sender<ObjectRef<LedgerNetwork>>,
-    organizations: mpsc::Sender<ObjectRef<Organization>>,
-    channels: mpsc::Sender<ObjectRef<Channel>>,
-    chaincodes: mpsc::Sender<ObjectRef<Chaincode>>,
-}
-
-impl Senders {
-    /// A receiver closes with its controller: no request is lost.
-    async fn send(&self, namespace: &str, target: Target) {
-        let _ = match target {
-            Target::Network(name) => {
-                self.networks.send(ObjectRef::new(&name).within(namespace)).await.is_ok()
-            }
-            Target::Organization(name) => {
-                self.organizations.send(ObjectRef::new(&name).within(namespace)).await.is_ok()
-            }
-            Target::Channel(name) => {
-                self.channels.send(ObjectRef::new(&name).within(namespace)).await.is_ok()
-            }
-            Target::Chaincode(name) => {
-                self.chaincodes.send(ObjectRef::new(&name).within(namespace)).await.is_ok()
-            }
-        };
-    }
+queues! {
+    Network LedgerNetwork networks,
+    Organization Organization organizations,
+    Channel Channel channels,
+    Chaincode Chaincode chaincodes,
+    Update ChannelUpdate updates,
+    Backup LedgerBackup backups,
+    Schedule ScheduledLedgerBackup schedules,
+    Restore LedgerNetwork restores,
 }
 
 /// Makes the caches, the watches that fill them, and the resulting requests.
@@ -79,6 +83,9 @@ pub fn start(
     let (organizations, organizations_writer) = reflector::store();
     let (channels, channels_writer) = reflector::store();
     let (chaincodes, chaincodes_writer) = reflector::store();
+    let (updates, updates_writer) = reflector::store();
+    let (backups, backups_writer) = reflector::store();
+    let (schedules, schedules_writer) = reflector::store();
     let (stateful_sets, stateful_sets_writer) = reflector::store();
     let (deployments, deployments_writer) = reflector::store();
     let (pods, pods_writer) = reflector::store();
@@ -92,6 +99,9 @@ pub fn start(
         organizations,
         channels,
         chaincodes,
+        updates,
+        backups,
+        schedules,
         stateful_sets,
         deployments,
         pods,
@@ -115,6 +125,9 @@ pub fn start(
         hub.watch(organizations_writer, Scope::All, triggers::of_organization),
         hub.watch(channels_writer, Scope::All, triggers::of_channel),
         hub.watch(chaincodes_writer, Scope::All, triggers::of_chaincode),
+        hub.watch(updates_writer, Scope::All, triggers::of_update),
+        hub.watch(backups_writer, Scope::All, triggers::of_backup),
+        hub.watch(schedules_writer, Scope::All, triggers::of_schedule),
         hub.watch(stateful_sets_writer, Scope::Ours, part),
         hub.watch(deployments_writer, Scope::Ours, part),
         hub.watch(pods_writer, Scope::Ours, part),
@@ -128,21 +141,6 @@ pub fn start(
         futures::future::join_all(drives).await;
     });
     (stores, requests, drive)
-}
-
-fn queues() -> (Senders, Requests) {
-    let (networks, networks_queue) = mpsc::channel(QUEUE);
-    let (organizations, organizations_queue) = mpsc::channel(QUEUE);
-    let (channels, channels_queue) = mpsc::channel(QUEUE);
-    let (chaincodes, chaincodes_queue) = mpsc::channel(QUEUE);
-    let senders = Senders { networks, organizations, channels, chaincodes };
-    let requests = Requests {
-        networks: networks_queue,
-        organizations: organizations_queue,
-        channels: channels_queue,
-        chaincodes: chaincodes_queue,
-    };
-    (senders, requests)
 }
 
 fn part<K: Resource>(object: &K, stores: &Stores, _: &mut Seen) -> Vec<Target> {

@@ -1,4 +1,4 @@
-//! `docs/manifest.md`: every field of the four kinds, from their CustomResourceDefinitions.
+//! `docs/manifest.md`: every field of the kinds, from their CustomResourceDefinitions.
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use serde_json::Value;
@@ -30,9 +30,10 @@ that it last carried out, and refuses such a change before it touches anything. 
 change until its definition is committed.
 
 The same types are the CustomResourceDefinitions in `crds/`. `weft up` refuses the few fields
-that need a cluster (`external`, `ca.identitySecretRef`, `ca.tlsSecretRef`, `kafka.tls`, `kafka.sasl`,
+that need a cluster (`external`, `addresses`, `restoreFrom`, `ca.identitySecretRef`, `ca.tlsSecretRef`, `kafka.tls`, `kafka.sasl`,
 a Chaincode's `image` and `env[].valueFrom`) and says what to do instead. The kinds also have a `status`, which the operator writes
-in a cluster; `deletionPolicy` is for a cluster as well.
+in a cluster; `deletionPolicy`, `paused` and `hibernate` are for a cluster
+as well. So are the last three kinds here, which `weft up` leaves out.
 
 ";
 
@@ -49,7 +50,15 @@ pub fn manifest() -> Result<String, ReferenceError> {
     page.push_str(INTRODUCTION);
     let mut crds = api::crds();
     // In the order in which a reader meets them, not that of the alphabet.
-    let order = ["LedgerNetwork", "Organization", "Channel", "Chaincode"];
+    let order = [
+        "LedgerNetwork",
+        "Organization",
+        "Channel",
+        "Chaincode",
+        "ChannelUpdate",
+        "LedgerBackup",
+        "ScheduledLedgerBackup",
+    ];
     crds.sort_by_key(|crd| order.iter().position(|kind| *kind == crd.spec.names.kind));
     for crd in &crds {
         append_kind(&mut page, crd)?;

@@ -23,7 +23,7 @@ fn every_kind_has_its_fields_defaults_and_rules() {
     for heading in ["LedgerNetwork", "Organization", "Channel", "Chaincode"] {
         assert!(page.contains(&format!("\n## {heading}\n")), "{heading}");
     }
-    assert!(page.contains("| `ordering.replicas` | integer, 1 to 25 | `3` |"), "{page}");
+    assert!(page.contains("| `ordering.replicas` | integer, 0 to 25 | `3` |"), "{page}");
     assert!(page.contains("| `users[].name` |"), "{page}");
     assert!(page.contains("| `mspId` | string"), "{page}");
     assert!(page.contains("- `mspId`: an MSP id cannot change.\n"), "{page}");

@@ -55,6 +55,8 @@ pub fn context(server: &ApiServer, registry: &Registry) -> (Context, Requests, w
         metrics,
         connections: Connections::default(),
         node_image: "weft-node:0.1.0".to_owned(),
+        backup_dir: None,
+        transfers: tokio::sync::Semaphore::new(1).into(),
     };
     (context, requests, drive)
 }
@@ -205,6 +207,10 @@ async fn drain(mut requests: Requests) {
             Some(_) = requests.organizations.recv() => {}
             Some(_) = requests.channels.recv() => {}
             Some(_) = requests.chaincodes.recv() => {}
+            Some(_) = requests.updates.recv() => {}
+            Some(_) = requests.backups.recv() => {}
+            Some(_) = requests.schedules.recv() => {}
+            Some(_) = requests.restores.recv() => {}
             else => return,
         }
     }

@@ -6,7 +6,7 @@ use crate::{check_or_write, files, text};
 #[test]
 fn the_chart_holds_the_definitions_of_the_kinds() {
     let ours = files("crds", ".yaml");
-    assert_eq!(ours.len(), 4);
+    assert_eq!(ours.len(), 7);
     for name in &ours {
         let copy = format!("charts/weft-operator/files/crds/{name}");
         check_or_write(&copy, &text(&format!("crds/{name}")));

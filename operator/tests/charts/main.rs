@@ -8,6 +8,7 @@
 
 mod generated;
 mod monitoring;
+mod packages;
 mod pods;
 mod rbac;
 mod readme;

@@ -57,6 +57,8 @@ fn ports_are_those_of_the_programs() {
         port::ORDERER,
         port::PEER,
         port::PARTICIPATION,
+        port::CA,
+        port::BACKUP,
         port::ORDERER_OPERATIONS,
         port::PEER_OPERATIONS,
     ] {

@@ -56,6 +56,38 @@ spec:
               A network of organizations that share ledgers: its ordering service, and the defaults for
               the organizations, channels and chaincodes that name it in `networkRef`.
             properties:
+              addresses:
+                description: |-
+                  Where nodes of other clusters are dialled; the first entry that fits counts. A change restarts
+                  the nodes, one at a time.
+                items:
+                  description: Where nodes that run elsewhere are dialled.
+                  properties:
+                    from:
+                      description: |-
+                        The host that channel configs and peers announce, such as `basic-orderer-0.ledger.svc`. One `*`
+                        stands for any text.
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[A-Za-z0-9._-]*[*]?[A-Za-z0-9._-]*$
+                      type: string
+                    moved:
+                      description: Whether the node's TLS certificate has the new host, and not the announced one.
+                      type: boolean
+                    to:
+                      description: |-
+                        The `host` or `host:port` to dial instead: a load balancer, a Gateway, a port of a machine. A `*`
+                        is the text that it stood for.
+                      maxLength: 261
+                      minLength: 1
+                      pattern: ^([A-Za-z0-9._-]*[*]?[A-Za-z0-9._-]*|\[[0-9a-fA-F:.]+\])(:[0-9]{1,5})?$
+                      type: string
+                  required:
+                  - from
+                  - to
+                  type: object
+                maxItems: 200
+                type: array
               batch:
                 default:
                   absoluteMaxBytes: 10485760
@@ -143,6 +175,9 @@ spec:
                 - Retain
                 - Delete
                 type: string
+              hibernate:
+                description: Whether all pods are stopped and the volumes kept, as with the annotation `weft.dev/hibernate`.
+                type: boolean
               node:
                 default: {}
                 description: How nodes run, unless `ordering` or an organization says otherwise.
@@ -359,7 +394,9 @@ spec:
                     nullable: true
                     properties:
                       className:
-                        description: Name of the StorageClass; the cluster's default when absent. Fixed once set.
+                        description: |-
+                          Name of the StorageClass; the cluster's default when absent. After a change the nodes get empty
+                          volumes of the new class, one at a time, and fetch their ledgers from the others.
                         maxLength: 253
                         nullable: true
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -604,6 +641,44 @@ spec:
                     x-kubernetes-validations:
                     - message: the consensus type can change only between BFT and ProofOfStake
                       rule: self == oldSelf || [self, oldSelf].all(one, one in ['BFT', 'ProofOfStake'])
+                  external:
+                    description: Set where another owner runs the orderers and manages the channels' configs.
+                    nullable: true
+                    properties:
+                      bundleRef:
+                        description: 'ConfigMap with its public bundle: its MSP without keys.'
+                        properties:
+                          name:
+                            description: Name of the ConfigMap.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      endpoints:
+                        description: '`host:port` of its orderers, as they announce it.'
+                        items:
+                          pattern: ^([A-Za-z0-9._-]+|\[[0-9a-fA-F:.]+\]):([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$
+                          type: string
+                        maxItems: 25
+                        minItems: 1
+                        type: array
+                      handOver:
+                        description: 'Gives it the ordering of all channels, for good: it replaces the orderers here with its own.'
+                        type: boolean
+                      mspId:
+                        description: Its MSP id.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                    required:
+                    - bundleRef
+                    - endpoints
+                    - mspId
+                    type: object
                   kafka:
                     description: The brokers, for Kafka; written into each channel's config, except for the Secrets.
                     nullable: true
@@ -932,7 +1007,9 @@ spec:
                         nullable: true
                         properties:
                           className:
-                            description: Name of the StorageClass; the cluster's default when absent. Fixed once set.
+                            description: |-
+                              Name of the StorageClass; the cluster's default when absent. After a change the nodes get empty
+                              volumes of the new class, one at a time, and fetch their ledgers from the others.
                             maxLength: 253
                             nullable: true
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1035,7 +1112,7 @@ spec:
                       four survive one that fails or lies, seven two. With Kafka and ProofOfWork, one has to run.
                     format: int64
                     maximum: 25.0
-                    minimum: 1.0
+                    minimum: 0.0
                     type: integer
                   stake:
                     default:
@@ -1109,13 +1186,168 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: 'Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft'
-                  rule: self.consensus != 'Solo' || self.replicas == 1
+                  rule: self.consensus != 'Solo' || self.replicas <= 1
                 - message: 'BFT needs four orderers or more, of which one may fail or lie: set replicas to 4'
-                  rule: self.consensus != 'BFT' || self.replicas >= 4
+                  rule: self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0
                 - message: 'ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4'
-                  rule: self.consensus != 'ProofOfStake' || self.replicas >= 4
+                  rule: self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0
                 - message: kafka must be set if consensus is Kafka, and only then
                   rule: (self.consensus == 'Kafka') == has(self.kafka)
+                - message: replicas must be at least 1, unless external is set
+                  rule: self.replicas > 0 || has(self.external)
+                - message: 'an external ordering service runs its own orderers: set replicas to 0'
+                  rule: '!has(self.external) || self.replicas == 0 || (has(self.external.handOver) && self.external.handOver)'
+              paused:
+                description: Whether the operator leaves the whole network alone, as with the annotation `weft.dev/paused`.
+                type: boolean
+              restoreFrom:
+                description: A backup from which the network gets the CAs, objects and ledgers that it lacks, once.
+                nullable: true
+                properties:
+                  backup:
+                    description: The `status.id` of the backup; the newest of a network of this name when absent.
+                    maxLength: 100
+                    nullable: true
+                    pattern: ^[a-z][-a-z0-9]*_[0-9]{8}T[0-9]{6}Z_[0-9a-f]{4}$
+                    type: string
+                  destination:
+                    description: Where the backup is.
+                    properties:
+                      caSecretRef:
+                        description: 'Secret with `ca.crt`: the CAs of the server''s certificate. The public ones when absent.'
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      keySecretRef:
+                        description: |-
+                          Secret with `keys`: one key of 32 or more hexadecimal digits in each line. The first seals new
+                          backups; any opens one. Keep a copy outside the cluster: no backup is read without it.
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      oci:
+                        description: A repository of an OCI registry.
+                        nullable: true
+                        properties:
+                          credentialsSecretRef:
+                            description: Secret with `username` and `password`; none are sent when absent.
+                            nullable: true
+                            properties:
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                          plainHttp:
+                            description: Whether the registry is reached without TLS.
+                            type: boolean
+                          repository:
+                            description: Registry and repository, such as `registry.example.com/weft/backups`.
+                            maxLength: 300
+                            pattern: ^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[a-z0-9][a-z0-9._-]*)+$
+                            type: string
+                        required:
+                        - repository
+                        type: object
+                      s3:
+                        description: A bucket of S3, or of a server with its API.
+                        nullable: true
+                        properties:
+                          bucket:
+                            description: Name of the bucket, which has to exist.
+                            maxLength: 63
+                            minLength: 3
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                          credentialsSecretRef:
+                            description: Secret with `accessKeyId` and `secretAccessKey`.
+                            properties:
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                          endpoint:
+                            description: URL of the server, such as `https://s3.example.com`; Amazon's when absent.
+                            maxLength: 300
+                            nullable: true
+                            pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
+                            type: string
+                          prefix:
+                            description: Folder in it, such as `weft/production`.
+                            maxLength: 200
+                            nullable: true
+                            pattern: ^[A-Za-z0-9_][A-Za-z0-9._-]*(/[A-Za-z0-9_][A-Za-z0-9._-]*)*$
+                            type: string
+                          region:
+                            description: The bucket's region; `us-east-1` when absent.
+                            maxLength: 63
+                            nullable: true
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - bucket
+                        - credentialsSecretRef
+                        type: object
+                      volume:
+                        description: The volume that the operator's chart names in `backups.existingClaim`.
+                        nullable: true
+                        properties:
+                          folder:
+                            description: Its path from the top of the volume, such as `production`.
+                            maxLength: 200
+                            pattern: ^[A-Za-z0-9_][A-Za-z0-9._-]*(/[A-Za-z0-9_][A-Za-z0-9._-]*)*$
+                            type: string
+                        required:
+                        - folder
+                        type: object
+                    required:
+                    - keySecretRef
+                    type: object
+                    x-kubernetes-validations:
+                    - message: set exactly one of s3, oci and volume
+                      rule: '[has(self.s3), has(self.oci), has(self.volume)].filter(x, x).size() == 1'
+                  replace:
+                    description: |-
+                      Restores no objects, and deletes these volumes to fill new ones: peers or CA servers by name,
+                      such as `org1-peer-1`, and `ordering` for all orderers together.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 100
+                    type: array
+                    x-kubernetes-list-type: set
+                  requestedAt:
+                    description: Any text, such as the time. A restore is made once; every change of a field here asks for another.
+                    maxLength: 100
+                    nullable: true
+                    type: string
+                required:
+                - destination
+                type: object
               standardTls:
                 default: false
                 description: |-

@@ -241,6 +241,9 @@ spec:
                 x-kubernetes-validations:
                 - message: an organization cannot move to another network
                   rule: self == oldSelf
+              paused:
+                description: Whether the operator leaves this organization alone, as with the annotation `weft.dev/paused`.
+                type: boolean
               peers:
                 default:
                   node: {}
@@ -493,7 +496,9 @@ spec:
                         nullable: true
                         properties:
                           className:
-                            description: Name of the StorageClass; the cluster's default when absent. Fixed once set.
+                            description: |-
+                              Name of the StorageClass; the cluster's default when absent. After a change the nodes get empty
+                              volumes of the new class, one at a time, and fetch their ledgers from the others.
                             maxLength: 253
                             nullable: true
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::patterns::OBJECT_NAME;
+use crate::patterns::{HOSTS, HOSTS_PORT, OBJECT_NAME};
 
 /// How clients reach the nodes of a group: all together by one Service, and each by itself.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
@@ -61,6 +61,23 @@ impl GatewayOptions {
     pub fn host(&self, name: &str) -> String {
         format!("{name}.{}", self.domain)
     }
+}
+
+/// Where nodes that run elsewhere are dialled.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Address {
+    /// The host that channel configs and peers announce, such as `basic-orderer-0.ledger.svc`. One `*`
+    /// stands for any text.
+    #[schemars(regex(pattern = HOSTS), length(min = 1, max = 253))]
+    pub from: String,
+    /// The `host` or `host:port` to dial instead: a load balancer, a Gateway, a port of a machine. A `*`
+    /// is the text that it stood for.
+    #[schemars(regex(pattern = HOSTS_PORT), length(min = 1, max = 261))]
+    pub to: String,
+    /// Whether the node's TLS certificate has the new host, and not the announced one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub moved: bool,
 }
 
 /// How a Service is reached.

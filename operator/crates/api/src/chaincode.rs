@@ -123,6 +123,9 @@ pub struct ChaincodeSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), transform = by_name)]
     pub collections: Vec<CollectionSpec>,
+    /// Whether the operator leaves this chaincode alone, as with the annotation `weft.dev/paused`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
 }
 
 fn default_startup_timeout() -> String {

@@ -63,6 +63,9 @@ pub struct ChannelSpec {
     /// What happens to the ledgers of this channel when this object is deleted.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
+    /// Whether the operator leaves this channel alone, as with the annotation `weft.dev/paused`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
 }
 
 /// Policies of a channel's application: `MAJORITY Endorsement`, `ANY Writers` and the like, or

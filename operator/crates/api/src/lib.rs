@@ -11,10 +11,13 @@
 //! Field descriptions are written for `kubectl explain`.
 
 mod access;
+#[cfg(feature = "kube")]
+mod backup;
 mod ca;
 mod chaincode;
 mod channel;
 pub mod container;
+mod destination;
 mod engines;
 mod network;
 mod organization;
@@ -25,14 +28,18 @@ mod schema;
 mod shared;
 #[cfg(feature = "kube")]
 mod status;
+#[cfg(feature = "kube")]
+mod update;
 
-pub use access::{GatewayOptions, ServiceOptions, ServiceType};
+pub use access::{Address, GatewayOptions, ServiceOptions, ServiceType};
 pub use ca::{CaServerSpec, CaSpec, IssuerRef, RolloverSpec};
 pub use chaincode::{ChaincodeSpec, CollectionSpec};
 pub use channel::{ChannelSpec, PolicyOverrides};
+pub use destination::{Destination, OciDestination, RestoreFrom, S3Destination, VolumeDestination};
 pub use engines::{KafkaOptions, KafkaSasl, KafkaTls, PaxosOptions, SaslMechanism, WorkOptions};
 pub use network::{
-    BftOptions, ConsensusType, LedgerNetworkSpec, OrderingSpec, RaftOptions, StakeOptions,
+    BftOptions, ConsensusType, ExternalOrdering, LedgerNetworkSpec, OrderingSpec, RaftOptions,
+    StakeOptions,
 };
 pub use organization::{
     EncryptionScope, EncryptionSpec, ExternalOrganization, OrganizationSpec, PeersSpec, UserRole,
@@ -48,11 +55,16 @@ pub use shared::{
 
 #[cfg(feature = "kube")]
 pub use self::{
+    backup::{
+        LedgerBackup, LedgerBackupSpec, LedgerBackupStatus, ScheduledLedgerBackup,
+        ScheduledLedgerBackupStatus,
+    },
     chaincode::Chaincode,
     channel::Channel,
     network::LedgerNetwork,
     organization::Organization,
     status::{ChaincodeStatus, ChannelStatus, Condition, LedgerNetworkStatus, OrganizationStatus},
+    update::{ChannelUpdate, ChannelUpdateSpec, ChannelUpdateStatus},
 };
 
 /// API group of every kind.
@@ -60,13 +72,21 @@ pub const GROUP: &str = "weft.dev";
 /// `apiVersion` of every document: `weft.dev/v1alpha1`.
 pub const API_VERSION: &str = "weft.dev/v1alpha1";
 
-/// The four CustomResourceDefinitions, in the order in which `crds/` holds them.
+/// The CustomResourceDefinitions, in the order in which `crds/` holds them.
 #[cfg(feature = "kube")]
 pub fn crds()
 -> Vec<k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition>
 {
     use kube::CustomResourceExt;
-    vec![Chaincode::crd(), Channel::crd(), LedgerNetwork::crd(), Organization::crd()]
+    vec![
+        Chaincode::crd(),
+        Channel::crd(),
+        ChannelUpdate::crd(),
+        LedgerBackup::crd(),
+        LedgerNetwork::crd(),
+        Organization::crd(),
+        ScheduledLedgerBackup::crd(),
+    ]
 }
 
 #[cfg(all(test, feature = "kube"))]

@@ -5,11 +5,15 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::access::Address;
 use crate::ca::CaSpec;
+use crate::destination::RestoreFrom;
 use crate::engines::{KafkaOptions, PaxosOptions, WorkOptions};
-use crate::patterns::{DURATION, MSP_ID};
+use crate::patterns::{DURATION, HOST_PORT, MSP_ID};
 use crate::rules::{FIXED_ENGINE, fixed, numbers, rule};
-use crate::shared::{BatchSpec, CertificateSpec, CryptoSuite, DeletionPolicy, NodeSpec};
+use crate::shared::{
+    BatchSpec, CertificateSpec, ConfigMapRef, CryptoSuite, DeletionPolicy, NodeSpec,
+};
 #[cfg(feature = "kube")]
 use crate::status::LedgerNetworkStatus;
 
@@ -73,6 +77,20 @@ pub struct LedgerNetworkSpec {
     /// What happens to volumes, CA keys and genesis blocks when this object is deleted.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
+    /// Whether the operator leaves the whole network alone, as with the annotation `weft.dev/paused`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
+    /// Whether all pods are stopped and the volumes kept, as with the annotation `weft.dev/hibernate`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hibernate: bool,
+    /// Where nodes of other clusters are dialled; the first entry that fits counts. A change restarts
+    /// the nodes, one at a time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 200))]
+    pub addresses: Vec<Address>,
+    /// A backup from which the network gets the CAs, objects and ledgers that it lacks, once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore_from: Option<RestoreFrom>,
 }
 
 /// How the orderers agree on the order of transactions.
@@ -108,10 +126,12 @@ impl std::fmt::Display for ConsensusType {
 /// The ordering service of a network.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[schemars(transform = rule("self.consensus != 'Solo' || self.replicas == 1", "Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft"))]
-#[schemars(transform = rule("self.consensus != 'BFT' || self.replicas >= 4", "BFT needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
-#[schemars(transform = rule("self.consensus != 'ProofOfStake' || self.replicas >= 4", "ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
+#[schemars(transform = rule("self.consensus != 'Solo' || self.replicas <= 1", "Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft"))]
+#[schemars(transform = rule("self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0", "BFT needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
+#[schemars(transform = rule("self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0", "ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
 #[schemars(transform = rule("(self.consensus == 'Kafka') == has(self.kafka)", "kafka must be set if consensus is Kafka, and only then"))]
+#[schemars(transform = rule("self.replicas > 0 || has(self.external)", "replicas must be at least 1, unless external is set"))]
+#[schemars(transform = rule("!has(self.external) || self.replicas == 0 || (has(self.external.handOver) && self.external.handOver)", "an external ordering service runs its own orderers: set replicas to 0"))]
 pub struct OrderingSpec {
     /// How the orderers agree. Paxos and ProofOfWork are for learning and comparing.
     #[serde(default)]
@@ -120,7 +140,7 @@ pub struct OrderingSpec {
     /// Number of orderers. With Raft and Paxos, three survive the loss of one, five of two. With BFT,
     /// four survive one that fails or lies, seven two. With Kafka and ProofOfWork, one has to run.
     #[serde(default = "default_replicas")]
-    #[schemars(range(min = 1, max = 25))]
+    #[schemars(range(min = 0, max = 25))]
     pub replicas: u32,
     /// MSP id of the organization that runs the orderers.
     #[serde(default = "default_orderer_msp")]
@@ -153,6 +173,26 @@ pub struct OrderingSpec {
     /// How the orderers run; what is absent comes from the network's `node`.
     #[serde(default)]
     pub node: NodeSpec,
+    /// Set where another owner runs the orderers and manages the channels' configs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external: Option<ExternalOrdering>,
+}
+
+/// An ordering service whose orderers and keys are elsewhere.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ExternalOrdering {
+    /// Its MSP id.
+    #[schemars(regex(pattern = MSP_ID), length(min = 1, max = 253))]
+    pub msp_id: String,
+    /// ConfigMap with its public bundle: its MSP without keys.
+    pub bundle_ref: ConfigMapRef,
+    /// `host:port` of its orderers, as they announce it.
+    #[schemars(length(min = 1, max = 25), inner(regex(pattern = HOST_PORT)))]
+    pub endpoints: Vec<String>,
+    /// Gives it the ordering of all channels, for good: it replaces the orderers here with its own.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hand_over: bool,
 }
 
 impl Default for OrderingSpec {
@@ -169,6 +209,7 @@ impl Default for OrderingSpec {
             work: WorkOptions::default(),
             ca: CaSpec::default(),
             node: NodeSpec::default(),
+            external: None,
         }
     }
 }

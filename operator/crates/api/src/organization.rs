@@ -76,6 +76,9 @@ pub struct OrganizationSpec {
     /// What happens to volumes and CA keys when this object is deleted.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
+    /// Whether the operator leaves this organization alone, as with the annotation `weft.dev/paused`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused: bool,
 }
 
 /// The peers of an organization.

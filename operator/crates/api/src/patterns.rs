@@ -37,7 +37,37 @@ pub const SERIAL: &str = "^[0-9a-fA-F]{1,40}$";
 /// An affiliation of a CA server.
 pub const AFFILIATION: &str = "^[A-Za-z0-9_-]+([.][A-Za-z0-9_-]+)*$";
 
-const WORDS: [(&str, &str); 16] = [
+/// The id of a backup: network, time and four random digits.
+pub const BACKUP_ID: &str = "^[a-z][-a-z0-9]*_[0-9]{8}T[0-9]{6}Z_[0-9a-f]{4}$";
+
+/// A relative path that never leads upwards.
+pub const PATH: &str = "^[A-Za-z0-9_][A-Za-z0-9._-]*(/[A-Za-z0-9_][A-Za-z0-9._-]*)*$";
+
+/// URL of a server, without a path.
+pub const URL: &str = "^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$";
+
+/// A registry with a repository.
+pub const REPOSITORY: &str = "^[A-Za-z0-9.-]+(:[0-9]{1,5})?(/[a-z0-9][a-z0-9._-]*)+$";
+
+/// A host with at most one `*`.
+pub const HOSTS: &str = "^[A-Za-z0-9._-]*[*]?[A-Za-z0-9._-]*$";
+
+/// The same, or an address, with or without a port.
+pub const HOSTS_PORT: &str =
+    "^([A-Za-z0-9._-]*[*]?[A-Za-z0-9._-]*|\\[[0-9a-fA-F:.]+\\])(:[0-9]{1,5})?$";
+
+/// Base64 in its one canonical form (RFC 4648, 3.5), which alone is read.
+pub const BASE64: &str =
+    "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$";
+
+const WORDS: [(&str, &str); 23] = [
+    (BACKUP_ID, "the id of a backup, such as basic_20270101T030000Z_9f2c"),
+    (PATH, "names joined by slashes, such as weft/production"),
+    (URL, "a URL without a path, such as https://s3.example.com"),
+    (REPOSITORY, "a registry and a repository, such as registry.example.com/weft/backups"),
+    (HOSTS, "a host name with at most one *"),
+    (HOSTS_PORT, "a host name with at most one *, or an address, with or without a port"),
+    (BASE64, "base64"),
     (SERIAL, "a serial number of at most 40 hexadecimal digits"),
     (AFFILIATION, "names joined by dots, such as org1.department1"),
     (CHAINCODE_NAME, "letters and digits, with single dashes or underscores between them"),

@@ -160,7 +160,8 @@ pub struct StorageSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = QUANTITY))]
     pub size: Option<String>,
-    /// Name of the StorageClass; the cluster's default when absent. Fixed once set.
+    /// Name of the StorageClass; the cluster's default when absent. After a change the nodes get empty
+    /// volumes of the new class, one at a time, and fetch their ledgers from the others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = OBJECT_NAME), length(max = 253))]
     pub class_name: Option<String>,

@@ -29,16 +29,15 @@ fn every_field_of_every_crd_has_a_description() {
     }
 }
 
+/// `kubectl wait weft --all` waits for what a network consists of, and for no backup or update.
 #[test]
-fn crds_carry_short_names_and_the_category() {
-    let names: Vec<_> = crds()
-        .into_iter()
-        .map(|c| (c.spec.names.short_names.unwrap(), c.spec.names.categories.unwrap()))
-        .collect();
-    for (short, (short_names, categories)) in ["cc", "ch", "ln", "org"].iter().zip(names) {
-        assert_eq!(short_names, [short.to_string()]);
-        assert_eq!(categories, ["weft"]);
-    }
+fn crds_carry_short_names_and_those_of_a_network_the_category() {
+    let names = |crd: k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition| {
+        let names = crd.spec.names;
+        [names.short_names, names.categories].map(Option::unwrap_or_default).concat().join(" ")
+    };
+    let names: Vec<String> = crds().into_iter().map(names).collect();
+    assert_eq!(names, ["cc weft", "ch weft", "cu", "lb", "ln weft", "org weft", "slb"]);
 }
 
 #[test]

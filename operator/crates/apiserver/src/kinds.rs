@@ -57,6 +57,9 @@ pub const KINDS: &[Kind] = &[
     with_spec(kind("weft.dev", &["v1alpha1"], "organizations", "Organization")),
     with_spec(kind("weft.dev", &["v1alpha1"], "channels", "Channel")),
     with_spec(kind("weft.dev", &["v1alpha1"], "chaincodes", "Chaincode")),
+    with_spec(kind("weft.dev", &["v1alpha1"], "channelupdates", "ChannelUpdate")),
+    with_spec(kind("weft.dev", &["v1alpha1"], "ledgerbackups", "LedgerBackup")),
+    with_spec(kind("weft.dev", &["v1alpha1"], "scheduledledgerbackups", "ScheduledLedgerBackup")),
 ];
 
 /// The kind of a path.

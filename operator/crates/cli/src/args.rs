@@ -20,6 +20,7 @@ use crate::offline::OfflineCommand;
 use crate::peer::{ChaincodeCommand, JoinArgs};
 use crate::profile::ProfileArgs;
 use crate::proof::{ProofCommand, VerifyArgs};
+use crate::verbs::Verb;
 use crate::wallet::WalletArgs;
 
 /// Runs permissioned ledger networks: on this machine from a manifest, and in a cluster.
@@ -157,6 +158,9 @@ pub enum Command {
     Top(TopArgs),
     /// Collect what is needed to find a fault in a cluster, without secrets.
     Report(ReportArgs),
+    /// What the operator is asked for.
+    #[command(flatten)]
+    Verb(Verb),
     /// Look after the network that `up --detach` left running.
     #[command(hide = true)]
     Supervise,
@@ -275,7 +279,7 @@ pub struct SignArgs {
     /// The organization's MSP id.
     #[arg(long, value_name = "MSP_ID")]
     pub msp_id: String,
-    /// The change as a file, not from the cluster: the ConfigMap CHANNEL-update as YAML or JSON,
+    /// The change as a file, not from the cluster: the ChannelUpdate as YAML or JSON,
     /// an encoded ConfigUpdate, or an envelope of `peer channel signconfigtx`, whose signatures
     /// are kept.
     #[arg(long, value_name = "FILE")]
@@ -295,6 +299,11 @@ pub enum ChannelCommand {
     Inspect(InspectArgs),
     /// Sign the pending change of a channel's config for an organization that runs elsewhere.
     SignUpdate(SignArgs),
+    /// Print a ChannelUpdate with all its signatures, for the next owner to apply.
+    ExportUpdate {
+        /// Its name.
+        update: String,
+    },
     /// Have the peer of Fabric's variables (CORE_PEER_ADDRESS, …) join a channel.
     Join(JoinArgs),
     /// List the channels that this peer has joined.
@@ -360,6 +369,14 @@ mod tests {
             "logs org1-peer-0 -f --tail -1 --since 10m --previous",
             "top --once --interval 5 -o json",
             "report --out a.tar.gz --log-lines 100",
+            "pause",
+            "wake basic",
+            "restart org1 basic-orderer-0",
+            "backup nightly --name before-upgrade",
+            "restore before-upgrade --replace ordering --replace org1-peer-1",
+            "approve supply-1a2b3c4d --org org2",
+            "channel export-update supply-1a2b3c4d",
+            "rollover ordering org1 --overlap 1h",
             "completions fish",
         ];
         for line in lines {

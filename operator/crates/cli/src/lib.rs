@@ -31,6 +31,7 @@ pub mod profile;
 pub mod proof;
 mod status;
 pub mod table;
+pub mod verbs;
 pub mod wallet;
 
 use std::process::ExitCode;
@@ -128,6 +129,12 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::ConnectionProfile(_) => Err(cluster::not_chosen("connection-profile")),
         Command::Logs(args) => logs::logs(&dir, args).await,
         Command::Supervise => network::supervise(&dir).await,
+        Command::Verb(verbs::Verb::Rollover(args)) => {
+            amend::ca(&dir, ca::CaCommand::Rollover(args)).await
+        }
+        Command::Verb(_) | Command::Channel(ChannelCommand::ExportUpdate { .. }) => {
+            Err("this command is for a network in a cluster: call it as `kubectl weft`".into())
+        }
         Command::Top(_) => Err(cluster::not_chosen("top")),
         Command::Report(_) => Err(cluster::not_chosen("report")),
     }

@@ -8,16 +8,20 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 use weft_client::{
-    ClientError, Connection, ConnectionSpec, Operations, Orderer, Participation, Peer,
+    ClientError, Connection, ConnectionSpec, Copies, Operations, Orderer, Participation, Peer,
 };
 use weft_config::Endpoint;
 use weft_crypto::{Certificate, Digest};
 use weft_model::NodeKind;
 use weft_msp::SigningIdentity;
 use weft_rpc::tls::TlsIdentity;
+use weft_settings::AddressOverride;
 use weft_types::MspId;
 
 use super::CALL;
+
+/// The name under which [`Access`] has the TLS roots of orderers that are not run here.
+pub const ELSEWHERE: &str = "(elsewhere)";
 
 /// An identity that signs requests and shows a certificate on connections. `Debug` does not show
 /// its keys.
@@ -119,6 +123,7 @@ pub struct Access {
     connections: Connections,
     organizations: BTreeMap<String, Organization>,
     delay: Duration,
+    overrides: Vec<AddressOverride>,
 }
 
 impl Access {
@@ -151,6 +156,63 @@ impl Access {
         self.organizations
             .insert(organization.to_owned(), Organization { msp_id, roots: tls_roots, admin });
         self
+    }
+
+    /// Dials nodes that are not run here by these overrides.
+    #[must_use]
+    pub fn overriding(self, overrides: Vec<AddressOverride>) -> Access {
+        Access { overrides, ..self }
+    }
+
+    /// Asks orderers that are not run here in the name of that organization's administrator, and trusts
+    /// these roots of theirs as well.
+    #[must_use]
+    pub fn asking_elsewhere(&self, organization: &str, mut roots: Vec<Certificate>) -> Access {
+        let mut access = self.clone();
+        if let Some(asking) = self.organizations.get(organization) {
+            let known = self.organizations.get(ELSEWHERE).unwrap_or(asking);
+            roots.extend(known.roots.iter().cloned());
+            access
+                .organizations
+                .insert(ELSEWHERE.to_owned(), Organization { roots, ..asking.clone() });
+        }
+        access
+    }
+
+    /// An orderer that is not run here, by the address that it announces.
+    pub fn elsewhere(&self, endpoint: Endpoint, msp_id: MspId) -> NodeRef {
+        let way = AddressOverride::way(&self.overrides, &endpoint.host, endpoint.port);
+        let (address, server_name) = way.map_or_else(
+            || (endpoint.to_string(), endpoint.host.clone()),
+            |way| (way.address, way.server_name),
+        );
+        NodeRef {
+            name: endpoint.to_string(),
+            kind: NodeKind::Orderer,
+            organization: ELSEWHERE.to_owned(),
+            msp_id,
+            endpoint,
+            address,
+            server_name,
+            participation: None,
+            operations: None,
+        }
+    }
+
+    /// The address that a node has now, if it has moved from this one.
+    pub(crate) fn moved(&self, from: &Endpoint) -> Option<Endpoint> {
+        let way = AddressOverride::way(&self.overrides, &from.host, from.port)?;
+        way.address.parse().ok().filter(|_| way.server_name != from.host)
+    }
+
+    /// The port for copies at the node's `address`, asked by its own organization's administrator. It has
+    /// a connection of its own, so that no other call waits behind a ledger.
+    ///
+    /// # Errors
+    /// As [`Access::orderer`].
+    pub fn copies(&self, node: &NodeRef) -> Result<Copies, ClientError> {
+        let actor = self.actor(&node.organization)?;
+        Connection::new(&self.spec(node, &node.address, actor)).map(Copies)
     }
 
     /// The administrator of an organization.

@@ -5,6 +5,8 @@
 //! package changes: the sequence stays), and the definition is committed as soon as the approvals
 //! satisfy the channel's lifecycle policy.
 
+mod others;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -380,7 +382,7 @@ impl Run<'_> {
                 Some(_) => {
                     return Ok(Some(self.waiting("CatchingUp", "peers differ on approvals")));
                 }
-                None => return Ok(Some(self.unsatisfied())),
+                None => return Ok(Some(self.commit_with_others(&policy, &able, definition).await)),
             }
         };
         Ok(self.commit_with(&endorsers, definition).await)
@@ -448,29 +450,6 @@ impl Run<'_> {
             }
         }
         Err(last)
-    }
-
-    /// The organizations that have to act before the definition can be committed.
-    fn unsatisfied(&self) -> ChaincodeState {
-        let here: BTreeSet<&MspId> = self.input.peers.iter().map(|node| &node.msp_id).collect();
-        let approved = |id: &MspId| self.approvals.get(id.as_str()).copied().unwrap_or(false);
-        let elsewhere: Vec<&MspId> =
-            self.input.members.iter().filter(|id| !here.contains(id)).collect();
-        let missing: Vec<String> =
-            elsewhere.iter().filter(|id| !approved(id)).map(ToString::to_string).collect();
-        let name = self.name();
-        if elsewhere.is_empty() || !self.problems.is_empty() {
-            let message = format!("{name} lacks approvals that the lifecycle policy requires");
-            return self.waiting("PeersNotReady", &message);
-        }
-        let message = match missing.as_slice() {
-            [] => format!(
-                "{name} is approved; its commit needs an endorsement of organizations that run \
-                 their peers elsewhere, one of which has to commit it"
-            ),
-            missing => format!("{name} has to be approved by {}", missing.join(", ")),
-        };
-        ChaincodeState::NeedsApprovals { missing, message }
     }
 
     /// Ready when every peer knows of enough endorsers: then any Gateway serves. Where there is

@@ -11,17 +11,20 @@ mod run;
 mod tests;
 mod updates;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use elsewhere::access_to_founders;
+pub use elsewhere::follow;
 use futures::future::join_all;
 use peers::first_blocks;
-pub use run::{ChannelInput, ConfigState};
-use run::{Progress, Run, hash_of, members_of, read_config};
+pub(crate) use run::read_config;
+pub use run::{ChannelInput, ChannelOutcome, ConfigState};
+use run::{Progress, Run, hash_of, members_of};
 use tokio::time::Instant;
 use updates::Edited;
 use weft_config::{Bundle, Endpoint, block as config_block};
-use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit};
+use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, succession};
 use weft_protos::common::Block;
 use weft_types::ChannelId;
 
@@ -30,46 +33,12 @@ use super::access::{Access, NodeRef};
 use super::observe::observe_channel;
 use weft_plan::Waiting;
 use weft_plan::consenters::{self, Chain, Standing, Step};
-use weft_plan::facts::{Observation, PeerFacts};
+use weft_plan::facts::PeerFacts;
 use weft_plan::joining::{self, Joins, Known, With};
 pub use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
 
 /// How long one call makes changes before it leaves the rest to the next.
 const BUDGET: Duration = Duration::from_secs(8);
-
-/// What was found and done.
-#[derive(Clone, Debug)]
-pub struct ChannelOutcome {
-    /// What was done, a sentence each.
-    pub did: Vec<String>,
-    /// The config.
-    pub config: ConfigState,
-    /// What keeps orderers from serving the channel; `None` where nothing does.
-    pub orderers: Option<Waiting>,
-    /// What the peers lack; `None` when every one has joined and keeps up.
-    pub peers: Option<Waiting>,
-    /// Number of the config on the ledger.
-    pub sequence: Option<u64>,
-    /// MSP ids of the members by the config on the ledger.
-    pub members: Vec<String>,
-    /// Names of the consenters by the config on the ledger; the endpoint of one that is not
-    /// known here.
-    pub consenters: Vec<String>,
-    /// Number of blocks at each node that has joined.
-    pub heights: BTreeMap<String, u64>,
-    /// The orderer that leads, if the consensus type has a leader.
-    pub leader: Option<String>,
-    /// The term in which it does.
-    pub term: Option<u64>,
-    /// Nodes that have joined.
-    pub joined: BTreeSet<String>,
-    /// Those of them that did so now.
-    pub newly_joined: Vec<String>,
-    /// Surplus orderers that are no longer consenters: this channel does not need them.
-    pub removable: Vec<String>,
-    /// The last answers of all nodes, about this channel.
-    pub observation: Observation,
-}
 
 /// Does everything that is possible now.
 ///
@@ -80,7 +49,9 @@ pub async fn converge(
     access: &Access,
     input: &ChannelInput<'_>,
 ) -> Result<ChannelOutcome, LedgerError> {
-    let mut run = Run::start(access, *input).await?;
+    let access = access_to_founders(access, input, input.ordering);
+    let mut run = Run::start(&access, *input).await?;
+    run.find_others().await;
     let config = run.change().await?;
     let peers = run.join_peers().await;
     run.outcome(config, peers)
@@ -126,11 +97,12 @@ pub async fn keep_consenters(
         peers: &[],
         ordering: channel.ordering,
         signers: &signers,
-        signatures: &[],
         known_height: 1,
         never_created: false,
     };
-    let mut run = Run::start(access, input).await?;
+    let access = access_to_founders(access, &input, input.ordering);
+    let mut run = Run::start(&access, input).await?;
+    run.find_others().await;
     run.consenters_only = true;
     let config = match run.current {
         Some(_) => run.change().await?,
@@ -236,7 +208,6 @@ impl<'a> Run<'a> {
         };
         run.set_aside();
         run.read().await;
-        run.find_others().await;
         Ok(run)
     }
 
@@ -255,6 +226,15 @@ impl<'a> Run<'a> {
     }
 
     async fn step(&mut self) -> Result<Progress, LedgerError> {
+        // First of all: under its earlier address an orderer would count as another one.
+        if let Some(bundle) = self.current.as_ref().map(|current| current.bundle.clone())
+            && let Some(next) =
+                succession::relocate(&bundle, self.input.desired, |at| self.access.moved(at))?
+        {
+            return self
+                .send_config(&bundle, &next, "Gave the consenters their new addresses")
+                .await;
+        }
         let standings = self.standings()?;
         match self.joins(&standings) {
             Joins::Wait(waiting) => return Ok(waiting.into()),
@@ -284,7 +264,13 @@ impl<'a> Run<'a> {
             Step::Wait(waiting) => Ok(waiting.into()),
             Step::Refuse(refused) => Ok(Progress::Settled(ConfigState::Refused(refused))),
             Step::Change { edit, why } => self.change_consenters(&bundle, &edit, why).await,
-            Step::Done => Ok(rest),
+            Step::Done => match succession::retire(&bundle, self.input.desired)? {
+                Some(next) => {
+                    self.send_config(&bundle, &next, "Removed the earlier orderer organization")
+                        .await
+                }
+                None => Ok(rest),
+            },
         }
     }
 

@@ -41,6 +41,14 @@ pub(crate) fn choose_endorsers<'a>(
     })
 }
 
+/// Whether one peer of each of these organizations would satisfy a policy.
+pub(crate) fn would_do(policy: &SignaturePolicyEnvelope, msp_ids: &[String]) -> bool {
+    let is_there = |one: Principal| msp_ids.iter().any(|id| one.msp_id() == Some(id));
+    let there: Vec<bool> =
+        policy.identities.iter().map(|one| Principal::decode(one).is_ok_and(is_there)).collect();
+    policy.rule.as_ref().is_some_and(|rule| possible(rule, &there).is_some())
+}
+
 /// A rule without the parts that nobody here can satisfy; `None` when the rest is not enough.
 /// `here` says of each principal whether somebody is.
 fn possible(rule: &SignaturePolicy, here: &[bool]) -> Option<SignaturePolicy> {

@@ -13,6 +13,8 @@
 //! | [`observe`] | the reported state of nodes: health, channels, heights, leader, certificate |
 //! | [`channel`] | a channel's genesis, joins and config |
 //! | [`chaincode`] | a chaincode's package, approvals and definition |
+//! | [`update`] | a config update that several owners sign |
+//! | [`copies`] | ledgers as streams, out of nodes |
 //! | [`rollover`] | whether channels and nodes have followed a change of CAs |
 //! | [`revoked`] | what a CA server has revoked |
 //! | [`init`] | the first call of a contract that requires one |
@@ -22,6 +24,7 @@ use std::time::Duration;
 pub mod access;
 pub mod chaincode;
 pub mod channel;
+pub mod copies;
 mod endorsers;
 mod error;
 pub mod init;
@@ -29,8 +32,9 @@ pub mod observe;
 pub mod revoked;
 pub mod rollover;
 mod served;
+pub mod update;
 
-pub use access::{Access, Actor, Connections, NodeRef};
+pub use access::{Access, Actor, Connections, ELSEWHERE, NodeRef};
 pub use error::LedgerError;
 
 /// Longest time for one call to a node.

@@ -1,29 +1,31 @@
 //! `weft channel sign-update`: an organization that runs elsewhere signs a change of a
 //! channel's config that the operator has prepared.
 //!
-//! The operator puts the change into the ConfigMap `CHANNEL-update` and takes signatures from
+//! The operator puts the change into a `ChannelUpdate`, and also takes signatures from
 //! Secrets labelled `weft.dev/channel-signature=CHANNEL`. The signer needs no access to the
-//! cluster: the ConfigMap may come as a file, and the Secret is written as one.
+//! cluster: the object may come as a file, and the Secret is written as one.
 
 use std::path::Path;
 
 use k8s_openapi::ByteString;
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use k8s_openapi::api::core::v1::Secret;
 use kube::api::{ObjectMeta, Patch, PatchParams};
 use prost::Message;
+use weft_api::{ChannelUpdate, ChannelUpdateSpec};
 use weft_cli::args::{ClusterArgs, SignArgs};
 use weft_cli::{CommandError, Output, put, save};
-use weft_config::inspect::{self, GroupView};
 use weft_config::update::{sign_update, update_of};
 use weft_crypto::random_bytes;
 use weft_local::files;
 use weft_msp::SigningIdentity;
-use weft_objects::names::{self, key, label};
-use weft_protos::common::{Config, ConfigGroup, ConfigUpdate, ConfigUpdateEnvelope, Envelope};
+use weft_objects::names::{key, label};
+use weft_plan::changes::describe;
+use weft_protos::common::{ConfigUpdate, ConfigUpdateEnvelope, Envelope};
 use weft_types::{ChannelId, MspId, Nonce};
 
 use super::context::{Context, MANAGER};
 use super::error::ClusterError;
+use super::objects::list;
 
 /// Signs, and prints, writes or applies the Secret.
 pub(crate) async fn sign(
@@ -63,32 +65,39 @@ pub(crate) async fn sign(
     }
 }
 
-async fn pending(context: &Context, channel: &ChannelId) -> Result<Vec<u8>, ClusterError> {
-    let name = names::pending_update(channel.as_str());
-    let step = format!("read ConfigMap {}/{name}", context.namespace);
-    let found = context.api::<ConfigMap>().get_opt(&name).await;
-    let found = found.map_err(ClusterError::at(&*step))?;
-    let needed = found.as_ref().and_then(|map| map.data.as_ref()?.get(key::NEEDED));
-    if let Some(needed) = needed {
-        let needed: Vec<&str> = needed.split_whitespace().collect();
-        eprintln!("signatures that are missing: {}", needed.join(", "));
-    }
-    found.as_ref().and_then(of_config_map).ok_or(ClusterError::Refused {
-        step,
-        message: format!("no change of channel {channel} needs signatures"),
-    })
+/// `channel export-update`: the object without what ties it to this cluster.
+pub(crate) async fn export(context: &Context, name: &str) -> Result<(), CommandError> {
+    let ChannelUpdate { spec, status, .. } = context.get(name).await?;
+    let signatures = [spec.signatures.clone(), status.unwrap_or_default().signatures].concat();
+    put(&serde_yaml::to_string(&ChannelUpdate::new(
+        name,
+        ChannelUpdateSpec { signatures, ..spec },
+    ))?)
 }
 
-fn of_config_map(map: &ConfigMap) -> Option<Vec<u8>> {
-    map.binary_data.as_ref()?.get(key::UPDATE).map(|value| value.0.clone())
+async fn pending(context: &Context, channel: &ChannelId) -> Result<Vec<u8>, CommandError> {
+    let missing = |one: &ChannelUpdate| one.status.clone().unwrap_or_default().missing;
+    let mut all: Vec<ChannelUpdate> = list(context, "channelupdates").await?;
+    all.retain(|one| one.spec.channel_ref == channel.as_str() && !missing(one).is_empty());
+    match all.as_slice() {
+        [] => Err(format!("no change of channel {channel} needs signatures").into()),
+        [one] => {
+            eprintln!("signatures that are missing: {}", missing(one).join(", "));
+            Ok(one.spec.update.0.clone())
+        }
+        _ => Err(format!(
+            "channel {channel} has several ChannelUpdates: name one's file with --update"
+        )
+        .into()),
+    }
 }
 
 /// The change in any of its possible forms, with its signatures. The encodings resemble each other:
 /// the right one names this channel.
 fn read(bytes: &[u8], channel: &ChannelId) -> Result<ConfigUpdateEnvelope, CommandError> {
     let manifest = std::str::from_utf8(bytes).ok();
-    let manifest = manifest.and_then(|text| serde_yaml::from_str::<ConfigMap>(text).ok());
-    let unpacked = manifest.as_ref().and_then(of_config_map);
+    let manifest = manifest.and_then(|text| serde_yaml::from_str::<ChannelUpdate>(text).ok());
+    let unpacked = manifest.map(|object| object.spec.update.0);
     let bytes = unpacked.as_deref().unwrap_or(bytes);
     let bare =
         ConfigUpdateEnvelope { config_update: bytes.to_vec().into(), signatures: Vec::new() };
@@ -109,7 +118,7 @@ fn read(bytes: &[u8], channel: &ChannelId) -> Result<ConfigUpdateEnvelope, Comma
     }
     Err(match others.first() {
         Some(other) => format!("the change is for channel {other:?}, not for {channel}").into(),
-        None => "failed to read the change: it is no ConfigMap CHANNEL-update, no ConfigUpdate and no envelope with one".into(),
+        None => "failed to read the change: it is no ChannelUpdate, no ConfigUpdate and no envelope with one".into(),
     })
 }
 
@@ -162,7 +171,7 @@ async fn apply(context: &Context, secret: &Secret) -> Result<(), ClusterError> {
 fn show(channel: &ChannelId, update: &ConfigUpdateEnvelope) -> Result<(), CommandError> {
     let decoded = ConfigUpdate::decode(&*update.config_update)?;
     eprintln!("this change of channel {channel} is signed:");
-    for line in changes(channel, &decoded) {
+    for line in describe(channel, &decoded, None) {
         eprintln!("  {line}");
     }
     if !update.signatures.is_empty() {
@@ -171,68 +180,10 @@ fn show(channel: &ChannelId, update: &ConfigUpdateEnvelope) -> Result<(), Comman
     Ok(())
 }
 
-/// The longest text of a value that is shown, in characters.
-const LONGEST: usize = 300;
-
-/// What an update writes: elements whose version is another than the one that is read, or that
-/// are not read at all; version 0 is that of a new one (Fabric: `common/configtx/update.go`,
-/// `computeDeltaSet`).
-fn changes(channel: &ChannelId, update: &ConfigUpdate) -> Vec<String> {
-    let view = |group: &Option<ConfigGroup>| {
-        let config = Config { channel_group: group.clone(), ..Config::default() };
-        inspect::view(channel, &config).channel
-    };
-    let mut found = Vec::new();
-    if let Some(write) = view(&update.write_set) {
-        group_changes("/Channel", view(&update.read_set).as_ref(), &write, &mut found);
-    }
-    found
-}
-
-fn group_changes(path: &str, read: Option<&GroupView>, write: &GroupView, found: &mut Vec<String>) {
-    if is_written(read.map(|read| read.version), write.version) {
-        found.push(format!("group {path}{}", newness(write.version)));
-    }
-    for (name, policy) in &write.policies {
-        let before = read.and_then(|read| Some(read.policies.get(name)?.version));
-        if is_written(before, policy.version) {
-            let new = newness(policy.version);
-            found.push(format!("policy {path}/{name}{new}: {}", policy.rule));
-        }
-    }
-    for (name, value) in &write.values {
-        let before = read.and_then(|read| Some(read.values.get(name)?.version));
-        if is_written(before, value.version) {
-            let new = newness(value.version);
-            found.push(format!("value {path}/{name}{new}: {}", shortened(&value.value)));
-        }
-    }
-    for (name, group) in &write.groups {
-        let below = read.and_then(|read| read.groups.get(name));
-        group_changes(&format!("{path}/{name}"), below, group, found);
-    }
-}
-
-fn is_written(read: Option<u64>, write: u64) -> bool {
-    read != Some(write)
-}
-
-fn newness(version: u64) -> &'static str {
-    if version == 0 { " (new)" } else { "" }
-}
-
-fn shortened(value: &serde_json::Value) -> String {
-    let text = value.to_string();
-    match text.char_indices().nth(LONGEST) {
-        Some((end, _)) => format!("{} …", &text[..end]),
-        None => text,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use weft_protos::common::{
-        ChannelHeader, ConfigPolicy, ConfigValue, Header, HeaderType, Payload,
+        ChannelHeader, ConfigGroup, ConfigValue, Header, HeaderType, Payload,
     };
 
     use super::*;
@@ -278,10 +229,12 @@ mod tests {
             data: enveloped.encode_to_vec().into(),
         };
         let envelope = Envelope { payload: payload.encode_to_vec().into(), ..Envelope::default() };
-        let map = ConfigMap {
-            binary_data: Some([(key::UPDATE.to_owned(), ByteString(bare.clone()))].into()),
-            ..ConfigMap::default()
+        let spec = ChannelUpdateSpec {
+            channel_ref: "supply".into(),
+            update: ByteString(bare.clone()),
+            signatures: Vec::new(),
         };
+        let map = ChannelUpdate::new("supply-1", spec);
         let check = |bytes: &[u8], signatures: usize| {
             let found = read(bytes, &channel()).unwrap();
             assert_eq!(found.config_update, bare);
@@ -302,29 +255,6 @@ mod tests {
             "the change is for channel \"audit\", not for supply"
         );
         assert!(read(b"nonsense", &channel()).is_err());
-    }
-
-    #[test]
-    fn what_is_signed_is_shown() {
-        let mut update = update();
-        let write = update.write_set.as_mut().unwrap();
-        // Neither is in the read set: the one is changed, the other new.
-        for (name, version) in [("Readers", 2), ("Auditors", 0)] {
-            let policy = ConfigPolicy { version, ..ConfigPolicy::default() };
-            write.policies.insert(name.to_owned(), policy);
-        }
-        assert_eq!(
-            changes(&channel(), &update),
-            [
-                "group /Channel",
-                "policy /Channel/Auditors (new): <none>",
-                "policy /Channel/Readers: <none>",
-                "value /Channel/BatchTimeout: \"\"",
-                "group /Channel/Partner (new)",
-                "value /Channel/Partner/BatchTimeout (new): \"\"",
-            ]
-        );
-        assert_eq!(shortened(&"x".repeat(400).into()).chars().count(), LONGEST + 2);
     }
 
     #[test]

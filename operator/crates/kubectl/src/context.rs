@@ -37,6 +37,29 @@ impl Context {
         self.api().patch(&object.name_any(), &params, &Patch::Merge(patch)).await
     }
 
+    /// Merges a patch into the object of that name.
+    pub(super) async fn merge<K>(&self, name: &str, patch: Value) -> Result<K, ClusterError>
+    where
+        K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
+        K: Clone + DeserializeOwned + std::fmt::Debug,
+    {
+        let params = PatchParams { field_manager: Some(MANAGER.into()), ..Default::default() };
+        let merged = self.api().patch(name, &params, &Patch::Merge(patch)).await;
+        merged.map_err(ClusterError::at(format!("change {} {name}", K::kind(&()))))
+    }
+
+    /// The object of that name.
+    pub(super) async fn get<K>(&self, name: &str) -> Result<K, ClusterError>
+    where
+        K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
+        K: Clone + DeserializeOwned + std::fmt::Debug,
+    {
+        self.api()
+            .get(name)
+            .await
+            .map_err(ClusterError::at(format!("read {} {name}", K::kind(&()))))
+    }
+
     /// Reads the kubeconfig. Nothing is asked of the cluster yet.
     ///
     /// # Errors

@@ -7,6 +7,7 @@
 //! - [`pods`], [`forward`]: nodes' pods, and their ports brought to this machine.
 //! - [`invoke`]: a peer and an identity for a call. Every other file is a command.
 
+mod backup;
 mod ca;
 mod channel;
 mod context;
@@ -25,6 +26,7 @@ mod secret;
 mod status;
 mod times;
 mod top;
+mod verbs;
 
 use std::process::ExitCode;
 
@@ -79,6 +81,10 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Channel(ChannelCommand::SignUpdate(args)) => {
             channel::sign(&cluster, args, output).await
         }
+        Command::Channel(ChannelCommand::ExportUpdate { update }) => {
+            channel::export(&open().await?, &update).await
+        }
+        Command::Verb(verb) => verbs::run(&open().await?, verb).await,
         Command::ConnectionProfile(args) => profile::profile(&open().await?, args, output).await,
         Command::Identity(command) => identity::run(&open().await?, command, output).await,
         Command::Logs(args) => logs::logs(&open().await?, args, output).await,

@@ -169,7 +169,18 @@ impl Objects {
         self.named("network", &self.networks, name)
     }
 
-    fn named<'a, K: ResourceExt>(
+    /// The same, or the only one.
+    pub(super) fn network_or_only(
+        &self,
+        name: Option<&str>,
+    ) -> Result<&LedgerNetwork, ClusterError> {
+        match name {
+            Some(name) => self.network(name),
+            None => self.only("network", "its name", self.networks.iter().collect()),
+        }
+    }
+
+    pub(super) fn named<'a, K: ResourceExt>(
         &self,
         what: &'static str,
         all: &'a [K],
@@ -183,7 +194,7 @@ impl Objects {
         })
     }
 
-    fn only<'a, K: ResourceExt>(
+    pub(super) fn only<'a, K: ResourceExt>(
         &self,
         what: &'static str,
         flag: &'static str,

@@ -120,7 +120,6 @@ impl Runner {
             peers: &peers,
             ordering: ORDERING,
             signers: &channel.organizations,
-            signatures: &[],
             known_height: self.state.channels.get(channel.id.as_str()).map_or(0, |it| it.height),
             never_created,
         };

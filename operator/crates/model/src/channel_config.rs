@@ -23,6 +23,7 @@ use crate::network::{Batch, crypto_of};
 
 mod consenters;
 mod desired;
+pub mod succession;
 
 pub use consenters::{consenters, is_expelled};
 pub use desired::{DesiredChannel, DesiredMember, DesiredOrderer};

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use weft_api::{
-    CaSpec, CryptoSuite, EncryptionSpec, ExternalOrganization, NodeSpec, PolicyOverrides, UserSpec,
+    CaSpec, CryptoSuite, EncryptionSpec, ExternalOrdering, ExternalOrganization, NodeSpec,
+    PolicyOverrides, UserSpec,
 };
 use weft_crypto::Suite;
 use weft_protos::common::SignaturePolicyEnvelope;
@@ -77,6 +78,8 @@ pub struct Ordering {
     pub ca: CaSpec,
     /// How they run.
     pub node: NodeSpec,
+    /// The service of another owner that orders the channels, or is to.
+    pub external: Option<ExternalOrdering>,
 }
 
 /// Kinds and lifetimes of certificates, parsed.

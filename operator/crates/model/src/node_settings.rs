@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_yaml::Value;
 use weft_api::{CaServerSpec, EncryptionScope, EncryptionSpec};
 use weft_settings::{
     Bootstrap, Ca, Encryption, IssuingPolicy, Limits, OrdererSettings, PeerSettings, Settings as _,
@@ -58,6 +60,30 @@ pub fn with_overrides<T: Default + Serialize>(
     let yaml = serde_yaml::to_string(settings).map_err(NodeSettingsError::Write)?;
     let settings = load(&yaml, variables).map_err(NodeSettingsError::Settings)?;
     serde_yaml::to_string(&settings).map_err(NodeSettingsError::Write)
+}
+
+/// A settings file without the values that go without saying. A node refuses settings that it does not
+/// know: so one of an earlier version still reads the file, unless it is to do something new.
+pub fn without_defaults<T: Default + Serialize + DeserializeOwned>(yaml: &str) -> String {
+    let read = |value: &Value| serde_yaml::to_value(T::deserialize(value).ok()?).ok();
+    let shortened = || {
+        let whole: Value = serde_yaml::from_str(yaml).ok()?;
+        let mut short = whole.clone();
+        drop_equal(&mut short, &serde_yaml::to_value(T::default()).ok()?);
+        // A part that is half there is completed by its own defaults, which may not be the node's.
+        (read(&short)? == read(&whole)?).then(|| serde_yaml::to_string(&short).ok())?
+    };
+    shortened().unwrap_or_else(|| yaml.to_owned())
+}
+
+fn drop_equal(value: &mut Value, default: &Value) {
+    let Value::Mapping(fields) = value else { return };
+    fields.retain(|name, value| {
+        let Some(default) = default.get(name) else { return true };
+        let differs = value != default;
+        drop_equal(value, default);
+        differs
+    });
 }
 
 /// What a node of that kind would refuse of overrides by dotted path: each with the path of a setting

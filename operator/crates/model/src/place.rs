@@ -60,6 +60,16 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
         }
     }
     for network in &manifest.networks {
+        let (object, spec) = (ObjectId::new(NETWORK, &network.name), &network.spec);
+        for (field, is_set) in [
+            ("spec.ordering.external", spec.ordering.external.is_some()),
+            ("spec.addresses", !spec.addresses.is_empty()),
+            ("spec.restoreFrom", spec.restore_from.is_some()),
+        ] {
+            if is_set {
+                refuse(&object, field, "leave it out to run the network here");
+            }
+        }
         let Some(kafka) = &network.spec.ordering.kafka else { continue };
         for (part, is_set, settings) in [
             ("tls", kafka.tls.is_some(), "kafka.tls.enabled and kafka.tls.rootCertificates"),
@@ -68,7 +78,6 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
             if is_set {
                 let instead =
                     format!("set {settings} in spec.ordering.node.config, with absolute paths");
-                let object = ObjectId::new(NETWORK, &network.name);
                 refuse(&object, &format!("spec.ordering.kafka.{part}"), &instead);
             }
         }

@@ -128,6 +128,19 @@ impl Checker {
         let certificates = self.certificates(&object, &network.spec, &network.spec.certificates);
         let ordering = self.ordering(&object, &network.spec, certificates);
         let batch = self.batch(&object, &network.spec.batch);
+        if let Some(at) = network.spec.restore_from.as_ref().map(|from| &from.destination)
+            && [at.s3.is_some(), at.oci.is_some(), at.volume.is_some()]
+                .into_iter()
+                .filter(|set| *set)
+                .count()
+                != 1
+        {
+            self.problem(
+                &object,
+                "spec.restoreFrom.destination",
+                "set exactly one of s3, oci and volume",
+            );
+        }
         let members: Vec<_> =
             manifest.organizations.iter().filter(|o| o.spec.network_ref == name).collect();
         self.unique_msp_ids(&network.spec.ordering.msp_id, &members);

@@ -28,6 +28,12 @@ pub mod kind {
     pub const ROLLED_OVER: &str = "RolledOver";
     /// The CA server answers.
     pub const CA_SERVER: &str = "CaServerReady";
+    /// The bundle of an external ordering service is valid.
+    pub const EXTERNAL: &str = "ExternalOrderingReady";
+    /// The volumes are of the wanted class, and have room. Only while they are not.
+    pub const VOLUMES: &str = "VolumesReady";
+    /// The network has what `restoreFrom` asks for. Only where that is set.
+    pub const RESTORED: &str = "Restored";
     /// The spec can be applied; `False` when a step was refused.
     pub const PROGRESSING: &str = "Progressing";
 }

@@ -6,6 +6,7 @@
 //! - [`group`]: the nodes of a group with all their objects, and the order in which they change.
 //! - [`identity`]: what Secrets and MSPs hold.
 //! - [`credentials`]: the user's Secrets, as files of nodes.
+//! - [`restore`]: the record of a restore, and which volumes it fills.
 //! - [`conditions`]: what a status says.
 //! - [`trouble`]: why a pod does not run.
 //! - [`quantity`]: sizes as Kubernetes writes them.
@@ -17,5 +18,6 @@ pub mod identity;
 pub mod names;
 pub mod quantity;
 pub mod resources;
+pub mod restore;
 pub mod topology;
 pub mod trouble;

@@ -18,6 +18,7 @@
 //! | node | Service for callers from outside | `NODE-access` |
 //! | group | Service for clients, headless Service | `SERVICE`, `SERVICE-nodes` |
 //! | group, node | route from a Gateway (TLSRoute) | `SERVICE`, `NODE` |
+//! | network | MSP of an external ordering service; record of a restore (ConfigMaps) | `NETWORK-orderer-external`, `NETWORK-restore` |
 //! | channel | genesis block (ConfigMap) | `CHANNEL-genesis` |
 //! | chaincode, organization | Deployment and Service of its program | `CHAINCODE-ORG-HASH` |
 //! | chaincode | Deployment and Service of a program that all share | `CHAINCODE-HASH` |
@@ -59,6 +60,11 @@ pub mod label {
     pub const CHANNEL_SIGNATURE: &str = "weft.dev/channel-signature";
     /// On ConfigMaps of users: the channel whose genesis block they hold. It was created elsewhere.
     pub const CHANNEL_GENESIS: &str = "weft.dev/channel-genesis";
+    /// On a `LedgerBackup`: the schedule that began it.
+    pub const SCHEDULE: &str = "weft.dev/schedule";
+    /// Given by users: with an organization's name behind it, it has that one's administrator sign a
+    /// `ChannelUpdate`. Its value is the object's uid: a file from a partner cannot bring its approval along.
+    pub const APPROVE: &str = "approve.weft.dev/";
     /// Name of the user whose identity a Secret holds.
     pub const USER: &str = "weft.dev/user";
     /// Name of the Deployment and Service of one program of a `Chaincode`.
@@ -95,6 +101,10 @@ pub mod annotation {
     pub const CA_SECRETS: &str = "weft.dev/ca-secrets";
     /// On a ConfigMap with an MSP: the record of the roll-over that it follows from.
     pub const ROLLOVER: &str = "weft.dev/rollover";
+    /// On a claim: the restore that fills it. Its node does not start without ledgers.
+    pub const RESTORED_BY: &str = "weft.dev/restored-by";
+    /// On a `LedgerBackup`: `"true"` deletes the backup at its destination.
+    pub const DISCARD: &str = "weft.dev/discard";
     /// On a node's pod template: any value; a new one restarts the node.
     pub const RESTARTED_AT: &str = "weft.dev/restarted-at";
 }
@@ -122,6 +132,8 @@ pub mod component {
     pub const MSP: &str = "msp";
     /// A genesis block.
     pub const GENESIS: &str = "genesis";
+    /// The record of a restore.
+    pub const RESTORE: &str = "restore";
     /// A pending config update that needs signatures.
     pub const UPDATE: &str = "update";
 }
@@ -146,6 +158,8 @@ pub mod port {
     pub const CA: u16 = 7054;
     /// A CA server's operations.
     pub const CA_OPERATIONS: u16 = 9443;
+    /// Where administrators copy the stores of a node or CA server.
+    pub const BACKUP: u16 = 7055;
     /// Where a contract's program listens.
     pub const CHAINCODE: u16 = 9999;
     /// The operator's own metrics and health.
@@ -219,10 +233,8 @@ pub mod key {
     pub const MSP_ID: &str = "mspId";
     /// Settings ConfigMap: the node's settings.
     pub const SETTINGS: &str = "node.yaml";
-    /// Update ConfigMap, binary: the encoded `ConfigUpdate` to sign.
-    pub const UPDATE: &str = "update.pb";
-    /// Update ConfigMap: MSP ids of those whose signature is missing, one a line.
-    pub const NEEDED: &str = "needed";
+    /// Restore ConfigMap: the record, JSON.
+    pub const RESTORE: &str = "restore.json";
     /// Secret with signatures: an encoded `ConfigUpdateEnvelope`.
     pub const SIGNATURE: &str = "signature.pb";
     /// Genesis ConfigMap, binary: the block.
@@ -350,9 +362,14 @@ pub fn genesis(channel: &str) -> String {
     format!("{channel}-genesis")
 }
 
-/// The ConfigMap with a channel's update that needs signatures.
-pub fn pending_update(channel: &str) -> String {
-    format!("{channel}-update")
+/// The ConfigMap with the MSP of a network's external ordering service.
+pub fn external_msp(network: &str) -> String {
+    format!("{network}-orderer-external")
+}
+
+/// The ConfigMap with the record of a network's last restore.
+pub fn restore(network: &str) -> String {
+    format!("{network}-restore")
 }
 
 /// The host by which a Service is reached from every namespace of the cluster.

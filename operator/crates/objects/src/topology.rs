@@ -4,7 +4,7 @@ use weft_api::NodeSpec;
 use weft_model::node_settings::{self, NodeSettingsError};
 use weft_model::pki::{self, Leaf};
 use weft_model::{Consensus, Network, NodeKind, Organization};
-use weft_settings::{OrdererSettings, PeerSettings, Settings as _};
+use weft_settings::{AddressOverride, OrdererSettings, PeerSettings, Settings as _};
 use weft_types::MspId;
 
 use crate::credentials::Credentials;
@@ -31,6 +31,8 @@ pub struct Node {
     pub spec: NodeSpec,
     /// The user's Secrets that it needs.
     pub credentials: Credentials,
+    /// Where it dials other nodes, if not where they announce.
+    pub overrides: Vec<AddressOverride>,
 }
 
 impl Node {
@@ -46,6 +48,7 @@ impl Node {
             group,
             msp_id: network.ordering.msp_id.clone(),
             spec: network.ordering.node.clone(),
+            overrides: Vec::new(),
             credentials: match &network.ordering.consensus {
                 Consensus::Kafka(kafka) => Credentials {
                     tls: kafka.tls.clone(),
@@ -69,6 +72,7 @@ impl Node {
             group,
             msp_id: organization.msp_id.clone(),
             spec: organization.node.clone(),
+            overrides: Vec::new(),
             credentials: Credentials {
                 encryption: organization.encryption.clone(),
                 ..Credentials::default()
@@ -133,12 +137,14 @@ impl Node {
                 &self.orderer_settings(),
                 &self.spec.config,
                 |yaml, variables| OrdererSettings::load(yaml, variables.into_iter()),
-            ),
+            )
+            .map(|yaml| node_settings::without_defaults::<OrdererSettings>(&yaml)),
             NodeKind::Peer => node_settings::with_overrides(
                 &self.peer_settings(),
                 &self.spec.config,
                 |yaml, variables| PeerSettings::load(yaml, variables.into_iter()),
-            ),
+            )
+            .map(|yaml| node_settings::without_defaults::<PeerSettings>(&yaml)),
         }
     }
 
@@ -148,6 +154,7 @@ impl Node {
             external_address: self.address(),
             data_dir: path::DATA.into(),
             kafka: self.credentials.kafka_settings(),
+            address_overrides: self.overrides.clone(),
             ..OrdererSettings::default()
         };
         self.set_msp(&mut settings.msp);
@@ -166,6 +173,7 @@ impl Node {
             encryption: node_settings::encryption(self.credentials.encryption.as_ref(), |_| {
                 path::ENCRYPTION.into()
             }),
+            address_overrides: self.overrides.clone(),
             ..PeerSettings::default()
         };
         self.set_msp(&mut settings.msp);

@@ -11,6 +11,7 @@
 //! | [`collections`] | the collections of a definition, and which changes of them a channel allows |
 
 pub mod chaincode;
+pub mod changes;
 pub mod collections;
 pub mod consenters;
 mod error;

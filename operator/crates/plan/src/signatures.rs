@@ -8,18 +8,18 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use prost::Message;
-use weft_config::Bundle;
 use weft_config::update::{self, UpdateError};
+use weft_config::{Bundle, Organization, keys};
 use weft_model::text::report;
 use weft_msp::{Principal, SigningIdentity};
 use weft_protos::common::{ConfigSignature, ConfigUpdate, ConfigUpdateEnvelope, Envelope};
-use weft_types::Timestamp;
 use weft_types::config::{sign_update, update_envelope};
+use weft_types::{SignError, Timestamp};
 
 use crate::error::PlanError;
 
-/// A config update with signatures that were made elsewhere.
-#[derive(Clone, Debug, PartialEq)]
+/// A config update with signatures.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedUpdate {
     /// The encoded `ConfigUpdate` that they sign.
     pub update: Bytes,
@@ -47,10 +47,59 @@ impl SignedUpdate {
         Ok(SignedUpdate { update: signed.config_update, signatures: signed.signatures })
     }
 
-    fn is_of(&self, update: &[u8]) -> bool {
-        let decoded = |bytes: &[u8]| ConfigUpdate::decode(bytes).ok();
-        self.update == update
-            || decoded(&self.update).is_some_and(|own| Some(own) == decoded(update))
+    /// Adds an administrator's signature.
+    ///
+    /// # Errors
+    /// [`PlanError::Sign`], [`PlanError::Nonce`].
+    pub fn sign(&mut self, admin: &SigningIdentity) -> Result<(), PlanError> {
+        self.signatures.push(sign_update(&self.update, admin, nonce()?).map_err(unsigned)?);
+        Ok(())
+    }
+
+    /// MSP ids of the channel's organizations whose administrators have signed.
+    pub fn signers(&self, bundle: &Bundle, now: Timestamp) -> BTreeSet<String> {
+        let signatures = update::signed_data(&self.envelope()).unwrap_or_default();
+        let members = bundle.application().into_iter().flat_map(|one| one.orgs.values());
+        let ordering = bundle.orderer().into_iter().flat_map(|one| one.orgs.values());
+        let members = members.map(|one| (keys::APPLICATION, &one.org));
+        let has_signed = |(group, org): &(&str, &Organization)| {
+            let admins = format!("/{}/{group}/{}/{}", keys::CHANNEL, org.name, keys::ADMINS);
+            bundle.policies().evaluate(&admins, &signatures, now).is_ok()
+        };
+        let all = members.chain(ordering.map(|one| (keys::ORDERER, &one.org)));
+        all.filter(has_signed).map(|(_, org)| org.msp_id.to_string()).collect()
+    }
+
+    /// Checks the update as orderers would. `sender` signs the envelope, which approves nothing.
+    ///
+    /// # Errors
+    /// [`PlanError::Update`] when no signature can help, [`PlanError::Sign`], [`PlanError::Nonce`].
+    pub fn check(
+        self,
+        bundle: &Bundle,
+        sender: &SigningIdentity,
+        now: Timestamp,
+    ) -> Result<Verdict, PlanError> {
+        let channel = bundle.channel_id();
+        let envelope = update_envelope(channel, self.envelope(), sender, now, nonce()?);
+        let envelope = envelope.map_err(unsigned)?;
+        let Err(error) = bundle.propose(&envelope, now) else {
+            return Ok(Verdict::Enough(Box::new(envelope)));
+        };
+        let message = report(&error);
+        let UpdateError::Refused { policy, .. } = error else {
+            return Err(PlanError::Update { channel: channel.clone(), what: message });
+        };
+        let missing =
+            named_by(bundle, &policy).difference(&self.signers(bundle, now)).cloned().collect();
+        Ok(Verdict::Missing(NeedsSignatures { signed: self, missing, message }))
+    }
+
+    fn envelope(&self) -> ConfigUpdateEnvelope {
+        ConfigUpdateEnvelope {
+            config_update: self.update.clone(),
+            signatures: self.signatures.clone(),
+        }
     }
 }
 
@@ -61,14 +110,12 @@ fn unreadable(what: impl ToString) -> PlanError {
 /// An update that needs the agreement of others.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NeedsSignatures {
-    /// The encoded `ConfigUpdate` to be signed.
-    pub update: Bytes,
+    /// The update, with the signatures that it has.
+    pub signed: SignedUpdate,
     /// MSP ids of organizations whose administrators can sign.
     pub missing: Vec<String>,
     /// A user-facing sentence: what is to be changed, and which policy asks for more.
     pub message: String,
-    /// Why the given signatures do not count, if there are any.
-    pub problem: Option<String>,
 }
 
 /// The result of a check.
@@ -80,12 +127,10 @@ pub enum Verdict {
     Missing(NeedsSignatures),
 }
 
-/// The administrators who sign here, and signatures that were made elsewhere.
+/// The administrators who sign here.
 pub struct Signatories<'a> {
     /// Administrators, the one who sends first.
     pub admins: Vec<&'a SigningIdentity>,
-    /// Updates that were signed elsewhere.
-    pub given: &'a [SignedUpdate],
     /// The time by which certificates must be valid.
     pub now: Timestamp,
 }
@@ -94,83 +139,28 @@ impl Signatories<'_> {
     /// Signs an update and checks it.
     ///
     /// # Errors
-    /// [`PlanError::Update`] when no signature can help, [`PlanError::Sign`],
-    /// [`PlanError::Nonce`].
+    /// As [`SignedUpdate::check`].
     pub fn check(&self, bundle: &Bundle, update: &ConfigUpdate) -> Result<Verdict, PlanError> {
-        let encoded: Bytes = update.encode_to_vec().into();
-        let given: Vec<_> = self.given.iter().filter(|given| given.is_of(&encoded)).collect();
-        // A signature covers bytes: an update is sent in the encoding that was signed.
-        let encoded = given.first().map_or(encoded, |given| given.update.clone());
-        let foreign = given.iter().filter(|given| given.update == encoded);
-        let foreign = foreign.flat_map(|given| given.signatures.iter().cloned());
-        let envelope = self.sign(bundle, &encoded, foreign.collect())?;
-        match bundle.propose(&envelope, self.now) {
-            Ok(_) => Ok(Verdict::Enough(Box::new(envelope))),
-            Err(error @ UpdateError::Refused { .. }) => {
-                let needed = self.needed(bundle, encoded, &error, !given.is_empty());
-                Ok(Verdict::Missing(needed))
-            }
-            Err(error) => Err(PlanError::Update {
-                channel: bundle.channel_id().clone(),
-                what: report(&error),
-            }),
-        }
-    }
-
-    fn sign(
-        &self,
-        bundle: &Bundle,
-        update: &Bytes,
-        foreign: Vec<ConfigSignature>,
-    ) -> Result<Envelope, PlanError> {
-        let failed = |source| PlanError::Sign {
-            what: format!("a config update of channel {}", bundle.channel_id()),
-            source,
-        };
-        let mut signatures = Vec::with_capacity(self.admins.len() + foreign.len());
-        for admin in &self.admins {
-            signatures.push(sign_update(update, *admin, nonce()?).map_err(failed)?);
-        }
-        signatures.extend(foreign);
-        let sender = *self.admins.first().ok_or_else(|| PlanError::NoAdmin {
+        let sender = self.admins.first().ok_or_else(|| PlanError::NoAdmin {
             organization: format!("the ordering service of channel {}", bundle.channel_id()),
         })?;
-        let update = ConfigUpdateEnvelope { config_update: update.clone(), signatures };
-        let channel = bundle.channel_id();
-        update_envelope(channel, update, sender, self.now, nonce()?).map_err(failed)
+        let mut signed =
+            SignedUpdate { update: update.encode_to_vec().into(), signatures: Vec::new() };
+        self.admins.iter().try_for_each(|admin| signed.sign(admin))?;
+        signed.check(bundle, sender, self.now)
     }
+}
 
-    fn needed(
-        &self,
-        bundle: &Bundle,
-        update: Bytes,
-        error: &UpdateError,
-        counted: bool,
-    ) -> NeedsSignatures {
-        let missing = match error {
-            UpdateError::Refused { policy, .. } => self.others_of(bundle, policy),
-            _ => Vec::new(),
-        };
-        let problem = match (self.given.is_empty(), counted) {
-            (true, _) => None,
-            (false, true) => {
-                Some("the given signatures are not sufficient, or not valid".to_owned())
-            }
-            (false, false) => Some("the given signatures are for another update".to_owned()),
-        };
-        NeedsSignatures { update, missing, message: report(error), problem }
-    }
+/// The MSPs that a policy names.
+fn named_by(bundle: &Bundle, policy: &str) -> BTreeSet<String> {
+    let named = bundle.policies().get(policy).and_then(|policy| policy.to_envelope());
+    let principals = named.map(|envelope| envelope.identities).unwrap_or_default();
+    let principals = principals.iter().filter_map(|one| Principal::decode(one).ok());
+    principals.filter_map(|one| one.msp_id().map(str::to_owned)).collect()
+}
 
-    /// The MSPs that a policy names, without those that sign here.
-    fn others_of(&self, bundle: &Bundle, policy: &str) -> Vec<String> {
-        let own: BTreeSet<&str> = self.admins.iter().map(|admin| admin.msp_id().as_str()).collect();
-        let named = bundle.policies().get(policy).and_then(|policy| policy.to_envelope());
-        let principals = named.map(|envelope| envelope.identities).unwrap_or_default();
-        let principals = principals.iter().filter_map(|one| Principal::decode(one).ok());
-        let msps: BTreeSet<String> =
-            principals.filter_map(|one| one.msp_id().map(str::to_owned)).collect();
-        msps.into_iter().filter(|msp| !own.contains(msp.as_str())).collect()
-    }
+fn unsigned(source: SignError) -> PlanError {
+    PlanError::Sign { what: "a config update".to_owned(), source }
 }
 
 fn nonce() -> Result<weft_types::Nonce, PlanError> {

@@ -1,5 +1,5 @@
 use weft_config::edit;
-use weft_config::genesis::{OrgProfile, PolicyRule};
+use weft_config::genesis::OrgProfile;
 use weft_protos::common::Config;
 use weft_testkit::{Network, Org, clock};
 
@@ -35,9 +35,13 @@ impl Case {
         self.update(|config| edit::add_application_org(config, &profile).unwrap())
     }
 
-    fn check(&self, update: &ConfigUpdate, given: &[SignedUpdate]) -> Verdict {
-        let here = Signatories { admins: self.here(), given, now: clock::NOW };
-        here.check(&self.bundle, update).unwrap()
+    fn check(&self, update: &ConfigUpdate) -> Verdict {
+        Signatories { admins: self.here(), now: clock::NOW }.check(&self.bundle, update).unwrap()
+    }
+
+    /// As the second member's operator checks it.
+    fn check_there(&self, signed: SignedUpdate) -> Verdict {
+        signed.check(&self.bundle, &self.network.orgs[1].admin, clock::NOW).unwrap()
     }
 
     fn signed_elsewhere(&self, update: &ConfigUpdate) -> SignedUpdate {
@@ -62,38 +66,31 @@ fn what_the_ordering_service_decides_needs_nobody_else() {
     let update = case.update(|config| {
         edit::set_batch_timeout(config, std::time::Duration::from_secs(9)).unwrap();
     });
-    assert!(matches!(case.check(&update, &[]), Verdict::Enough(_)));
+    assert!(matches!(case.check(&update), Verdict::Enough(_)));
 }
 
 #[test]
 fn a_missing_signature_is_named_and_counts_when_it_is_given() {
     let case = Case::new();
-    let update = case.new_member();
-    let needed = missing(case.check(&update, &[]));
+    let needed = missing(case.check(&case.new_member()));
     assert_eq!(needed.missing, ["Org2MSP"]);
-    assert_eq!(needed.problem, None);
     assert!(needed.message.contains("Admins"), "{}", needed.message);
-    let given = case.signed_elsewhere(&update);
-    assert_eq!(given.update, needed.update);
-    let Verdict::Enough(envelope) = case.check(&update, &[given]) else { panic!("not enough") };
+    // To be the sender approves nothing.
+    let mut signed = missing(case.check_there(needed.signed)).signed;
+    assert_eq!(Vec::from_iter(signed.signers(&case.bundle, clock::NOW)), ["OrdererMSP", "Org1MSP"]);
+    signed.sign(&case.network.orgs[1].admin).unwrap();
+    let Verdict::Enough(envelope) = case.check_there(signed) else { panic!("not enough") };
     assert!(case.bundle.propose(&envelope, clock::NOW).is_ok());
 }
 
 #[test]
-fn signatures_of_another_update_do_not_count_and_are_reported() {
+fn signatures_of_another_update_or_of_no_administrator_do_not_count() {
     let case = Case::new();
-    let policy = PolicyRule::parse("ANY Endorsement").unwrap();
-    let other = case.update(|config| {
-        edit::set_policy(config, "/Channel/Application", "Endorsement", &policy).unwrap();
-    });
-    let given = [case.signed_elsewhere(&other)];
-    let needed = missing(case.check(&case.new_member(), &given));
-    assert!(needed.problem.is_some_and(|text| text.contains("another update")));
-    let mut forged = case.signed_elsewhere(&case.new_member());
-    let update = case.new_member();
-    forged.update = update.encode_to_vec().into();
-    let needed = missing(case.check(&update, &[forged]));
-    assert!(needed.problem.is_some_and(|text| text.contains("not sufficient, or not valid")));
+    let mut signed = missing(case.check(&case.new_member())).signed;
+    signed.signatures.extend(case.signed_elsewhere(&case.new_member()).signatures);
+    signed.sign(&case.network.orgs[1].client).unwrap();
+    assert!(!signed.signers(&case.bundle, clock::NOW).contains("Org2MSP"));
+    assert_eq!(missing(case.check_there(signed)).missing, ["Org2MSP"]);
 }
 
 #[test]

@@ -173,7 +173,7 @@ async fn converge(
         packages,
         peers: &refs(&endpoints::peers(snapshot, network, &members.organizations)),
         members: msp_ids,
-        orderers: &refs(&endpoints::orderers(context, snapshot, network).wanted),
+        orderers: &endpoints::ordering(context, snapshot, network, &access),
     };
     let mut outcome = ledger::converge(&access, &input).await.map_err(|error| {
         let reason = match error {

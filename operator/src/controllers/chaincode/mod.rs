@@ -46,8 +46,8 @@ pub async fn reconcile(
         return hold(context, object, report::waiting(text)).await;
     };
     let snapshot = Snapshot::of_network(&context.stores, &namespace, &channel.spec.network_ref);
-    if snapshot.is_paused(object.as_ref()) {
-        return hold(context, object, report::paused()).await;
+    if let Some(finding) = snapshot.hindrance(object.as_ref(), object.spec.paused) {
+        return hold(context, object, finding).await;
     }
     let subject = match validate::subject(object, &channel, &snapshot) {
         Ok(subject) => subject,

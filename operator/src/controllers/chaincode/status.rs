@@ -32,7 +32,9 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
             committed(outcome)
         }
     };
-    let parts: Vec<Finding> = programs(&done.programs).into_iter().chain([committed]).collect();
+    // Programs without pods are not starting.
+    let running = programs(&done.programs).filter(|_| committed.reason != "Hibernated");
+    let parts: Vec<Finding> = running.into_iter().chain([committed]).collect();
     let all_well = parts.iter().all(|part| part.status == Some(true));
     let in_trouble = done.programs.iter().any(|program| program.trouble.is_some());
     let version = &object.spec.version;

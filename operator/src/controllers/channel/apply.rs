@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use weft_api::Channel;
-use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome, ConfigState};
+use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome};
 use weft_model::pki::fingerprint;
 use weft_model::text::report;
 use weft_objects::conditions::{Finding, kind};
 
 use super::dereference::Found;
-use super::plan::Planned;
+use super::plan::{Duty, Planned};
 use super::{genesis, signatures};
 use crate::controllers::context::Context;
 use crate::controllers::error::ReconcileError;
@@ -39,7 +39,6 @@ pub(super) async fn apply(
         Ok(genesis) => genesis,
         Err(finding) => return Ok(Err(finding)),
     };
-    let supplied = signatures::supplied(context, object).await?;
     let input = ChannelInput {
         desired: &planned.desired,
         genesis: &genesis.block,
@@ -47,20 +46,21 @@ pub(super) async fn apply(
         peers: &found.peer_refs,
         ordering: &planned.ordering,
         signers: &planned.signers,
-        signatures: &supplied.signatures,
         known_height: known_height(object),
         never_created: never_created(object, &genesis),
     };
-    let mut outcome = match ledger::converge(&found.access, &input).await {
+    let converged = match &planned.duty {
+        Duty::Ours => ledger::converge(&found.access, &input).await,
+        Duty::Theirs => ledger::follow(&found.access, &input, None).await,
+        Duty::HandOver(to) => ledger::follow(&found.access, &input, Some(to)).await,
+    };
+    let mut outcome = match converged {
         Ok(outcome) => outcome,
         Err(error) => {
             return Ok(Err(Finding::no(kind::CONFIG, "OrderersUnreachable", report(&error))));
         }
     };
-    if let ConfigState::NeedsSignatures(needed) = &mut outcome.config {
-        needed.problem = needed.problem.take().or(supplied.problem);
-    }
-    signatures::publish(context, object, &outcome.config).await?;
+    signatures::publish(context, object, &mut outcome.config).await?;
     let certificates = found.orderers.iter();
     Ok(Ok(Applied {
         outcome,

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use weft_converge::{Access, NodeRef};
 use weft_model::{self as model, Network};
 use weft_objects::conditions::Finding;
-use weft_objects::names::Group;
+use weft_objects::names::{self, Group};
 use weft_objects::topology::Node;
 use weft_protos::msp::FabricMspConfig;
+use weft_types::MspId;
 
 use crate::controllers::context::Context;
 use crate::controllers::endpoints::{self, Certified};
@@ -15,12 +16,15 @@ use crate::controllers::error::ReconcileError;
 use crate::controllers::msps::{self, MspUnusable};
 use crate::controllers::report;
 use crate::controllers::snapshot::Snapshot;
+use crate::controllers::stores::find;
 
 /// What a channel's spec refers to.
 pub(super) struct Found {
     /// Connections to nodes, in the names of the administrators whose keys are here.
     pub access: Access,
-    /// The MSP of the ordering service.
+    /// The MSP id of the ordering service: that of the external one, if there is one.
+    pub orderer_msp_id: MspId,
+    /// Its MSP.
     pub orderer_msp: FabricMspConfig,
     /// The orderers that the network should have.
     pub orderers: Vec<Certified>,
@@ -43,8 +47,17 @@ pub(super) async fn channel(
 ) -> Result<Result<Found, Finding>, ReconcileError> {
     let ordering = Group::Ordering(network.name.clone());
     let msp_id = &network.ordering.msp_id;
-    let orderer_msp = match msps::of_group(context, &snapshot.namespace, &ordering, msp_id) {
-        Ok(msp) => msp,
+    let ordered_by = match network.ordering.external {
+        None => msps::of_group(context, &snapshot.namespace, &ordering, msp_id)
+            .map(|msp| (msp_id.clone(), msp)),
+        Some(_) => {
+            let name = names::external_msp(&network.name);
+            let map = find(&context.stores.config_maps, &snapshot.namespace, &name);
+            msps::of_ordering(name, map.as_deref(), &network.ordering)
+        }
+    };
+    let (orderer_msp_id, orderer_msp) = match ordered_by {
+        Ok(found) => found,
         Err(error) => return Ok(Err(report::waiting(error.to_string()))),
     };
     let all = endpoints::orderers(context, snapshot, network);
@@ -63,12 +76,15 @@ pub(super) async fn channel(
         peers.insert(name.clone(), nodes);
     }
     let node_ref = |node: &Node| endpoints::node_ref(context, node);
+    let access = endpoints::access(context, snapshot, network);
+    let own = all.wanted.iter().chain(&all.surplus).map(node_ref);
     Ok(Ok(Found {
-        access: endpoints::access(context, snapshot, network),
+        orderer_msp_id,
         orderer_msp,
         orderers,
         msps,
-        orderer_refs: all.wanted.iter().chain(&all.surplus).map(node_ref).collect(),
+        orderer_refs: own.chain(endpoints::external(network, &access)).collect(),
+        access,
         peer_refs: peers.values().flatten().map(node_ref).collect(),
         peers,
     }))

@@ -6,7 +6,6 @@ use kube::ResourceExt;
 use prost::Message;
 use weft_api::Channel;
 use weft_config::genesis;
-use weft_model::channel_config::DesiredChannel;
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::names::{self, key, label};
 use weft_objects::resources::genesis as build;
@@ -15,7 +14,7 @@ use weft_types::block::config_block_hash;
 use weft_types::seek::Position;
 
 use super::dereference::Found;
-use super::plan::Planned;
+use super::plan::{Duty, Planned};
 use crate::apply::Created;
 use crate::controllers::context::Context;
 use crate::controllers::error::ReconcileError;
@@ -64,7 +63,7 @@ pub(super) async fn ensure(
     };
     let is_new = recorded.is_none() && given.is_none();
     let (block, note) = match &recorded {
-        None => match given.unwrap_or_else(|| make(context, &planned.desired)) {
+        None => match given.unwrap_or_else(|| make(context, planned)) {
             Ok(made) => made,
             Err(finding) => return Ok(Err(finding)),
         },
@@ -98,8 +97,17 @@ fn gone(name: &str) -> Finding {
     Finding::no(kind::CONFIG, "GenesisGone", text)
 }
 
-fn make(context: &Context, desired: &DesiredChannel) -> Result<(Block, Note), Finding> {
-    let profile = desired.profile(context.now());
+fn make(context: &Context, planned: &Planned) -> Result<(Block, Note), Finding> {
+    if !matches!(planned.duty, Duty::Ours) {
+        return Err(report::waiting(format!(
+            "its ordering service is external, and has the genesis block: put that as {} into a ConfigMap \
+             with the label {}={}",
+            key::GENESIS,
+            label::CHANNEL_GENESIS,
+            planned.desired.id
+        )));
+    }
+    let profile = planned.desired.profile(context.now());
     let profile = profile.map_err(|error| report::invalid(weft_model::text::report(&error)))?;
     let block = genesis::block(&profile);
     let block = block.map_err(|error| report::invalid(weft_model::text::report(&error)))?;

@@ -47,8 +47,8 @@ pub async fn reconcile(
 ) -> Result<Duration, ReconcileError> {
     let namespace = object.namespace().unwrap_or_default();
     let snapshot = Snapshot::of_network(&context.stores, &namespace, &object.spec.network_ref);
-    if snapshot.is_paused(object.as_ref()) {
-        return hold(context, object, report::paused()).await;
+    if let Some(finding) = snapshot.hindrance(object.as_ref(), object.spec.paused) {
+        return hold(context, object, finding).await;
     }
     if object.meta().deletion_timestamp.is_some() {
         return delete(context, object, &snapshot).await;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use weft_config::AnchorPeer;
+use weft_model::channel_config::succession::Successor;
 use weft_model::channel_config::{DesiredChannel, DesiredMember};
 use weft_model::{self as model, Network};
 use weft_objects::names::{Group, port};
@@ -17,6 +18,18 @@ pub(super) struct Planned {
     pub ordering: String,
     /// Groups whose administrators sign config updates here.
     pub signers: Vec<String>,
+    /// Who sees to its config.
+    pub duty: Duty,
+}
+
+/// Who sees to a channel's config.
+pub(super) enum Duty {
+    /// This operator.
+    Ours,
+    /// Another owner's.
+    Theirs,
+    /// That of a successor, once it was given the channel.
+    HandOver(Box<Successor>),
 }
 
 /// What the channel should be.
@@ -46,7 +59,18 @@ pub(super) fn channel(network: &Network, channel: &model::Channel, found: &Found
         .chain(names)
         .filter(|name| found.access.admin(name).is_some())
         .collect();
-    Planned { desired, ordering, signers }
+    let duty = match &network.ordering.external {
+        None => Duty::Ours,
+        Some(external) if external.hand_over && !found.orderers.is_empty() => {
+            Duty::HandOver(Box::new(Successor {
+                msp_id: found.orderer_msp_id.clone(),
+                msp: found.orderer_msp.clone(),
+                endpoints: external.endpoints.iter().filter_map(|at| at.parse().ok()).collect(),
+            }))
+        }
+        Some(_) => Duty::Theirs,
+    };
+    Planned { desired, ordering, signers, duty }
 }
 
 /// A member with its anchor peers: its own peers, or those that an external organization names.

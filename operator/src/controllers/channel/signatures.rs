@@ -1,88 +1,57 @@
-//! Config updates that need signatures from elsewhere: published for others to sign, and their
-//! signatures read.
+//! Config updates that need signatures from elsewhere are published as a `ChannelUpdate`, whose own
+//! controller collects them.
 
 use k8s_openapi::ByteString;
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
-use weft_api::Channel;
+use prost::Message as _;
+use weft_api::{Channel, ChannelUpdate, ChannelUpdateSpec};
 use weft_converge::channel::ConfigState;
-use weft_model::text::report as report_text;
-use weft_objects::names::{component, key, label, pending_update};
-use weft_objects::resources::labels;
-use weft_plan::signatures::SignedUpdate;
+use weft_objects::names::component;
+use weft_objects::resources::{hash, labels};
 
+use crate::apply::ApplyError;
 use crate::controllers::context::Context;
-use crate::controllers::error::ReconcileError;
 use crate::controllers::report;
 use crate::controllers::stores::find;
 
-/// Signatures that were made elsewhere.
-#[derive(Default)]
-pub struct Supplied {
-    /// Those that can be read.
-    pub signatures: Vec<SignedUpdate>,
-    /// What is wrong with another one.
-    pub problem: Option<String>,
-}
-
-/// Signatures in Secrets for this channel. They are read only while an update is pending.
+/// Publishes the update that needs signatures, names it in the state, and deletes earlier ones. While the
+/// channel only waits, they stay with the signatures that they have.
 ///
 /// # Errors
-/// [`ReconcileError`].
-pub async fn supplied(context: &Context, object: &Channel) -> Result<Supplied, ReconcileError> {
-    let namespace = object.namespace().unwrap_or_default();
-    let name = object.name_any();
-    if find(&context.stores.config_maps, &namespace, &pending_update(&name)).is_none() {
-        return Ok(Supplied::default());
-    }
-    let selector = format!("{}={name}", label::CHANNEL_SIGNATURE);
-    let secrets = context.applier.list::<Secret>(&namespace, &selector).await?;
-    let mut supplied = Supplied::default();
-    for secret in &secrets {
-        let Some(bytes) = secret.data.as_ref().and_then(|data| data.get(key::SIGNATURE)) else {
-            continue;
-        };
-        match SignedUpdate::read(&bytes.0) {
-            Ok(signed) => supplied.signatures.push(signed),
-            Err(error) => {
-                let text = format!("Secret {}: {}", secret.name_any(), report_text(&error));
-                supplied.problem.get_or_insert(text);
-            }
-        }
-    }
-    Ok(supplied)
-}
-
-/// Publishes the update that needs signatures, and removes it when there is none.
-///
-/// # Errors
-/// [`ReconcileError`].
+/// [`ApplyError`].
 pub async fn publish(
     context: &Context,
     object: &Channel,
-    config: &ConfigState,
-) -> Result<(), ReconcileError> {
-    let namespace = object.namespace().unwrap_or_default();
-    let name = pending_update(&object.name_any());
-    let ConfigState::NeedsSignatures(needed) = config else {
-        if find(&context.stores.config_maps, &namespace, &name).is_some() {
-            context.applier.delete::<ConfigMap>(&namespace, &name).await?;
+    config: &mut ConfigState,
+) -> Result<(), ApplyError> {
+    let (namespace, channel) = (object.namespace().unwrap_or_default(), object.name_any());
+    let owner = report::owner(object);
+    let pending = match config {
+        ConfigState::Waiting(_) | ConfigState::Refused(_) => return Ok(()),
+        ConfigState::InSync => None,
+        ConfigState::NeedsSignatures(needed) => {
+            let name =
+                format!("{}-{}", labels::value(&channel), hash::short(&needed.signed.update));
+            let signatures = needed.signed.signatures.iter();
+            let spec = ChannelUpdateSpec {
+                channel_ref: channel.clone(),
+                update: ByteString(needed.signed.update.to_vec()),
+                signatures: signatures.map(|one| ByteString(one.encode_to_vec())).collect(),
+            };
+            let mut update = ChannelUpdate::new(&name, spec);
+            update.metadata.namespace = Some(namespace.clone());
+            update.metadata.labels =
+                Some(labels::for_channel(&channel, &object.spec.network_ref, component::UPDATE));
+            update.metadata.owner_references = Some(vec![owner.clone()]);
+            if find(&context.stores.updates, &namespace, &name).is_none() {
+                context.applier.create(&update).await?;
+            }
+            needed.message += &format!("; see ChannelUpdate {name}");
+            Some(name)
         }
-        return Ok(());
     };
-    let network = &object.spec.network_ref;
-    let map = ConfigMap {
-        metadata: ObjectMeta {
-            name: Some(name),
-            namespace: Some(namespace),
-            labels: Some(labels::for_channel(&object.name_any(), network, component::UPDATE)),
-            owner_references: Some(vec![report::owner(object)]),
-            ..ObjectMeta::default()
-        },
-        data: Some([(key::NEEDED.to_owned(), needed.missing.join("\n"))].into()),
-        binary_data: Some([(key::UPDATE.to_owned(), ByteString(needed.update.to_vec()))].into()),
-        ..ConfigMap::default()
+    let is_earlier = |one: &ChannelUpdate| {
+        one.owner_references().contains(&owner) && one.metadata.name != pending
     };
-    Ok(context.write(&map).await?)
+    context.delete_where(&namespace, is_earlier).await.map(drop)
 }

@@ -63,11 +63,7 @@ fn config(state: &ConfigState) -> Finding {
             Finding::yes(kind::CONFIG, "InSync", "the config on the ledger matches the spec")
         }
         ConfigState::Waiting(waiting) => no(waiting.reason, &waiting.message),
-        ConfigState::NeedsSignatures(needed) => {
-            let problem = needed.problem.iter().map(|problem| format!("; {problem}"));
-            let text = format!("{}{}", needed.message, problem.collect::<String>());
-            no("SignaturesNeeded", &text)
-        }
+        ConfigState::NeedsSignatures(needed) => no("SignaturesNeeded", &needed.message),
         ConfigState::Refused(refused) => no(refused.reason, &refused.message),
     }
 }

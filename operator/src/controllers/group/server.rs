@@ -25,7 +25,10 @@ pub(super) async fn apply(
 ) -> Result<(), GroupError> {
     let Some(wanted) = &spec.ca.server else { return Ok(()) };
     let (name, group) = (spec.group.ca_server(), spec.node_group());
+    let claim = find(&context.stores.volumes, &spec.namespace, &name);
+    let mark = spec.restore.mark_of(&name, &name, claim.as_deref());
     let server = CaServer {
+        mark: mark.as_deref(),
         spec: wanted,
         group: &group,
         node: &spec.node,
@@ -42,7 +45,7 @@ pub(super) async fn apply(
             .await?;
     }
     // It is made once, and its owners may enlarge it.
-    if find(&context.stores.volumes, &spec.namespace, &name).is_none() {
+    if claim.is_none() {
         context.write(&server.volume()).await?;
     }
     context.write(&server.service()).await?;

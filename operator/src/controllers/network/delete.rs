@@ -1,8 +1,9 @@
 //! The deletion of a `LedgerNetwork`.
 
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 use weft_api::{Channel, DeletionPolicy, LedgerNetwork};
-use weft_objects::names::{FINALIZER, Group, annotation};
+use weft_objects::names::{self, FINALIZER, Group, annotation};
 use weft_objects::resources::labels::is_set;
 
 use crate::controllers::context::Context;
@@ -30,6 +31,7 @@ pub(super) async fn delete(
         let name = object.name_any();
         let group = Group::Ordering(name.clone());
         sweep::retained(context, &namespace, &name, &group).await?;
+        context.applier.delete::<ConfigMap>(&namespace, &names::restore(&name)).await?;
     }
     context.applier.set_finalizer(object, FINALIZER, false).await?;
     Ok(true)

@@ -2,6 +2,7 @@
 //! [`super::group`]; surplus orderers leave their channels before their objects are deleted.
 
 mod delete;
+mod external;
 mod leaving;
 mod orderers;
 mod retained;
@@ -25,6 +26,7 @@ use super::group::objects::Objects;
 use super::group::{GroupError, cas, existing};
 use super::report::{self, Report};
 use super::snapshot::Snapshot;
+use super::volumes;
 use retained::Retained;
 use status::{QUIET, SOON};
 use weft_objects::group::GroupSpec;
@@ -40,8 +42,8 @@ pub async fn reconcile(
     let namespace = object.namespace().unwrap_or_default();
     let name = object.name_any();
     let snapshot = Snapshot::of_network(&context.stores, &namespace, &name);
-    if snapshot.is_paused(object.as_ref()) {
-        let report = Report::held(object.as_ref(), report::paused(), QUIET);
+    if let Some(finding) = snapshot.hindrance(object.as_ref(), object.spec.paused) {
+        let report = Report::held(object.as_ref(), finding, QUIET);
         return Ok(report::conclude(context, object.as_ref(), report).await?);
     }
     if object.meta().deletion_timestamp.is_none() {
@@ -55,13 +57,22 @@ pub async fn reconcile(
     }
     let Some(network) = &snapshot.network else { return Ok(SOON) };
     let orderers = endpoints::orderers(context, &snapshot, network);
+    let has_none = orderers.wanted.is_empty() && orderers.surplus.is_empty();
+    let bundle = external::publish(context, object, network, has_none).await?;
+    if let Some(bundle) = bundle.clone().filter(|_| has_none) {
+        let report = status::external(context, object, &snapshot, bundle);
+        return Ok(report::conclude(context, object.as_ref(), report).await?);
+    }
     let retained = retained::keep(context, &snapshot, network, &orderers).await;
     let spec =
         validate::ordering_service(context, object, &snapshot, network, &orderers, &retained);
     let (objects, leaving) =
         ordering_service(context, &snapshot, network, &orderers, &retained, spec).await?;
     let rollover = super::rollover::advance(context, &snapshot, &objects).await?;
-    let report = status::report(context, object, &snapshot, &objects, rollover, leaving.waiting);
+    let mut report =
+        status::report(context, object, &snapshot, &objects, rollover, leaving.waiting);
+    report.parts.extend(bundle.filter(|read| read.status != Some(true)));
+    let report = volumes::advance(context, &snapshot, &objects).await?.add_to(report);
     Ok(report::conclude(context, object.as_ref(), report).await?)
 }
 

@@ -35,17 +35,70 @@ pub(super) fn report(
     waiting: Option<String>,
 ) -> Report<LedgerNetworkStatus> {
     let Objects { spec, cas, stage } = objects;
-    let namespace = &snapshot.namespace;
-    let organizations = select(&context.stores.organizations, namespace, |one| {
-        one.spec.network_ref == spec.network
-    });
-    let channels = context.stores.channels_of(namespace, &spec.network);
-    let is_here = |name: &str| channels.iter().any(|channel| channel.name_any() == name);
-    let chaincodes =
-        select(&context.stores.chaincodes, namespace, |one| is_here(&one.spec.channel_ref));
+    let orderers = counted(stage.nodes.wanted as usize, "orderer");
     let mut parts = vec![group::certificates(objects), group::nodes(objects)];
     parts.extend(progress(context, object, objects, waiting));
     parts.extend(cas.server.clone());
+    let more = stage.routes.iter().cloned().chain(rollover).collect();
+    let whole = whole(context, object, snapshot, &orderers, (parts, more));
+    let again = report::until(context.now(), stage.identities.renew_at);
+    // A hibernating network resumes by a change of its object, which is watched.
+    // No watch shows what a CA server revokes.
+    let calm =
+        if whole.again == QUIET && cas.server.is_none() || spec.hibernated { QUIET } else { SOON };
+    let removed = stage.removed.iter();
+    let removed = removed.map(|name| Note::normal("OrdererRemoved", format!("removed {name}")));
+    Report {
+        status: LedgerNetworkStatus {
+            orderers: Some(format!("{}/{}", stage.nodes.ready, stage.nodes.wanted)),
+            replicas: Some(stage.nodes.pods),
+            selector: Some(selector_text(&spec.node_group().selector())),
+            endpoints: spec.nodes.iter().map(|node| (node.name.clone(), node.address())).collect(),
+            soonest_expiry: stage.identities.soonest.map(report::rfc3339),
+            ca_fingerprint: cas.recorded.identity.clone(),
+            tls_ca_fingerprint: cas.recorded.tls.clone(),
+            ca_expiries: group::ca_expiries(objects),
+            ca_generation: cas.rollover.as_ref().map(|last| last.generation),
+            ..whole.status
+        },
+        notes: [cas.notes.clone(), stage.identities.notes.clone(), removed.collect()].concat(),
+        again: again.map_or(calm, |renewal| renewal.min(calm)),
+        ..whole
+    }
+}
+
+/// The status of a network without orderers of its own.
+pub(super) fn external(
+    context: &Context,
+    object: &LedgerNetwork,
+    snapshot: &Snapshot,
+    bundle: Finding,
+) -> Report<LedgerNetworkStatus> {
+    let held = delete::held_by(context, object);
+    let held = held.map(|text| Finding::no(kind::PROGRESSING, "HoldsChannels", text));
+    let parts = [bundle].into_iter().chain(held).collect();
+    let mut report = whole(context, object, snapshot, "external orderers", (parts, Vec::new()));
+    report.status.orderers = Some("external".to_owned());
+    report.status.endpoints.clear();
+    report
+}
+
+/// What is in the network, around the `parts` of its ordering service and `more` conditions of that.
+fn whole(
+    context: &Context,
+    object: &LedgerNetwork,
+    snapshot: &Snapshot,
+    orderers: &str,
+    (parts, more): (Vec<Finding>, Vec<Finding>),
+) -> Report<LedgerNetworkStatus> {
+    let (namespace, name) = (&snapshot.namespace, object.name_any());
+    let organizations =
+        select(&context.stores.organizations, namespace, |one| one.spec.network_ref == name);
+    let channels = context.stores.channels_of(namespace, &name);
+    let is_here = |name: &str| channels.iter().any(|channel| channel.name_any() == name);
+    let chaincodes =
+        select(&context.stores.chaincodes, namespace, |one| is_here(&one.spec.channel_ref));
+    let parts: Vec<Finding> = snapshot.restored().into_iter().chain(parts).collect();
     // One wrong object is no reason to hold up those who wait for the network: each has a `Ready` of
     // its own.
     let mut others = vec![
@@ -54,14 +107,9 @@ pub(super) fn report(
         config(&channels),
         members(kind::CHAINCODES, "chaincodes", &chaincodes),
     ];
-    others.extend(stage.routes.iter().cloned().chain(rollover));
+    others.extend(more);
     let late = others.iter().find(|one| one.status != Some(true));
     let all_well = late.is_none() && parts.iter().all(|part| part.status == Some(true));
-    let again = report::until(context.now(), stage.identities.renew_at);
-    // A hibernating network resumes by an annotation, which is watched.
-    // No watch shows what a CA server revokes.
-    let calm = if all_well && cas.server.is_none() || spec.hibernated { QUIET } else { SOON };
-    let orderers = counted(stage.nodes.wanted as usize, "orderer");
     let ready = match late {
         Some(late) => format!("{orderers} ready; {}", late.message),
         None => format!(
@@ -72,30 +120,20 @@ pub(super) fn report(
         ),
     };
     let (leader, term) = leader(&channels);
-    let removed = stage.removed.iter();
-    let removed = removed.map(|name| Note::normal("OrdererRemoved", format!("removed {name}")));
+    let status = LedgerNetworkStatus {
+        organizations: u32::try_from(organizations.len()).ok(),
+        channels: u32::try_from(channels.len()).ok(),
+        leader,
+        term,
+        ..status_of(object)
+    };
     Report {
-        status: LedgerNetworkStatus {
-            orderers: Some(format!("{}/{}", stage.nodes.ready, stage.nodes.wanted)),
-            replicas: Some(stage.nodes.pods),
-            selector: Some(selector_text(&spec.node_group().selector())),
-            organizations: u32::try_from(organizations.len()).ok(),
-            channels: u32::try_from(channels.len()).ok(),
-            leader,
-            term,
-            endpoints: spec.nodes.iter().map(|node| (node.name.clone(), node.address())).collect(),
-            soonest_expiry: stage.identities.soonest.map(report::rfc3339),
-            ca_fingerprint: cas.recorded.identity.clone(),
-            tls_ca_fingerprint: cas.recorded.tls.clone(),
-            ca_expiries: group::ca_expiries(objects),
-            ca_generation: cas.rollover.as_ref().map(|last| last.generation),
-            ..status_of(object)
-        },
+        status,
         parts,
         others,
         ready,
-        notes: [cas.notes.clone(), stage.identities.notes.clone(), removed.collect()].concat(),
-        again: again.map_or(calm, |renewal| renewal.min(calm)),
+        notes: Vec::new(),
+        again: if all_well { QUIET } else { SOON },
     }
 }
 

@@ -34,12 +34,13 @@ pub(super) fn ordering_service(
         users: vec![UserSpec::new("admin", UserRole::Admin)],
         contracts: Vec::new(),
         node: network.ordering.node.clone(),
-        nodes: endpoints::with_outside_hosts(context, nodes),
+        nodes: endpoints::placed(context, snapshot, nodes),
         quorum: Some(network.ordering.consensus.quorum()),
         renewal: Renewal::ByTurn { free },
         owner: report::owner(object),
         recorded: Recorded { identity: status.ca_fingerprint, tls: status.tls_ca_fingerprint },
         hibernated: snapshot.is_hibernated(),
+        restore: snapshot.restore.clone(),
         deletion: object.spec.deletion_policy,
     }
 }

@@ -20,6 +20,7 @@ use super::group::objects::Objects;
 use super::group::{GroupError, cas, existing, sweep};
 use super::report::{self, Report, status_of};
 use super::snapshot::Snapshot;
+use super::volumes;
 use status::{QUIET, SOON};
 use validate::Member;
 use weft_objects::group::GroupSpec;
@@ -37,8 +38,8 @@ pub async fn reconcile(
         &organization.namespace().unwrap_or_default(),
         &organization.spec.network_ref,
     );
-    if snapshot.is_paused(organization.as_ref()) {
-        let report = Report::held(organization.as_ref(), report::paused(), QUIET);
+    if let Some(finding) = snapshot.hindrance(organization.as_ref(), organization.spec.paused) {
+        let report = Report::held(organization.as_ref(), finding, QUIET);
         return Ok(report::conclude(context, organization.as_ref(), report).await?);
     }
     if organization.meta().deletion_timestamp.is_some() {
@@ -53,7 +54,8 @@ pub async fn reconcile(
         Ok(Member::Managed(spec)) => {
             let objects = managed(context, *spec).await?;
             let rollover = super::rollover::advance(context, &snapshot, &objects).await?;
-            status::report(context, organization, &objects, rollover)
+            let volumes = volumes::advance(context, &snapshot, &objects).await?;
+            volumes.add_to(status::report(context, organization, &objects, rollover))
         }
     };
     Ok(report::conclude(context, organization.as_ref(), report).await?)

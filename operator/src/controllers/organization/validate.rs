@@ -56,12 +56,13 @@ pub(super) fn member<'a>(
         users: member.users.clone(),
         contracts: contracts::of_member(&context.stores, snapshot, &member.name),
         node: member.node.clone(),
-        nodes: endpoints::with_outside_hosts(context, (0..member.peers).map(node).collect()),
+        nodes: endpoints::placed(context, snapshot, (0..member.peers).map(node).collect()),
         quorum: None,
         renewal: Renewal::Together,
         owner: report::owner(organization),
         recorded: Recorded { identity: status.ca_fingerprint, tls: status.tls_ca_fingerprint },
         hibernated: snapshot.is_hibernated(),
+        restore: snapshot.restore.clone(),
         deletion: organization.spec.deletion_policy,
     })))
 }

@@ -1,6 +1,6 @@
 //! The state of a channel during one call: read from its nodes, kept while it is changed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -10,7 +10,7 @@ use weft_config::{Bundle, Endpoint, block};
 use weft_model::channel_config::DesiredChannel;
 use weft_model::text::report;
 use weft_plan::facts::{Observation, OrdererChannel};
-use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
+use weft_plan::signatures::NeedsSignatures;
 use weft_plan::{Refused, Waiting};
 use weft_protos::common::Block;
 use weft_types::ChannelId;
@@ -40,8 +40,6 @@ pub struct ChannelInput<'a> {
     pub ordering: &'a str,
     /// Organizations whose administrators sign: the ordering service and the members that run here.
     pub signers: &'a [String],
-    /// Signatures that were made elsewhere.
-    pub signatures: &'a [SignedUpdate],
     /// The greatest height that was ever reported, 0 for none. A channel that had blocks is not
     /// created a second time when no orderer has it.
     pub known_height: u64,
@@ -63,14 +61,48 @@ pub enum ConfigState {
     Refused(Refused),
 }
 
+/// What was found and done.
+#[derive(Clone, Debug)]
+pub struct ChannelOutcome {
+    /// What was done, a sentence each.
+    pub did: Vec<String>,
+    /// The config.
+    pub config: ConfigState,
+    /// What keeps orderers from serving the channel; `None` where nothing does.
+    pub orderers: Option<Waiting>,
+    /// What the peers lack; `None` when every one has joined and keeps up.
+    pub peers: Option<Waiting>,
+    /// Number of the config on the ledger.
+    pub sequence: Option<u64>,
+    /// MSP ids of the members by the config on the ledger.
+    pub members: Vec<String>,
+    /// Names of the consenters by the config on the ledger; the endpoint of one that is not
+    /// known here.
+    pub consenters: Vec<String>,
+    /// Number of blocks at each node that has joined.
+    pub heights: BTreeMap<String, u64>,
+    /// The orderer that leads, if the consensus type has a leader.
+    pub leader: Option<String>,
+    /// The term in which it does.
+    pub term: Option<u64>,
+    /// Nodes that have joined.
+    pub joined: BTreeSet<String>,
+    /// Those of them that did so now.
+    pub newly_joined: Vec<String>,
+    /// Surplus orderers that are no longer consenters: this channel does not need them.
+    pub removable: Vec<String>,
+    /// The last answers of all nodes, about this channel.
+    pub observation: Observation,
+}
+
 /// The config on the ledger.
-pub(super) struct Current {
+pub(crate) struct Current {
     pub(super) block: Block,
-    pub(super) bundle: Bundle,
+    pub(crate) bundle: Bundle,
 }
 
 /// The newest config that any of these orderers has.
-pub(super) async fn read_config(
+pub(crate) async fn read_config(
     access: &Access,
     orderers: &[&NodeRef],
     channel: &ChannelId,

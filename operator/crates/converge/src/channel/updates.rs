@@ -9,7 +9,7 @@ use weft_model::text::report;
 use weft_plan::consenters::{self, Standing};
 use weft_plan::signatures::{NeedsSignatures, Signatories, Verdict};
 use weft_plan::{PlanError, Waiting};
-use weft_protos::common::{Envelope, Status};
+use weft_protos::common::{Config, Envelope, Status};
 use weft_rpc::clock::now;
 
 use super::run::{ConfigState, Current, POLL, Progress, Run, SETTLE};
@@ -38,12 +38,16 @@ impl<'a> Run<'a> {
             })
             .map(|admin| admin.map(|admin| admin.signer.as_ref()))
             .collect::<Result<_, _>>()?;
-        Ok(Signatories { admins, given: self.input.signatures, now: now() })
+        Ok(Signatories { admins, now: now() })
     }
 
     fn check(&self, bundle: &Bundle, edits: &[Edit]) -> Result<Verdict, LedgerError> {
         let next = channel_config::apply(bundle.config(), self.input.desired, edits)?;
-        let update = update::compute(self.id, bundle.config(), &next).map_err(|error| {
+        self.check_config(bundle, &next)
+    }
+
+    fn check_config(&self, bundle: &Bundle, next: &Config) -> Result<Verdict, LedgerError> {
+        let update = update::compute(self.id, bundle.config(), next).map_err(|error| {
             PlanError::Update { channel: self.id.clone(), what: error.to_string() }
         })?;
         Ok(self.signatories()?.check(bundle, &update)?)
@@ -101,8 +105,19 @@ impl<'a> Run<'a> {
         edit: &Edit,
         why: String,
     ) -> Result<Progress, LedgerError> {
+        let next =
+            channel_config::apply(bundle.config(), self.input.desired, std::slice::from_ref(edit))?;
+        self.send_config(bundle, &next, &why).await
+    }
+
+    pub(super) async fn send_config(
+        &mut self,
+        bundle: &Bundle,
+        next: &Config,
+        why: &str,
+    ) -> Result<Progress, LedgerError> {
         let why = format!("{why} (channel {})", self.id);
-        match self.check(bundle, std::slice::from_ref(edit))? {
+        match self.check_config(bundle, next)? {
             Verdict::Enough(envelope) => Ok(self.send(bundle, *envelope, why).await),
             Verdict::Missing(needed) => Ok(Progress::Settled(ConfigState::NeedsSignatures(needed))),
         }

@@ -162,6 +162,26 @@ pub(super) fn put(
     set_consenters(config, before, &all, orderer.stake)
 }
 
+/// Gives consenters other addresses. They keep their ids, certificates and stakes.
+pub(super) fn relocate(
+    config: &mut Config,
+    before: &Bundle,
+    moved: &impl Fn(&Endpoint) -> Option<Endpoint>,
+) -> Result<(), EditError> {
+    let now_at = |at: &Endpoint| moved(at).unwrap_or_else(|| at.clone());
+    if let Some(present) = bft_consenters(before) {
+        let all = present
+            .iter()
+            .map(|one| BftConsenter { endpoint: now_at(&one.endpoint), ..one.clone() });
+        return set_consenters(config, before, &all.collect::<Vec<_>>(), 0);
+    }
+    for one in before.orderer().and_then(|orderer| orderer.consensus.listed()).unwrap_or_default() {
+        let next = RaftConsenter { endpoint: now_at(&one.endpoint), ..one.clone() };
+        edit::replace_consenter(config, &one.endpoint, &next)?;
+    }
+    Ok(())
+}
+
 /// Removes the consenter at an address.
 pub(super) fn remove(config: &mut Config, before: &Bundle, at: &Endpoint) -> Result<(), EditError> {
     let Some(present) = bft_consenters(before) else { return edit::remove_consenter(config, at) };

@@ -7,6 +7,9 @@ use weft_api::{API_VERSION, GROUP};
 use super::error::ManifestError;
 use crate::problem::{CHAINCODE, CHANNEL, NETWORK, ORGANIZATION, ObjectId};
 
+/// Kinds that are no part of a network, and mean nothing without a cluster.
+const OF_CLUSTERS: [&str; 3] = ["ChannelUpdate", "LedgerBackup", "ScheduledLedgerBackup"];
+
 /// An object of `weft.dev`, unchecked but for what identifies it.
 #[derive(Debug, PartialEq)]
 pub(super) struct Raw {
@@ -37,7 +40,7 @@ impl Sorted {
             return items.into_iter().try_for_each(|item| self.add(index, item));
         }
         let group = version.split_once('/').map_or("", |(group, _)| group);
-        if group != GROUP {
+        if group != GROUP || OF_CLUSTERS.contains(&kind.as_str()) {
             self.others.push(format!("{kind} {name:?} ({version})"));
         } else if version != API_VERSION {
             return Err(ManifestError::Version { index, found: version });

@@ -31,6 +31,14 @@ impl Checker {
         if let Some(message) = wrong_number(ordering) {
             self.problem(object, format!("{field}.replicas"), message);
         }
+        if ordering
+            .external
+            .as_ref()
+            .is_some_and(|one| one.hand_over && one.msp_id == ordering.msp_id)
+        {
+            let message = "is that of the orderers here: a successor needs an MSP id of its own";
+            self.problem(object, format!("{field}.external.mspId"), message);
+        }
         let (raft, bft) = (self.raft(object, &ordering.raft), self.bft(object, &ordering.bft));
         let (paxos, work) =
             (self.paxos(object, &ordering.paxos), self.work(object, &ordering.work));
@@ -60,6 +68,7 @@ impl Checker {
             certificates: certificates?,
             ca: self.ca(object, "spec.ordering.ca", &ordering.ca, spec.crypto),
             node,
+            external: ordering.external.clone(),
         })
     }
 
@@ -185,6 +194,16 @@ impl Checker {
 /// What is wrong with the number of orderers for their consensus type.
 fn wrong_number(ordering: &api::OrderingSpec) -> Option<String> {
     let name = ordering.consensus;
+    match (&ordering.external, ordering.replicas) {
+        (None, 0) => return Some("must be at least 1, unless external is set".to_owned()),
+        (Some(_), 0) => return None,
+        (Some(external), _) if !external.hand_over => {
+            return Some(
+                "an external ordering service runs its own orderers: set it to 0".to_owned(),
+            );
+        }
+        _ => {}
+    }
     match (ordering.consensus, ordering.replicas) {
         (ConsensusType::Solo, 1) => None,
         (ConsensusType::Solo, _) => Some(

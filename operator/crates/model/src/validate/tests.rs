@@ -317,6 +317,17 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
         ("Solo runs with", "consensus: Raft", "consensus: Solo"),
         ("BFT needs", "consensus: Raft", "consensus: BFT"),
         ("ProofOfStake needs", "consensus: Raft", "consensus: ProofOfStake"),
+        ("replicas must be at least 1", "replicas: 3", "replicas: 0"),
+        (
+            "an external ordering service",
+            "replicas: 3",
+            "replicas: 3\n    external: {mspId: A, bundleRef: {name: a}, endpoints: ['a:1']}",
+        ),
+        (
+            "set exactly one of s3",
+            "replicas: 3",
+            "replicas: 3\n  restoreFrom: {destination: {keySecretRef: {name: a}}}",
+        ),
         ("kafka must be set", "consensus: Raft", "consensus: Kafka"),
         (
             "PLAIN sends",

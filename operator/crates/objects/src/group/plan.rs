@@ -23,6 +23,7 @@ use crate::quantity;
 use crate::resources::ResourceError;
 use crate::resources::group;
 use crate::resources::labels::{self, Labels};
+use crate::resources::mark::marked;
 use crate::resources::network_policy;
 use crate::resources::node::{self as build, RunOptions};
 use crate::resources::route::{self, TlsRoute};
@@ -202,7 +203,10 @@ fn node(
 ) -> Result<NodeObjects, NodeError> {
     let settings = build::settings(node, &spec.owner)
         .map_err(|source| NodeError::Settings { node: node.name.clone(), source })?;
+    let claim = existing.volumes.get(&node.name).map(AsRef::as_ref);
+    let mark = spec.restore.mark_of(&spec.group.service(), &node.name, claim);
     let options = RunOptions {
+        awaits_copy: mark.is_some(),
         image: node_image.to_owned(),
         settings_hash: build::settings_hash(&settings),
         hibernated: spec.hibernated,
@@ -216,7 +220,7 @@ fn node(
     Ok(NodeObjects {
         settings,
         service: build::service(node, &spec.owner),
-        volume: volume(node, existing.volumes.get(&node.name).map(AsRef::as_ref)),
+        volume: volume(node, claim, mark),
         set: ByTurn::new(set),
         node: node.clone(),
     })
@@ -227,8 +231,8 @@ fn restarted_at(set: &StatefulSet) -> Option<String> {
     set.annotations().get(annotation::RESTARTED_AT).cloned()
 }
 
-fn volume(node: &Node, live: Option<&PersistentVolumeClaim>) -> Volume {
-    let mut desired = build::volume(node);
+fn volume(node: &Node, live: Option<&PersistentVolumeClaim>, mark: Option<String>) -> Volume {
+    let mut desired = marked(build::volume(node), mark);
     let Some(live) = live else { return Volume::Apply(Box::new(desired)) };
     let (wanted, has) = (size_of(&desired), size_of(live));
     if live.metadata.deletion_timestamp.is_some() || wanted == has {

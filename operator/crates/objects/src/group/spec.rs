@@ -12,6 +12,7 @@ use weft_types::MspId;
 use crate::names::{Group, component};
 use crate::resources::group::NodeGroup;
 use crate::resources::labels::in_group;
+use crate::restore::Record;
 use crate::topology::Node;
 
 /// What a group should be: valid, and ready to be planned.
@@ -47,6 +48,8 @@ pub struct GroupSpec {
     pub recorded: Recorded,
     /// Whether its pods are stopped.
     pub hibernated: bool,
+    /// The last restore of its network.
+    pub restore: Record,
     /// What stays when the group is deleted.
     pub deletion: DeletionPolicy,
 }

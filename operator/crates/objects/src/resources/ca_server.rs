@@ -12,20 +12,25 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use weft_api::{CaServerSpec, NodeSpec, StorageSpec};
 use weft_crypto::Certificate;
-use weft_model::node_settings::served_ca;
+use weft_model::node_settings::{served_ca, without_defaults};
 use weft_model::pki::RootUse;
 use weft_settings::{CaSettings, LogFormat};
 
 use super::group::NodeGroup;
 use super::labels::{self, Labels};
-use super::network_policy::{allow, ingress, open, operations};
+use super::mark::marked;
+use super::network_policy::{allow, copies, ingress, open, operations};
 use super::pod::{self, KEY_MODE, Program};
 use super::ports::port_name;
 use super::{ResourceError, meta, node, options, selector, service_port};
 use crate::identity::CaPair;
 use crate::names::{annotation, component, key, path, port, service_hosts};
 
-const PORTS: [(&str, u16); 2] = [("https", port::CA), (port_name::OPERATIONS, port::CA_OPERATIONS)];
+const PORTS: [(&str, u16); 3] = [
+    ("https", port::CA),
+    (port_name::OPERATIONS, port::CA_OPERATIONS),
+    (port_name::BACKUP, port::BACKUP),
+];
 /// Enough for about half a million certificates.
 const STORAGE: &str = "1Gi";
 
@@ -42,6 +47,8 @@ pub struct CaServer<'a> {
     pub cas: &'a CaPair,
     /// Their Secrets.
     pub secrets: &'a [String; 2],
+    /// The mark of the restore that fills its volume.
+    pub mark: Option<&'a str>,
     /// The object that the group is made for.
     pub owner: &'a OwnerReference,
 }
@@ -75,7 +82,8 @@ impl CaServer<'_> {
         let mut data =
             BTreeMap::from(RootUse::ALL.map(|use_| (use_.label().to_owned(), chain(use_))));
         // Text, numbers and lists always have a YAML form.
-        data.insert(key::SETTINGS.to_owned(), serde_yaml::to_string(&settings).unwrap_or_default());
+        let yaml = serde_yaml::to_string(&settings).unwrap_or_default();
+        data.insert(key::SETTINGS.to_owned(), without_defaults::<CaSettings>(&yaml));
         ConfigMap { metadata: self.meta(), data: Some(data), ..ConfigMap::default() }
     }
 
@@ -84,6 +92,8 @@ impl CaServer<'_> {
         let spec = ServiceSpec {
             ports: Some(PORTS.map(|(name, port)| service_port(name, port)).into()),
             selector: Some(self.labels()),
+            // A server that awaits its copy is not ready.
+            publish_not_ready_addresses: Some(true),
             ..ServiceSpec::default()
         };
         Service { metadata: self.meta(), spec: Some(spec), ..Service::default() }
@@ -91,7 +101,7 @@ impl CaServer<'_> {
 
     /// The API is open to all, as every call is authenticated; its operations are not.
     pub fn policy(&self) -> NetworkPolicy {
-        let rules = vec![open(port::CA), allow(port::CA_OPERATIONS, operations())];
+        let rules = vec![open(port::CA), allow(port::CA_OPERATIONS, operations()), copies()];
         NetworkPolicy { metadata: self.meta(), spec: Some(ingress(selector(self.labels()), rules)) }
     }
 
@@ -101,7 +111,8 @@ impl CaServer<'_> {
             size: Some(STORAGE.to_owned()),
             ..self.node.storage.clone().unwrap_or_default()
         };
-        node::claim(ObjectMeta { owner_references: None, ..self.meta() }, storage)
+        let claim = node::claim(ObjectMeta { owner_references: None, ..self.meta() }, storage);
+        marked(claim, self.mark.map(str::to_owned))
     }
 
     /// What runs it. `image` is taken if the spec names none.
@@ -120,6 +131,7 @@ impl CaServer<'_> {
             image: self.node.image.as_deref().unwrap_or(image),
             ports: &PORTS,
             resources: pod::limited_to("512Mi"),
+            awaits_copy: self.mark.is_some(),
             identity: self.keys(),
             more: Vec::new(),
         };

@@ -31,6 +31,7 @@ pub mod genesis;
 pub mod group;
 pub mod hash;
 pub mod labels;
+pub(crate) mod mark;
 pub mod network_policy;
 pub mod node;
 mod options;

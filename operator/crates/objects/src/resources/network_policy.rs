@@ -9,6 +9,7 @@
 //! | peer 7051 | every pod of the cluster |
 //! | peer 7052 | programs of contracts of the network |
 //! | peer 9443 | the operator; scrapers |
+//! | both 7055 | the operator |
 //!
 //! Where a group is reached from outside of the cluster, by its Services or a Gateway, its gRPC port
 //! (7050, 7051) is open to everyone.
@@ -51,6 +52,7 @@ pub fn policy(group: &NodeGroup, owner: &OwnerReference) -> NetworkPolicy {
         NodeKind::Orderer => orderer_rules(&group.network),
         NodeKind::Peer => peer_rules(&group.network),
     };
+    rules.push(copies());
     if group.service.is_outside() {
         rules.push(open(port::grpc(group.kind())));
     }
@@ -80,6 +82,11 @@ fn peer_rules(network: &str) -> Vec<NetworkPolicyIngressRule> {
         allow(port::PEER_CHAINCODE, vec![here(selector(programs))]),
         allow(port::PEER_OPERATIONS, operations()),
     ]
+}
+
+/// The operator alone copies stores.
+pub(super) fn copies() -> NetworkPolicyIngressRule {
+    allow(port::BACKUP, vec![operator()])
 }
 
 /// Pods that may read metrics and health.

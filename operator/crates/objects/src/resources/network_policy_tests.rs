@@ -139,7 +139,7 @@ fn programs_reach_the_listener_for_them() {
 
 #[test]
 fn the_operator_reaches_what_it_asks_and_changes() {
-    check(&remote(pod([(label::NAME, MANAGER)])), &[7050, 7053, 8443], &[7051, 9443]);
+    check(&remote(pod([(label::NAME, MANAGER)])), &[7050, 7053, 8443, 7055], &[7051, 9443, 7055]);
 }
 
 #[test]

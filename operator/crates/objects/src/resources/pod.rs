@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{
-    Affinity, ConfigMapVolumeSource, Container, ContainerPort, HTTPGetAction, KeyToPath,
+    Affinity, ConfigMapVolumeSource, Container, ContainerPort, EnvVar, HTTPGetAction, KeyToPath,
     PersistentVolumeClaimVolumeSource, PodAffinityTerm, PodAntiAffinity, PodSpec, PodTemplateSpec,
     Probe, ResourceRequirements, SecretVolumeSource, Volume, VolumeMount, WeightedPodAffinityTerm,
 };
@@ -14,7 +14,7 @@ use weft_model::NodeKind;
 
 use super::ports::{port_name, port_numbers};
 use super::{ResourceError, TCP, labels, options, security, selector};
-use crate::names::{Group, annotation, key, path};
+use crate::names::{Group, annotation, key, path, port};
 use crate::topology::Node;
 
 const CONTAINER: &str = "node";
@@ -39,6 +39,8 @@ pub struct RunOptions {
     /// [`super::node::settings_hash`] of its settings: when they change, the node restarts with
     /// them.
     pub settings_hash: String,
+    /// Whether it waits for a copy while it has no ledgers.
+    pub awaits_copy: bool,
     /// Whether its pod is stopped for now.
     pub hibernated: bool,
     /// Whether its identity Secret holds intermediates of identities
@@ -108,6 +110,7 @@ fn spec(node: &Node, options: &RunOptions) -> PodSpec {
         image: node.spec.image.as_ref().unwrap_or(&options.image),
         ports: &port_numbers(node.kind),
         resources: resources(node),
+        awaits_copy: options.awaits_copy,
         identity: Volume { secret: Some(secret), ..Volume::default() },
         more: ordering.into_iter().chain(credentials).collect(),
     };
@@ -122,6 +125,7 @@ pub(super) struct Program<'a> {
     pub image: &'a str,
     pub ports: &'a [(&'a str, u16)],
     pub resources: ResourceRequirements,
+    pub awaits_copy: bool,
     /// Its keys, at [`path::IDENTITY`].
     pub identity: Volume,
     /// Name, path and source of other volumes.
@@ -151,9 +155,10 @@ impl Program<'_> {
             ports: Some(
                 self.ports.iter().map(|(name, port)| container_port(name, *port)).collect(),
             ),
+            env: Some(copies(self.awaits_copy)),
             resources: Some(self.resources),
             security_context: Some(security::container()),
-            startup_probe: Some(startup()),
+            startup_probe: Some(startup(self.awaits_copy)),
             readiness_probe: Some(readiness()),
             liveness_probe: Some(liveness()),
             termination_message_policy: Some(LAST_WORDS.to_owned()),
@@ -170,6 +175,19 @@ impl Program<'_> {
             ..PodSpec::default()
         }
     }
+}
+
+/// The settings for copies are variables: a node of a version without them ignores these, and would
+/// refuse them in its file.
+fn copies(awaits_copy: bool) -> Vec<EnvVar> {
+    let listen = ("WEFT_BACKUP_LISTEN", format!("0.0.0.0:{}", port::BACKUP));
+    let awaits = awaits_copy.then(|| ("WEFT_BACKUP_AWAIT_COPY", "true".to_owned()));
+    let variable = |(name, value): (&str, _)| EnvVar {
+        name: name.to_owned(),
+        value: Some(value),
+        value_from: None,
+    };
+    [listen].into_iter().chain(awaits).map(variable).collect()
 }
 
 /// Nodes of a group run on different machines when there are enough. It is a preference: a cluster
@@ -229,10 +247,10 @@ pub(super) fn quantities<const N: usize>(amounts: [(&str, &str); N]) -> BTreeMap
 }
 
 /// Probed every second, so that a fast start is noticed at once; for 5 minutes, which the recovery
-/// of a store may take.
-fn startup() -> Probe {
+/// of a store may take. A copy may take a week.
+fn startup(awaits_copy: bool) -> Probe {
     Probe {
-        failure_threshold: Some(300),
+        failure_threshold: Some(if awaits_copy { 604_800 } else { 300 }),
         period_seconds: Some(1),
         timeout_seconds: Some(5),
         ..healthy()

@@ -12,6 +12,8 @@ pub mod port_name {
     pub const GRPC: &str = "grpc";
     /// `/metrics`, `/healthz` and the other operations.
     pub const OPERATIONS: &str = "operations";
+    /// Copies of the stores.
+    pub const BACKUP: &str = "backup";
     /// An orderer's participation API.
     pub const PARTICIPATION: &str = "participation";
     /// A peer's listener for contracts that dial it; where a contract's program listens.
@@ -24,10 +26,15 @@ pub(super) fn ports(kind: NodeKind) -> Vec<ServicePort> {
 }
 
 /// Name and number of every port of a node.
-pub(super) fn port_numbers(kind: NodeKind) -> [(&'static str, u16); 3] {
+pub(super) fn port_numbers(kind: NodeKind) -> [(&'static str, u16); 4] {
     let other = match kind {
         NodeKind::Orderer => (port_name::PARTICIPATION, port::PARTICIPATION),
         NodeKind::Peer => (port_name::CHAINCODE, port::PEER_CHAINCODE),
     };
-    [(port_name::GRPC, port::grpc(kind)), other, (port_name::OPERATIONS, port::operations(kind))]
+    [
+        (port_name::GRPC, port::grpc(kind)),
+        other,
+        (port_name::OPERATIONS, port::operations(kind)),
+        (port_name::BACKUP, port::BACKUP),
+    ]
 }

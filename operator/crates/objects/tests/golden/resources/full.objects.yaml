@@ -32,6 +32,10 @@ spec:
     port: 8443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: orderer
@@ -157,6 +161,14 @@ spec:
     ports:
     - port: 8443
       protocol: TCP
+  - from:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: weft-operator
+    ports:
+    - port: 7055
+      protocol: TCP
   podSelector:
     matchLabels:
       app.kubernetes.io/component: orderer
@@ -200,6 +212,10 @@ spec:
     port: 9443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: peer
@@ -320,6 +336,14 @@ spec:
     ports:
     - port: 9443
       protocol: TCP
+  - from:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: weft-operator
+    ports:
+    - port: 7055
+      protocol: TCP
   podSelector:
     matchLabels:
       app.kubernetes.io/component: peer
@@ -364,6 +388,10 @@ spec:
     port: 9443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: peer
@@ -483,6 +511,14 @@ spec:
           app.kubernetes.io/name: prometheus
     ports:
     - port: 9443
+      protocol: TCP
+  - from:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: weft-operator
+    ports:
+    - port: 7055
       protocol: TCP
   podSelector:
     matchLabels:
@@ -550,6 +586,10 @@ spec:
     port: 8443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: orderer
@@ -583,7 +623,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 59fbbc24deee5e806da7a73d0c0b49689104f92ef8319331cab30e1716b3828a
+    weft.dev/template-hash: 613993319d7d62f5f38db45a48f562f0099ab4b6c31219120b7c4fd7893458d7
   labels:
     app.kubernetes.io/component: orderer
     app.kubernetes.io/instance: trade
@@ -643,6 +683,9 @@ spec:
         - orderer
         - --config
         - /etc/weft/settings/node.yaml
+        env:
+        - name: WEFT_BACKUP_LISTEN
+          value: 0.0.0.0:7055
         image: registry.example/weft-node:0.1.1
         imagePullPolicy: IfNotPresent
         livenessProbe:
@@ -662,6 +705,9 @@ spec:
           protocol: TCP
         - containerPort: 8443
           name: operations
+          protocol: TCP
+        - containerPort: 7055
+          name: backup
           protocol: TCP
         readinessProbe:
           failureThreshold: 3
@@ -803,6 +849,10 @@ spec:
     port: 9443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: peer
@@ -837,7 +887,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 45f045ff9a382896cde655bf2dec5a707c42864e894e6e7f915daa25984a68f1
+    weft.dev/template-hash: dd4fe4e683422fa0d95cf8e5331b1319964efac2b39bd58e495476b4c8e3d80d
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: maker
@@ -901,6 +951,9 @@ spec:
         - peer
         - --config
         - /etc/weft/settings/node.yaml
+        env:
+        - name: WEFT_BACKUP_LISTEN
+          value: 0.0.0.0:7055
         image: registry.example/weft-node:0.1.2
         imagePullPolicy: IfNotPresent
         livenessProbe:
@@ -920,6 +973,9 @@ spec:
           protocol: TCP
         - containerPort: 9443
           name: operations
+          protocol: TCP
+        - containerPort: 7055
+          name: backup
           protocol: TCP
         readinessProbe:
           failureThreshold: 3
@@ -1064,6 +1120,10 @@ spec:
     port: 9443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: peer
@@ -1099,7 +1159,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 22905e5b53abdbd1209168be200857cfc394558348f83ae55ce7ac82b54a38cf
+    weft.dev/template-hash: 2b793919bbf7ad27c1997b44cbcc3136552f14400ece4f97e7420dbd3fb500af
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: buyer
@@ -1163,6 +1223,9 @@ spec:
         - peer
         - --config
         - /etc/weft/settings/node.yaml
+        env:
+        - name: WEFT_BACKUP_LISTEN
+          value: 0.0.0.0:7055
         image: registry.example/weft-node:0.1.1
         imagePullPolicy: IfNotPresent
         livenessProbe:
@@ -1182,6 +1245,9 @@ spec:
           protocol: TCP
         - containerPort: 9443
           name: operations
+          protocol: TCP
+        - containerPort: 7055
+          name: backup
           protocol: TCP
         readinessProbe:
           failureThreshold: 3

@@ -32,6 +32,10 @@ spec:
     port: 8443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: orderer
@@ -157,6 +161,14 @@ spec:
     ports:
     - port: 8443
       protocol: TCP
+  - from:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: weft-operator
+    ports:
+    - port: 7055
+      protocol: TCP
   podSelector:
     matchLabels:
       app.kubernetes.io/component: orderer
@@ -200,6 +212,10 @@ spec:
     port: 9443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: peer
@@ -320,6 +336,14 @@ spec:
     ports:
     - port: 9443
       protocol: TCP
+  - from:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: weft-operator
+    ports:
+    - port: 7055
+      protocol: TCP
   podSelector:
     matchLabels:
       app.kubernetes.io/component: peer
@@ -386,6 +410,10 @@ spec:
     port: 8443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: orderer
@@ -418,7 +446,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 6921bce59e9e32e74a561d72c7ebc1ab58f0ab42e50f2d00040e940fdd6bf6bf
+    weft.dev/template-hash: 37be838dbef48c88a185bb22295ec65eef4f992ec19e0d643037a3470dd3fe9a
   labels:
     app.kubernetes.io/component: orderer
     app.kubernetes.io/instance: basic
@@ -477,6 +505,9 @@ spec:
         - orderer
         - --config
         - /etc/weft/settings/node.yaml
+        env:
+        - name: WEFT_BACKUP_LISTEN
+          value: 0.0.0.0:7055
         image: weft-node:0.1.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
@@ -496,6 +527,9 @@ spec:
           protocol: TCP
         - containerPort: 8443
           name: operations
+          protocol: TCP
+        - containerPort: 7055
+          name: backup
           protocol: TCP
         readinessProbe:
           failureThreshold: 3
@@ -633,6 +667,10 @@ spec:
     port: 9443
     protocol: TCP
     targetPort: operations
+  - name: backup
+    port: 7055
+    protocol: TCP
+    targetPort: backup
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: peer
@@ -667,7 +705,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: d40a760d8b0a51597aad9da6fa73622302f5968b5b98796df74139261fb84dc9
+    weft.dev/template-hash: c0e611a070423b141a82746ac0435a3cbd65e040380aaae6245f842c2e4c4677
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: org1
@@ -730,6 +768,9 @@ spec:
         - peer
         - --config
         - /etc/weft/settings/node.yaml
+        env:
+        - name: WEFT_BACKUP_LISTEN
+          value: 0.0.0.0:7055
         image: weft-node:0.1.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
@@ -749,6 +790,9 @@ spec:
           protocol: TCP
         - containerPort: 9443
           name: operations
+          protocol: TCP
+        - containerPort: 7055
+          name: backup
           protocol: TCP
         readinessProbe:
           failureThreshold: 3

@@ -1,0 +1,136 @@
+//! `LedgerBackup` and `ScheduledLedgerBackup`.
+
+use std::collections::BTreeMap;
+
+use kube::CustomResource;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::destination::Destination;
+use crate::rules::{fixed, numbers};
+use crate::status::Condition;
+
+/// One backup of a network, taken while it serves: its CAs, identities, genesis blocks, objects and
+/// ledgers, sealed with a key of yours. Deleting this object leaves the backup where it is.
+#[derive(CustomResource, Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
+#[kube(
+    group = "weft.dev",
+    version = "v1alpha1",
+    kind = "LedgerBackup",
+    plural = "ledgerbackups",
+    shortname = "lb",
+    namespaced,
+    status = "LedgerBackupStatus",
+    doc = "One backup of a network.",
+    printcolumn = r#"{"name":"Network","type":"string","jsonPath":".spec.networkRef"}"#,
+    printcolumn = r#"{"name":"Taken","type":"date","jsonPath":".status.takenAt"}"#,
+    printcolumn = r#"{"name":"Id","type":"string","jsonPath":".status.id","priority":1}"#,
+    printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type=='Ready')].status"}"#,
+    printcolumn = r#"{"name":"Status","type":"string","jsonPath":".status.message"}"#,
+    printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
+)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct LedgerBackupSpec {
+    /// Name of the LedgerNetwork, in the same namespace.
+    #[schemars(transform = fixed("a backup cannot move to another network"))]
+    pub network_ref: String,
+    /// Where the backup is kept.
+    pub destination: Destination,
+}
+
+/// The last observed state of a backup.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(transform = numbers)]
+pub struct LedgerBackupStatus {
+    /// The `metadata.generation` that this status describes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub observed_generation: Option<i64>,
+    /// Its name at the destination, for `restoreFrom.backup`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// When it began, RFC 3339: it has every transaction that was committed before. Absent until it is
+    /// whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken_at: Option<String>,
+    /// Its size at the destination, in bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bytes: Option<u64>,
+    /// Number of blocks that it has of each channel.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub heights: BTreeMap<String, u64>,
+    /// A summary in one sentence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// `Ready` and its parts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conditions: Vec<Condition>,
+}
+
+/// Backups of a network at regular times; the first is taken at once. Deleting this object leaves them.
+#[derive(CustomResource, Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
+#[kube(
+    group = "weft.dev",
+    version = "v1alpha1",
+    kind = "ScheduledLedgerBackup",
+    plural = "scheduledledgerbackups",
+    shortname = "slb",
+    namespaced,
+    status = "ScheduledLedgerBackupStatus",
+    doc = "Backups of a network at regular times.",
+    validation = ("size(self.metadata.name) <= 52", "the name must have at most 52 characters"),
+    printcolumn = r#"{"name":"Network","type":"string","jsonPath":".spec.networkRef"}"#,
+    printcolumn = r#"{"name":"Schedule","type":"string","jsonPath":".spec.schedule"}"#,
+    printcolumn = r#"{"name":"Last Good","type":"date","jsonPath":".status.lastGoodAt"}"#,
+    printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type=='Ready')].status"}"#,
+    printcolumn = r#"{"name":"Status","type":"string","jsonPath":".status.message"}"#,
+    printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
+)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(transform = numbers)]
+pub struct ScheduledLedgerBackupSpec {
+    /// Name of the LedgerNetwork, in the same namespace.
+    #[schemars(transform = fixed("a schedule cannot move to another network"))]
+    pub network_ref: String,
+    /// Where the backups are kept.
+    pub destination: Destination,
+    /// When, as in a CronJob and in UTC, such as `0 3 * * *` or `@hourly`.
+    #[schemars(length(min = 1, max = 100))]
+    pub schedule: String,
+    /// Number of good backups that are kept. Older ones are deleted, also at the destination.
+    #[serde(default = "default_keep")]
+    #[schemars(range(min = 1, max = 1000))]
+    pub keep: u32,
+    /// Whether no backups are begun for now.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub suspend: bool,
+}
+
+fn default_keep() -> u32 {
+    7
+}
+
+/// The last observed state of a schedule.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(transform = numbers)]
+pub struct ScheduledLedgerBackupStatus {
+    /// The `metadata.generation` that this status describes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub observed_generation: Option<i64>,
+    /// The time that the newest backup was begun for, RFC 3339.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_scheduled_at: Option<String>,
+    /// Name of the newest LedgerBackup that is whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_good: Option<String>,
+    /// When that one was taken, RFC 3339.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_good_at: Option<String>,
+    /// A summary in one sentence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// `Ready` and its parts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conditions: Vec<Condition>,
+}

@@ -1,0 +1,28 @@
+//! Backups at their destination: written, checked, read and deleted.
+//!
+//! A backup is an [`Index`] and the segments that it names. A segment has whole records of a node's
+//! copy (`weft.backup.Record`, each behind its length), compressed with LZ4 and sealed; it is named by its
+//! SHA-256. The index is sealed too, and written last: a backup without one does not exist, and one with
+//! an index was read back whole. So the index vouches for every byte, and for their order.
+//!
+//! | Destination | Index | Segments |
+//! | --- | --- | --- |
+//! | bucket, folder | `ID/index` | `ID/SHA256` |
+//! | OCI registry | the config of the artifact tagged `ID` | its layers |
+
+mod backup;
+mod error;
+mod registry;
+mod remote;
+mod repository;
+mod seal;
+mod segment;
+#[cfg(test)]
+mod tests;
+
+pub use backup::{Backup, Index, new_id};
+pub use error::ArchiveError;
+pub use remote::Login;
+pub use repository::{Bucket, Repository};
+pub use seal::Keys;
+pub use segment::Segment;

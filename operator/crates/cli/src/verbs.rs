@@ -1,0 +1,66 @@
+//! The daily verbs of `kubectl weft`. Each changes an object, as `kubectl patch` could.
+
+use clap::{Args, Subcommand};
+
+use crate::ca::RolloverArgs;
+
+/// Commands that ask the operator for something.
+#[derive(Debug, Subcommand)]
+pub enum Verb {
+    /// Have the operator leave a network in a cluster alone; its nodes go on.
+    Pause(NetworkArg),
+    /// End a pause.
+    Resume(NetworkArg),
+    /// Stop all pods of a network in a cluster, and keep their volumes.
+    Hibernate(NetworkArg),
+    /// Start them again.
+    Wake(NetworkArg),
+    /// Restart nodes in a cluster, one of a group at a time.
+    Restart {
+        /// Nodes such as `org1-peer-0`, organizations, or `ordering`.
+        #[arg(value_name = "NODE", required = true)]
+        names: Vec<String>,
+    },
+    /// Take a backup now, to where a schedule or an earlier backup goes, and wait for it.
+    Backup {
+        /// The ScheduledLedgerBackup or LedgerBackup; the only schedule when absent.
+        #[arg(value_name = "LIKE")]
+        like: Option<String>,
+        /// Name of the new LedgerBackup; the network's with the time when absent.
+        #[arg(long)]
+        name: Option<String>,
+    },
+    /// Bring back what a network lacks from a LedgerBackup, and wait for it.
+    Restore(RestoreArgs),
+    /// Sign a ChannelUpdate for an organization, and show what it changes.
+    Approve {
+        /// Name of the ChannelUpdate.
+        update: String,
+        /// The organization, by name or MSP id; `ordering` for the orderers'.
+        #[arg(long)]
+        org: String,
+    },
+    /// The same as `ca rollover`.
+    Rollover(RolloverArgs),
+}
+
+/// The network that a verb is about.
+#[derive(Debug, Args)]
+pub struct NetworkArg {
+    /// The network; the only one when absent.
+    pub network: Option<String>,
+}
+
+/// Arguments of `restore`.
+#[derive(Debug, Args)]
+pub struct RestoreArgs {
+    /// Name of the LedgerBackup.
+    pub backup: String,
+    /// DELETES these volumes and fills new ones: a peer or CA server, or `ordering` for all orderers.
+    #[arg(long, value_name = "NODE")]
+    pub replace: Vec<String>,
+    /// Bring the whole network up in this namespace, which has to exist. It gets copies of the
+    /// LedgerNetwork and of the destination's Secrets.
+    #[arg(long, value_name = "NAMESPACE", conflicts_with = "replace")]
+    pub into: Option<String>,
+}

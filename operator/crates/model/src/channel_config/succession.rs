@@ -1,0 +1,101 @@
+//! Orderers that take the place of others: the same ones at new addresses, or those of another
+//! organization. Each function returns the next config, or `None` where there is nothing to do.
+//!
+//! An organization hands the ordering over in one update: the successor joins the orderer group and
+//! becomes its only administrator. The successor replaces the consenters one at a time, as with any that
+//! run elsewhere. Then it removes its predecessor, and the group has its usual policy again.
+
+use weft_config::edit::{self, EditError};
+use weft_config::genesis::{OrgProfile, PolicyRule};
+use weft_config::{Bundle, Endpoint, keys};
+use weft_protos::common::Config;
+use weft_protos::msp::FabricMspConfig;
+use weft_types::MspId;
+
+use super::{ChannelConfigError, DesiredChannel, consenters, set_endpoints};
+
+/// The organization that is to order a channel.
+#[derive(Clone, Debug)]
+pub struct Successor {
+    /// Its MSP id.
+    pub msp_id: MspId,
+    /// Its MSP.
+    pub msp: FabricMspConfig,
+    /// Where its orderers serve.
+    pub endpoints: Vec<Endpoint>,
+}
+
+/// The config in which wanted orderers that are consenters under an earlier address have their present
+/// one.
+///
+/// # Errors
+/// [`ChannelConfigError::Edit`].
+pub fn relocate(
+    bundle: &Bundle,
+    desired: &DesiredChannel,
+    moved: impl Fn(&Endpoint) -> Option<Endpoint>,
+) -> Result<Option<Config>, ChannelConfigError> {
+    let (listed, wanted) = (consenters(bundle), desired.endpoints());
+    let moved = |at: &Endpoint| moved(at).filter(|to| wanted.contains(to) && !listed.contains(to));
+    if !listed.iter().any(|at| moved(at).is_some()) {
+        return Ok(None);
+    }
+    let mut config = bundle.config().clone();
+    consenters::relocate(&mut config, bundle, &moved).map_err(failed(bundle))?;
+    set_endpoints(&mut config, bundle, desired)?;
+    Ok(Some(config))
+}
+
+/// The config that gives the ordering to a successor.
+///
+/// # Errors
+/// [`ChannelConfigError`].
+pub fn hand_over(bundle: &Bundle, to: &Successor) -> Result<Option<Config>, ChannelConfigError> {
+    if bundle.orderer().is_none_or(|orderer| orderer.org_of(&to.msp_id).is_some()) {
+        return Ok(None);
+    }
+    let mut config = bundle.config().clone();
+    let profile = OrgProfile::ordering(&to.msp_id, to.msp.clone(), to.endpoints.clone());
+    edit::add_orderer_org(&mut config, &profile).map_err(failed(bundle))?;
+    set_admins(&mut config, &only(bundle, &to.msp_id)?).map_err(failed(bundle))?;
+    Ok(Some(config))
+}
+
+/// The config without the organizations that have handed the ordering over to ours. All their consenters
+/// must have left.
+///
+/// # Errors
+/// [`ChannelConfigError`].
+pub fn retire(
+    bundle: &Bundle,
+    desired: &DesiredChannel,
+) -> Result<Option<Config>, ChannelConfigError> {
+    let (ours, mut config) = (&desired.orderer_msp_id, bundle.config().clone());
+    let group = config.channel_group.as_ref().and_then(|root| root.groups.get(keys::ORDERER));
+    let admins = group.and_then(|group| group.policies.get(keys::ADMINS)?.policy.as_ref());
+    let orgs = bundle.orderer().into_iter().flat_map(|orderer| orderer.orgs.values());
+    let others: Vec<_> = orgs.filter(|one| one.org.msp_id != *ours).collect();
+    if others.is_empty() || admins != Some(&only(bundle, ours)?.to_policy()) {
+        return Ok(None);
+    }
+    for other in others {
+        edit::remove_orderer_org(&mut config, &other.org.name).map_err(failed(bundle))?;
+    }
+    set_admins(&mut config, &PolicyRule::majority(keys::ADMINS)).map_err(failed(bundle))?;
+    Ok(Some(config))
+}
+
+fn only(bundle: &Bundle, msp_id: &MspId) -> Result<PolicyRule, ChannelConfigError> {
+    PolicyRule::parse(&format!("OR('{msp_id}.admin')")).map_err(|source| {
+        let channel = bundle.channel_id().clone();
+        ChannelConfigError::Policy { channel, policy: keys::ADMINS, source }
+    })
+}
+
+fn set_admins(config: &mut Config, rule: &PolicyRule) -> Result<(), EditError> {
+    edit::set_policy(config, &format!("/{}/{}", keys::CHANNEL, keys::ORDERER), keys::ADMINS, rule)
+}
+
+fn failed(bundle: &Bundle) -> impl FnOnce(EditError) -> ChannelConfigError {
+    |source| ChannelConfigError::Edit { channel: bundle.channel_id().clone(), source }
+}

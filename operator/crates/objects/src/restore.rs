@@ -1,0 +1,239 @@
+//! The record of a network's restore. Pure.
+//!
+//! A restore is made once for each value of `restoreFrom`: an orderer that began again from an old copy
+//! beside others that went on would have forgotten its votes. While the backup is read, nothing else in
+//! the network is reconciled, so that no CA is made in place of one that it has. Then new volumes get the
+//! restore's mark, and their nodes wait for a copy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::ResourceExt;
+use serde::{Deserialize, Serialize};
+use weft_api::RestoreFrom;
+use weft_settings::AddressOverride;
+
+use crate::conditions::{Finding, kind};
+use crate::names::{self, Group, annotation, component, key};
+use crate::resources::{hash, labels};
+
+/// What was asked for, and how far it has come.
+#[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Record {
+    /// Hash of `restoreFrom`; empty when that is not set.
+    pub asked: String,
+    /// How far it has come.
+    pub phase: Phase,
+    /// Why it does not get further.
+    pub problem: Option<(Cause, String)>,
+    /// Id of the backup.
+    pub backup: String,
+    /// What the claims that it fills are annotated with.
+    pub mark: String,
+    /// The copies that fill every new claim of their nodes.
+    pub copies: BTreeSet<String>,
+    /// Nodes whose claims are replaced.
+    pub replace: BTreeSet<String>,
+    /// Nodes that have their copy. None gets it twice: it may have voted since.
+    pub filled: BTreeSet<String>,
+    /// The organizations that the backup has.
+    pub organizations: BTreeSet<String>,
+    /// The blocks that the orderers get. It is set once: all begin from the same.
+    pub heights: Option<BTreeMap<String, u64>>,
+    /// Namespaces that the network was in before. Its old blocks name the nodes there.
+    pub formerly: BTreeSet<String>,
+}
+
+/// A part of a restore.
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Phase {
+    /// The backup is checked, and the objects are created.
+    #[default]
+    Reading,
+    /// Volumes are filled.
+    Filling,
+    /// No volume is filled any more.
+    Done,
+    /// It would have done harm, and is not tried again: what makes it possible later is no request.
+    Declined,
+}
+
+/// Why a backup is not written or read.
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// It passes by itself, or when an object is there.
+    Waiting,
+    /// A node does not do its part.
+    Node,
+    /// The destination does not.
+    Destination,
+    /// The backup is not there.
+    Missing,
+    /// It is not what was written.
+    Damaged,
+    /// The keys do not fit.
+    Key,
+    /// It would do harm, or is not allowed.
+    Refused,
+}
+
+impl Cause {
+    /// The reason of a condition.
+    pub fn reason(self) -> &'static str {
+        match self {
+            Cause::Waiting => "Waiting",
+            Cause::Node => "NodesUnreachable",
+            Cause::Destination => "DestinationFailed",
+            Cause::Missing => "BackupMissing",
+            Cause::Damaged => "BackupDamaged",
+            Cause::Key => "WrongKey",
+            Cause::Refused => "Refused",
+        }
+    }
+}
+
+/// What tells one request from another.
+pub fn asked(from: Option<&RestoreFrom>) -> String {
+    from.and_then(|from| hash::canonical(from).ok()).unwrap_or_default()
+}
+
+impl Record {
+    /// The record in a ConfigMap.
+    pub fn read(map: &ConfigMap) -> Option<Record> {
+        serde_json::from_str(map.data.as_ref()?.get(key::RESTORE)?).ok()
+    }
+
+    /// Its ConfigMap. That has no owner: it stays as long as the ledgers do.
+    pub fn config_map(&self, namespace: &str, network: &str) -> ConfigMap {
+        let metadata = ObjectMeta {
+            name: Some(names::restore(network)),
+            namespace: Some(namespace.to_owned()),
+            labels: Some(labels::for_part(
+                &Group::Ordering(network.to_owned()),
+                network,
+                component::RESTORE,
+            )),
+            ..ObjectMeta::default()
+        };
+        // Text and numbers always have a JSON form.
+        let data = [(key::RESTORE.to_owned(), serde_json::to_string(self).unwrap_or_default())];
+        ConfigMap { metadata, data: Some(data.into()), ..ConfigMap::default() }
+    }
+
+    /// The phase of the restore that a spec asks for; `None` if it asks for none.
+    pub fn phase_of(&self, from: Option<&RestoreFrom>) -> Option<Phase> {
+        from.map(|_| if self.holds(from) { self.phase } else { Phase::Reading })
+    }
+
+    /// Whether this is the record of what a spec asks for. A new request waits while volumes are filled:
+    /// nodes that began empty would count as having their ledgers.
+    pub fn holds(&self, from: Option<&RestoreFrom>) -> bool {
+        self.asked == asked(from) || from.is_some() && self.phase == Phase::Filling
+    }
+
+    /// Notes that a node has its copy.
+    pub fn note_filled(&mut self, node: &str) {
+        self.replace.remove(node);
+        self.filled.insert(node.to_owned());
+    }
+
+    /// The condition of that restore.
+    pub fn condition(&self, from: Option<&RestoreFrom>) -> Option<Finding> {
+        let no = |reason, text: &str| Finding::no(kind::RESTORED, reason, text);
+        let backup = &self.backup;
+        Some(match (self.phase_of(from)?, self.problem.as_ref().filter(|_| self.holds(from))) {
+            (Phase::Done, _) => Finding::yes(
+                kind::RESTORED,
+                "Restored",
+                format!("is restored from backup {backup}"),
+            ),
+            (_, Some((cause, text))) => no(cause.reason(), text),
+            (Phase::Declined, None) => no(Cause::Refused.reason(), "it is declined"),
+            (Phase::Reading, None) => no("Restoring", "the backup is being read"),
+            (Phase::Filling, None) => {
+                no("Restoring", &format!("volumes are being filled from backup {backup}"))
+            }
+        })
+    }
+
+    /// Whether a new claim of a node is filled, from the copy of that name.
+    pub fn fills(&self, copy: &str, node: &str) -> bool {
+        self.phase == Phase::Filling
+            && !self.filled.contains(node)
+            && (self.copies.contains(copy) || self.replace.contains(node))
+    }
+
+    /// The mark of a node's claim: that which it has, or which the next one gets.
+    pub fn mark_of(
+        &self,
+        copy: &str,
+        node: &str,
+        live: Option<&PersistentVolumeClaim>,
+    ) -> Option<String> {
+        match live.filter(|claim| claim.metadata.deletion_timestamp.is_none()) {
+            Some(claim) => claim
+                .annotations()
+                .get(annotation::RESTORED_BY)
+                .filter(|mark| !mark.is_empty())
+                .cloned(),
+            None => self.fills(copy, node).then(|| self.mark.clone()),
+        }
+    }
+
+    /// What leads from the nodes' earlier names to their present ones, so that a network that was restored
+    /// beside its original never talks to that.
+    pub fn overrides(&self, namespace: &str) -> impl Iterator<Item = AddressOverride> {
+        self.formerly.iter().filter(move |earlier| *earlier != namespace).map(move |earlier| {
+            AddressOverride {
+                from: names::service_host("*", earlier),
+                to: names::service_host("*", namespace),
+                moved: true,
+            }
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::resources::mark::marked;
+
+    #[test]
+    fn a_volume_that_is_lost_after_the_restore_is_not_filled_again() {
+        let copies = ["n-orderer".to_owned()].into();
+        let mut record =
+            Record { phase: Phase::Filling, mark: "m".into(), copies, ..Record::default() };
+        let mark = |record: &Record, live| record.mark_of("n-orderer", "n-orderer-0", live);
+        let (old, new) =
+            (PersistentVolumeClaim::default(), marked(Default::default(), mark(&record, None)));
+        assert_eq!(
+            (mark(&record, Some(&old)), mark(&record, Some(&new))),
+            (None, Some("m".into()))
+        );
+        assert_eq!(record.mark_of("org1-peer", "org1-peer-0", None), None);
+        let mut early = record.clone();
+        early.note_filled("n-orderer-0");
+        assert_eq!(mark(&early, None), None, "nor while others are still filled");
+        record.phase = Phase::Done;
+        // The node that was filled keeps its template, and does not restart.
+        assert_eq!((mark(&record, None), mark(&record, Some(&new))), (None, Some("m".into())));
+    }
+
+    #[test]
+    fn every_change_of_the_request_is_another_restore() {
+        let destination = json!({"keySecretRef": {"name": "k"}, "volume": {"folder": "f"}});
+        let first: RestoreFrom =
+            serde_json::from_value(json!({"destination": destination})).unwrap();
+        let record = Record { asked: asked(Some(&first)), phase: Phase::Done, ..Record::default() };
+        let record = Record::read(&record.config_map("a", "n")).unwrap();
+        let second = RestoreFrom { requested_at: Some("now".into()), ..first.clone() };
+        let phases = [None, Some(&first), Some(&second)].map(|from| record.phase_of(from));
+        assert_eq!(phases, [None, Some(Phase::Done), Some(Phase::Reading)]);
+        let filling = Record { phase: Phase::Filling, ..record };
+        assert_eq!(filling.phase_of(Some(&second)), Some(Phase::Filling), "it waits for its turn");
+    }
+}

@@ -1,0 +1,179 @@
+//! Everything in a backup but ledgers: collected in one namespace, and created in the same or another.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::core::object::HasStatus;
+use kube::{Resource, ResourceExt};
+use serde::{Deserialize, Serialize};
+use weft_api::{Chaincode, Channel, LedgerNetwork, LedgerNetworkSpec, Organization};
+use weft_objects::names::{annotation, component, key, label};
+use weft_objects::resources::labels::label_of;
+
+use super::error::BackupError;
+use crate::apply::{ApplyError, Object};
+use crate::controllers::context::Context;
+use crate::controllers::snapshot::Snapshot;
+use crate::controllers::stores::select;
+
+/// What cannot be made again, or what others hold on to. Peers' identities are simply issued again.
+const KEPT: [&str; 4] = [component::CA, component::CA_SERVER, component::ORDERER, component::USER];
+
+/// It has keys, and is never printed.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Contents {
+    /// The namespaces that the network is and was in.
+    pub namespaces: BTreeSet<String>,
+    /// Number of blocks of each channel in the orderers' copy.
+    pub heights: BTreeMap<String, u64>,
+    /// What identifies each chain of that height.
+    pub tips: BTreeMap<String, String>,
+    pub network: LedgerNetworkSpec,
+    pub organizations: Vec<Organization>,
+    channels: Vec<Channel>,
+    chaincodes: Vec<Chaincode>,
+    secrets: Vec<Secret>,
+    config_maps: Vec<ConfigMap>,
+}
+
+impl Contents {
+    /// The network's objects, with the user's own CAs and the bundles of others.
+    pub(super) async fn collect(
+        context: &Context,
+        snapshot: &Snapshot,
+        object: &LedgerNetwork,
+    ) -> Result<Contents, ApplyError> {
+        let (stores, namespace, name) = (&context.stores, &snapshot.namespace, object.name_any());
+        let organizations =
+            select(&stores.organizations, namespace, |one| one.spec.network_ref == name);
+        let channels = stores.channels_of(namespace, &name);
+        let is_here = |channel: &str| channels.iter().any(|one| one.name_any() == channel);
+        let chaincodes =
+            select(&stores.chaincodes, namespace, |one| is_here(&one.spec.channel_ref));
+        let mut secrets = context.select(namespace, |one: &Secret| is_of(one, &name, &KEPT));
+        let mut maps = context.select(namespace, |one: &ConfigMap| {
+            is_of(one, &name, &[component::GENESIS, component::MSP])
+        });
+        let in_use = maps.iter().filter_map(|map| map.annotations().get(annotation::CA_SECRETS));
+        for ca in in_use.flat_map(|both| both.split(',')) {
+            if !secrets.iter().any(|one| one.name_any() == ca) {
+                secrets.extend(context.applier.get::<Secret>(namespace, ca).await?.map(Into::into));
+            }
+        }
+        let bundles =
+            organizations.iter().filter_map(|one| Some(&one.spec.external.as_ref()?.bundle_ref));
+        for bundle in
+            bundles.chain(object.spec.ordering.external.as_ref().map(|one| &one.bundle_ref))
+        {
+            maps.extend(
+                context.applier.get::<ConfigMap>(namespace, &bundle.name).await?.map(Into::into),
+            );
+        }
+        Ok(Contents {
+            namespaces: snapshot.restore.formerly.iter().chain([namespace]).cloned().collect(),
+            heights: BTreeMap::new(),
+            tips: BTreeMap::new(),
+            network: object.spec.clone(),
+            organizations: organizations.iter().map(|one| without_status(portable(one))).collect(),
+            channels: channels.iter().map(|one| without_status(portable(one))).collect(),
+            chaincodes: chaincodes.iter().map(|one| without_status(portable(one))).collect(),
+            secrets: secrets.iter().map(portable).collect(),
+            config_maps: maps.iter().map(portable).collect(),
+        })
+    }
+
+    /// Refuses the backup of another network of this name.
+    pub(super) async fn check(
+        &self,
+        context: &Context,
+        object: &LedgerNetwork,
+    ) -> Result<(), BackupError> {
+        let essence = |spec: &LedgerNetworkSpec| {
+            (spec.crypto, spec.standard_tls, spec.ordering.msp_id.clone())
+        };
+        let (crypto, standard_tls, msp_id) = essence(&self.network);
+        if essence(&object.spec) != essence(&self.network) {
+            return Err(BackupError::Refused(format!(
+                "the backup's network has crypto {crypto}, standardTls {standard_tls} and ordering.mspId {msp_id}"
+            )));
+        }
+        for map in self.config_maps.iter().filter(|map| map.binary_data.is_some()) {
+            let live = context
+                .applier
+                .get::<ConfigMap>(&object.namespace().unwrap_or_default(), &map.name_any())
+                .await?;
+            if live.is_some_and(|live| live.binary_data != map.binary_data) {
+                let text = format!(
+                    "the backup is of another network: ConfigMap {} has another block",
+                    map.name_any()
+                );
+                return Err(BackupError::Refused(text));
+            }
+        }
+        Ok(())
+    }
+
+    /// Creates what is missing, and changes nothing that is there.
+    pub(super) async fn create(
+        mut self,
+        context: &Context,
+        namespace: &str,
+    ) -> Result<(), ApplyError> {
+        // Orderers keep the keys that channels pin, and all get certificates for their present names.
+        for secret in &mut self.secrets {
+            if label_of(secret, label::COMPONENT) == Some(component::ORDERER)
+                && self.namespaces != [namespace.to_owned()].into()
+            {
+                secret.data.get_or_insert_default().remove(key::TLS_CERT);
+            }
+        }
+        // Kubernetes would put a service account's token into one of its own type.
+        self.secrets.retain(|one| {
+            matches!(one.type_.as_deref(), None | Some("Opaque" | "kubernetes.io/tls"))
+        });
+        create(context, namespace, self.secrets).await?;
+        create(context, namespace, self.config_maps).await?;
+        create(context, namespace, self.organizations).await?;
+        create(context, namespace, self.channels).await?;
+        create(context, namespace, self.chaincodes).await
+    }
+}
+
+fn is_of<K: Resource>(object: &K, network: &str, components: &[&str]) -> bool {
+    label_of(object, label::NETWORK) == Some(network)
+        && label_of(object, label::COMPONENT).is_some_and(|one| components.contains(&one))
+}
+
+/// An object without what ties it to its namespace.
+fn portable<K: Object>(object: &std::sync::Arc<K>) -> K {
+    let mut object = K::clone(object);
+    let ObjectMeta { name, labels, mut annotations, .. } = std::mem::take(object.meta_mut());
+    annotations
+        .iter_mut()
+        .for_each(|all| drop(all.remove("kubectl.kubernetes.io/last-applied-configuration")));
+    *object.meta_mut() = ObjectMeta { name, labels, annotations, ..ObjectMeta::default() };
+    object
+}
+
+fn without_status<K: HasStatus>(mut object: K) -> K {
+    *object.status_mut() = None;
+    object
+}
+
+async fn create<K: Object>(
+    context: &Context,
+    namespace: &str,
+    objects: Vec<K>,
+) -> Result<(), ApplyError> {
+    for object in objects {
+        // Again: anyone with the key can write a backup.
+        let mut object = portable(&object.into());
+        if context.applier.get::<K>(namespace, &K::name_any(&object)).await?.is_none() {
+            object.meta_mut().namespace = Some(namespace.to_owned());
+            context.applier.create::<K>(&object).await?;
+        }
+    }
+    Ok(())
+}

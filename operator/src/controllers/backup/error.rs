@@ -1,0 +1,52 @@
+//! Why a backup is not written or read.
+
+use weft_archive::ArchiveError;
+use weft_client::ClientError;
+use weft_model::text::report;
+use weft_objects::restore::Cause;
+
+use crate::apply::ApplyError;
+
+/// A step that failed.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    /// The destination, or what it has.
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
+    /// A node.
+    #[error(transparent)]
+    Node(#[from] ClientError),
+    /// The API server.
+    #[error(transparent)]
+    Apply(#[from] ApplyError),
+    /// Something is not there yet.
+    #[error("{0}")]
+    Waiting(String),
+    /// It would do harm, or cannot be done.
+    #[error("{0}")]
+    Refused(String),
+    /// It would delete ledgers that are needed.
+    #[error("{0}")]
+    Declined(String),
+}
+
+impl BackupError {
+    /// As a condition says it.
+    pub fn problem(&self) -> (Cause, String) {
+        let cause = match self {
+            Self::Archive(ArchiveError::Destination { .. }) => Cause::Destination,
+            Self::Archive(ArchiveError::Missing(_)) => Cause::Missing,
+            Self::Archive(ArchiveError::Damaged { .. }) => Cause::Damaged,
+            Self::Archive(ArchiveError::WrongKey(_) | ArchiveError::Keys) => Cause::Key,
+            Self::Node(_) => Cause::Node,
+            Self::Waiting(_) => Cause::Waiting,
+            Self::Apply(error) if error.can_retry() => Cause::Waiting,
+            Self::Archive(ArchiveError::Format { .. })
+            | Self::Apply(_)
+            | Self::Refused(_)
+            | Self::Declined(_) => Cause::Refused,
+        };
+        // A destination's answer may be long, and is not ours.
+        (cause, report(self).chars().take(600).collect())
+    }
+}

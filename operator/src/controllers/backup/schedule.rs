@@ -1,0 +1,159 @@
+//! `ScheduledLedgerBackup`: begins backups, and discards those that are no longer kept.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chrono::{DateTime, Utc};
+use croner::Cron;
+use croner::parser::{CronParser, Seconds, Year};
+use kube::ResourceExt;
+use weft_api::{Condition, LedgerBackup, LedgerBackupSpec, ScheduledLedgerBackup};
+use weft_objects::conditions::{Finding, kind};
+use weft_objects::names::{MANAGER, annotation, label};
+use weft_objects::resources::labels::{is_set, label_of};
+
+use super::{DISCARDED, LATE, RUNNING};
+use crate::apply::ApplyError;
+use crate::controllers::context::Context;
+use crate::controllers::error::ReconcileError;
+use crate::controllers::report::{self, Managed, Report, status_of};
+use crate::controllers::stores::select;
+
+/// Reconciles a schedule.
+///
+/// # Errors
+/// [`ReconcileError`] when the API server did not do its part.
+pub async fn reconcile(
+    context: &Context,
+    object: &Arc<ScheduledLedgerBackup>,
+) -> Result<Duration, ReconcileError> {
+    let (object, mut status) = (object.as_ref(), status_of(object.as_ref()));
+    let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
+    let created = object.creation_timestamp().map_or(0, |time| time.0.as_second());
+    let (due, again) = match times(&object.spec.schedule, created, context.now().seconds()) {
+        Ok(times) => times,
+        Err(why) => {
+            let report =
+                Report::held(object, report::invalid(format!("spec.schedule: {why}")), LATE);
+            return Ok(report::conclude(context, object, report).await?);
+        }
+    };
+    // Their names sort by time.
+    let mut backups = select(&context.stores.backups, &namespace, |one| {
+        // Those of an earlier network or destination are not this one's to discard.
+        label_of(one, label::SCHEDULE) == Some(&name)
+            && one.spec.network_ref == object.spec.network_ref
+            && one.spec.destination == object.spec.destination
+    });
+    backups.reverse();
+    let due_at = due.to_rfc3339_opts(chrono::SecondsFormat::Secs, true);
+    let is_busy =
+        backups.first().and_then(|one| ready(one)).is_some_and(|one| one.reason == RUNNING);
+    if !object.spec.suspend && !is_busy && status.last_scheduled_at.as_ref() < Some(&due_at) {
+        context.applier.create(&backup(object, due.timestamp())).await?;
+        status.last_scheduled_at = Some(due_at);
+    }
+    prune(context, &backups, object.spec.keep as usize).await?;
+
+    let good = backups.iter().find(|one| is_good(one));
+    status.last_good = good.map(|one| one.name_any());
+    status.last_good_at = good.and_then(|one| status_of(one.as_ref()).taken_at);
+    context.metrics.backup(
+        &context.key(object),
+        ScheduledLedgerBackup::KIND,
+        status.last_good_at.as_deref(),
+    );
+    let newest = backups.first().and_then(|one| Some((one.name_any(), ready(one)?)));
+    let finding = match (newest, &status.last_good) {
+        (Some((name, failed)), _) if failed.status == "False" && failed.reason != DISCARDED => {
+            Finding::no(kind::READY, "BackupFailed", format!("{name}: {}", failed.message))
+        }
+        (_, Some(name)) => {
+            Finding::yes(kind::READY, "Ready", format!("the last good backup is {name}"))
+        }
+        (_, None) => Finding::no(kind::READY, "Waiting", "has no good backup yet"),
+    };
+    Ok(report::conclude(context, object, Report::plain(status, finding, again.min(LATE))).await?)
+}
+
+/// The last time that a backup was due, which is the schedule's creation at first, and how long it is
+/// until the next. Times that were missed count as one.
+fn times(schedule: &str, created: i64, now: i64) -> Result<(DateTime<Utc>, Duration), String> {
+    let parser = CronParser::builder().seconds(Seconds::Disallowed).year(Year::Disallowed).build();
+    let cron: Cron = parser.parse(schedule).map_err(|error| error.to_string())?;
+    let [created, now] =
+        [created, now].map(|at| DateTime::from_timestamp(at, 0).unwrap_or_default());
+    let next = cron.find_next_occurrence(&now, false).map_err(|_| "that time never comes")?;
+    let last = cron.find_previous_occurrence(&now, true).map_or(created, |last| last.max(created));
+    Ok((last, (next - now).to_std().unwrap_or_default()))
+}
+
+/// It has no owner: it outlives its schedule, as what it stands for does.
+fn backup(schedule: &ScheduledLedgerBackup, due: i64) -> LedgerBackup {
+    let spec = LedgerBackupSpec {
+        network_ref: schedule.spec.network_ref.clone(),
+        destination: schedule.spec.destination.clone(),
+    };
+    let mut backup = LedgerBackup::new(&format!("{}-{due}", schedule.name_any()), spec);
+    backup.metadata.namespace = schedule.namespace();
+    backup.labels_mut().insert(label::MANAGED_BY.to_owned(), MANAGER.to_owned());
+    backup.labels_mut().insert(label::SCHEDULE.to_owned(), schedule.name_any());
+    backup
+}
+
+/// Of `backups`, the newest first, keeps `keep` good ones, and the newest while it is tried.
+async fn prune(
+    context: &Context,
+    backups: &[Arc<LedgerBackup>],
+    keep: usize,
+) -> Result<(), ApplyError> {
+    let mut good = 0;
+    for (age, backup) in backups.iter().enumerate() {
+        good += usize::from(is_good(backup));
+        if ready(backup).is_some_and(|one| one.reason == DISCARDED) {
+            context
+                .applier
+                .delete::<LedgerBackup>(&backup.namespace().unwrap_or_default(), &backup.name_any())
+                .await?;
+        } else if !is_set(backup.as_ref(), annotation::DISCARD)
+            && if is_good(backup) { good > keep } else { age > 0 && has_failed(backup) }
+        {
+            context.applier.annotate(backup.as_ref(), annotation::DISCARD, "true").await?;
+        }
+    }
+    Ok(())
+}
+
+fn ready(backup: &LedgerBackup) -> Option<&Condition> {
+    backup.status.as_ref()?.conditions.iter().find(|one| one.type_ == kind::READY)
+}
+
+fn is_good(backup: &LedgerBackup) -> bool {
+    ready(backup).is_some_and(|one| one.status == "True") && !is_set(backup, annotation::DISCARD)
+}
+
+fn has_failed(backup: &LedgerBackup) -> bool {
+    ready(backup).is_some_and(|one| one.status == "False" && one.reason != RUNNING)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_backup_is_due_at_once_and_missed_ones_count_as_one() {
+        const HOUR: i64 = 3600;
+        let at = |schedule, now| {
+            times(schedule, 5 * HOUR, now)
+                .map(|(last, next)| (last.timestamp(), next.as_secs() as i64))
+        };
+        assert_eq!(at("0 3 * * *", 6 * HOUR), Ok((5 * HOUR, 21 * HOUR)));
+        assert_eq!(at("0 3 * * *", 27 * HOUR), Ok((27 * HOUR, 24 * HOUR)));
+        assert_eq!(at("@hourly", 100 * HOUR + 10), Ok((100 * HOUR, HOUR - 10)));
+        // 1970 began on a Thursday.
+        assert_eq!(at("0 0 * * 0", 6 * HOUR), Ok((5 * HOUR, 66 * HOUR)));
+        for wrong in ["daily", "* * * * * *", "0 0 30 2 *"] {
+            assert!(at(wrong, 6 * HOUR).is_err(), "{wrong}");
+        }
+    }
+}

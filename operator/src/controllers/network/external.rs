@@ -1,0 +1,45 @@
+//! An ordering service that another owner runs: all that is known of it here is its public bundle.
+
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use weft_api::LedgerNetwork;
+use weft_model::Network;
+use weft_objects::conditions::{Finding, kind};
+use weft_objects::names::{self, Group, component};
+use weft_objects::resources::labels;
+
+use crate::apply::ApplyError;
+use crate::controllers::context::Context;
+use crate::controllers::{msps, report};
+
+/// Copies the user's bundle to where the other controllers watch it and, if the network `has_none` of its
+/// own orderers, to where peers mount it. Returns the bundle's condition; `None` without such a service.
+pub(super) async fn publish(
+    context: &Context,
+    object: &LedgerNetwork,
+    network: &Network,
+    has_none: bool,
+) -> Result<Option<Finding>, ApplyError> {
+    let Some(external) = &network.ordering.external else { return Ok(None) };
+    let (namespace, name) =
+        (object.metadata.namespace.as_deref().unwrap_or_default(), &external.bundle_ref.name);
+    let given = context.applier.get::<ConfigMap>(namespace, name).await?;
+    if let Err(error) = msps::of_ordering(name.clone(), given.as_ref(), &network.ordering) {
+        return Ok(Some(Finding::no(kind::EXTERNAL, "BundleUnusable", error.to_string())));
+    }
+    let group = Group::Ordering(network.name.clone());
+    for name in
+        [names::external_msp(&network.name)].into_iter().chain(has_none.then(|| group.msp()))
+    {
+        let metadata = ObjectMeta {
+            name: Some(name),
+            namespace: Some(namespace.to_owned()),
+            labels: Some(labels::for_part(&group, &network.name, component::MSP)),
+            owner_references: Some(vec![report::owner(object)]),
+            ..ObjectMeta::default()
+        };
+        let data = given.as_ref().and_then(|map| map.data.clone());
+        context.write(&ConfigMap { metadata, data, ..ConfigMap::default() }).await?;
+    }
+    Ok(Some(Finding::yes(kind::EXTERNAL, "BundleRead", "the public bundle is valid")))
+}
