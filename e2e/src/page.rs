@@ -1,8 +1,13 @@
 //! The commands on a page of the documentation, and what the page says that they print.
 
+use std::path::PathBuf;
+
 use anyhow::Context;
 
-use crate::cluster::tools::checkout;
+/// The root of the checkout: charts and examples are below it.
+pub fn checkout() -> PathBuf {
+    PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
+}
 
 /// A command, and the lines below it.
 pub struct Step {

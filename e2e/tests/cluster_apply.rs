@@ -1,10 +1,8 @@
 //! From `kubectl apply` to a committed transaction, in every order.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use std::time::Duration;
-
 use serde_json::Value;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use weft_client::Call;
 use weft_e2e::cluster::fixture::{BASIC, CHANNEL, MINIMAL, NETWORK, PEERS, READY, SMALL};
 use weft_e2e::cluster::namespace::documents;
@@ -99,11 +97,14 @@ async fn the_minimal_manifest_becomes_ready() {
     assert!(namespace.tip("org1", 0, CHANNEL).await.unwrap().0 >= 1);
 }
 
-/// Applies one object after the other, with time for the operator to see each by itself.
+/// Applies one object after the other, each when the operator has seen the one before.
 async fn apply_slowly(namespace: &Namespace, objects: &[Value]) {
     for object in objects {
         namespace.apply_one(object).await.unwrap();
-        sleep(Duration::from_millis(700)).await;
+        let (kind, name) =
+            (object["kind"].as_str().unwrap(), object["metadata"]["name"].as_str().unwrap());
+        let seen = async || Ok(namespace.get(kind, name).await?.get("status").map(drop));
+        namespace.until(&format!("{name} to have a status"), seen).await.unwrap();
     }
 }
 

@@ -11,7 +11,7 @@ use kube::api::{ListParams, WatchEvent, WatchParams};
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 use weft_client::Call;
-use weft_e2e::cluster::fixture::CHANNEL;
+use weft_e2e::cluster::fixture::{BASIC, CHANNEL, READY};
 use weft_e2e::cluster::forward::Target;
 use weft_e2e::cluster::node::operations_port;
 use weft_e2e::cluster::prometheus::{Prometheus, Scraped, check_metrics};
@@ -180,8 +180,11 @@ async fn versions(namespace: &Namespace) -> BTreeMap<String, String> {
 async fn an_idle_network_costs_no_writes_and_little_memory() {
     let Fixture { namespace, operator } = Fixture::shared("everyday").await.unwrap();
     // The effects of earlier tests settle first.
-    sleep(Duration::from_secs(10)).await;
+    for (kind, name) in KINDS.into_iter().zip([BASIC, "org1", CHANNEL, "asset"]) {
+        operator.reconcile(&namespace, kind, name).await.unwrap();
+    }
     let before = (operator.writes().await.unwrap(), versions(&namespace).await);
+    // What is measured is a minute.
     sleep(Duration::from_secs(60)).await;
     let after = (operator.writes().await.unwrap(), versions(&namespace).await);
     assert!(!before.0.is_empty(), "the operator counts its writes");
@@ -236,7 +239,7 @@ async fn a_changed_object_is_handled_at_once() {
         });
         seen.await.expect("the Secret of the new user");
         fastest = fastest.min(begun.elapsed().as_secs_f64() * 1000.0);
-        sleep(Duration::from_secs(1)).await;
+        namespace.wait_ready("Organization", "org1", READY).await.unwrap();
     }
     figures::print("a changed object handled in", fastest, "ms", "at most 200 ms");
     let users = json!({"spec": {"users": [{"name": "user1"}]}});

@@ -2,10 +2,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 use weft_client::Call;
 use weft_e2e::cluster::fixture::{BASIC, CHANNEL, PEERS, READY};
 use weft_e2e::cluster::load::ClusterLoad;
@@ -32,7 +30,8 @@ async fn nodes_restart_while_the_operator_is_away() {
     let before = namespace.nodes().await.unwrap();
     operator.scale(1).await.unwrap();
     namespace.wait_all_ready(READY).await.unwrap();
-    sleep(Duration::from_secs(5)).await;
+    operator.reconcile(&namespace, "LedgerNetwork", BASIC).await.unwrap();
+    operator.reconcile(&namespace, "Organization", "org1").await.unwrap();
     assert_eq!(namespace.nodes().await.unwrap(), before, "an operator that comes restarts nothing");
 }
 
@@ -85,20 +84,18 @@ async fn identities(namespace: &Namespace) -> BTreeMap<String, String> {
     all.map(|secret| (secret["metadata"]["name"].to_string(), secret["data"].to_string())).collect()
 }
 
-async fn stays_broken(namespace: &Namespace, secret: &str, expected: Option<&Value>) {
+async fn stays_broken(fixture: &Fixture, secret: &str, expected: Option<&Value>) {
+    let Fixture { namespace, operator } = fixture;
     let before = (namespace.nodes().await.unwrap(), identities(namespace).await);
     let condition = namespace
         .wait_condition("Organization", "org1", "CertificatesReady", "False", READY)
         .await
         .unwrap();
     assert!(condition["message"].as_str().unwrap().contains(secret), "{condition}");
-    let until = Instant::now() + Duration::from_secs(8);
-    while Instant::now() < until {
-        let now = namespace.get("Secret", secret).await.ok();
-        let data = now.as_ref().map(|secret| &secret["data"]);
-        assert_eq!(data, expected.map(|secret| &secret["data"]), "{secret} was made anew");
-        sleep(Duration::from_millis(500)).await;
-    }
+    operator.reconcile(namespace, "Organization", "org1").await.unwrap();
+    let now = namespace.get("Secret", secret).await.ok();
+    let data = now.as_ref().map(|secret| &secret["data"]);
+    assert_eq!(data, expected.map(|secret| &secret["data"]), "{secret} was made again");
     let after = (namespace.nodes().await.unwrap(), identities(namespace).await);
     assert_eq!(before, after, "something was rolled out");
     let ready = namespace.wait_condition("Organization", "org1", "Ready", "False", READY).await;
@@ -111,13 +108,14 @@ async fn stays_broken(namespace: &Namespace, secret: &str, expected: Option<&Val
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
 async fn a_ca_that_is_gone_or_altered_is_not_replaced() {
-    let Fixture { namespace, .. } = Fixture::shared("faults").await.unwrap();
+    let fixture = Fixture::shared("faults").await.unwrap();
+    let namespace = &fixture.namespace;
     let group = Group::Organization("org1".to_owned());
     let name = group.ca(RootUse::Identity);
-    let original = copy_of(&namespace, &name).await;
+    let original = copy_of(namespace, &name).await;
 
     namespace.delete("Secret", &name).await.unwrap();
-    stays_broken(&namespace, &name, None).await;
+    stays_broken(&fixture, &name, None).await;
     namespace.apply_one(&original).await.unwrap();
     namespace.wait_all_ready(READY).await.unwrap();
 
@@ -126,7 +124,7 @@ async fn a_ca_that_is_gone_or_altered_is_not_replaced() {
     let mut altered = original.clone();
     altered["data"] = namespace.get("Secret", &other).await.unwrap()["data"].clone();
     namespace.apply_one(&altered).await.unwrap();
-    stays_broken(&namespace, &name, Some(&altered)).await;
+    stays_broken(&fixture, &name, Some(&altered)).await;
     namespace.apply_one(&original).await.unwrap();
     namespace.wait_all_ready(READY).await.unwrap();
     let users = json!({"spec": {"users": [{"name": "user1"}, {"name": "later"}]}});

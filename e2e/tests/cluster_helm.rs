@@ -1,10 +1,7 @@
 //! Both charts through Helm: installed, upgraded, uninstalled.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use std::time::Duration;
-
 use serde_json::json;
-use tokio::time::sleep;
 use weft_client::Call;
 use weft_e2e::cluster::fixture::{CHANNEL, READY, SMALL};
 use weft_e2e::cluster::{Fixture, KINDS, Namespace, Operator, tools};
@@ -103,10 +100,9 @@ async fn the_operator_is_upgraded_to_two_replicas_and_uninstalled() {
     let pods = namespace.nodes().await.unwrap();
     operator.uninstall().unwrap();
     operator.wait_replicas(0).await.unwrap();
-    sleep(Duration::from_secs(3)).await;
-    assert_eq!(namespace.nodes().await.unwrap(), pods, "nodes go on");
     assert!(namespace.get("LedgerNetwork", "small").await.is_ok(), "kinds and objects stay");
     put(&namespace, "without").await;
+    assert_eq!(namespace.nodes().await.unwrap(), pods, "nodes go on");
 
     operator.install(&[]).unwrap();
     operator.wait_replicas(1).await.unwrap();

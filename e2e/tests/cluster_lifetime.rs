@@ -1,12 +1,9 @@
 //! Networks that are paused, hibernated, deleted and brought back.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use std::time::Duration;
-
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::api::ListParams;
 use serde_json::json;
-use tokio::time::{Instant, sleep};
 use weft_client::Call;
 use weft_e2e::cluster::fixture::{CHANNEL, READY, SMALL};
 use weft_e2e::cluster::{Fixture, KINDS, Namespace};
@@ -36,23 +33,36 @@ async fn volumes(namespace: &Namespace) -> Vec<(Option<String>, Option<String>)>
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
 async fn a_paused_object_is_left_alone() {
-    let Fixture { namespace, .. } = Fixture::own("paused", SMALL).await.unwrap();
+    let Fixture { namespace, operator } = Fixture::own("paused", SMALL).await.unwrap();
     namespace.annotate("Organization", "org1", annotation::PAUSED, Some("true")).await.unwrap();
     let peers = json!({"spec": {"peers": {"replicas": 2}}});
     namespace.patch("Organization", "org1", peers).await.unwrap();
     // The operator does not recreate deleted objects either.
     namespace.delete("Service", "org1-peer").await.unwrap();
-    let until = Instant::now() + Duration::from_secs(8);
-    while Instant::now() < until {
-        assert!(namespace.get("Pod", "org1-peer-1-0").await.is_err(), "it was scaled");
-        assert!(namespace.get("Service", "org1-peer").await.is_err(), "it was mended");
-        sleep(Duration::from_millis(500)).await;
-    }
+    operator.reconcile(&namespace, "Organization", "org1").await.unwrap();
+    assert!(namespace.get("StatefulSet", "org1-peer-1").await.is_err(), "it was scaled");
+    assert!(namespace.get("Service", "org1-peer").await.is_err(), "it was mended");
+    // The field of the network holds the same.
+    let shell = namespace.shell().unwrap();
+    shell.run("kubectl weft pause").unwrap();
     namespace.annotate("Organization", "org1", annotation::PAUSED, None).await.unwrap();
+    operator.reconcile(&namespace, "Organization", "org1").await.unwrap();
+    assert!(namespace.get("StatefulSet", "org1-peer-1").await.is_err(), "it was scaled");
+    shell.run("kubectl weft resume").unwrap();
     namespace.wait_all_ready(READY).await.unwrap();
     namespace.node_ready("org1-peer-1").await.unwrap();
     namespace.settled(&[("org1", 0), ("org1", 1)], CHANNEL).await.unwrap();
     put(&namespace, "after").await;
+
+    let before = namespace.nodes().await.unwrap();
+    shell.run("kubectl weft restart org1").unwrap();
+    let restarted = async || {
+        let mut now = namespace.nodes().await?;
+        now.retain(|pod| !before.contains(pod));
+        Ok((now.len() == 2).then_some(now))
+    };
+    let restarted = namespace.until("both peers to restart", restarted).await.unwrap();
+    assert!(restarted.iter().all(|pod| pod.name.starts_with("org1-peer")), "{restarted:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -60,24 +70,22 @@ async fn a_paused_object_is_left_alone() {
 async fn a_hibernated_network_has_volumes_and_no_pods() {
     // The contract's first call is made once: the ledger is as high after the rest as before.
     let manifest = format!("{SMALL}  init: [Put, first, v]\n");
-    let Fixture { namespace, .. } = Fixture::own("hibernate", &manifest).await.unwrap();
+    let Fixture { namespace, operator } = Fixture::own("hibernate", &manifest).await.unwrap();
     has(&namespace, "first").await;
     put(&namespace, "before").await;
     let (tip, kept) = (namespace.tip("org1", 0, CHANNEL).await.unwrap(), volumes(&namespace).await);
-    namespace
-        .annotate("LedgerNetwork", "small", annotation::HIBERNATE, Some("true"))
-        .await
-        .unwrap();
+    let shell = namespace.shell().unwrap();
+    shell.run("kubectl weft hibernate").unwrap();
     let asleep = async || Ok((pods(&namespace).await == 0).then_some(()));
     namespace.until("all pods to be gone", asleep).await.unwrap();
     assert_eq!(volumes(&namespace).await, kept);
-    sleep(Duration::from_secs(5)).await;
+    operator.reconcile(&namespace, "LedgerNetwork", "small").await.unwrap();
     assert_eq!(pods(&namespace).await, 0);
     let network = namespace.get("LedgerNetwork", "small").await.unwrap();
     let said = network["status"]["message"].as_str().unwrap().to_lowercase();
     assert!(said.contains("hibernat"), "{said}");
 
-    namespace.annotate("LedgerNetwork", "small", annotation::HIBERNATE, None).await.unwrap();
+    shell.run("kubectl weft wake").unwrap();
     let awake = async || Ok((pods(&namespace).await >= 3).then_some(()));
     namespace.until("pods to be back", awake).await.unwrap();
     namespace.wait_all_ready(READY).await.unwrap();
@@ -128,7 +136,7 @@ async fn a_deleted_network_comes_back_from_what_was_retained() {
     let genesis = namespace.genesis_hash("org1", CHANNEL).await.unwrap();
 
     namespace.delete("LedgerNetwork", "small").await.unwrap();
-    sleep(Duration::from_secs(5)).await;
+    namespace.wait_reason("LedgerNetwork", "small", "Progressing", "HoldsChannels").await.unwrap();
     let network = namespace.get("LedgerNetwork", "small").await.expect("it has a channel");
     let said = network["status"]["message"].as_str().unwrap();
     assert!(said.contains(CHANNEL) || said.to_lowercase().contains("channel"), "{said}");

@@ -2,12 +2,10 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use serde_json::{Value, json};
-use tokio::time::sleep;
 use weft_client::Call;
 use weft_e2e::cluster::fixture::{BASIC, CHANNEL, NEXT_CONTRACT, NEXT_NODE, PEERS, READY};
 use weft_e2e::cluster::load::ClusterLoad;
@@ -115,6 +113,5 @@ async fn nodes_are_upgraded_one_at_a_time_under_load() {
     };
     namespace.until("every node to be back", back).await.unwrap();
     namespace.wait_all_ready(READY).await.unwrap();
-    sleep(Duration::from_secs(1)).await;
     assert!(namespace.nodes().await.unwrap().iter().all(|pod| pod.restarts == 0));
 }

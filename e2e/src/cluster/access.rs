@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, bail};
 use k8s_openapi::api::core::v1::Secret;
-use weft_client::{Connection, ConnectionSpec, Gateway, Participation, Peer};
+use weft_client::{Call, Connection, ConnectionSpec, Gateway, Participation, Peer};
 use weft_crypto::{Certificate, PrivateKey};
 use weft_msp::SigningIdentity;
 use weft_objects::names::{self, Group, key, port};
@@ -13,6 +14,7 @@ use weft_rpc::tls::TlsIdentity;
 use weft_types::{ChannelId, MspId};
 
 use super::Namespace;
+use super::fixture::CHANNEL;
 use super::forward::Target;
 
 /// Someone's keys and certificates, as their Secret has them.
@@ -99,6 +101,32 @@ impl Namespace {
         let target = Target::Service(group.service(), port::PEER);
         let host = names::service_host(&group.service(), self.name());
         self.gateway_at(&group, user, channel, target, host).await
+    }
+
+    /// Writes a key as `user1` of an organization, again and again until it is committed.
+    ///
+    /// # Errors
+    /// The last refusal.
+    pub async fn put(&self, org: &str, key: &str) -> anyhow::Result<()> {
+        self.until(&format!("a commit of {key}"), async || {
+            let gateway = self.gateway(org, "user1", CHANNEL).await?;
+            let write = gateway.submit(Call::new("asset", "Put", [key, key]));
+            tokio::time::timeout(Duration::from_secs(15), write).await??;
+            Ok(Some(()))
+        })
+        .await
+    }
+
+    /// Waits until an organization reads what [`Namespace::put`] wrote.
+    ///
+    /// # Errors
+    /// The last answer.
+    pub async fn has(&self, org: &str, key: &str) -> anyhow::Result<()> {
+        self.until(&format!("{org} to have {key}"), async || {
+            let gateway = self.gateway(org, "user1", CHANNEL).await?;
+            Ok((gateway.evaluate(Call::new("asset", "Get", [key])).await? == key).then_some(()))
+        })
+        .await
     }
 
     /// The Gateway of one peer.

@@ -46,6 +46,19 @@ impl<'a> ClusterLoad<'a> {
         self.load.progress(more).await
     }
 
+    /// How many were acknowledged so far.
+    pub fn count(&self) -> usize {
+        self.load.count()
+    }
+
+    /// Ends the load, and returns the keys in the order of their acknowledgements.
+    ///
+    /// # Errors
+    /// When a client broke.
+    pub async fn stop(self) -> anyhow::Result<Vec<String>> {
+        self.load.finish().await
+    }
+
     /// Ends the load and checks that every acknowledged transaction is in the ledgers of all
     /// these peers, which agree on the newest block. Gives the height.
     ///

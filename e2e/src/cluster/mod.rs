@@ -19,19 +19,26 @@ pub mod node;
 pub mod operator;
 pub mod prometheus;
 pub mod series;
+pub mod shell;
+pub mod stores;
 pub mod tools;
 
 pub use access::Identity;
 pub use fixture::Fixture;
 pub use namespace::Namespace;
 pub use operator::{Operator, Restless};
+pub use shell::Shell;
+pub use stores::Stores;
 
+use std::ffi::OsString;
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::Context;
 use k8s_openapi::api::core::v1::Pod;
+use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::{ApiResource, GroupVersionKind};
-use kube::{Api, Client};
+use kube::{Api, Client, Config};
 
 /// The kinds of `weft.dev`, in their usual order in manifests.
 pub const KINDS: [&str; 4] = ["LedgerNetwork", "Organization", "Channel", "Chaincode"];
@@ -47,6 +54,8 @@ pub fn patience() -> Duration {
 #[derive(Clone)]
 pub struct Cluster {
     client: Client,
+    /// Its file, unless it is the cluster of `$KUBECONFIG`.
+    kubeconfig: Option<OsString>,
 }
 
 impl Cluster {
@@ -57,7 +66,47 @@ impl Cluster {
     pub async fn connect() -> anyhow::Result<Cluster> {
         let client = Client::try_default().await.context("set KUBECONFIG: see make e2e")?;
         client.apiserver_version().await.context("the cluster does not answer")?;
-        Ok(Cluster { client })
+        Ok(Cluster { client, kubeconfig: None })
+    }
+
+    /// The cluster of `$OTHER_KUBECONFIG`. Without one, the only cluster stands for both.
+    ///
+    /// # Errors
+    /// When its file cannot be read.
+    pub async fn other() -> anyhow::Result<Cluster> {
+        let Some(file) = std::env::var_os("OTHER_KUBECONFIG") else {
+            return Cluster::connect().await;
+        };
+        let config = Config::from_custom_kubeconfig(
+            Kubeconfig::read_from(&file)?,
+            &KubeConfigOptions::default(),
+        )
+        .await?;
+        Ok(Cluster { client: config.try_into()?, kubeconfig: Some(file) })
+    }
+
+    /// A program that works on this cluster.
+    pub fn command(&self, program: &str) -> Command {
+        let mut command = Command::new(program);
+        command.envs(self.kubeconfig.iter().map(|file| ("KUBECONFIG", file)));
+        command
+    }
+
+    /// Runs `kubectl` with that text as its input.
+    ///
+    /// # Errors
+    /// When it fails, with its output.
+    pub fn kubectl(&self, arguments: &[&str], input: &str) -> anyhow::Result<String> {
+        tools::run(self.command("kubectl").args(arguments), input)
+    }
+
+    /// The address of a machine, at which the Services' node ports are open.
+    ///
+    /// # Errors
+    /// What `kubectl` says.
+    pub fn address(&self) -> anyhow::Result<String> {
+        let first = "-o=jsonpath={.items[0].status.addresses[?(@.type=='InternalIP')].address}";
+        self.kubectl(&["get", "nodes", first], "")
     }
 
     /// The client of the API server.
@@ -96,6 +145,8 @@ pub(crate) fn resource(kind: &str) -> ApiResource {
     let (group, version) = match kind {
         "StatefulSet" | "Deployment" => ("apps", "v1"),
         "CertificateRequest" => ("cert-manager.io", "v1"),
+        "NetworkPolicy" => ("networking.k8s.io", "v1"),
+        "ChannelUpdate" | "LedgerBackup" | "ScheduledLedgerBackup" => ("weft.dev", "v1alpha1"),
         _ if KINDS.contains(&kind) => ("weft.dev", "v1alpha1"),
         _ => ("", "v1"),
     };

@@ -14,7 +14,7 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
 use super::forward::{Forward, Target};
-use super::{Cluster, KINDS, operator, patience, resource, tools};
+use super::{Cluster, KINDS, patience, resource, tools};
 
 /// Label of every namespace of these tests: `own` or `shared`.
 const LABEL: &str = "weft.dev/e2e";
@@ -118,7 +118,7 @@ impl Namespace {
     /// # Errors
     /// What `kubectl` says.
     pub fn kubectl_apply(&self, manifest: &str) -> anyhow::Result<()> {
-        tools::kubectl_with(&["-n", &self.name, "apply", "-f", "-"], manifest)?;
+        self.cluster.kubectl(&["-n", &self.name, "apply", "-f", "-"], manifest)?;
         Ok(())
     }
 
@@ -128,7 +128,7 @@ impl Namespace {
     /// What `kubectl` says.
     pub fn kubectl_delete(&self, manifest: &str) -> anyhow::Result<()> {
         let arguments = ["-n", &self.name, "delete", "--wait=false", "-f", "-"];
-        tools::kubectl_with(&arguments, manifest)?;
+        self.cluster.kubectl(&arguments, manifest)?;
         Ok(())
     }
 
@@ -258,6 +258,25 @@ impl Namespace {
         }
     }
 
+    /// Waits until a condition of an object's newest generation has that reason, and returns its message.
+    ///
+    /// # Errors
+    /// When that does not happen in time; the error has the condition.
+    pub async fn wait_reason(
+        &self,
+        kind: &str,
+        name: &str,
+        condition: &str,
+        reason: &str,
+    ) -> anyhow::Result<String> {
+        self.until(&format!("{kind} {name} to say {reason}"), async || {
+            let found = condition_of(&self.get(kind, name).await?, condition).unwrap_or_default();
+            anyhow::ensure!(found["reason"] == reason, "{found}");
+            Ok(found["message"].as_str().map(str::to_owned))
+        })
+        .await
+    }
+
     /// Waits until every object of our kinds in this namespace is ready.
     ///
     /// # Errors
@@ -342,12 +361,12 @@ impl Namespace {
 impl Drop for Namespace {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            explain(&self.name);
+            explain(&self.cluster, &self.name);
         }
         if self.own && !keep() {
             let arguments =
                 ["delete", "namespace", &self.name, "--wait=false", "--ignore-not-found"];
-            let _ = tools::kubectl(&arguments);
+            let _ = self.cluster.kubectl(&arguments, "");
         }
     }
 }
@@ -375,19 +394,20 @@ pub fn condition_of(object: &Value, condition: &str) -> Option<Value> {
 }
 
 /// Prints the facts for a diagnosis: conditions, events, pods, the ends of logs.
-pub fn explain(namespace: &str) {
-    let show = |arguments: &[&str]| match tools::kubectl(arguments) {
+fn explain(cluster: &Cluster, namespace: &str) {
+    let show = |arguments: &[&str]| match cluster.kubectl(arguments, "") {
         Ok(text) => eprintln!("--- kubectl {}\n{text}", arguments.join(" ")),
         Err(error) => eprintln!("--- {error}"),
     };
     let conditions = "jsonpath={range .items[*]}{.kind} {.metadata.name}: {.status.message}\n\
         {range .status.conditions[*]}    {.type}={.status} {.reason}: {.message}\n{end}{end}";
-    show(&["-n", namespace, "get", "ln,org,ch,cc", "-o", conditions]);
+    show(&["-n", namespace, "get", "weft,cu,lb,slb", "-o", conditions]);
     show(&["-n", namespace, "get", "pods,statefulsets,deployments,pvc", "-o", "wide"]);
     show(&["-n", namespace, "get", "events", "--sort-by=.lastTimestamp"]);
-    let pods = tools::kubectl(&["-n", namespace, "get", "pods", "-o", "name"]).unwrap_or_default();
+    let pods =
+        cluster.kubectl(&["-n", namespace, "get", "pods", "-o", "name"], "").unwrap_or_default();
     for pod in pods.lines() {
         show(&["-n", namespace, "logs", pod, "--tail=12"]);
     }
-    show(&["-n", operator::NAMESPACE, "logs", "-l", operator::LABELS, "--tail=60"]);
+    show(&["-n", tools::NAMESPACE, "logs", "-l", tools::LABELS, "--tail=60"]);
 }

@@ -15,14 +15,11 @@ use tokio::time::{Instant, sleep};
 use weft_objects::names::port;
 
 use super::series::Series;
-use super::{Cluster, patience, tools};
+pub use super::tools::{LABELS, NAMESPACE};
+use super::{Cluster, Namespace, patience, tools};
 
-/// Namespace of the release.
-pub const NAMESPACE: &str = "weft-system";
 /// Name of the release and of its Deployment.
 pub const RELEASE: &str = "weft-operator";
-/// Labels of the operator's pods.
-pub const LABELS: &str = "app.kubernetes.io/name=weft-operator";
 
 /// The operator that the chart installs, once for all tests.
 pub struct Operator {
@@ -46,8 +43,8 @@ impl Operator {
     /// Whether the kinds exist and were not installed by Helm, which then refuses to adopt them.
     fn kinds_are_foreign(&self) -> anyhow::Result<bool> {
         let label = "-o=jsonpath={.items[?(@.spec.group==\"weft.dev\")].metadata.labels}";
-        let all = tools::kubectl(&["get", "crds", "-o=name"])?;
-        let labels = tools::kubectl(&["get", "crds", label])?;
+        let all = self.cluster.kubectl(&["get", "crds", "-o=name"], "")?;
+        let labels = self.cluster.kubectl(&["get", "crds", label], "")?;
         Ok(all.contains(".weft.dev") && !labels.contains("Helm"))
     }
 
@@ -67,20 +64,67 @@ impl Operator {
         self.helm("upgrade", values)
     }
 
+    /// Gives it these values in place of all earlier ones, and waits until it runs with them.
+    ///
+    /// # Errors
+    /// What Helm says, or that it does not become ready.
+    pub async fn set(&self, values: &[&str]) -> anyhow::Result<()> {
+        self.upgrade(values)?;
+        self.rolled_out().await
+    }
+
+    /// Waits until its one pod is that of its Deployment as it is now.
+    ///
+    /// # Errors
+    /// When that does not happen in time.
+    pub async fn rolled_out(&self) -> anyhow::Result<()> {
+        self.cluster
+            .kubectl(&["-n", NAMESPACE, "rollout", "status", "deployment", "--timeout=5m"], "")?;
+        self.wait_replicas(1).await
+    }
+
+    /// How many objects of a kind it has reconciled since it started.
+    ///
+    /// # Errors
+    /// As [`Operator::metrics`].
+    pub async fn reconciled(&self, kind: &str) -> anyhow::Result<f64> {
+        let name = format!("weft_operator_reconcile_total{{kind=\"{kind}\",result=\"success\"}}");
+        Ok(self.metrics().await?.get(&name).unwrap_or(0.0))
+    }
+
+    /// Has an object reconciled some times. What the operator has not done by then, it does not do.
+    ///
+    /// # Errors
+    /// When it does not react.
+    pub async fn reconcile(
+        &self,
+        namespace: &Namespace,
+        kind: &str,
+        name: &str,
+    ) -> anyhow::Result<()> {
+        for _ in 0..3 {
+            let before = self.reconciled(kind).await?;
+            namespace
+                .annotate(kind, name, "e2e.weft.dev/turn", Some(&rand::random::<u64>().to_string()))
+                .await?;
+            let again = async || Ok((self.reconciled(kind).await? > before).then_some(()));
+            namespace.until(&format!("{kind} {name} to be reconciled"), again).await?;
+        }
+        Ok(())
+    }
+
     fn helm(&self, verb: &str, values: &[&str]) -> anyhow::Result<()> {
         let chart = tools::checkout().join("charts/weft-operator");
         let chart = chart.to_str().context("the checkout's path is not text")?;
         let mut arguments = vec![verb, RELEASE, chart, "-n", NAMESPACE];
-        if verb == "install" {
-            arguments.push("--create-namespace");
-        }
+        arguments.push(if verb == "install" { "--create-namespace" } else { "--reset-values" });
         if self.kinds_are_foreign()? {
             arguments.extend(["--set", "crds.enabled=false"]);
         }
         for value in values {
             arguments.extend(["--set", value]);
         }
-        tools::helm(&arguments)?;
+        tools::run(self.cluster.command(&tools::helm_program()).args(arguments), "")?;
         Ok(())
     }
 

@@ -1,15 +1,16 @@
 //! Programs that a user has: `kubectl`, `helm`, `openssl`.
 
 use std::io::Write;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
 
-/// The root of the checkout: charts and examples are below it.
-pub fn checkout() -> PathBuf {
-    PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/.."))
-}
+pub use crate::page::checkout;
+
+/// Namespace of the operator's release.
+pub const NAMESPACE: &str = "weft-system";
+/// Labels of the operator's pods.
+pub const LABELS: &str = "app.kubernetes.io/name=weft-operator";
 
 /// Runs `kubectl` and returns its output.
 ///
@@ -19,21 +20,16 @@ pub fn kubectl(arguments: &[&str]) -> anyhow::Result<String> {
     run(Command::new("kubectl").args(arguments), "")
 }
 
-/// Runs `kubectl` with that text as its input.
-///
-/// # Errors
-/// When it fails, with its output.
-pub fn kubectl_with(arguments: &[&str], input: &str) -> anyhow::Result<String> {
-    run(Command::new("kubectl").args(arguments), input)
-}
-
 /// Runs the Helm of `$HELM`, or `helm`.
 ///
 /// # Errors
 /// When it fails, with its output.
 pub fn helm(arguments: &[&str]) -> anyhow::Result<String> {
-    let program = std::env::var("HELM").unwrap_or_else(|_| "helm".to_owned());
-    run(Command::new(program).args(arguments), "")
+    run(Command::new(helm_program()).args(arguments), "")
+}
+
+pub(super) fn helm_program() -> String {
+    std::env::var("HELM").unwrap_or_else(|_| "helm".to_owned())
 }
 
 /// Runs a program to its end and returns its output.
@@ -41,7 +37,7 @@ pub fn helm(arguments: &[&str]) -> anyhow::Result<String> {
 /// # Errors
 /// When it cannot be started or fails, with its output.
 pub fn run(command: &mut Command, input: &str) -> anyhow::Result<String> {
-    let what = format!("{command:?}");
+    let what = format!("{:?} {:?}", command.get_program(), command.get_args().collect::<Vec<_>>());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().with_context(|| format!("failed to start {what}"))?;
     if let Some(mut stdin) = child.stdin.take() {

@@ -1,0 +1,111 @@
+//! From the release before to this one, and back: charts, kinds, operator and nodes.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+use std::time::Instant;
+
+use serde_json::{Value, json};
+use weft_e2e::cluster::fixture::{CHANNEL, NETWORK, PEERS, READY, SMALL};
+use weft_e2e::cluster::load::ClusterLoad;
+use weft_e2e::cluster::{Cluster, Fixture, Namespace, Operator, figures};
+
+const HELM: &str = "helm --namespace weft-system";
+
+async fn until_nodes_run(namespace: &Namespace, repository: &str) {
+    let everywhere = async || {
+        let now = namespace.nodes().await?;
+        Ok((now.len() == 3 + PEERS.len()
+            && now.iter().all(|pod| pod.image.starts_with(repository)))
+        .then_some(()))
+    };
+    namespace.until(&format!("every node to run {repository}"), everywhere).await.unwrap();
+    namespace.wait_all_ready(READY).await.unwrap();
+    assert!(namespace.nodes().await.unwrap().iter().all(|pod| pod.restarts == 0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn the_release_before_is_upgraded_under_load_and_rolled_back() {
+    let cluster = Cluster::connect().await.unwrap();
+    let operator = Operator::ensure(&cluster).await.unwrap();
+    let namespace = Namespace::shared(&cluster, "release").await.unwrap();
+    let (shell, version) = (namespace.shell().unwrap(), env!("CARGO_PKG_VERSION"));
+    let images = format!(
+        "image.repository=previous/weft-operator,image.tag={version},nodeImage.repository=previous/weft-node,nodeImage.tag={version}"
+    );
+    shell.output(&format!("{HELM} upgrade weft-operator $E2E_PREVIOUS/charts/weft-operator --reset-values --set {images}")).unwrap();
+    operator.rolled_out().await.unwrap();
+    namespace.apply(NETWORK).await.unwrap();
+    until_nodes_run(&namespace, "previous/").await;
+    let load = ClusterLoad::start(&namespace, &["org1", "org2"], CHANNEL).await.unwrap();
+    let kinds_are = |folder: &str| {
+        let fields = "jq -S '.spec.versions[].schema | [paths] | sort'";
+        let installed = shell
+            .output(&format!("kubectl get crd ledgernetworks.weft.dev -o json | {fields}"))
+            .unwrap();
+        let file = format!(
+            "kubectl create --dry-run=client -f {folder}/crds/ledgernetworks.yaml -o json | {fields}"
+        );
+        assert!(installed == shell.output(&file).unwrap(), "the kinds are not those of {folder}");
+    };
+    kinds_are("$E2E_PREVIOUS");
+
+    let began = Instant::now();
+    operator.set(&[]).await.unwrap();
+    until_nodes_run(&namespace, "weft-node").await;
+    figures::print(
+        "upgrade of the operator and 7 nodes",
+        began.elapsed().as_secs_f64(),
+        "s",
+        "none",
+    );
+    kinds_are("$CHECKOUT");
+    load.progress(20).await.unwrap();
+
+    let began = Instant::now();
+    shell.run(&format!("{HELM} rollback weft-operator")).unwrap();
+    until_nodes_run(&namespace, "previous/").await;
+    figures::print("rollback of the same", began.elapsed().as_secs_f64(), "s", "none");
+    load.progress(20).await.unwrap();
+    load.finish(&PEERS).await.unwrap();
+    namespace.delete_whole().await.unwrap();
+    operator.set(&[]).await.unwrap();
+}
+
+/// The plan of docs/versions.md, there and back, under an operator that knows nothing of it.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn objects_move_to_another_stored_version() {
+    let Fixture { namespace, .. } = Fixture::own("stored", SMALL).await.unwrap();
+    let (mut shell, pods) = (namespace.shell().unwrap(), namespace.nodes().await.unwrap());
+    let read = "kubectl get crd organizations.weft.dev -o json | jq '{apiVersion, kind, spec, metadata: .metadata | {name, labels, annotations}}'";
+    let original: Value = serde_json::from_str(&shell.output(read).unwrap()).unwrap();
+    let apply = |definition: &Value| {
+        // As the chart would.
+        let arguments =
+            ["apply", "--server-side", "--force-conflicts", "--field-manager=helm", "-f", "-"];
+        namespace.cluster().kubectl(&arguments, &definition.to_string()).unwrap();
+    };
+    shell.set("KIND", "organizations.weft.dev");
+    for (turn, stored) in ["v1beta1", "v1alpha1"].into_iter().enumerate() {
+        let mut both = original.clone();
+        both["spec"]["versions"] = json!(["v1alpha1", "v1beta1"].map(|name| {
+            let mut version = original["spec"]["versions"][0].clone();
+            (version["name"], version["storage"]) = (json!(name), json!(name == stored));
+            version
+        }));
+        apply(&both);
+        shell.set("VERSION", stored);
+        shell.follow("docs/versions.md", "The next version of the kinds", "").unwrap();
+        let user = format!("turn{turn}");
+        namespace
+            .patch("Organization", "org1", json!({"spec": {"users": [{"name": user}]}}))
+            .await
+            .unwrap();
+        namespace.wait_all_ready(READY).await.unwrap();
+        namespace.secret(&format!("org1-user-{user}")).await.unwrap();
+    }
+    // The API server drops a version only if nothing is stored in it.
+    apply(&original);
+    namespace.wait_all_ready(READY).await.unwrap();
+    assert_eq!(namespace.nodes().await.unwrap(), pods);
+}
