@@ -30,7 +30,7 @@ fn chain() -> Vec<Record> {
     let (mut kinds, mut previous) = (vec![Kind::Store(Store::default())], Default::default());
     for number in 0..9 {
         let payload = SECRET.repeat((1 << 20) / SECRET.len() + 1).into();
-        let data = vec![Envelope { payload, ..Envelope::default() }.encode_to_vec().into()];
+        let data = vec![Envelope { payload, signature: "signed".into() }.encode_to_vec().into()];
         let next = block::new(suite, number, previous, data);
         previous = block::header_hash(suite, next.header.as_ref().unwrap()).into();
         kinds.push(Kind::Block(next));
