@@ -83,4 +83,6 @@ async fn a_network_from_elsewhere_is_taken_over_under_load() {
     gateway.submit(Call::new("asset", "Put", ["after", "v"])).await.unwrap();
     assert_eq!(gateway.evaluate(Call::new("asset", "Get", ["before"])).await.unwrap(), "kept");
     assert!(new.settled(&[("org1", 0)], CHANNEL).await.unwrap().0 > height);
+    // A paused network holds its namespace.
+    old.annotate("LedgerNetwork", "small", annotation::PAUSED, None).await.unwrap();
 }

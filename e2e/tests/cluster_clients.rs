@@ -181,7 +181,10 @@ async fn an_idle_network_costs_no_writes_and_little_memory() {
     let Fixture { namespace, operator } = Fixture::shared("everyday").await.unwrap();
     // The effects of earlier tests settle first.
     let others = format!("weft.dev/e2e,kubernetes.io/metadata.name!={}", namespace.name());
-    namespace.cluster().kubectl(&["delete", "namespaces", "--selector", &others], "").unwrap();
+    namespace
+        .cluster()
+        .kubectl(&["delete", "namespaces", "--timeout=5m", "--selector", &others], "")
+        .unwrap();
     for (kind, name) in KINDS.into_iter().zip([BASIC, "org1", CHANNEL, "asset"]) {
         operator.reconcile(&namespace, kind, name).await.unwrap();
     }

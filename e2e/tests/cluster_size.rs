@@ -90,7 +90,7 @@ async fn relists_and_rests(
 async fn alone() -> (Cluster, Operator) {
     let cluster = Cluster::connect().await.unwrap();
     let operator = Operator::ensure(&cluster).await.unwrap();
-    cluster.kubectl(&["delete", "namespaces", "-l", "weft.dev/e2e"], "").unwrap();
+    cluster.kubectl(&["delete", "namespaces", "--timeout=30m", "-l", "weft.dev/e2e"], "").unwrap();
     (cluster, operator)
 }
 
