@@ -221,7 +221,7 @@ impl Case {
         self.until(what, in_sync).await
     }
 
-    /// Gives the one signature that a change must lack; what was done before and after it.
+    /// Gives the one signature that a change must lack; what was done before, and what it was given for.
     async fn sign_as_org2(&mut self) -> [Vec<String>; 2] {
         let needs = |one: &ChannelOutcome| matches!(one.config, ConfigState::NeedsSignatures(_));
         let (outcome, before) = self.until("a signature is missing", needs).await;
@@ -230,6 +230,11 @@ impl Case {
         let org2 = MspId::new("Org2MSP").unwrap();
         let other = load_actor(&self.network.layout(), "org2", ADMIN, &org2).unwrap();
         let (mut signed, orderers) = (needed.signed, self.of(NodeKind::Orderer));
+        let unsigned =
+            update::advance(&self.access, (&orderers, ORDERING), &self.desired.id, signed.clone());
+        let Ok(UpdateState::Open { changes, .. }) = unsigned.await else {
+            panic!("it is not open")
+        };
         signed.sign(&other.signer).unwrap();
         let advance = || {
             update::advance(&self.access, (&orderers, ORDERING), &self.desired.id, signed.clone())
@@ -240,7 +245,8 @@ impl Case {
             sleep(Duration::from_millis(100)).await;
         }
         let in_sync = |outcome: &ChannelOutcome| outcome.config == ConfigState::InSync;
-        [before, self.until("it is signed", in_sync).await.1]
+        self.until("it is signed", in_sync).await;
+        [before, changes]
     }
 
     /// Kills an orderer, deletes its volume and starts it again.
@@ -396,7 +402,7 @@ async fn a_change_that_others_have_to_agree_to_waits_for_their_signature() {
     case.desired.policies.endorsement = Some("ANY Endorsement".to_owned());
     let [before, after] = case.sign_as_org2().await;
     order(&before, &["set the batch size"]);
-    order(&after, &["set policy Endorsement"]);
+    order(&after, &["set policy /Channel/Application/Endorsement"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -427,7 +433,7 @@ async fn a_roll_over_waits_for_a_signature_from_elsewhere_and_for_nodes_that_are
     };
     reports(&case, Err("channel ledger does not have the changed MSP yet")).await;
     let [_, after] = case.sign_as_org2().await;
-    order(&after, &["redefine the MSP of Org2MSP"]);
+    order(&after, &["add to /Channel/Application/Org2MSP/MSP.rootCerts"]);
     reports(&case, Ok(())).await;
     for node in ["peer0.org2", "orderer0"] {
         case.network.kill(node).await.unwrap();
