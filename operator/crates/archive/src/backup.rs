@@ -127,7 +127,7 @@ impl Backup {
     }
 
     async fn get(self, segment: Segment) -> Result<Vec<Record>, ArchiveError> {
-        let sealed = self.repository.get(&self.id, &segment.digest).await?;
+        let sealed = self.repository.get(&self.id, &segment.digest, segment.bytes).await?;
         let open = move || {
             let damaged = |how| self.damaged(format!("segment {:.12} is {how}", segment.digest));
             let sealed = sealed.ok_or_else(|| damaged("missing"))?;

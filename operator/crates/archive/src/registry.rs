@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::json;
 use weft_crypto::sha256;
 
-use crate::remote::{Failure, LARGEST, Login};
+use crate::remote::{Failure, LARGEST_INDEX, Login, at_most};
 use crate::segment::Segment;
 
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
@@ -74,8 +74,8 @@ impl Registry {
         Ok(())
     }
 
-    pub(crate) async fn blob(&self, digest: &str) -> Result<Option<Bytes>, Failure> {
-        self.read(&format!("blobs/sha256:{digest}"), LARGEST).await
+    pub(crate) async fn blob(&self, digest: &str, most: u64) -> Result<Option<Bytes>, Failure> {
+        self.read(&format!("blobs/sha256:{digest}"), most).await
     }
 
     /// Writes an artifact whose layers are there already.
@@ -107,7 +107,7 @@ impl Registry {
         };
         let manifest: Manifest = serde_json::from_slice(&manifest)?;
         let digest = manifest.config.digest.strip_prefix("sha256:");
-        self.blob(digest.ok_or("the artifact has no config")?).await
+        self.blob(digest.ok_or("the artifact has no config")?, LARGEST_INDEX).await
     }
 
     /// The registry's own collection of garbage removes the layers.
@@ -198,12 +198,5 @@ async fn body(answer: Response, most: u64) -> Result<Option<Bytes>, Failure> {
     if answer.status() == StatusCode::NOT_FOUND {
         return Ok(None);
     }
-    let (mut answer, mut body) = (answer.error_for_status()?, Vec::new());
-    while let Some(chunk) = answer.chunk().await? {
-        body.extend_from_slice(&chunk);
-        if body.len() as u64 > most {
-            return Err("the answer is too large".into());
-        }
-    }
-    Ok(Some(body.into()))
+    Ok(Some(at_most(answer.error_for_status()?.bytes_stream(), most).await?))
 }

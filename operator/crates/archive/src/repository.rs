@@ -16,7 +16,7 @@ use reqwest::Certificate;
 
 use crate::error::ArchiveError;
 use crate::registry::Registry;
-use crate::remote::{Failure, LARGEST, Login};
+use crate::remote::{Failure, LARGEST_INDEX, Login, at_most};
 use crate::segment::Segment;
 
 /// The longest time for one request, which moves a few MiB.
@@ -142,10 +142,15 @@ impl Repository {
         written.map_err(ArchiveError::at(format!("write backup {id}")))
     }
 
-    pub(crate) async fn get(&self, id: &str, digest: &str) -> Result<Option<Bytes>, ArchiveError> {
+    pub(crate) async fn get(
+        &self,
+        id: &str,
+        digest: &str,
+        most: u64,
+    ) -> Result<Option<Bytes>, ArchiveError> {
         let read = match &self.0 {
-            Kind::Registry(registry) => registry.blob(digest).await,
-            Kind::Objects(store) => get(store, &key(id, digest)).await,
+            Kind::Registry(registry) => registry.blob(digest, most).await,
+            Kind::Objects(store) => get(store, &key(id, digest), most).await,
         };
         read.map_err(ArchiveError::at(format!("read backup {id}")))
     }
@@ -162,7 +167,9 @@ impl Repository {
     }
 
     pub(crate) async fn index(&self, id: &str) -> Result<Option<Bytes>, ArchiveError> {
-        let Kind::Registry(registry) = &self.0 else { return self.get(id, INDEX).await };
+        let Kind::Registry(registry) = &self.0 else {
+            return self.get(id, INDEX, LARGEST_INDEX).await;
+        };
         registry.config(id).await.map_err(ArchiveError::at(format!("read backup {id}")))
     }
 }
@@ -171,11 +178,10 @@ fn key(id: &str, name: &str) -> Key {
     Key::from_iter([id, name])
 }
 
-async fn get(store: &Arc<dyn ObjectStore>, key: &Key) -> Result<Option<Bytes>, Failure> {
+async fn get(store: &Arc<dyn ObjectStore>, key: &Key, most: u64) -> Result<Option<Bytes>, Failure> {
     match store.get(key).await {
         Err(object_store::Error::NotFound { .. }) => Ok(None),
-        Ok(found) if found.meta.size > LARGEST => Err(format!("{key} is too large").into()),
-        found => Ok(Some(found?.bytes().await?)),
+        found => Ok(Some(at_most(found?.into_stream(), most).await?)),
     }
 }
 

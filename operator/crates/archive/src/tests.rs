@@ -145,3 +145,17 @@ async fn a_registry_that_asks_for_a_token_gets_it() {
     assert!(matches!(newest("pw").await, ArchiveError::Missing(_)));
     assert!(matches!(newest("wrong").await, ArchiveError::Destination { .. }));
 }
+
+#[tokio::test]
+async fn an_answer_without_end_is_not_read_to_it() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/a/b", listener.local_addr().unwrap());
+    let chunk = Ok::<_, std::convert::Infallible>(&[b' '; 4096][..]);
+    let answer = async move || axum::body::Body::from_stream(stream::repeat(chunk));
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    let repository = Repository::oci(&url, None, None).unwrap();
+    assert!(matches!(repository.newest("basic").await, Err(ArchiveError::Destination { .. })));
+    let backup = Backup { repository, id: ID.to_owned(), keys: Keys::parse(KEY).unwrap().into() };
+    let refusal = backup.verify(&[Segment::of(b"short")]).await.unwrap_err();
+    assert!(refusal.to_string().ends_with("is altered"), "{refusal}");
+}
