@@ -47,7 +47,11 @@ pub const IMAGES: &[Image] = &[
         programs: &["weft-operator", "weft", "kubectl-weft"],
         description: "Operator of Weft networks on Kubernetes, with the weft and kubectl weft commands",
         ports: &[],
-        environment: &["PATH=/usr/bin"],
+        // Otherwise each thread's arena keeps as much as the segments of a backup once took in it.
+        environment: &[
+            "PATH=/usr/bin",
+            "GLIBC_TUNABLES=glibc.malloc.arena_max=2:glibc.malloc.mmap_threshold=131072",
+        ],
     },
     Image {
         name: "asset-contract",

@@ -96,19 +96,21 @@ impl ApplyError {
             }
         }
     }
-}
 
-impl ApplyError {
     /// Whether the namespace is being deleted: nothing can be created there.
     pub fn is_namespace_ending(&self) -> bool {
-        let ApplyError::Request { source, .. } = self else { return false };
-        let kube::Error::Api(status) = source.as_ref() else { return false };
-        let causes = status.details.as_ref().map(|details| details.causes.as_slice());
-        let named = |cause: &StatusCause| cause.reason == "NamespaceTerminating";
-        status.code == 403
-            && (causes.unwrap_or_default().iter().any(named)
-                || status.message.contains("because it is being terminated"))
+        matches!(self, ApplyError::Request { source, .. } if is_namespace_ending(source))
     }
+}
+
+/// Whether a request failed because its namespace is being deleted.
+pub fn is_namespace_ending(error: &kube::Error) -> bool {
+    let kube::Error::Api(status) = error else { return false };
+    let causes = status.details.as_ref().map(|details| details.causes.as_slice());
+    let named = |cause: &StatusCause| cause.reason == "NamespaceTerminating";
+    status.code == 403
+        && (causes.unwrap_or_default().iter().any(named)
+            || status.message.contains("because it is being terminated"))
 }
 
 /// The API server's message, without the status around it.
@@ -226,12 +228,13 @@ impl Applier {
         let desired = to_json(&subject, desired)?;
         let api: Api<K> = Api::namespaced(self.client.clone(), &subject.namespace);
         let hash = hash_of(&desired);
-        let live = match live {
-            Some(live) => Some(to_json(&subject, live)?),
-            None => {
-                let found = api.get_opt(&subject.name).await.map_err(failed("read", &subject))?;
-                found.map(|live| to_json(&subject, &live)).transpose()?
-            }
+        let read = async || {
+            let found = api.get_opt(&subject.name).await.map_err(failed("read", &subject))?;
+            found.map(|live| to_json(&subject, &live)).transpose()
+        };
+        let (is_cached, live) = match live {
+            Some(live) => (true, Some(to_json(&subject, live)?)),
+            None => (false, read().await?),
         };
         if let Some(live) = &live {
             check_owner(&subject, &desired, live)?;
@@ -240,8 +243,10 @@ impl Applier {
             let same = match known {
                 // A field that is no longer wanted has to be removed, which only an apply does.
                 Some(memory) if memory.hash != hash => false,
-                Some(memory) => memory.version == version || contains(live, &desired),
-                None => contains(live, &desired),
+                Some(memory) if memory.version == version => true,
+                _ if contains(live, &desired) => true,
+                // What it lacks may be what caches leave out.
+                _ => is_cached && read().await?.is_some_and(|whole| contains(&whole, &desired)),
             };
             if same {
                 self.memory.lock().insert(subject, Memory::new(hash, version));

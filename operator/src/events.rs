@@ -15,8 +15,11 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
 use kube::{Client, Resource, ResourceExt};
 use parking_lot::Mutex;
+use serde_json::json;
 use weft_objects::conditions::Finding;
 use weft_objects::names::MANAGER;
+
+use crate::apply::is_namespace_ending;
 
 /// Longest note that the API server takes, bytes (Kubernetes: `events/v1`, `Event.note`).
 const MAX_NOTE: usize = 1000;
@@ -48,15 +51,19 @@ impl Note {
 /// Uid of the object, reason and text.
 type Key = (Option<String>, &'static str, String);
 
-/// Published Events, each with the time of its last publication.
-type Published = HashMap<Key, (Event, Instant)>;
+/// An Event that was published.
+struct Series {
+    name: String,
+    count: i32,
+    last: Instant,
+}
 
 /// Writes Events. A failure is logged and has no other effect.
 #[derive(Clone)]
 pub struct Events {
     client: Client,
     instance: String,
-    published: Arc<Mutex<Published>>,
+    published: Arc<Mutex<HashMap<Key, Series>>>,
 }
 
 impl Events {
@@ -68,7 +75,9 @@ impl Events {
 
     /// Publishes an Event about an object.
     pub async fn publish<K: Resource<DynamicType = ()>>(&self, object: &K, note: &Note) {
-        if let Err(error) = self.write(object.object_ref(&()), note).await {
+        if let Err(error) = self.write(object.object_ref(&()), note).await
+            && !is_namespace_ending(&error)
+        {
             tracing::warn!(reason = note.reason, %error, "failed to write an Event");
         }
     }
@@ -97,22 +106,25 @@ impl Events {
         let api: Api<Event> = Api::namespaced(self.client.clone(), namespace);
         let key: Key = (about.uid.clone(), note.reason, shortened(&note.text));
         // Removed first: after a failed update the next one creates a new Event.
-        let event = match self.before(&key) {
-            Some(event) => {
-                let event = again(event);
-                let patch = Patch::Merge(&event);
-                api.patch(&event.name_any(), &PatchParams::default(), &patch).await?
+        let (event, count) = match self.before(&key) {
+            Some(Series { name, count, .. }) => {
+                let count = count.saturating_add(1);
+                let series = EventSeries { count, last_observed_time: MicroTime(Timestamp::now()) };
+                let patch = Patch::Merge(json!({"series": series}));
+                (api.patch(&name, &PatchParams::default(), &patch).await?, count)
             }
-            None => api.create(&PostParams::default(), &self.event(about, note)).await?,
+            None => (api.create(&PostParams::default(), &self.event(about, note)).await?, 1),
         };
-        self.published.lock().insert(key, (event, Instant::now()));
+        self.published
+            .lock()
+            .insert(key, Series { name: event.name_any(), count, last: Instant::now() });
         Ok(())
     }
 
-    fn before(&self, key: &Key) -> Option<Event> {
+    fn before(&self, key: &Key) -> Option<Series> {
         let mut published = self.published.lock();
-        published.retain(|_, (_, at)| at.elapsed() < SERIES);
-        published.remove(key).map(|(event, _)| event)
+        published.retain(|_, series| series.last.elapsed() < SERIES);
+        published.remove(key)
     }
 
     fn event(&self, about: ObjectReference, note: &Note) -> Event {
@@ -159,16 +171,6 @@ fn last_seen(event: &CoreEvent) -> Option<Timestamp> {
     let exact = series.or(event.event_time.as_ref()).map(|time| time.0);
     let last = event.last_timestamp.as_ref().map(|time| time.0);
     last.max(exact).or_else(|| Some(event.metadata.creation_timestamp.as_ref()?.0))
-}
-
-/// The same Event once more.
-fn again(mut event: Event) -> Event {
-    let count = event.series.map_or(2, |series| series.count.saturating_add(1));
-    event.series = Some(EventSeries { count, last_observed_time: MicroTime(Timestamp::now()) });
-    // The patch applies to whatever version exists by now.
-    event.metadata.resource_version = None;
-    event.metadata.managed_fields = None;
-    event
 }
 
 /// Parts that are still starting need no attention; refused and broken ones do.

@@ -37,9 +37,9 @@ pub struct Stores {
     pub backups: Store<LedgerBackup>,
     /// Their schedules.
     pub schedules: Store<ScheduledLedgerBackup>,
-    /// One for each node.
+    /// One for each node, without its pod's template.
     pub stateful_sets: Store<StatefulSet>,
-    /// One for each contract's program.
+    /// One for each contract's program, without its pods' template.
     pub deployments: Store<Deployment>,
     /// Of nodes and contracts.
     pub pods: Store<Pod>,

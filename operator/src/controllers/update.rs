@@ -27,7 +27,7 @@ use super::snapshot::Snapshot;
 use super::stores::find;
 use crate::apply::ApplyError;
 
-/// When one that is open is looked at again: Secrets with signatures and ledgers are not watched.
+/// When one that is open is reconciled again: Secrets with signatures and ledgers are not watched.
 const SOON: Duration = Duration::from_secs(2);
 
 /// When one is that cannot be sent.

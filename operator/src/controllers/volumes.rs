@@ -33,7 +33,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// The private writes that a peer is entitled to and does not have, by channel.
 const LACKING: &str = "private_data_lacking";
 
-/// When a move is looked at again.
+/// When a move is reconciled again.
 const SOON: Duration = Duration::from_secs(2);
 
 /// What is to be said of a group's volumes.

@@ -8,6 +8,8 @@ use std::sync::Arc;
 
 use futures::StreamExt;
 use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
+use k8s_openapi::api::core::v1::PodTemplateSpec;
 use kube::api::Api;
 use kube::runtime::reflector::{self, ObjectRef, Store, store::Writer};
 use kube::runtime::watcher::Event;
@@ -27,7 +29,10 @@ use super::triggers::{self, Seen, Target};
 use crate::metrics::{Metrics, ObjectKey};
 
 /// Capacity of the queue of objects to reconcile, for each kind. A full one slows the watch down.
-const QUEUE: usize = 1024;
+pub const QUEUE: usize = 1024;
+
+/// Objects of one answer to a listing. With its managed fields an object takes ten times its memory in a cache.
+const PAGE: u32 = 50;
 
 /// Drives the watches; it ends only when it is dropped.
 pub type Drive = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -128,8 +133,8 @@ pub fn start(
         hub.watch(updates_writer, Scope::All, triggers::of_update),
         hub.watch(backups_writer, Scope::All, triggers::of_backup),
         hub.watch(schedules_writer, Scope::All, triggers::of_schedule),
-        hub.watch(stateful_sets_writer, Scope::Ours, part),
-        hub.watch(deployments_writer, Scope::Ours, part),
+        hub.watch(stateful_sets_writer, Scope::Abridged(set_without_template), part),
+        hub.watch(deployments_writer, Scope::Abridged(deployment_without_template), part),
         hub.watch(pods_writer, Scope::Ours, part),
         hub.watch(services_writer, Scope::Ours, part),
         hub.watch(config_maps_writer, Scope::Ours, part),
@@ -148,10 +153,20 @@ fn part<K: Resource>(object: &K, stores: &Stores, _: &mut Seen) -> Vec<Target> {
 }
 
 /// Which objects of a kind are watched.
-#[derive(Clone, Copy)]
-enum Scope {
+enum Scope<K> {
     All,
     Ours,
+    /// Ours, each without what this takes out.
+    Abridged(fn(&mut K)),
+}
+
+/// The templates of pods would be a third of the caches, and nothing decides by them.
+fn set_without_template(set: &mut StatefulSet) {
+    set.spec.template = PodTemplateSpec::default();
+}
+
+fn deployment_without_template(deployment: &mut Deployment) {
+    deployment.spec.template = PodTemplateSpec::default();
 }
 
 struct Hub {
@@ -167,7 +182,7 @@ impl Hub {
     fn watch<K>(
         &self,
         writer: Writer<K>,
-        scope: Scope,
+        scope: Scope<K>,
         targets: fn(&K, &Stores, &mut Seen) -> Vec<Target>,
     ) -> Drive
     where
@@ -186,7 +201,7 @@ impl Hub {
         };
         let config = match scope {
             Scope::All => watcher::Config::default(),
-            Scope::Ours => {
+            Scope::Ours | Scope::Abridged(_) => {
                 watcher::Config::default().labels(&format!("{}={MANAGER}", label::MANAGED_BY))
             }
         };
@@ -194,26 +209,39 @@ impl Hub {
             (self.stores.clone(), self.seen.clone(), self.senders.clone());
         let metrics = self.metrics.clone();
         let store = writer.as_reader();
-        let events = watcher(api, config)
-            .default_backoff()
-            // Managed fields are long and of no use here.
-            .modify(|object| object.managed_fields_mut().clear());
+        let is_ours = !matches!(scope, Scope::All);
+        let events = watcher(api, config.page_size(PAGE)).default_backoff().modify(move |object| {
+            // They are long, and of no use here.
+            object.meta_mut().managed_fields = None;
+            if let Scope::Abridged(abridge) = scope {
+                abridge(object);
+            }
+        });
         let mut events = Box::pin(reflector::reflector(writer, events));
         let mut logged = String::new();
         Box::pin(async move {
-            // The objects before the relist: a watch does not report deletions in between.
+            // The objects before a relist: a watch does not report what happens in between.
             let mut before: Vec<Arc<K>> = Vec::new();
+            let mut is_first = true;
             while let Some(event) = events.next().await {
-                let (objects, is_gone) = match event {
-                    Ok(Event::Apply(object) | Event::InitApply(object)) => {
-                        (vec![Arc::new(object)], false)
-                    }
-                    Ok(Event::Delete(object)) => (vec![Arc::new(object)], true),
+                let objects = match event {
+                    Ok(Event::Apply(object)) => vec![(Arc::new(object), false)],
+                    Ok(Event::Delete(object)) => vec![(Arc::new(object), true)],
                     Ok(Event::Init) => {
                         before = store.state();
                         continue;
                     }
-                    Ok(Event::InitDone) => (gone(std::mem::take(&mut before), &store), true),
+                    // The cache shows a listing only when it is whole. And no controller empties its queue
+                    // before the first ones are.
+                    Ok(Event::InitApply(_)) => continue,
+                    // The owners of these are all reconciled at the start.
+                    Ok(Event::InitDone) if std::mem::take(&mut is_first) && is_ours => {
+                        continue;
+                    }
+                    Ok(Event::InitDone) => {
+                        let gone = gone(std::mem::take(&mut before), &store).map(|one| (one, true));
+                        gone.chain(store.state().into_iter().map(|one| (one, false))).collect()
+                    }
                     Err(error) => {
                         // A watch is retried without end: the same error is logged once.
                         let why = interruption(&error);
@@ -225,7 +253,7 @@ impl Hub {
                         continue;
                     }
                 };
-                for object in objects {
+                for (object, is_gone) in objects {
                     let namespace = object.namespace().unwrap_or_default();
                     if is_gone {
                         let name = object.name_any();
@@ -253,7 +281,7 @@ impl Hub {
 }
 
 /// The objects that are no longer there. One that was made again under its name is another one.
-fn gone<K>(before: Vec<Arc<K>>, store: &Store<K>) -> Vec<Arc<K>>
+fn gone<K>(before: Vec<Arc<K>>, store: &Store<K>) -> impl Iterator<Item = Arc<K>>
 where
     K: Resource<DynamicType = ()> + Clone + 'static,
 {
@@ -261,7 +289,7 @@ where
         let now = store.get(&ObjectRef::from_obj(object.as_ref()));
         now.is_some_and(|now| now.uid() == object.uid())
     };
-    before.into_iter().filter(|object| !is_there(object)).collect()
+    before.into_iter().filter(move |object| !is_there(object))
 }
 
 /// The error of a watch, as text.

@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use weft_apiserver::{ApiServer, Call, Fault, Plan, Verb, at_every, at_write, crash_after};
 
-use super::operator::{NAMESPACE, Operator, apply_manifest, start_pods};
+use super::operator::{NAMESPACE, Operator, apply_manifest, context, start_pods};
 use super::runs::{
     MINIMAL, PLURAL, Running, SMALL, bring_about, check_same, condition, undisturbed,
 };
+use crate::controllers::{chaincode, channel, network, organization, watch};
 
 fn golden(name: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden/controllers").join(name)
@@ -343,4 +344,55 @@ async fn a_name_that_a_stranger_has_is_reported() {
     let found = condition(&server, "Organization", "org1", "Ready");
     assert_eq!(found, ("False".to_owned(), "NameTaken".to_owned()));
     running.stop().await;
+}
+
+#[tokio::test]
+async fn an_operator_starts_with_more_objects_than_a_queue_holds() {
+    let server = ApiServer::new();
+    for number in 0..=watch::QUEUE {
+        let metadata = json!({"name": format!("update{number}")});
+        let update = json!({"apiVersion": "weft.dev/v1alpha1", "kind": "ChannelUpdate", "metadata": metadata,
+            "spec": {"channelRef": "supply", "update": ""}});
+        server.put(&update, NAMESPACE);
+    }
+    let (context, mut requests, drive) = context(&server, &prometheus::Registry::new());
+    tokio::spawn(drive);
+    let all = async {
+        context.stores.wait_until_ready().await.unwrap();
+        for _ in 0..=watch::QUEUE {
+            assert!(context.stores.updates.get(&requests.updates.recv().await.unwrap()).is_some());
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), all).await.expect("the watches are stuck");
+}
+
+#[tokio::test]
+async fn a_template_that_was_edited_is_mended_although_caches_have_none() {
+    let server = ApiServer::new();
+    bring_about(&server, SMALL, None).await;
+    const IMAGE: &str = "/spec/template/spec/containers/0/image";
+    let image =
+        || server.object("StatefulSet", NAMESPACE, "org1-peer-0").unwrap().pointer(IMAGE).cloned();
+    let before = image();
+    server.edit("StatefulSet", NAMESPACE, "org1-peer-0", |set| {
+        *set.pointer_mut(IMAGE).unwrap() = "other".into()
+    });
+    Operator::start(&server).await.settle().await.unwrap();
+    assert_eq!(image(), before);
+}
+
+#[tokio::test]
+async fn nothing_in_a_hibernated_network_is_reconciled_soon_again() {
+    let server = ApiServer::new();
+    bring_about(&server, &SMALL.replacen("spec: {", "spec: {hibernate: true, ", 1), None).await;
+    let operator = Operator::start(&server).await;
+    let (context, stores) = (&operator.context, &operator.context.stores);
+    for again in [
+        network::reconcile(context, &stores.networks.state()[0]).await,
+        organization::reconcile(context, &stores.organizations.state()[0]).await,
+        channel::reconcile(context, &stores.channels.state()[0]).await,
+        chaincode::reconcile(context, &stores.chaincodes.state()[0]).await,
+    ] {
+        assert!(again.unwrap() >= Duration::from_secs(60));
+    }
 }

@@ -4,6 +4,7 @@ mod access;
 mod cas;
 mod contracts;
 mod controllers;
+mod data;
 mod encryption;
 mod kafka;
 mod lifecycle;

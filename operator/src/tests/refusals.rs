@@ -129,15 +129,13 @@ async fn a_kind_that_is_relisted_wakes_the_owners_of_lost_objects() {
         "apiVersion": "v1", "kind": "Service", "metadata": { "name": "asset", "labels": labels },
     });
     server.put(&service, NAMESPACE);
-    let (_context, mut requests, drive) = context(&server, &Registry::new());
+    let (context, mut requests, drive) = context(&server, &Registry::new());
     let drive = tokio::spawn(drive);
-    let mut woken = async || {
-        let next = tokio::time::timeout(Duration::from_secs(30), requests.chaincodes.recv());
-        next.await.expect("nobody is woken").unwrap().name
-    };
-    assert_eq!(woken().await, "asset", "it is there");
+    context.stores.wait_until_ready().await.unwrap();
+    assert!(requests.chaincodes.is_empty());
     server.delete("Service", NAMESPACE, "asset");
     server.expire();
-    assert_eq!(woken().await, "asset", "it is gone");
+    let woken = tokio::time::timeout(Duration::from_secs(30), requests.chaincodes.recv());
+    assert_eq!(woken.await.expect("nobody is woken").unwrap().name, "asset");
     drive.abort();
 }

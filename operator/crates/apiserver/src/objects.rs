@@ -359,6 +359,9 @@ fn check_fixed(kind: &Kind, before: &Value, after: &Value) -> Result<(), Refusal
             &["selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates"]
         }
         "Deployment" => &["selector"],
+        "PersistentVolumeClaim" if before["spec"]["volumeName"].is_null() => {
+            &["accessModes", "storageClassName"]
+        }
         "PersistentVolumeClaim" => &["accessModes", "storageClassName", "volumeName"],
         "Service" => &["clusterIP"],
         _ => &[],

@@ -39,7 +39,7 @@ const DISCARDED: &str = "Discarded";
 /// When a backup that failed is tried again.
 const RETRY: Duration = Duration::from_secs(30);
 
-/// When one is looked at again that needs nothing.
+/// When one that needs nothing is reconciled again.
 const LATE: Duration = Duration::from_secs(3600);
 
 /// Reconciles a backup.

@@ -28,7 +28,7 @@ use crate::controllers::error::ReconcileError;
 use crate::controllers::snapshot::Snapshot;
 use crate::controllers::stores::find;
 
-/// When a restore that is under way is looked at again.
+/// When a restore that is under way is reconciled again.
 const SOON: Duration = Duration::from_secs(1);
 
 /// Takes the next steps. What fails stands in the record, and is tried again.

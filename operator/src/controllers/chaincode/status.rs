@@ -33,7 +33,8 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
         }
     };
     // Programs without pods are not starting.
-    let running = programs(&done.programs).filter(|_| committed.reason != "Hibernated");
+    let is_hibernated = committed.reason == "Hibernated";
+    let running = programs(&done.programs).filter(|_| !is_hibernated);
     let parts: Vec<Finding> = running.into_iter().chain([committed]).collect();
     let all_well = parts.iter().all(|part| part.status == Some(true));
     let in_trouble = done.programs.iter().any(|program| program.trouble.is_some());
@@ -47,7 +48,7 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
         parts,
         others: Vec::new(),
         notes,
-        again: match (all_well, in_trouble) {
+        again: match (all_well || is_hibernated, in_trouble) {
             (true, _) => QUIET,
             // A change of its pods is watched.
             (_, true) => TROUBLED,

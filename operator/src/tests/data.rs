@@ -1,0 +1,116 @@
+//! What the operator may delete or create for backups and volumes, where no node answers.
+
+use futures::stream;
+use serde_json::{Value, json};
+use weft_apiserver::ApiServer;
+use weft_archive::{ArchiveError, Backup, Index, Keys, Repository};
+use weft_objects::names::{annotation, label};
+use weft_protos::backup::record::Kind;
+use weft_protos::backup::{End, Record};
+
+use super::operator::{NAMESPACE, Operator, apply_manifest};
+use super::refusals::{message, settled};
+use super::runs::{SMALL, bring_about, condition};
+use crate::controllers::backup::{restore, schedule};
+
+const CLAIM: &str = "PersistentVolumeClaim";
+
+fn object(kind: &str, metadata: Value, spec: Value) -> Value {
+    json!({"apiVersion": "weft.dev/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec})
+}
+
+fn destination(folder: &str) -> Value {
+    json!({"keySecretRef": {"name": "keys"}, "volume": {"folder": folder}})
+}
+
+/// Takes one step of a restore from a backup that has these Secrets and an empty copy for the orderers.
+async fn restore(server: &ApiServer, secrets: Value, replace: &[&str]) {
+    let top = tempfile::tempdir().unwrap();
+    let backup = Backup {
+        repository: Repository::folder(top.path(), "here").unwrap(),
+        id: "basic_20270101T030000Z_9f2c".to_owned(),
+        keys: Keys::parse(&"0".repeat(32)).unwrap().into(),
+    };
+    let end = Ok::<_, ArchiveError>(Record { kind: Some(Kind::End(End {})) });
+    let copies = [("basic-orderer".to_owned(), backup.write(stream::iter([end])).await.unwrap())];
+    let mut spec = json!({"ordering": {"replicas": 1}});
+    let contents = json!({"namespaces": [], "heights": {}, "tips": {}, "network": spec, "secrets": secrets,
+        "organizations": [], "channels": [], "chaincodes": [], "configMaps": []});
+    backup.finish(&Index { contents, copies: copies.into() }).await.unwrap();
+
+    let data = json!({"keys": k8s_openapi::ByteString(vec![b'0'; 32])});
+    let keys =
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, "data": data});
+    server.put(&keys, NAMESPACE);
+    spec["restoreFrom"] = json!({"destination": destination("here"), "replace": replace});
+    server.put(&object("LedgerNetwork", json!({"name": "basic"}), spec), NAMESPACE);
+    let mut operator = Operator::start(server).await;
+    operator.context.backup_dir = Some(top.path().to_owned());
+    let network = operator.context.stores.networks.state().remove(0);
+    restore::reconcile(&operator.context, &network).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_backup_cannot_ask_for_the_token_of_a_service_account() {
+    let server = ApiServer::new();
+    let secret = |name, kind| json!({"metadata": {"name": name}, "type": kind});
+    let secrets = [secret("ca", "Opaque"), secret("token", "kubernetes.io/service-account-token")];
+    restore(&server, json!(secrets), &[]).await;
+    let is_there = |name| server.object("Secret", NAMESPACE, name).is_some();
+    assert_eq!(["ca", "token"].map(is_there), [true, false]);
+}
+
+#[tokio::test]
+async fn an_orderer_that_does_not_answer_keeps_its_volume() {
+    let server = ApiServer::new();
+    bring_about(&server, SMALL, None).await;
+    restore(&server, json!([]), &["ordering"]).await;
+    settled(&server).await;
+    let said = message(&server, "LedgerNetwork", "basic", "Restored");
+    assert!(said.starts_with("basic-orderer-0 does not say which blocks it has"), "{said}");
+}
+
+#[tokio::test]
+async fn a_schedule_discards_no_backup_at_an_earlier_destination() {
+    let server = ApiServer::new();
+    let backups = [("a", "earlier"), ("b", "here"), ("c", "here")];
+    for (name, folder) in backups {
+        let metadata = json!({"name": name, "labels": {label::SCHEDULE: "nightly"}});
+        let spec = json!({"networkRef": "basic", "destination": destination(folder)});
+        server.put(&object("LedgerBackup", metadata, spec), NAMESPACE);
+        let good = json!({"type": "Ready", "status": "True", "reason": "Ready", "message": "",
+            "lastTransitionTime": "2027-01-01T03:00:00Z"});
+        server.set_status("LedgerBackup", NAMESPACE, name, json!({"conditions": [good]}));
+    }
+    let spec = json!({"networkRef": "basic", "destination": destination("here"), "schedule": "@daily",
+        "keep": 1, "suspend": true});
+    server.put(&object("ScheduledLedgerBackup", json!({"name": "nightly"}), spec), NAMESPACE);
+    let operator = Operator::start(&server).await;
+    let nightly = operator.context.stores.schedules.state().remove(0);
+    schedule::reconcile(&operator.context, &nightly).await.unwrap();
+    let is_discarded = |(name, _)| {
+        let backup = server.object("LedgerBackup", NAMESPACE, name).unwrap();
+        backup["metadata"]["annotations"][annotation::DISCARD] == "true"
+    };
+    assert_eq!(backups.map(is_discarded), [false, true, false]);
+}
+
+#[tokio::test]
+async fn an_only_node_changes_its_class_only_while_it_has_no_volume() {
+    let server = ApiServer::new();
+    let of_class = |class: &str| {
+        SMALL.replacen(
+            "spec: {",
+            &format!("spec: {{node: {{storage: {{className: {class}}}}}, "),
+            1,
+        )
+    };
+    bring_about(&server, &of_class("misspelt"), None).await;
+    server.edit(CLAIM, NAMESPACE, "org1-peer-0", |claim| claim["spec"]["volumeName"] = "a".into());
+    apply_manifest(&server, &of_class("fast"));
+    settled(&server).await;
+    let class =
+        |node| server.object(CLAIM, NAMESPACE, node).unwrap()["spec"]["storageClassName"].take();
+    assert_eq!(["basic-orderer-0", "org1-peer-0"].map(class), ["fast", "misspelt"]);
+    assert_eq!(condition(&server, "Organization", "org1", "VolumesReady").1, "Refused");
+}
