@@ -112,6 +112,13 @@ async fn drill_of_the_whole_namespace() {
         let gateway = new.gateway_of(org, index, "user1", CHANNEL).await.unwrap();
         assert_all_there(&gateway, &keys[..safe]).await.unwrap();
     }
+    let (gateway, mut gone) = (new.gateway("org1", "user1", CHANNEL).await.unwrap(), 0);
+    for key in &keys[safe..] {
+        gone += u32::from(assert_all_there(&gateway, std::slice::from_ref(key)).await.is_err());
+    }
+    let what =
+        format!("RPO, the whole namespace: lost of {} since the backup began", keys.len() - safe);
+    figures::print(&what, gone.into(), "transactions", "none");
     assert_eq!(new.genesis_hash("org1", CHANNEL).await.unwrap(), genesis);
     assert_eq!(new.secret("org1-user-user1").await.unwrap()["key.pem"], user["key.pem"]);
     shell.output("kubectl -n $NEW logs org1-ca-server-0 | grep 'imports its stores'").unwrap();

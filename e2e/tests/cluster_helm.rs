@@ -6,6 +6,7 @@ use weft_client::Call;
 use weft_e2e::cluster::fixture::{CHANNEL, READY, SMALL};
 use weft_e2e::cluster::{Fixture, KINDS, Namespace, Operator, tools};
 
+/// One attempt, unlike [`Namespace::put`]: a network that is ready serves at once.
 async fn put(namespace: &Namespace, key: &str) {
     let gateway = namespace.gateway("org1", "user1", CHANNEL).await.unwrap();
     gateway.submit(Call::new("asset", "Put", [key, "v"])).await.unwrap();

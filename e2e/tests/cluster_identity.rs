@@ -33,14 +33,6 @@ fn channel() -> ChannelId {
     ChannelId::new(CHANNEL).unwrap()
 }
 
-/// `kubectl weft`, run in a folder.
-fn weft(namespace: &Namespace, folder: &Path, line: &str) -> String {
-    let test = std::env::current_exe().unwrap();
-    let mut command = Command::new(test.parent().unwrap().with_file_name("kubectl-weft"));
-    command.current_dir(folder).args(["-n", namespace.name()]).args(line.split(' '));
-    tools::run(&mut command, "").unwrap()
-}
-
 /// A write in somebody's name, over a connection that is beyond doubt.
 async fn put_as(namespace: &Namespace, who: &SigningIdentity) -> anyhow::Result<()> {
     let service = org1().service();
@@ -93,7 +85,11 @@ async fn every_root_rolls_over_under_load_although_the_operator_dies() {
 
     let roll = async {
         let began = Instant::now();
-        weft(namespace, Path::new("."), "ca rollover ordering org1 org2 --overlap 5s");
+        namespace
+            .shell()
+            .unwrap()
+            .run("kubectl weft rollover ordering org1 org2 --overlap 5s")
+            .unwrap();
         until_phase(namespace, "LedgerNetwork", BASIC, "Reissuing").await;
         operator.kill().await.unwrap();
         until_phase(namespace, "Organization", "org1", "Done").await;
@@ -193,10 +189,10 @@ async fn users_come_and_go_under_cas_that_cert_manager_signs() {
         return;
     }
     let Fixture { namespace, .. } = &Fixture::empty("users").await.unwrap();
-    let (folder, root) = (tempfile::tempdir().unwrap(), weft_testkit::org::authority("company"));
-    let weft = |line: &str| weft(namespace, folder.path(), line);
-    let file = |path: &str| std::fs::read_to_string(folder.path().join(path)).unwrap();
-    install_certificate_requests(folder.path());
+    let (shell, root) = (namespace.shell().unwrap(), weft_testkit::org::authority("company"));
+    let weft = |line: &str| shell.output(&format!("kubectl weft {line}")).unwrap();
+    let file = |path: &str| std::fs::read_to_string(shell.folder().join(path)).unwrap();
+    install_certificate_requests(shell.folder());
     let ca = "  ca: {issuerRef: {name: company}, server: {hosts: [127.0.0.1]}}\n  users:";
     namespace.apply(&SMALL.replace("  users:", ca)).await.unwrap();
     answer_requests(namespace, &root).await;

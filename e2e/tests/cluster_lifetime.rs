@@ -10,6 +10,7 @@ use weft_e2e::cluster::{Fixture, KINDS, Namespace};
 use weft_model::pki::RootUse;
 use weft_objects::names::{Group, annotation};
 
+/// One attempt, unlike [`Namespace::put`]: a network that is ready serves at once.
 async fn put(namespace: &Namespace, key: &str) {
     let gateway = namespace.gateway("org1", "user1", CHANNEL).await.unwrap();
     gateway.submit(Call::new("asset", "Put", [key, "v"])).await.unwrap();

@@ -1,19 +1,23 @@
 //! Owners that share no key and no API server: they exchange bundles, a genesis block and ChannelUpdates,
-//! and reach each other at ports of their machines.
+//! and reach each other at ports of their machines, load balancers or a Gateway.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
+use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
-use weft_client::Call;
+use weft_client::{Call, Connection, Gateway};
 use weft_e2e::cluster::fixture::{BASIC, CHANNEL, READY, SMALL};
 use weft_e2e::cluster::load::ClusterLoad;
 use weft_e2e::cluster::namespace::documents;
 use weft_e2e::cluster::stores::SECRETS;
 use weft_e2e::cluster::{Cluster, Fixture, Namespace, Operator, Stores};
-use weft_objects::names::{self, label};
+use weft_objects::names::{self, Group, label};
+use weft_types::ChannelId;
 
 const PARTNER: &str = include_str!("../../examples/cluster/partner.yaml");
 const SCHEDULE: &str = include_str!("../../examples/cluster/backup.yaml");
 const RESTORE: &str = include_str!("../../examples/cluster/restore.yaml");
+const EDGE: &str = include_str!("support/edge.yaml");
+const GATEWAY_API: &str = "sigs.k8s.io/gateway-api@v1.5.1";
 
 /// What a firewall between two clusters would let through.
 const BORDER: &str = "
@@ -83,15 +87,45 @@ async fn introduce(from: &Namespace, org: &str, to: &Namespace) {
     to.apply_one(&object).await.unwrap();
 }
 
-/// Has the nodes of `caller` dial these at their node ports.
+/// The first port of a Service at the machines, once it is there.
+async fn node_port(namespace: &Namespace, name: &str) -> String {
+    let service = namespace
+        .until(name, async || namespace.get("Service", name).await.map(Some))
+        .await
+        .unwrap();
+    format!(
+        "{}:{}",
+        namespace.cluster().address().unwrap(),
+        service["spec"]["ports"][0]["nodePort"]
+    )
+}
+
+/// The entry of `spec.addresses` for a node, as its network exposes it.
+async fn way(to: &Namespace, node: &str) -> Value {
+    let (from, access) = (names::service_host(node, to.name()), format!("{node}-access"));
+    let exposed = to.get("LedgerNetwork", BASIC).await.unwrap()["spec"]["node"]["service"].take();
+    if exposed["gateway"].is_object() {
+        return json!({"from": from, "to": node_port(to, "edge").await});
+    }
+    if exposed["type"] != "LoadBalancer" {
+        return json!({"from": from, "to": node_port(to, &access).await});
+    }
+    // In place of a cloud: kube-proxy serves the address that a Service is given, here a machine's.
+    let machine = to.cluster().address().unwrap();
+    let given = Patch::Merge(json!({"status": {"loadBalancer": {"ingress": [{"ip": machine}]}}}));
+    let give = async || {
+        Ok(Some(to.api("Service").patch_status(&access, &PatchParams::default(), &given).await?))
+    };
+    to.until(&access, give).await.unwrap();
+    // Callers insist that the certificate names it.
+    json!({"from": from, "to": machine, "moved": true})
+}
+
+/// Has the nodes of `caller` dial these from outside.
 async fn route(caller: &Namespace, to: &Namespace, nodes: &[&str]) {
     let mut addresses = Vec::new();
     for node in nodes {
-        let name = format!("{node}-access");
-        let service =
-            to.until(&name, async || to.get("Service", &name).await.map(Some)).await.unwrap();
-        let port = &service["spec"]["ports"][0]["nodePort"];
-        addresses.push(json!({"from": names::service_host(node, to.name()), "to": format!("{}:{port}", to.cluster().address().unwrap())}));
+        addresses.push(way(to, node).await);
     }
     caller.patch("LedgerNetwork", BASIC, json!({"spec": {"addresses": addresses}})).await.unwrap();
 }
@@ -101,11 +135,11 @@ async fn members(namespace: &Namespace, names: &[&str]) {
 }
 
 /// The partner becomes a member beside the host's organizations, and both write.
-async fn join(host: &Namespace, orgs: &[&str], partner: &Namespace) {
+async fn join(host: &Namespace, orgs: &[&str], partner: &Namespace, manifest: &str) {
     host.put("org1", "early").await.unwrap();
     give_bundle(host, "basic-orderer", partner, "basic-orderer").await;
     give_genesis(host, partner).await;
-    partner.apply(&PARTNER.replace(".ledger.", &format!(".{}.", host.name()))).await.unwrap();
+    partner.apply(&manifest.replace(".ledger.", &format!(".{}.", host.name()))).await.unwrap();
     let peers: Vec<String> = orgs.iter().map(|org| format!("{org}-peer-0")).collect();
     let nodes: Vec<&str> = peers.iter().map(String::as_str).chain(["basic-orderer-0"]).collect();
     route(partner, host, &nodes).await;
@@ -171,7 +205,7 @@ async fn is_out(host: &Namespace, partner: &Namespace) {
 #[ignore = "needs a cluster: make e2e"]
 async fn a_partner_in_another_cluster_joins_signs_and_leaves() {
     let (host, partner) = (host("host", &[]).await, elsewhere("partner").await);
-    join(&host, &["org1"], &partner).await;
+    join(&host, &["org1"], &partner, PARTNER).await;
     let shell = partner.shell().unwrap();
 
     let acl = json!({"spec": {"acls": {"qscc/GetChainInfo": "/Channel/Application/Writers"}}});
@@ -205,6 +239,37 @@ async fn a_partner_in_another_cluster_joins_signs_and_leaves() {
     is_out(&host, &partner).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn owners_meet_through_load_balancers_and_a_gateway() {
+    let (host, partner) = (host("balanced", &[]).await, elsewhere("gated").await);
+    let balanced = json!({"spec": {"node": {"service": {"type": "LoadBalancer"}}}});
+    host.patch("LedgerNetwork", BASIC, balanced).await.unwrap();
+    let kinds = format!("$(go mod download -json {GATEWAY_API} | jq -r .Dir)/config/crd/standard");
+    let install = format!(
+        "kubectl apply --server-side -f {kinds}; kubectl wait --for=condition=Established crds --all"
+    );
+    partner.shell().unwrap().output(&install).unwrap();
+    partner.kubectl_apply(&EDGE.replace("NAMESPACE", partner.name())).unwrap();
+    let gated = PARTNER
+        .replace("type: NodePort, perNode: true", "gateway: {name: edge, domain: example.com}");
+    join(&host, &["org1"], &partner, &gated).await;
+    partner.wait_reason("Organization", "partner", "RoutesReady", "Accepted").await.unwrap();
+
+    // A client outside, by the public name of the group.
+    let user = partner.user(&Group::Organization("partner".to_owned()), "user1").await.unwrap();
+    let way = user
+        .way_to(node_port(&partner, "edge").await, "partner-peer.example.com".to_owned())
+        .unwrap();
+    let gateway = Gateway::new(
+        Connection::new(&way).unwrap(),
+        ChannelId::new(CHANNEL).unwrap(),
+        std::sync::Arc::new(user.signer().unwrap()),
+    );
+    gateway.submit(Call::new("asset", "Put", ["outside", "outside"])).await.unwrap();
+    host.has("org1", "outside").await.unwrap();
+}
+
 /// Two of three are a majority. The namespaces of one cluster stand for two.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
@@ -214,7 +279,7 @@ async fn a_partner_behind_a_border_is_expelled() {
     for namespace in [&host, &partner] {
         namespace.apply(BORDER).await.unwrap();
     }
-    join(&host, &["org1", "org2"], &partner).await;
+    join(&host, &["org1", "org2"], &partner, PARTNER).await;
     members(&host, &["org1", "org2"]).await;
     is_out(&host, &partner).await;
 }

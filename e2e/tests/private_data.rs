@@ -2,10 +2,14 @@
 //! whatever happens to the peers on the way.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
+mod support;
+
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use support::eventually;
+use support::faults::metric;
 use tokio::time::{Instant, sleep};
 use weft_client::Call;
 use weft_e2e::{LocalNetwork, suite};
@@ -242,8 +246,13 @@ async fn a_block_is_not_held_up_by_a_value_that_nobody_can_give() {
     let hash = ask(&network, 1, "GetPrivateHash", "prices", "k").await.unwrap();
     assert_eq!(hash, hexadecimal(&suite().hash(secret.as_bytes())));
     member.submit(Call::new("asset", "Put", ["public", "v"])).await.unwrap();
+    // By this the operator knows which volumes may not move.
+    let lacks =
+        async |count| metric(&network, "peer0.org2", "private_data_lacking").await == Some(count);
+    eventually("the peer to say what it lacks", || lacks(1.0)).await;
 
     network.up().await.unwrap();
+    eventually("the peer to lack nothing", || lacks(0.0)).await;
     network.settled().await.unwrap();
     for org in MEMBERS {
         arrives(&network, org, "prices", "k", &secret).await;
