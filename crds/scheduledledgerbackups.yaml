@@ -178,7 +178,7 @@ spec:
                 minLength: 1
                 type: string
               suspend:
-                description: Whether no backups are begun for now.
+                description: Whether no backups are begun. One that is under way is finished.
                 type: boolean
             required:
             - destination

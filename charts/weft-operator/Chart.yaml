@@ -43,3 +43,23 @@ annotations:
       kind: Channel
       metadata: {name: supply}
       spec: {networkRef: basic, organizations: [org1]}
+    - apiVersion: weft.dev/v1alpha1
+      kind: Chaincode
+      metadata: {name: asset}
+      spec: {channelRef: supply, version: "1.0", image: "asset-contract:0.1.0"}
+    # The operator writes these; `update` is the beginning of one.
+    - apiVersion: weft.dev/v1alpha1
+      kind: ChannelUpdate
+      metadata: {name: supply-1a2b3c4d}
+      spec: {channelRef: supply, update: CgZzdXBwbHk=}
+    - apiVersion: weft.dev/v1alpha1
+      kind: LedgerBackup
+      metadata: {name: first}
+      spec: {networkRef: basic, destination: {keySecretRef: {name: backup-keys}, volume: {folder: basic}}}
+    - apiVersion: weft.dev/v1alpha1
+      kind: ScheduledLedgerBackup
+      metadata: {name: nightly}
+      spec:
+        networkRef: basic
+        schedule: "0 3 * * *"
+        destination: {keySecretRef: {name: backup-keys}, s3: {bucket: backups, credentialsSecretRef: {name: backup-s3}}}

@@ -124,5 +124,8 @@ fn the_bundle_passes_the_validators_of_olm() {
     let mut bash = std::process::Command::new("bash");
     bash.current_dir(weft_e2e::cluster::tools::checkout()).args(["-c", &script]).arg(folder.path());
     let said = weft_e2e::cluster::tools::run(&mut bash, "").unwrap();
-    assert!(!said.contains("level=error") && !said.contains("level=fatal"), "{said}");
+    assert!(
+        ["warning", "error", "fatal"].iter().all(|level| !said.contains(&format!("level={level}"))),
+        "{said}"
+    );
 }

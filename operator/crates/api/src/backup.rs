@@ -101,7 +101,7 @@ pub struct ScheduledLedgerBackupSpec {
     #[serde(default = "default_keep")]
     #[schemars(range(min = 1, max = 1000))]
     pub keep: u32,
-    /// Whether no backups are begun for now.
+    /// Whether no backups are begun. One that is under way is finished.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
 }

@@ -12,6 +12,7 @@ use weft_api::{
 use weft_cli::CommandError;
 use weft_cli::verbs::RestoreArgs;
 use weft_objects::conditions::kind;
+use weft_objects::restore::Cause;
 
 use super::context::{Context, MANAGER};
 use super::error::ClusterError;
@@ -114,7 +115,10 @@ async fn follow(
         if let Some(found) = read().await?.into_iter().find(|one| one.type_ == condition) {
             let is_done = found.status == "True";
             if !is_done && !UNDER_WAY.contains(&found.reason.as_str()) {
-                return Err(format!("{what}: {}; the operator tries again", found.message).into());
+                // A restore that would have done harm has to be asked for again.
+                let is_refused = found.reason == Cause::Refused.reason();
+                let then = if is_refused { "" } else { "; the operator tries again" };
+                return Err(format!("{what}: {}{then}", found.message).into());
             }
             if found.message != said {
                 said = found.message;

@@ -185,7 +185,6 @@ enum Unlisted {
 }
 
 /// The signatures of an update, each over its own header and the update.
-/// The signatures of an update, as policies take them.
 ///
 /// # Errors
 /// [`UpdateError::Decode`] for a malformed one.
