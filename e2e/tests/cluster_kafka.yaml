@@ -48,7 +48,8 @@ spec:
           volumeMounts: *mounts
           readinessProbe: {tcpSocket: {port: 9094}, periodSeconds: 2}
           # Without a share of a busy machine, the brokers elect no controller.
-          resources: {requests: {cpu: 250m}}
+          # With a control plane and a network they fit on a machine of two cores.
+          resources: {requests: {cpu: 50m}}
       volumes:
         - {name: settings, secret: {secretName: brokers}}
         - {name: tmp, emptyDir: {}}
