@@ -64,8 +64,14 @@ async fn a_backup_cannot_ask_for_the_token_of_a_service_account() {
 async fn an_orderer_that_does_not_answer_keeps_its_volume() {
     let server = ApiServer::new();
     bring_about(&server, SMALL, None).await;
-    restore(&server, json!([]), &["ordering"]).await;
+    let claim = || server.object(CLAIM, NAMESPACE, "basic-orderer-0").unwrap();
+    let before = claim();
+    // The second step would delete it.
+    for _ in 0..2 {
+        restore(&server, json!([]), &["ordering"]).await;
+    }
     settled(&server).await;
+    assert_eq!(claim(), before);
     let said = message(&server, "LedgerNetwork", "basic", "Restored");
     assert!(said.starts_with("basic-orderer-0 does not say which blocks it has"), "{said}");
 }
