@@ -48,7 +48,7 @@ spec:
           volumeMounts: *mounts
           readinessProbe: {tcpSocket: {port: 9094}, periodSeconds: 2}
           # Without a share of a busy machine, the brokers elect no controller.
-          # With a control plane and a network they fit on a machine of two cores.
+          # It is small: on two cores they have to fit beside a control plane and two networks.
           resources: {requests: {cpu: 50m}}
       volumes:
         - {name: settings, secret: {secretName: brokers}}

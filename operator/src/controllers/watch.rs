@@ -31,7 +31,7 @@ use crate::metrics::{Metrics, ObjectKey};
 /// Capacity of the queue of objects to reconcile, for each kind. A full one slows the watch down.
 pub const QUEUE: usize = 1024;
 
-/// Objects of one answer to a listing. With its managed fields an object takes ten times its memory in a cache.
+/// Objects of one answer to a listing. All are in memory at once, still with their managed fields.
 const PAGE: u32 = 50;
 
 /// Drives the watches; it ends only when it is dropped.
