@@ -453,10 +453,12 @@ impl Run<'_> {
     }
 
     /// Ready when every peer knows of enough endorsers: then any Gateway serves. Where there is
-    /// private data, every peer has to know the others as well.
+    /// private data, every peer has to know the others as well. Without it they still get time to
+    /// meet after a change: a client's first call may name another organization.
     async fn await_endorsers(&self, views: &[View]) -> ChaincodeState {
         let fresh = !self.did.is_empty();
         let deadline = Instant::now() + if fresh { SETTLE } else { Duration::ZERO };
+        let is_private = !self.input.chaincode.collections.is_empty();
         loop {
             let asked = views.iter().map(|view| async move {
                 let call = view.peer.has_endorsers(self.input.channel, self.name());
@@ -464,14 +466,15 @@ impl Run<'_> {
                 (!knows.unwrap_or(false)).then(|| view.node.name.clone())
             });
             let lacking: Vec<String> = join_all(asked).await.into_iter().flatten().collect();
-            let strangers = match lacking.is_empty() {
+            let is_over = Instant::now() >= deadline;
+            let strangers = match lacking.is_empty() && (is_private || !is_over) {
                 true => self.unacquainted(views).await,
                 false => Vec::new(),
             };
             if lacking.is_empty() && strangers.is_empty() {
                 return ChaincodeState::Ready;
             }
-            if Instant::now() >= deadline {
+            if is_over {
                 let (who, what) = match lacking.as_slice() {
                     [] => (strangers, "all peers that receive private data"),
                     _ => (lacking, "enough peers to satisfy the endorsement policy"),
@@ -483,11 +486,8 @@ impl Run<'_> {
         }
     }
 
-    /// Peers that do not know all others here, where private data has to reach them.
+    /// Peers that do not know all others here.
     async fn unacquainted(&self, views: &[View]) -> Vec<String> {
-        if self.input.chaincode.collections.is_empty() {
-            return Vec::new();
-        }
         let mut here: BTreeMap<String, usize> = BTreeMap::new();
         for view in views {
             *here.entry(view.node.msp_id.to_string()).or_default() += 1;
