@@ -20,9 +20,6 @@ use super::local::LocalEndorser;
 use super::orderers::OrdererCache;
 use crate::discovery::endorsers::Endorsers;
 
-/// When a second orderer is called. Orderers answer within milliseconds.
-const ORDERER_DELAYS: Delays =
-    Delays { floor: Duration::from_millis(200), ceiling: Duration::from_secs(1) };
 /// When a second endorser is called. Contracts may take long.
 const ENDORSER_DELAYS: Delays =
     Delays { floor: Duration::from_millis(500), ceiling: Duration::from_secs(10) };
@@ -53,6 +50,8 @@ pub struct Options {
     pub endorsement_timeout: Duration,
     /// Time for an orderer to answer.
     pub broadcast_timeout: Duration,
+    /// When a second orderer is called.
+    pub orderer_delays: Delays,
     /// Concurrent calls, those that wait for commits included, shared by organizations.
     pub concurrency: usize,
     /// Bytes of one message to or from a peer or orderer.
@@ -60,11 +59,16 @@ pub struct Options {
 }
 
 impl Default for Options {
-    /// Fabric's defaults.
+    /// Fabric's defaults, where it has any.
     fn default() -> Self {
         Self {
             endorsement_timeout: Duration::from_secs(30),
             broadcast_timeout: Duration::from_secs(30),
+            // Orderers answer within milliseconds.
+            orderer_delays: Delays {
+                floor: Duration::from_millis(200),
+                ceiling: Duration::from_secs(1),
+            },
             concurrency: 500,
             max_message_bytes: 100 * 1024 * 1024,
         }
@@ -91,7 +95,7 @@ struct OrgRoots {
 
 impl Inner {
     pub(super) fn new(deps: Deps, options: Options) -> Self {
-        let orderer_health = HealthTable::new(ORDERER_DELAYS);
+        let orderer_health = HealthTable::new(options.orderer_delays);
         let broadcasters = Broadcasters::new(
             deps.pool.clone(),
             deps.tls,

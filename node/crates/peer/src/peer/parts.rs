@@ -379,6 +379,7 @@ impl Common<'_> {
             broadcast_timeout: settings.gateway.broadcast_timeout,
             concurrency: settings.peer_limits.gateway_concurrency,
             max_message_bytes: settings.limits.max_message_bytes,
+            ..gateway::Options::default()
         };
         let deps = gateway::Deps {
             channels: Arc::clone(channels),

@@ -68,8 +68,10 @@ impl AtomicBroadcast for Orderer {
         tokio::spawn(async move {
             loop {
                 let envelope = tokio::select! {
-                    envelope = envelopes.message() => envelope,
+                    // What is sent after `stop` is not taken, however late this task runs.
+                    biased;
                     () = orderer.stop.cancelled() => return,
+                    envelope = envelopes.message() => envelope,
                 };
                 let Ok(Some(envelope)) = envelope else { return };
                 let answer = orderer.script.lock().pop_front();

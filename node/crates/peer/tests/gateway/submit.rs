@@ -8,6 +8,7 @@ use weft_config::Endpoint;
 use weft_config::genesis;
 use weft_peer::gateway;
 use weft_peer::gateway::error::details;
+use weft_peer::gateway::health::Delays;
 use weft_protos::common::{self, Envelope};
 use weft_protos::gateway::SubmitRequest;
 use weft_testkit::{Network, OrdererNode};
@@ -16,16 +17,31 @@ use crate::broadcast::{Answer, Orderer};
 use crate::node::Node;
 use crate::world::World;
 
+/// Longer than a test may take.
+const NEVER: Duration = Duration::from_secs(3600);
+
 /// A node on a channel that these orderers order.
 async fn network(orderers: u16, bft: bool) -> (World, Node, Vec<Orderer>) {
     network_within(orderers, bft, Duration::from_secs(2)).await
 }
 
-/// The same with another time for an orderer to answer.
+/// The same with another time for an orderer to answer. An orderer that is merely slow, as on a busy
+/// machine, is waited for: the tests count copies.
 async fn network_within(
     orderers: u16,
     bft: bool,
     broadcast_timeout: Duration,
+) -> (World, Node, Vec<Orderer>) {
+    let orderer_delays = Delays { floor: NEVER, ceiling: NEVER };
+    let options =
+        gateway::Options { broadcast_timeout, orderer_delays, ..gateway::Options::default() };
+    network_with(orderers, bft, options).await
+}
+
+async fn network_with(
+    orderers: u16,
+    bft: bool,
+    options: gateway::Options,
 ) -> (World, Node, Vec<Orderer>) {
     let world = World::new().await;
     let mut network = Network {
@@ -46,7 +62,6 @@ async fn network_within(
         true => network.bft_profile("other"),
         false => network.profile("other"),
     };
-    let options = gateway::Options { broadcast_timeout, ..gateway::Options::default() };
     let node = Node::start_with(&world, 1, "peer0", &[], options).await;
     node.peer.channels.join(genesis::block(&profile).unwrap()).await.unwrap();
     (world, node, fakes)
@@ -102,7 +117,8 @@ async fn stays_with_an_orderer_that_works() {
 /// The time that an orderer has is far longer than the test may take.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_silent_orderer_is_not_waited_for() {
-    let (_world, node, orderers) = network_within(3, false, Duration::from_secs(3600)).await;
+    let options = gateway::Options { broadcast_timeout: NEVER, ..gateway::Options::default() };
+    let (_world, node, orderers) = network_with(3, false, options).await;
     submit(&node, "other").await.unwrap();
     let at = orderers.iter().position(|orderer| !orderer.taken.lock().is_empty()).unwrap();
     script(&orderers[at..=at], &[Answer::Silence; 64]);
@@ -200,7 +216,7 @@ async fn a_leader_may_take_a_moment() {
 /// answer.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_may_take_several_elections() {
-    let (_world, node, orderers) = network_within(2, false, Duration::from_secs(3600)).await;
+    let (_world, node, orderers) = network_within(2, false, NEVER).await;
     // Retries are 50 ms apart at least: this lasts more than 5 s, ten election timeouts.
     script(&orderers, &[UNAVAILABLE; 110]);
     submit(&node, "other").await.unwrap();
@@ -210,7 +226,7 @@ async fn a_leader_may_take_several_elections() {
 /// A client whose time runs out receives the orderers' answers.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_learns_that_there_is_no_leader() {
-    let (_world, node, orderers) = network_within(2, false, Duration::from_secs(3600)).await;
+    let (_world, node, orderers) = network_within(2, false, NEVER).await;
     script(&orderers, &[UNAVAILABLE; 10_000]);
     let mut request = tonic::Request::new(prepared("other"));
     request.set_timeout(Duration::from_secs(2));
