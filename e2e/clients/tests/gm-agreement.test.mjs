@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Weft's SM2, SM3, SM4 and certificates beside four other implementations, both ways. It needs no network.
-// Inputs are random; a failure prints them. openssl's turn is in node/crates/crypto/tests/gm.rs.
+// Inputs are random; a failure prints them. openssl's turn is in node/crates/crypto/crypto/tests/gm.rs.
 
 import assert from 'node:assert/strict';
 import { randomBytes, randomInt } from 'node:crypto';

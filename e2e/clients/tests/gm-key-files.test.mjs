@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Keys that `weft key` and BouncyCastle encrypt with HMAC-SM3 and SM4, both ways. It needs no network.
-// openssl's turn is in node/crates/keyfile/tests/encrypted.rs.
+// openssl's turn is in node/crates/crypto/keyfile/tests/encrypted.rs.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

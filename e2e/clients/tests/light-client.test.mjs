@@ -32,7 +32,7 @@ function changed(proof, set) {
 }
 
 for (const name of ['raft', 'bft']) {
-    const { proof, trust, cases } = read(path.join(checkout, `node/crates/proof/tests/vectors/${name}.json`));
+    const { proof, trust, cases } = read(path.join(checkout, `node/crates/ledger/proof/tests/vectors/${name}.json`));
     for (const one of cases) {
         test(`${name}: ${one.name}`, async () => {
             const verified = verify(changed(proof, one.set), trust);
@@ -46,7 +46,7 @@ for (const name of ['raft', 'bft']) {
 }
 
 test('keys of SM2 are refused in words', async () => {
-    const { proof, trust } = read(path.join(checkout, 'node/crates/proof/tests/vectors/raft.json'));
+    const { proof, trust } = read(path.join(checkout, 'node/crates/ledger/proof/tests/vectors/raft.json'));
     const ofSm2 = JSON.parse(JSON.stringify(trust).replaceAll('06082a8648ce3d030107', '06082a811ccf5501822d'));
     await assert.rejects(verify(proof, ofSm2), /keys of SM2/);
 });

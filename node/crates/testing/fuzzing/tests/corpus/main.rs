@@ -20,7 +20,7 @@ use weft_testkit::tx;
 use weft_types::{ChannelId, Signer};
 
 fn folder(target: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fuzz/corpus").join(target)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../fuzz/corpus").join(target)
 }
 
 fn inputs(target: &str) -> Vec<PathBuf> {

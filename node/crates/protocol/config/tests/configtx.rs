@@ -11,7 +11,7 @@ use weft_testkit::Org;
 use weft_testkit::clock::NOW;
 use weft_types::MspId;
 
-const TEXT: &str = include_str!("../../../fuzz/corpus/configtx/seed-profiles.yaml");
+const TEXT: &str = include_str!("../../../../fuzz/corpus/configtx/seed-profiles.yaml");
 
 struct Folder(Org);
 
