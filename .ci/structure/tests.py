@@ -69,7 +69,7 @@ class Purity(unittest.TestCase):
 
 
 class Between(unittest.TestCase):
-    page = "text\n```layers\nprograms | node\nI/O | rpc\npure | config\npure | types\n```\n"
+    page = "text\n```groups\nprograms  node\n  I/O: node\nmiddle  node/crates/io\n  pure: config\n  I/O: rpc\nground  base\n  pure: types\n```\n"
 
     def expect(self, crates, *starts):
         wrong = Layers(self.page).problems({"node": [], "rpc": [], "config": [], "types": []} | crates)
@@ -78,6 +78,16 @@ class Between(unittest.TestCase):
     def test_imports_run_down(self):
         self.expect({"node": ["rpc", "types", "tokio"], "config": ["types", "prost"]})
         self.expect({"types": ["config"]}, "types → config")
+
+    def test_a_pure_crate_uses_no_neighbour_that_does_io(self):
+        self.expect({"rpc": ["config"]})
+        self.expect({"config": ["rpc"]}, "config → rpc")
+
+    def test_a_crate_lies_in_a_directory_of_its_group(self):
+        placed = {"node": "node", "rpc": "node/crates/io/rpc", "types": "base/types"}
+        self.assertEqual(Layers(self.page).misplaced(placed), [])
+        for name, folder in [("rpc", "base/rpc"), ("node", "node/crates/node"), ("types", "elsewhere")]:
+            self.assertEqual([line.split(":")[0] for line in Layers(self.page).misplaced({name: folder})], [name])
 
     def test_every_crate_is_in_a_layer(self):
         self.expect({"new": []}, "new")

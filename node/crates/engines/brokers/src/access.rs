@@ -6,7 +6,7 @@ use std::path::Path;
 use rdkafka::ClientConfig;
 use rdkafka::config::RDKafkaLogLevel;
 use weft_base::report;
-use weft_consensus::partition::Fault;
+use weft_engine::partition::Fault;
 use weft_settings::{Kafka, SaslMechanism};
 
 use crate::topic::Topic;

@@ -12,7 +12,7 @@ use rdkafka::producer::{BaseRecord, Producer as _, ThreadedProducer};
 use rdkafka::{ClientConfig, Message as _, TopicPartitionList};
 use tokio::runtime::Handle;
 use tracing::{debug, info};
-use weft_consensus::partition::{Fault, Offset, Reply};
+use weft_engine::partition::{Fault, Offset, Reply};
 use weft_settings::Kafka;
 
 use crate::access;

@@ -1,7 +1,7 @@
-//! A channel's partition at Kafka brokers: [`weft_consensus::partition`] on librdkafka.
+//! A channel's partition at Kafka brokers: [`weft_engine::partition`] on librdkafka.
 //!
 //! A [`Session`] has clients and threads of its own, and ends with its first
-//! [fault](weft_consensus::partition::Fault). When to begin the next one is the engine's decision. So
+//! [fault](weft_engine::partition::Fault). When to begin the next one is the engine's decision. So
 //! credentials are read again, and no client has to recover from anything.
 //!
 //! | Module | Owns |

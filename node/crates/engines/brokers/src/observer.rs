@@ -9,7 +9,7 @@ use rdkafka::consumer::ConsumerContext;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode as Code};
 use rdkafka::producer::{DeliveryResult, ProducerContext};
 use tracing::debug;
-use weft_consensus::partition::Fault;
+use weft_engine::partition::Fault;
 
 /// The context of all clients of a session. Clones share it.
 #[derive(Clone, Default)]

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
-use weft_consensus::partition::{Fault, Offset, Reply};
+use weft_engine::partition::{Fault, Offset, Reply};
 use weft_settings::Kafka;
 
 use crate::clients::Clients;
@@ -22,7 +22,7 @@ const CHECK: Duration = Duration::from_secs(2);
 /// How long a check is tried again, since another broker may answer.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The execution of one [`Request::Open`](weft_consensus::partition::Request::Open). No method blocks.
+/// The execution of one [`Request::Open`](weft_engine::partition::Request::Open). No method blocks.
 /// Dropping it closes it.
 pub struct Session {
     replies: mpsc::Receiver<Reply>,

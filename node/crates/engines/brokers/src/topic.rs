@@ -1,6 +1,6 @@
 //! What a channel's topic has to be. The settings are those of Kafka's "Topic Configs".
 
-use weft_consensus::partition::Fault;
+use weft_engine::partition::Fault;
 
 /// A new topic takes records of at least this size, so that AbsoluteMaxBytes can be raised without it:
 /// the default of the brokers' `socket.request.max.bytes`.

@@ -1,54 +1,10 @@
-//! Ordering engines of Weft: values that turn events into actions.
+//! The engine trait, Solo, Raft and BFT under one name, for the orderer.
 //!
-//! | Module | Owns |
-//! | --- | --- |
-//! | [`engine`] | the [`Engine`] trait: events, actions, status, and the duties of both sides |
-//! | [`error`] | why an engine refuses an event |
-//! | [`block`] | blocks as engines propose and deliver them |
-//! | [`proposal`] | blocks as consenters that sign them exchange them |
-//! | [`entry`] | the content of a block: a batch of envelopes, and its encoding |
-//! | [`consenter_set`] | the consenters with their ids, and the rules for changes |
-//! | [`units`] | node ids, log indices, times |
-//! | [`rng`] | random choices that a seed repeats |
-//! | [`leaderless`] | what engines share in which every consenter proposes |
-//! | [`partition`] | requests to a log that Kafka keeps, and its replies |
-//! | [`mining`] | what an engine that mines asks for and reports |
-//! | [`solo`] | an engine of one node, for development |
-//! | [`raft`] | the crash-fault-tolerant engine |
-//! | [`bft`] | the engine that survives lying consenters |
-//! | `sim`, `suite` | for tests (feature `sim`): a simulated cluster with faults, and the suite that every engine passes |
-//!
-//! Paxos, Kafka and proof of work have crates of their own. Sockets, disks, clocks and blocks' headers belong to the orderer.
+//! Everything here is defined in [`weft_engine`], [`weft_raft`], [`weft_bft`] or, with the feature
+//! `sim`, in `weft_sim`. This crate's tests run the engines side by side.
 
-pub mod bft;
-pub mod block;
-pub mod consenter_set;
-pub mod engine;
-pub mod entry;
-pub mod error;
-pub mod leaderless;
-pub mod mining;
-pub mod partition;
-pub mod proposal;
-pub mod raft;
-pub mod rng;
+pub use weft_bft as bft;
+pub use weft_engine::*;
+pub use weft_raft as raft;
 #[cfg(feature = "sim")]
-pub mod sim;
-pub mod solo;
-#[cfg(feature = "sim")]
-pub mod suite;
-pub mod units;
-
-mod wire;
-
-pub use block::{Applied, ConsenterSignature, Delivered, ProposedBlock};
-pub use consenter_set::{Change, Consenter, ConsenterSet, ConsenterSetError};
-pub use engine::{
-    Action, Engine, Event, LogWrite, Persist, Progress, Properties, Role, Spec, Start, Statement,
-    Status,
-};
-pub use entry::{Entry, EntryError, EntryKind, Hashes, LoggedBlock, ReadKind};
-pub use error::{EngineError, MessageError, Severity};
-pub use mining::{Mining, Puzzle};
-pub use proposal::{Decision, Proposal};
-pub use units::{Index, Millis, NodeId};
+pub use weft_sim::{self as sim, suite};

@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use prost::Message as _;
 use tracing::warn;
-use weft_consensus::leaderless::{Batch, Marks, Verdict};
-use weft_consensus::partition::Offset;
-use weft_consensus::{Applied, Entry, NodeId, ProposedBlock};
+use weft_engine::leaderless::{Batch, Marks, Verdict};
+use weft_engine::partition::Offset;
+use weft_engine::{Applied, Entry, NodeId, ProposedBlock};
 
 use crate::options::{Limits, Options};
 use crate::wire::{self, Body, Bookmark, Record};
@@ -181,8 +181,8 @@ impl Cutter {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use weft_consensus::ConsenterSet;
-    use weft_consensus::sim::config_envelope;
+    use weft_engine::ConsenterSet;
+    use weft_sim::config_envelope;
 
     use super::*;
     use crate::testing::options;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_consensus::leaderless::{Batch, Outbox, Verdict};
-use weft_consensus::partition::{Reply, Request};
-use weft_consensus::rng::Rng;
-use weft_consensus::{
+use weft_engine::leaderless::{Batch, Outbox, Verdict};
+use weft_engine::partition::{Reply, Request};
+use weft_engine::rng::Rng;
+use weft_engine::{
     Action, Applied, Change, ConsenterSet, ConsenterSetError, Delivered, Engine, EngineError,
     Entry, Event, MessageError, Millis, NodeId, Properties, Role, Spec, Start, Status,
 };

@@ -7,7 +7,7 @@
 //! # Rules
 //!
 //! 1. **Append.** A consenter appends each batch that it accepts, again and again until it has read it
-//!    back. The rules of [`weft_consensus::leaderless`] let one copy count.
+//!    back. The rules of [`weft_engine::leaderless`] let one copy count.
 //! 2. **Fill.** Batches that count are added to the open block. It is cut before a batch that does not
 //!    fit, once it is full, and around a config entry. The limits are those of the last config entry.
 //! 3. **Time to cut.** No clock cuts a block. A consenter appends the wish to cut block *n*: at once if a

@@ -4,13 +4,13 @@
 use std::sync::Arc;
 
 use prost::Message as _;
-use weft_consensus::leaderless::{Batch, Verdict};
-use weft_consensus::partition::{Reply, Request};
-use weft_consensus::sim::{Make, Violation as V, explore};
-use weft_consensus::{
+use weft_engine::leaderless::{Batch, Verdict};
+use weft_engine::partition::{Reply, Request};
+use weft_engine::{
     Action, ConsenterSet, ConsenterSetError, Engine, EngineError, Event, Millis, Properties, Spec,
     Status,
 };
+use weft_sim::{Make, Violation as V, explore};
 
 use crate::engine::KafkaEngine;
 use crate::testing;

@@ -1,7 +1,7 @@
 //! What an engine is given.
 
 use bytes::Bytes;
-use weft_consensus::ReadKind;
+use weft_engine::ReadKind;
 
 /// The options of an engine. They may differ between consenters, except for the functions.
 #[derive(Clone, Copy, Debug)]

@@ -1,7 +1,7 @@
 //! Reading the partition, once it is known to be the one that was read before.
 
 use bytes::Bytes;
-use weft_consensus::partition::{Fault, Offset, Reply, Request};
+use weft_engine::partition::{Fault, Offset, Reply, Request};
 
 use crate::cutter::{Cutter, Formed};
 use crate::wire;

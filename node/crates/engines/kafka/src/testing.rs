@@ -1,10 +1,10 @@
-//! The engine in the simulator of [`weft_consensus::sim`].
+//! The engine in the simulator of [`weft_sim`].
 
 use std::sync::Arc;
 
 use bytes::Bytes;
-use weft_consensus::sim::{Chaos, Make, no_promises, one_vote, read_kind};
-use weft_consensus::{Engine, Spec};
+use weft_engine::{Engine, Spec};
+use weft_sim::{Chaos, Make, no_promises, one_vote, read_kind};
 
 use crate::cutter::first_bookmark;
 use crate::engine::KafkaEngine;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use prost::{Message, Oneof};
 use sha2::{Digest as _, Sha256};
-use weft_consensus::partition::Offset;
+use weft_engine::partition::Offset;
 
 /// The value of a record in the partition. It has no key.
 #[derive(Clone, PartialEq, Message)]
@@ -21,7 +21,7 @@ pub(crate) struct Record {
 /// What a record says.
 #[derive(Clone, PartialEq, Oneof)]
 pub(crate) enum Body {
-    /// An encoded [`Batch`](weft_consensus::leaderless::Batch).
+    /// An encoded [`Batch`](weft_engine::leaderless::Batch).
     #[prost(bytes = "bytes", tag = "3")]
     Batch(Bytes),
     /// It is time to cut the block with this number.
@@ -38,7 +38,7 @@ pub(crate) struct Bookmark {
     /// The [`digest`] of the record below the block's index.
     #[prost(bytes = "bytes", tag = "2")]
     pub digest: Bytes,
-    /// The encoded [`Marks`](weft_consensus::leaderless::Marks).
+    /// The encoded [`Marks`](weft_engine::leaderless::Marks).
     #[prost(bytes = "bytes", tag = "3")]
     pub marks: Bytes,
     /// The [`Limits`](crate::Limits) of the next block.

@@ -3,9 +3,9 @@
 //! `WEFT_SIM_SEEDS=10000` runs more seeds, `WEFT_SIM_SEED=17` replays one.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use weft_consensus::sim::{Counts, Report, explore};
-use weft_consensus::suite::{self, Claims, Subject};
 use weft_kafka::testing::{chaos, make};
+use weft_sim::suite::{self, Claims, Subject};
+use weft_sim::{Counts, Report, explore};
 use weft_testkit::seeds;
 
 #[test]

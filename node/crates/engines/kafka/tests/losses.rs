@@ -4,13 +4,13 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use weft_consensus::partition::{Fault, Reply, Request};
-use weft_consensus::sim::{World, WorldOptions};
-use weft_consensus::{
+use weft_engine::partition::{Fault, Reply, Request};
+use weft_engine::{
     Action, Applied, ConsenterSet, Engine, Entry, Event, Millis, NodeId, Spec, Start,
 };
 use weft_kafka::KafkaEngine;
 use weft_kafka::testing::{make, restore};
+use weft_sim::{World, WorldOptions};
 
 const PATIENCE: u64 = 5_000;
 

@@ -1,6 +1,6 @@
 //! Ballots: totally ordered, and each of one proposer.
 
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 
 /// A round times [`PROPOSERS`], plus the proposer's id: 30002 is round 3 of node 2. 0 is below all
 /// ballots. The orderer shows it as the term.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use weft_consensus::{Action, ConsenterSet, Delivered};
+use weft_engine::{Action, ConsenterSet, Delivered};
 
 use crate::message::Body;
 use crate::proposer::majority;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 
 use crate::ballot::{self, Ballot};
 use crate::message::{Body, Probe, Promise};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use weft_consensus::{
+use weft_engine::{
     Action, Applied, Change, ConsenterSet, ConsenterSetError, Engine, EngineError, Entry, Event,
     Millis, NodeId, Progress, Properties, Role, Status,
 };

@@ -1,7 +1,7 @@
 //! What each message does.
 
 use bytes::Bytes;
-use weft_consensus::{MessageError, NodeId};
+use weft_engine::{MessageError, NodeId};
 
 use crate::ballot::Ballot;
 use crate::learner::Learner;

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use weft_consensus::{Action, EngineError, Entry, NodeId};
+use weft_engine::{Action, EngineError, Entry, NodeId};
 
 use crate::ballot::Ballot;
 use crate::message::{Accept, Accepted, Body};

@@ -1,7 +1,7 @@
 //! The learner: which values are chosen, and which of them become blocks.
 
 use prost::Message as _;
-use weft_consensus::{Applied, EntryError, LoggedBlock, ProposedBlock, ReadKind};
+use weft_engine::{Applied, EntryError, LoggedBlock, ProposedBlock, ReadKind};
 
 use crate::ballot::Ballot;
 use crate::log::Log;

@@ -1,4 +1,4 @@
-//! Multi-Paxos as an ordering [`Engine`](weft_consensus::Engine). It survives the crash of a
+//! Multi-Paxos as an ordering [`Engine`](weft_engine::Engine). It survives the crash of a
 //! minority, as Raft does. The terms and the names of the requirements are those of Lamport, "Paxos
 //! Made Simple" (2001); his proposal number is called a *ballot*, his instance a *slot*.
 //!
@@ -56,7 +56,7 @@
 //! **Learning.** The leader counts the votes, and its messages say how far the log is chosen. An
 //! acceptor that voted in the leader's ballot has the value. Whoever is behind asks a consenter
 //! that is ahead. It gets values, or, if they were dropped, the height of the ledger to fetch
-//! ([`Action::CatchUp`](weft_consensus::Action::CatchUp)). The older half of the log is dropped
+//! ([`Action::CatchUp`](weft_engine::Action::CatchUp)). The older half of the log is dropped
 //! when it exceeds [`Options::snapshot_interval_bytes`], except for the last 2α slots.
 //!
 //! **The predecessor rule.** Slots are chosen independently. A batch that an old leader proposed for
@@ -76,7 +76,7 @@
 //! the next slot. Acceptors vote in slot c + α only when they know
 //! all slots before it. So when it is chosen, every majority of the new acceptors can do without a
 //! removed one, which stays in contact until then and is
-//! [evicted](weft_consensus::Action::Evicted).
+//! [evicted](weft_engine::Action::Evicted).
 //!
 //! # Progress
 //!

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_consensus::{LoggedBlock, MessageError, NodeId};
+use weft_engine::{LoggedBlock, MessageError, NodeId};
 
 use crate::ballot::{self, Ballot};
 use crate::value::{MOST_VALUES, Slot, Snapshot, Value, Vote};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use weft_consensus::{ConsenterSet, NodeId};
+use weft_engine::{ConsenterSet, NodeId};
 
 use crate::ballot::Ballot;
 use crate::message::Promise;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use weft_consensus::{ConsenterSet, NodeId};
+use weft_engine::{ConsenterSet, NodeId};
 
 use crate::ballot::{self, Ballot};
 use crate::message::Seen;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use weft_consensus::rng::Rng;
-use weft_consensus::{Applied, ConsenterSet, ConsenterSetError, NodeId, ReadKind, Spec, Start};
+use weft_engine::rng::Rng;
+use weft_engine::{Applied, ConsenterSet, ConsenterSetError, NodeId, ReadKind, Spec, Start};
 
 use crate::acceptor::Acceptor;
 use crate::ballot::PROPOSERS;

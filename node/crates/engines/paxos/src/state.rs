@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use weft_consensus::rng::Rng;
-use weft_consensus::{Action, ConsenterSet, Millis, NodeId};
+use weft_engine::rng::Rng;
+use weft_engine::{Action, ConsenterSet, Millis, NodeId};
 
 use crate::acceptor::Acceptor;
 use crate::ballot::Ballot;

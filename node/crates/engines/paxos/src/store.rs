@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_consensus::{ConsenterSetError, LogWrite, NodeId, Persist};
+use weft_engine::{ConsenterSetError, LogWrite, NodeId, Persist};
 
 use crate::ballot::Ballot;
 use crate::log::Log;
@@ -65,7 +65,7 @@ pub enum RestoreError {
     /// This node is not a consenter of the channel.
     #[error("failed to start paxos: node {0} is not a consenter")]
     NotAConsenter(NodeId),
-    /// The node ran before. Start it with [`Start::Rejoin`](weft_consensus::Start::Rejoin) if its
+    /// The node ran before. Start it with [`Start::Rejoin`](weft_engine::Start::Rejoin) if its
     /// log is lost for good.
     #[error("failed to start paxos: node {0} ran before but has no log")]
     LogMissing(NodeId),

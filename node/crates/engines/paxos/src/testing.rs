@@ -1,8 +1,8 @@
 //! What a simulation has to know about Paxos (feature `sim`).
 
 use bytes::Bytes;
-use weft_consensus::NodeId;
-use weft_consensus::sim::Promise;
+use weft_engine::NodeId;
+use weft_sim::Promise;
 
 use crate::message::{Body, Message};
 use crate::state::PaxosEngine;

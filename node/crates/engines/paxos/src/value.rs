@@ -1,7 +1,7 @@
 //! What is proposed, accepted and chosen.
 
 use bytes::Bytes;
-use weft_consensus::Index;
+use weft_engine::Index;
 
 use crate::ballot::Ballot;
 
@@ -22,7 +22,7 @@ pub struct Value {
     /// The block that the batch was proposed behind.
     #[prost(message, required, tag = "2")]
     pub predecessor: Link,
-    /// The batch as a [`LoggedBlock`](weft_consensus::LoggedBlock); empty in a no-op.
+    /// The batch as a [`LoggedBlock`](weft_engine::LoggedBlock); empty in a no-op.
     #[prost(bytes = "bytes", tag = "3")]
     pub block: Bytes,
 }

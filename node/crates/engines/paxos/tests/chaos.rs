@@ -6,10 +6,10 @@
 mod common;
 
 use common::{chaos, duel, make, options};
-use weft_consensus::raft;
-use weft_consensus::sim::{Chaos, Counts, Report, explore};
-use weft_consensus::suite::{self, Claims, Subject};
 use weft_paxos::Options;
+use weft_raft as raft;
+use weft_sim::suite::{self, Claims, Subject};
+use weft_sim::{Chaos, Counts, Report, explore};
 use weft_testkit::seeds;
 
 #[test]

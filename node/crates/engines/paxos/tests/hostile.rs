@@ -7,7 +7,7 @@ use bytes::Bytes;
 use common::{Node, batch, message, options, restore};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use weft_consensus::{Engine, Entry, Event, Millis, Spec, Start};
+use weft_engine::{Engine, Entry, Event, Millis, Spec, Start};
 use weft_paxos::message::{Accept, Accepted, Body, Chosen, Message, Probe, Promise, Seen};
 use weft_paxos::value::{Snapshot, Value, Vote};
 

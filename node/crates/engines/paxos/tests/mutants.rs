@@ -9,8 +9,7 @@ use std::sync::{Arc, Mutex};
 
 use common::{chaos, decode, duel, message, options, restore};
 use prost::Message as _;
-use weft_consensus::sim::{Failure, Make, Violation as V, explore};
-use weft_consensus::{
+use weft_engine::{
     Action, ConsenterSet, ConsenterSetError, Engine, EngineError, Event, LogWrite, Millis, NodeId,
     Persist, Properties, Spec, Start, Status,
 };
@@ -18,6 +17,7 @@ use weft_paxos::message::{Accepted, Body, Message, Promise};
 use weft_paxos::store::Head;
 use weft_paxos::testing::overlook_predecessors;
 use weft_paxos::{Options, PaxosEngine};
+use weft_sim::{Failure, Make, Violation as V, explore};
 
 /// Seeds within which a bug has to be found.
 const SEEDS: u64 = 1_000;

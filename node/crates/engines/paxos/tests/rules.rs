@@ -5,11 +5,11 @@ mod common;
 
 use bytes::Bytes;
 use common::{Node, batch, make, message, options, sent};
-use weft_consensus::sim::{World, WorldOptions, config_envelope};
-use weft_consensus::{Action, Engine, Event, Millis, NodeId, Role, Start};
+use weft_engine::{Action, Engine, Event, Millis, NodeId, Role, Start};
 use weft_paxos::message::{Accept, Accepted, Body, Chosen, Promise, Seen};
 use weft_paxos::testing::promises;
 use weft_paxos::value::{Value, Vote};
+use weft_sim::{World, WorldOptions, config_envelope};
 
 /// Ballots of node 2 and of node 3.
 const OLD: u64 = 10_002;
@@ -163,7 +163,7 @@ fn load(world: &mut World, count: usize) -> (NodeId, u64) {
     (status.node, status.term)
 }
 
-fn order(world: &mut World, entry: &weft_consensus::Entry) {
+fn order(world: &mut World, entry: &weft_engine::Entry) {
     let end = world.now() + 5_000;
     while world.leader().is_none_or(|leader| world.propose(leader, entry.clone()).is_err()) {
         assert!(world.now() < end, "no leader took the entry\n{}", world.describe());

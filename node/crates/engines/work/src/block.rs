@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use prost::Message as Protobuf;
-use weft_consensus::leaderless::Batch;
-use weft_consensus::{EntryError, NodeId};
+use weft_engine::leaderless::Batch;
+use weft_engine::{EntryError, NodeId};
 
 use crate::hash::Hash;
 use crate::header::Header;

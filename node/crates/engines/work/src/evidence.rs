@@ -5,7 +5,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use prost::Message as Protobuf;
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 
 use crate::hash::Hash;
 use crate::header::{self, Header};

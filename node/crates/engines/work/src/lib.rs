@@ -5,7 +5,7 @@
 //! # The protocol
 //!
 //! 1. Every consenter accepts proposals, and sends them as numbered batches to the pools of all
-//!    ([`weft_consensus::leaderless`]).
+//!    ([`weft_engine::leaderless`]).
 //! 2. Each mines a [header](header::Header) over batches from its pool, on top of the chain with the
 //!    most work, and sends the block to all. Who lacks a parent asks for it.
 //! 3. After every `retarget_interval` blocks the [target](target::Target) changes, so that a block takes
@@ -33,7 +33,7 @@
 //! * **A consenter syncs before it mines.** After a start, a suspension or a catch-up it waits until a
 //!   majority has answered and none is ahead. Once it mines, it goes on alone in a partition.
 //! * **Delivered blocks come from ledgers.** Engines keep only their headers, the last 1,024. A
-//!   consenter that lacks such blocks catches up ([`Action::CatchUp`](weft_consensus::Action::CatchUp)).
+//!   consenter that lacks such blocks catches up ([`Action::CatchUp`](weft_engine::Action::CatchUp)).
 //!   If its ledger has forked and its last block is older than those headers, the engine may see no
 //!   evidence. The orderer stops the channel then, as the blocks that it fetches continue another chain.
 //!

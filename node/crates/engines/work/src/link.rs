@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use weft_consensus::leaderless::{Batch, Marks, Verdict};
-use weft_consensus::{Applied, Change, ConsenterSet, Entry, ReadKind};
+use weft_engine::leaderless::{Batch, Marks, Verdict};
+use weft_engine::{Applied, Change, ConsenterSet, Entry, ReadKind};
 
 use crate::block::{Block, BlockError};
 use crate::hash::Hash;

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use prost::Message as Protobuf;
-use weft_consensus::MessageError;
-use weft_consensus::leaderless::Batch;
+use weft_engine::MessageError;
+use weft_engine::leaderless::Batch;
 
 use crate::block::Block;
 use crate::hash::Hash;

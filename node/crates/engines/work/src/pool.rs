@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use weft_consensus::NodeId;
-use weft_consensus::leaderless::{Batch, Marks, Verdict};
+use weft_engine::NodeId;
+use weft_engine::leaderless::{Batch, Marks, Verdict};
 
 use crate::block;
 use crate::hash::Hash;

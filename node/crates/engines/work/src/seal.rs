@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as Protobuf;
-use weft_consensus::leaderless::{Batch, Marks};
-use weft_consensus::{Applied, NodeId};
+use weft_engine::leaderless::{Batch, Marks};
+use weft_engine::{Applied, NodeId};
 
 use crate::block::{Block, BlockError};
 use crate::header::Header;

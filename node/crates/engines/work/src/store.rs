@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use weft_consensus::LogWrite;
+use weft_engine::LogWrite;
 
 use crate::block::Block;
 use crate::evidence::Evidence;

@@ -8,8 +8,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use weft_consensus::leaderless::Batch;
-use weft_consensus::{LogWrite, ReadKind};
+use weft_engine::leaderless::Batch;
+use weft_engine::{LogWrite, ReadKind};
 
 use crate::block::{Block, BlockError};
 use crate::hash::Hash;

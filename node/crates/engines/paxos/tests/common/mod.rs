@@ -5,10 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use weft_consensus::sim::{
-    Chaos, Failure, Make, Rng, Violation, World, WorldOptions, config_envelope, one_vote, read_kind,
-};
-use weft_consensus::{
+use weft_engine::{
     Action, Applied, Change, ConsenterSet, Engine, Entry, Event, LogWrite, Millis, NodeId,
     ProposedBlock, Role, Spec, Start, Status,
 };
@@ -16,6 +13,9 @@ use weft_paxos::message::{Body, Message};
 use weft_paxos::testing::promises;
 use weft_paxos::value::{Link, Value};
 use weft_paxos::{Options, PaxosEngine};
+use weft_sim::{
+    Chaos, Failure, Make, Rng, Violation, World, WorldOptions, config_envelope, one_vote, read_kind,
+};
 
 /// Small limits, so that short runs reach them: those of Raft's simulation.
 pub fn options() -> Options {

@@ -1,8 +1,8 @@
 //! Messages: batches go from their origin to all, blocks from their miner; whoever misses one asks.
 
 use bytes::Bytes;
-use weft_consensus::leaderless::Batch;
-use weft_consensus::{Action, EntryError, MessageError, NodeId};
+use weft_engine::leaderless::Batch;
+use weft_engine::{Action, EntryError, MessageError, NodeId};
 
 use super::state::WorkEngine;
 use crate::block::{Block, BlockError};

@@ -3,8 +3,8 @@
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
-use weft_consensus::leaderless::Batch;
-use weft_consensus::{Action, Applied, Delivered, EngineError, ProposedBlock, Puzzle};
+use weft_engine::leaderless::Batch;
+use weft_engine::{Action, Applied, Delivered, EngineError, ProposedBlock, Puzzle};
 
 use super::state::{End, Job, WorkEngine};
 use crate::block::{self, Block};

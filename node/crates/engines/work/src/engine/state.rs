@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use tracing::debug;
-use weft_consensus::leaderless::{Batch, Outbox};
-use weft_consensus::rng::Rng;
-use weft_consensus::{
+use weft_engine::leaderless::{Batch, Outbox};
+use weft_engine::rng::Rng;
+use weft_engine::{
     Action, Applied, Change, ConsenterSet, ConsenterSetError, Engine, EngineError, Entry, Event,
     Millis, Mining, NodeId, Persist, Properties, ReadKind, Role, Spec, Status,
 };

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use tracing::error;
-use weft_consensus::{Action, Applied, EngineError, NodeId, Persist, Progress};
+use weft_engine::{Action, Applied, EngineError, NodeId, Persist, Progress};
 
 use super::state::{End, Peer, TERM, WorkEngine};
 use crate::evidence::Evidence;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use weft_consensus::NodeId;
-use weft_consensus::sim::{
+use weft_engine::NodeId;
+use weft_sim::{
     Bounds, Chaos, Failure, HASH_MS, Report, Rng, Violation, World, WorldOptions, explore_within,
     no_promises, one_vote,
 };

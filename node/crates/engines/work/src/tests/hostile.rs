@@ -2,9 +2,9 @@
 
 use bytes::Bytes;
 use proptest::prelude::*;
-use weft_consensus::leaderless::{Batch, Marks};
-use weft_consensus::sim::config_envelope;
-use weft_consensus::{Engine, EngineError, Event};
+use weft_engine::leaderless::{Batch, Marks};
+use weft_engine::{Engine, EngineError, Event};
+use weft_sim::config_envelope;
 
 use super::scripts::check;
 use super::table::{Table, batch, solve};

@@ -7,9 +7,9 @@ mod table;
 
 use std::sync::Arc;
 
-use weft_consensus::sim::{HASH_MS, Make, read_kind};
-use weft_consensus::suite::{self, Claims, Subject};
-use weft_consensus::{Engine, Spec};
+use weft_engine::{Engine, Spec};
+use weft_sim::suite::{self, Claims, Subject};
+use weft_sim::{HASH_MS, Make, read_kind};
 
 use crate::options::Bug;
 use crate::{Options, WorkEngine};

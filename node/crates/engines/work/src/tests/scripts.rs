@@ -1,7 +1,7 @@
 //! Single rules, with chains that are made for them.
 
-use weft_consensus::sim::config_envelope;
-use weft_consensus::{Action, Change, Engine, EngineError, Entry, Event};
+use weft_engine::{Action, Change, Engine, EngineError, Entry, Event};
+use weft_sim::config_envelope;
 
 use super::table::{Table, batch};
 use crate::link::Link;

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use weft_consensus::leaderless::Batch;
-use weft_consensus::sim::read_kind;
-use weft_consensus::{
+use weft_engine::leaderless::Batch;
+use weft_engine::{
     Action, Applied, ConsenterSet, Engine, EngineError, Event, LogWrite, Millis, NodeId,
     ProposedBlock, Puzzle, Spec, Start,
 };
+use weft_sim::read_kind;
 
 use crate::block::Block;
 use crate::header::Header;

@@ -1,0 +1,114 @@
+//! Time: ticks of the `raft` crate, and what is due without an event.
+
+use std::collections::BTreeSet;
+
+use raft::{ProgressState, SnapshotStatus, StateRole};
+
+use super::elections::Lateness;
+use super::engine::RaftEngine;
+use super::store::Quarantine;
+use weft_engine::units::{Millis, NodeId};
+
+impl RaftEngine {
+    pub(super) fn redraw_timeout(&mut self) {
+        self.timeout.redraw(&self.options, &mut self.raw.raft);
+    }
+
+    pub(super) fn advance_time(&mut self, now: Millis) {
+        self.now = self.now.max(now);
+        self.tick_raft();
+        self.campaign_early();
+    }
+
+    fn tick_raft(&mut self) {
+        let step = self.options.fine_tick_ms();
+        let due = self.now.since(self.ticked) / step;
+        // A process that was suspended does not catch up on all the time it missed.
+        let most = self.options.fine_max_election_ticks() as u64;
+        if due > most {
+            self.ticked = self.now;
+        } else {
+            self.ticked = self.ticked.plus(due * step);
+        }
+        if due == 0 {
+            return;
+        }
+        self.flush_ready();
+        if let Err(what) = self.count_consenters() {
+            self.broken = Some(what);
+        }
+        if self.quarantine == Quarantine::None {
+            for _ in 0..due.min(most) {
+                self.raw.tick();
+                self.redraw_timeout();
+            }
+        }
+        self.step_down_if_late();
+        self.retry_snapshots();
+    }
+
+    fn campaign_early(&mut self) {
+        let Some(early) = &mut self.early else { return };
+        if self.raw.raft.leader_id != raft::INVALID_ID || early.is_over(self.now) {
+            self.early = None;
+            return;
+        }
+        let may = self.quarantine == Quarantine::None && self.raw.raft.promotable();
+        if !early.is_due(self.now) || !may {
+            return;
+        }
+        self.flush_ready();
+        self.raw.raft.election_elapsed = 0;
+        // An error would mean that the message is from another node.
+        let _ = self.raw.campaign();
+        self.redraw_timeout();
+    }
+
+    /// A leader whose messages arrive late but steadily keeps its followers, although nothing gets
+    /// committed in time. So it steps down by itself.
+    fn step_down_if_late(&mut self) {
+        let raft = &self.raw.raft;
+        if raft.state != StateRole::Leader {
+            return self.lateness = Lateness::default();
+        }
+        let (committed, last) = (raft.raft_log.committed, raft.raft_log.last_index());
+        let much = self.in_flight.bytes() > self.options.max_append_bytes;
+        let late = self.lateness.record(self.now, committed, last, much);
+        if late >= self.options.lateness_limit_ms() {
+            let term = raft.term;
+            self.raw.raft.become_follower(term, raft::INVALID_ID);
+            self.redraw_timeout();
+        }
+    }
+
+    /// Advances the ready state before anything that may start an election: the `raft` crate
+    /// asserts that a new leader's entries are stable. Safe, because actions run in order.
+    pub(super) fn flush_ready(&mut self) {
+        if !self.raw.raft.raft_log.unstable_entries().is_empty() {
+            self.process();
+        }
+    }
+
+    /// Sends a lost snapshot again after an election timeout.
+    fn retry_snapshots(&mut self) {
+        let pending: BTreeSet<NodeId> = match self.raw.raft.state {
+            StateRole::Leader => self
+                .raw
+                .raft
+                .prs()
+                .iter()
+                .filter(|(_, progress)| progress.state == ProgressState::Snapshot)
+                .map(|(id, _)| *id)
+                .collect(),
+            _ => BTreeSet::new(),
+        };
+        self.snapshots_since.retain(|id, _| pending.contains(id));
+        for id in pending {
+            let since = *self.snapshots_since.entry(id).or_insert(self.now);
+            if self.now.since(since) >= self.options.election_timeout_ms() {
+                self.snapshots_since.remove(&id);
+                self.raw.report_snapshot(id, SnapshotStatus::Failure);
+            }
+        }
+    }
+}

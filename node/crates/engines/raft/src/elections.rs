@@ -1,0 +1,151 @@
+//! When elections take place: timeouts with a random part, campaigns right after a start, and
+//! leaders that commit too late. Pure values; the engine applies them.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use raft::{Raft, StateRole};
+
+use super::log::Log;
+use super::options::Options;
+use weft_engine::consenter_set::ConsenterSet;
+use weft_engine::engine::Start;
+use weft_engine::rng::Rng;
+use weft_engine::units::{Index, Millis, NodeId};
+
+/// The part of the `raft` crate's state that a drawn timeout belongs to: term, role and leader.
+type State = (u64, StateRole, NodeId);
+
+fn is_campaigning(role: StateRole) -> bool {
+    matches!(role, StateRole::Candidate | StateRole::PreCandidate)
+}
+
+/// The election timeout. It is drawn here and not by the `raft` crate, whose generator cannot be
+/// replayed.
+#[derive(Debug)]
+pub(super) struct Timeout {
+    rng: Rng,
+    /// The state for which it was drawn; `None` before the first draw.
+    drawn_for: Option<State>,
+    ticks: usize,
+}
+
+impl Timeout {
+    pub(super) fn new(seed: u64) -> Self {
+        Self { rng: Rng::new(seed), drawn_for: None, ticks: 0 }
+    }
+
+    /// The timeout in ticks of the `raft` crate.
+    pub(super) fn ticks(&self) -> usize {
+        self.ticks
+    }
+
+    /// A number from the same generator.
+    pub(super) fn draw(&mut self, range: Range<u64>) -> u64 {
+        self.rng.range(range.start, range.end)
+    }
+
+    /// Draws a timeout if the `raft` crate drew one, and sets it there.
+    pub(super) fn redraw(&mut self, options: &Options, raft: &mut Raft<Log>) {
+        let (before, state) = (self.drawn_for, (raft.term, raft.state, raft.leader_id));
+        let just_reset = raft.election_elapsed == 0;
+        if before != Some(state) {
+            let low = options.fine_election_ticks() as u64;
+            let high = options.fine_max_election_ticks() as u64;
+            self.drawn_for = Some(state);
+            self.ticks = self.rng.range(low, high) as usize;
+        }
+        raft.set_randomized_election_timeout(self.ticks);
+        let lost = before.is_some_and(|(term, role, _)| {
+            is_campaigning(role) && state == (term, StateRole::Follower, raft::INVALID_ID)
+        });
+        if just_reset && (lost || is_campaigning(state.1)) {
+            self.shorten_backoff(options, raft);
+        }
+    }
+
+    /// Repeats a vote that was split or unanswered before a whole timeout has passed: the node
+    /// already knows that there is no leader.
+    fn shorten_backoff(&mut self, options: &Options, raft: &mut Raft<Log>) {
+        let timeout = options.fine_election_ticks() as u64;
+        let wait = self.rng.range(timeout / 6, timeout * 2 / 5) as usize;
+        raft.election_elapsed = self.ticks.saturating_sub(wait.max(1));
+    }
+}
+
+/// Campaigns right after a start, before the election timeout: in a cluster that starts, one node
+/// has to begin, and nobody has to wait for a leader that never was. Pre-vote keeps a leader that
+/// there is in office.
+#[derive(Debug)]
+pub(super) struct EarlyCampaign {
+    next: Millis,
+    until: Millis,
+}
+
+impl EarlyCampaign {
+    /// Time between two attempts, milliseconds.
+    const INTERVAL: u64 = 100;
+
+    /// Early campaigns of the one node that has to begin: the sole consenter, or the first one
+    /// unless it has to rejoin.
+    pub(super) fn new(
+        options: &Options,
+        node: NodeId,
+        consenters: &ConsenterSet,
+        start: Start,
+        now: Millis,
+    ) -> Option<Self> {
+        let first = consenters.ids().min() == Some(node) && start != Start::Rejoin;
+        let begins = first || consenters.len() == 1;
+        let until = now.plus(options.early_campaign_ms);
+        (begins && options.early_campaign_ms > 0).then_some(Self { next: now, until })
+    }
+
+    /// When the next attempt is due.
+    pub(super) fn next(&self) -> Millis {
+        self.next
+    }
+
+    /// Whether it is time for no more attempts.
+    pub(super) fn is_over(&self, now: Millis) -> bool {
+        self.until <= now
+    }
+
+    /// Whether an attempt is due; schedules the next one.
+    pub(super) fn is_due(&mut self, now: Millis) -> bool {
+        let due = self.next <= now;
+        if due {
+            self.next = now.plus(Self::INTERVAL);
+        }
+        due
+    }
+}
+
+/// How late a leader's entries get committed.
+#[derive(Debug, Default)]
+pub(super) struct Lateness {
+    committed: Index,
+    /// When the commit index last advanced.
+    advanced: Millis,
+    /// Uncommitted ends of the log with the times at which they were reached.
+    ends: VecDeque<(Index, Millis)>,
+}
+
+impl Lateness {
+    /// Records the state of a leader's log and returns the age of its oldest uncommitted entry in
+    /// milliseconds. With `much` data in flight, throughput is the limit: then it returns at most
+    /// the time since the last commit.
+    pub(super) fn record(&mut self, now: Millis, committed: Index, last: Index, much: bool) -> u64 {
+        if committed != self.committed {
+            (self.committed, self.advanced) = (committed, now);
+        }
+        while self.ends.front().is_some_and(|(end, _)| *end <= committed) {
+            self.ends.pop_front();
+        }
+        if last > self.ends.back().map_or(committed, |(end, _)| *end) {
+            self.ends.push_back((last, now));
+        }
+        let oldest = self.ends.front().map_or(now, |(_, at)| *at);
+        now.since(if much { oldest.max(self.advanced) } else { oldest })
+    }
+}
