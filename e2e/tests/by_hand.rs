@@ -1,14 +1,11 @@
 //! Networks that are made by hand: every command of their pages, as written and in one shell.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/shell.rs"]
-mod shell;
-
 use std::collections::BTreeMap;
 use std::fs;
 
+use crate::shell::{can_run_apart, follow};
 use serde::Deserialize;
-use shell::{can_run_apart, follow};
 use weft_e2e::cluster::tools::checkout;
 use weft_e2e::page::{keeps, parse, steps};
 

@@ -1,18 +1,16 @@
 //! A real CA server with many identities: 200, or 10,000 with `WEFT_CAMPAIGN=1`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/servers.rs"]
-mod servers;
-mod support;
+use crate::support;
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::time::Instant;
 
+use crate::servers::{Caller, Holder, Server, ca_named, decoded, files_below};
 use futures::{StreamExt, stream};
 use serde_json::json;
-use servers::{Caller, Holder, Server, ca_named, decoded, files_below};
 use weft_crypto::{Certificate, Crl};
 use weft_local::process::ProcessId;
 

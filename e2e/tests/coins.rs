@@ -1,8 +1,7 @@
 //! Coins on a network of processes: the page about them, and many payments at once.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/shell.rs"]
-mod shell;
+use crate::shell;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -2,15 +2,11 @@
 //! files.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/servers.rs"]
-mod servers;
-mod support;
-
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use servers::files_below;
-use support::{Node, PATIENCE, eventually, node, spawn};
+use crate::servers::files_below;
+use crate::support::{Node, PATIENCE, eventually, node, spawn};
 use weft_client::{Call, Gateway};
 use weft_e2e::LocalNetwork;
 

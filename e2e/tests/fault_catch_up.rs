@@ -2,12 +2,10 @@
 //! killed at every step of it.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::time::Duration;
 
-use support::faults::{check, loaded};
-use support::{BASIC, Random, eventually, node_named, spawn};
+use crate::support::faults::{check, loaded};
+use crate::support::{BASIC, Random, eventually, node_named, spawn};
 use tokio::time::sleep;
 use weft_e2e::LocalNetwork;
 

@@ -2,20 +2,19 @@
 //! a CA's token. `fault_tls` has good certificates in the wrong place.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/servers.rs"]
-mod servers;
-mod support;
+use crate::servers;
+use crate::support;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::servers::{Caller, Holder, Server, ca_named};
+use crate::support::{
+    BASIC, Node, Watch, authority, eventually, expired, node_named, nonce, now, spawn, valid,
+};
 use bytes::Bytes;
 use prost::Message;
 use serde_json::json;
-use servers::{Caller, Holder, Server, ca_named};
-use support::{
-    BASIC, Node, Watch, authority, eventually, expired, node_named, nonce, now, spawn, valid,
-};
 use tonic::Code;
 use weft_client::{Call, ClientError, Connection, ConnectionSpec, Orderer, Peer};
 use weft_crypto::{CertificateAuthority, PrivateKey, Suite, Validity, der};

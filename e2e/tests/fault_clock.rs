@@ -3,12 +3,10 @@
 //! lost. Needs Debian's package libfaketime: `make faults`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::path::Path;
 
-use support::faults::{SOME, check, faketime, is_channel, leader};
-use support::{BASIC, Node, eventually, http, node_named, now, spawn};
+use crate::support::faults::{SOME, check, faketime, is_channel, leader};
+use crate::support::{BASIC, Node, eventually, http, node_named, now, spawn};
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::Load;
 use weft_types::Timestamp;

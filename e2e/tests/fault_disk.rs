@@ -3,14 +3,12 @@
 //! package strace: `make faults`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use support::faults::{BFT, SOME, check, is_channel, leader};
-use support::{BASIC, eventually, node_named};
+use crate::support::faults::{BFT, SOME, check, is_channel, leader};
+use crate::support::{BASIC, eventually, node_named};
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::Load;
 

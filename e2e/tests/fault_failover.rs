@@ -3,15 +3,13 @@
 //! campaign (`WEFT_CAMPAIGN=1`), on a machine that has nothing else to do.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::BASIC;
+use crate::support::faults::{BFT, leader, leader_but};
+use crate::support::links::Links;
 use rustix::process::Signal;
-use support::BASIC;
-use support::faults::{BFT, leader, leader_but};
-use support::links::Links;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, interval, timeout};

@@ -2,12 +2,10 @@
 //! stays stopped, the others go on, and the runbook brings it back.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
+use crate::support::faults::{ORDERERS, is_channel};
+use crate::support::links::Links;
+use crate::support::{eventually, http, node_named, nonce, now, orderer, user, user_tls};
 use bytes::Bytes;
-use support::faults::{ORDERERS, is_channel};
-use support::links::Links;
-use support::{eventually, http, node_named, nonce, now, orderer, user, user_tls};
 use weft_client::ChannelInfo;
 use weft_e2e::LocalNetwork;
 use weft_local::layout::ORDERING;

@@ -2,17 +2,15 @@
 //! lives, and others are served.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bytes::Bytes;
-use prost::Message;
-use support::{
+use crate::support::{
     BASIC, Node, PATIENCE, Random, Watch, call, channel, is_answer, node_named, node_tls, nonce,
     now, user,
 };
+use bytes::Bytes;
+use prost::Message;
 use tokio::time::timeout;
 use tonic::Code;
 use weft_e2e::LocalNetwork;

@@ -3,16 +3,16 @@
 //! `WEFT_CAMPAIGN=1` adds the steps that take long.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
+use crate::support;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::brokers::Brokers;
+use crate::support::faults::{ORDERERS, check, metric};
+use crate::support::{authority, eventually, http, node_named, nonce, now, spawn, user, user_tls};
 use bytes::Bytes;
 use serde_json::{Value, json};
-use support::brokers::Brokers;
-use support::faults::{ORDERERS, check, metric};
-use support::{authority, eventually, http, node_named, nonce, now, spawn, user, user_tls};
 use weft_client::{Call, ClientError, Connection, ConnectionSpec, Orderer};
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::{Load, Pace};

@@ -1,10 +1,8 @@
 //! Nodes that are killed under load: one after the other, and all at once.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
-use support::BASIC;
-use support::faults::{BFT, check, loaded};
+use crate::support::BASIC;
+use crate::support::faults::{BFT, check, loaded};
 use weft_e2e::LocalNetwork;
 
 /// Kills each orderer in turn, so that the leader is one of those that are killed.

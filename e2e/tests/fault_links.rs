@@ -2,13 +2,11 @@
 //! Commits continue, and nothing is lost when the links heal.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::time::Duration;
 
-use support::faults::{BFT, SOME, check, leader, loaded, orderers};
-use support::links::Links;
-use support::{BASIC, Random};
+use crate::support::faults::{BFT, SOME, check, leader, loaded, orderers};
+use crate::support::links::Links;
+use crate::support::{BASIC, Random};
 use tokio::time::sleep;
 use weft_e2e::proxy::Flow;
 

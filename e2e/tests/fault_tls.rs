@@ -2,16 +2,14 @@
 //! orderers' own service, and signers that a channel does not know.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::sync::Arc;
 
-use bytes::Bytes;
-use prost::Message;
-use support::{
+use crate::support::{
     BASIC, Node, authority, call, channel, eventually, expired, http, msp_id, node_named, node_tls,
     nodes, nonce, now, spawn, tls_of, user, user_tls, valid,
 };
+use bytes::Bytes;
+use prost::Message;
 use tonic::Code;
 use weft_client::{Call, ClientError, Connection, ConnectionSpec, Gateway, Orderer, Peer};
 use weft_crypto::{Certificate, RevokedCertificate};

@@ -1,14 +1,12 @@
 //! Stores whose newest log ends in half a record, as a power cut in mid-write leaves it.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use support::BASIC;
-use support::faults::{check, loaded};
+use crate::support::BASIC;
+use crate::support::faults::{check, loaded};
 use weft_e2e::LocalNetwork;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,16 +2,14 @@
 //! not read and do not speak. Others are served all the while.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
+use crate::support::{
+    BASIC, PATIENCE, Watch, call, channel, eventually, is_answer, node_named, nonce, now, user,
+    user_tls,
+};
 use bytes::Bytes;
 use http_body::Frame;
 use http_body_util::{BodyExt, StreamBody};
 use prost::Message;
-use support::{
-    BASIC, PATIENCE, Watch, call, channel, eventually, is_answer, node_named, nonce, now, user,
-    user_tls,
-};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc::{self, Sender};

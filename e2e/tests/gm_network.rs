@@ -1,16 +1,12 @@
 //! The two examples of GM networks, through the commands of `weft`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/servers.rs"]
-mod servers;
-mod support;
-
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use crate::servers::files_below;
+use crate::support::eventually;
 use serde_json::{Value, json};
-use servers::files_below;
-use support::eventually;
 use weft_crypto::{Certificate, KeyAlgorithm, Suite};
 use weft_e2e::LocalNetwork;
 

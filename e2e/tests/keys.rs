@@ -2,20 +2,16 @@
 //! key; and no secret where others read.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/servers.rs"]
-mod servers;
-mod support;
-
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
+use crate::servers::{Caller, Server, basic, ca_named, files_below, program};
+use crate::support::{BASIC, authority, eventually, http, msp_id, node_named, spawn, valid};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
-use servers::{Caller, Server, basic, ca_named, files_below, program};
-use support::{BASIC, authority, eventually, http, msp_id, node_named, spawn, valid};
 use weft_client::{Call, Connection, ConnectionSpec, Gateway};
 use weft_crypto::{Certificate, KeyAlgorithm, PrivateKey};
 use weft_e2e::LocalNetwork;

@@ -1,8 +1,7 @@
 //! `docs/learn.md`: every command as written, and the pictures that they draw.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/shell.rs"]
-mod shell;
+use crate::shell;
 
 use std::fs::read_to_string;
 

@@ -1,16 +1,14 @@
 //! What those who run nodes rely on: the operations port, renewed certificates, an orderly end.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
-use support::{
+use crate::support::{
     BASIC, Node, authority, eventually, http, is_healthy, node_named, nodes, now, spawn, tls_of,
     valid,
 };
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, timeout};
 use weft_client::Call;
 use weft_crypto::{

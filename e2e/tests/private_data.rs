@@ -2,14 +2,12 @@
 //! whatever happens to the peers on the way.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use support::eventually;
-use support::faults::metric;
+use crate::support::eventually;
+use crate::support::faults::metric;
 use tokio::time::{Instant, sleep};
 use weft_client::Call;
 use weft_e2e::{LocalNetwork, suite};

@@ -1,8 +1,7 @@
 //! Proofs from the peers of a Raft channel, and the commands of `docs/proofs.md`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "support/shell.rs"]
-mod shell;
+use crate::shell;
 
 use serde_json::{Value, json};
 use weft_client::Call;

@@ -2,14 +2,14 @@
 //! updates.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
+use crate::support;
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
-use support::{
+use crate::support::{
     BASIC, PATIENCE, authority, channel, node_named, nonce, now, orderer, user, user_tls,
 };
+use bytes::Bytes;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use weft_client::{Call, ClientError, ConnectionSpec, Gateway, Participation};

@@ -2,13 +2,11 @@
 //! blocks alone, of each consensus type that orders on its own.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::cell::Cell;
 
+use crate::support::faults::{check, loaded};
+use crate::support::{BASIC, Node, authority, eventually, nodes, orderer, spawn, user_tls};
 use futures::{TryStreamExt, stream};
-use support::faults::{check, loaded};
-use support::{BASIC, Node, authority, eventually, nodes, orderer, spawn, user_tls};
 use tokio::process::Child;
 use weft_client::{Connection, ConnectionSpec, Copies};
 use weft_converge::copies::heading;

@@ -2,15 +2,13 @@
 //! revoked, and a network comes back whose certificates expired while it was down.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::collections::BTreeSet;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use support::faults::{BFT, check, faketime};
-use support::{BASIC, PATIENCE, now, user};
+use crate::support::faults::{BFT, check, faketime};
+use crate::support::{BASIC, PATIENCE, now, user};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::StreamExt;

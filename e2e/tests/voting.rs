@@ -1,9 +1,7 @@
 //! A manifest changes how the orderers of a running network vote and lead.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
-use support::faults::{BFT, SOME, check, leader, leader_but, loaded};
+use crate::support::faults::{BFT, SOME, check, leader, leader_but, loaded};
 use weft_e2e::LocalNetwork;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,15 +1,15 @@
 //! Whatever is tried, the unspent outputs add up to what was minted.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
+use crate::support;
 
 use std::collections::BTreeMap;
 
+use crate::support::{certificate, output, payment};
 use p256::ecdsa;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
-use support::{certificate, output, payment};
 use weft_coin::answers::Page;
 use weft_coin::{
     Address, Amount, Coin, Encoding, Hex, Input, Key, Lock, Output, Signature, SignedPayment,

@@ -2,14 +2,14 @@
 //! the twin in TypeScript must repeat byte by byte. `WEFT_UPDATE=1` writes the file.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
+use crate::support;
 
 use std::collections::BTreeMap;
 
+use crate::support::{NOW, certificate, output, payment};
 use p256::ecdsa::signature::Signer as _;
 use p256::ecdsa::{self, SigningKey};
 use serde_json::{Value, json};
-use support::{NOW, certificate, output, payment};
 use weft_coin::{
     Address, Amount, Coin, Encoding, Input, Key, Lock, Output, Payment, Scope, Signature,
     SignedPayment,

@@ -1,9 +1,7 @@
 //! Every kind of key, verified by openssl.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
-mod common;
-
-use common::{Openssl, ca_profile, days, identity};
+use crate::common::{Openssl, ca_profile, days, identity};
 use weft_crypto::suite::Malleability;
 use weft_crypto::{
     Certificate, CertificateAuthority, Csr, KeyAlgorithm, KeyError, Name, PrivateKey, Scheme,

@@ -1,8 +1,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{DAY, Openssl, START, ca_profile, days, identity, root, tls};
+use crate::common::{DAY, Openssl, START, ca_profile, days, identity, root, tls};
 use proptest::prelude::*;
 use weft_crypto::{
     CaError, CaProfile, Certificate, CertificateAuthority, CertificateError, Csr, CsrError, Name,

@@ -1,8 +1,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{DAY, Openssl, START, identity, root};
+use crate::common::{DAY, Openssl, START, identity, root};
 use weft_crypto::{Crl, CrlError, PrivateKey, RevokedCertificate, Timestamp};
 
 fn at(day: i64) -> Timestamp {

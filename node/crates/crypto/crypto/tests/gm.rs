@@ -1,11 +1,9 @@
 //! SM2, SM3 and SM4 beside openssl, both ways. Other implementations have their turn in `e2e/clients`.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
-mod common;
-
 use std::fs;
 
-use common::{Openssl, ca_profile, days, identity};
+use crate::common::{Openssl, ca_profile, days, identity};
 use weft_crypto::{
     Certificate, CertificateAuthority, CertificateError, Crl, CrlError, Csr, KeyAlgorithm,
     LeafProfile, LeafUsage, Name, PrivateKey, PublicKey, RevokedCertificate, SignatureError,

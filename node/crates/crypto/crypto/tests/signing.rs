@@ -1,8 +1,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::Openssl;
+use crate::common::Openssl;
 use p256::ecdsa::Signature;
 use proptest::prelude::*;
 use weft_crypto::{

@@ -2,9 +2,7 @@
 //! right reason.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{bft_chaos, elect, followers, load};
+use crate::common::{bft_chaos, elect, followers, load};
 use weft_consensus::bft::testing::{self, Bug, Lie, options, with_bug, with_liars};
 use weft_consensus::sim::{Chaos, Make, Network, Violation as V, World, WorldOptions, explore};
 

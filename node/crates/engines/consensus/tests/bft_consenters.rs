@@ -1,10 +1,8 @@
 //! The consenters of a BFT channel change one at a time, by config blocks.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
+use crate::common::*;
 use bytes::Bytes;
-use common::*;
 use weft_consensus::bft::testing;
 use weft_consensus::sim::{World, WorldOptions};
 use weft_consensus::{ConsenterSetError, EngineError, Role};

@@ -1,12 +1,10 @@
 //! BFT engines: timers, the log, options, and the size of messages.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::collections::BTreeMap;
 
+use crate::common::{applied, elect, settle, spec, try_propose};
 use bytes::Bytes;
-use common::{applied, elect, settle, spec, try_propose};
 use weft_consensus::bft::testing::{make, options, promises, restore};
 use weft_consensus::bft::{BftEngine, Options, RestoreError as E, StoreError};
 use weft_consensus::sim::{Promise, World, WorldOptions};

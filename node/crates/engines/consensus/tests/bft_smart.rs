@@ -1,9 +1,7 @@
 //! SmartBFT's view changes, as consenters of Fabric need them.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{elect, load, settle};
+use crate::common::{elect, load, settle};
 use weft_consensus::bft::testing::{self, make_with, smart};
 use weft_consensus::sim::{World, WorldOptions};
 

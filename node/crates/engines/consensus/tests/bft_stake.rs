@@ -1,9 +1,7 @@
 //! Leaders drawn by stake: the seeds, and consenters that do not run.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{elect, load, settle, stake_chaos};
+use crate::common::{elect, load, settle, stake_chaos};
 use weft_consensus::NodeId;
 use weft_consensus::bft::Options;
 use weft_consensus::bft::testing::{

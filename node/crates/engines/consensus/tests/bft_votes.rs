@@ -5,13 +5,11 @@
 //! `WEFT_SIM_SEEDS=10000` runs more seeds, `WEFT_SIM_SEED=17` replays one.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use crate::common::{bft_chaos, stake_chaos};
 use bytes::Bytes;
-use common::{bft_chaos, stake_chaos};
 use prost::Message;
 use weft_consensus::bft::testing::{Lie, drawing, make, make_with, options, restore, with_liars};
 use weft_consensus::sim::{Chaos, Make, Rng, explore, no_promises};

@@ -3,9 +3,7 @@
 //! `WEFT_SIM_SEEDS=10000` runs more seeds, `WEFT_SIM_SEED=17` replays one.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{bft_chaos, chaos, options, rotating_chaos, smart_chaos, stake_chaos};
+use crate::common::{bft_chaos, chaos, options, rotating_chaos, smart_chaos, stake_chaos};
 use weft_consensus::raft;
 use weft_consensus::sim::{Chaos, Counts, explore};
 use weft_testkit::seeds;

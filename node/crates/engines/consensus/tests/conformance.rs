@@ -1,11 +1,9 @@
 //! The conformance suite over every engine.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::sync::Arc;
 
-use common::options;
+use crate::common::options;
 use weft_consensus::solo::SoloEngine;
 use weft_consensus::suite::{self, Claims, Subject};
 use weft_consensus::{Engine, Spec, bft, raft};

@@ -2,10 +2,10 @@
 //! removed.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
+use crate::common;
 
+use crate::common::*;
 use bytes::Bytes;
-use common::*;
 use weft_consensus::{ConsenterSetError, EngineError, Event, Role};
 
 #[test]

@@ -2,12 +2,10 @@
 //! gradually, so that its heartbeats arrive steadily but late.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::collections::BTreeMap;
 
+use crate::common::{ELECTION_MS, applied, options, spec};
 use bytes::Bytes;
-use common::{ELECTION_MS, applied, options, spec};
 use weft_consensus::raft::RaftEngine;
 use weft_consensus::sim::read_kind;
 use weft_consensus::{Action, Engine, Entry, Event, Millis, NodeId, Role, Spec};

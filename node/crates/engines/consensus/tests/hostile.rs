@@ -1,12 +1,10 @@
 //! Malformed and implausible messages: a typed refusal, no panic, no change of the state.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::common::{applied, options, spec};
 use bytes::Bytes;
-use common::{applied, options, spec};
 use proptest::prelude::*;
 use prost::Message as _;
 use raft::eraftpb::{

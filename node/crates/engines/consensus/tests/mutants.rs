@@ -3,13 +3,11 @@
 //! the bugs of the orderer, such as a failed join that deletes a ledger.)
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use crate::common::{chaos, options};
 use bytes::Bytes;
-use common::{chaos, options};
 use prost::Message as _;
 use raft::eraftpb::{Message, MessageType};
 use weft_consensus::raft::{RaftEngine, testing};

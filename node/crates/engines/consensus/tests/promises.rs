@@ -1,10 +1,8 @@
 //! The order of actions: a promise is persisted before it is sent.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
+use crate::common::{applied, options, spec};
 use bytes::Bytes;
-use common::{applied, options, spec};
 use prost::Message as _;
 use raft::eraftpb::{Message, MessageType};
 use weft_consensus::raft::RaftEngine;

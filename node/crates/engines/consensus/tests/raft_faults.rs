@@ -1,9 +1,7 @@
 //! Raft under one named fault at a time.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::*;
+use crate::common::*;
 use weft_consensus::sim::World;
 use weft_consensus::{Event, NodeId, Role};
 

@@ -1,12 +1,10 @@
 //! Restoring an engine: a contradictory log is refused.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::collections::BTreeMap;
 
+use crate::common::{applied, options, spec};
 use bytes::Bytes;
-use common::{applied, options, spec};
 use weft_consensus::raft::{Options, OptionsError, RaftEngine, RestoreError as E};
 use weft_consensus::sim::read_kind;
 use weft_consensus::{

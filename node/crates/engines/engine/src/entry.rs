@@ -125,6 +125,7 @@ impl Entry {
     }
 }
 
+/// Checks that `envelopes` can be the content of a block.
 pub fn check_envelopes(envelopes: &[Bytes]) -> Result<(), EntryError> {
     if envelopes.is_empty() {
         return Err(EntryError::NoEnvelope);

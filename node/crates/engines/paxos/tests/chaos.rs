@@ -3,9 +3,7 @@
 //! `WEFT_SIM_SEEDS=10000` runs more seeds, `WEFT_SIM_SEED=17` replays one.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{chaos, duel, make, options};
+use crate::common::{chaos, duel, make, options};
 use weft_paxos::Options;
 use weft_raft as raft;
 use weft_sim::suite::{self, Claims, Subject};

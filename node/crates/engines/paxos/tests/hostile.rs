@@ -1,10 +1,8 @@
 //! Messages and records that no consenter writes.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
+use crate::common::{Node, batch, message, options, restore};
 use bytes::Bytes;
-use common::{Node, batch, message, options, restore};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use weft_engine::{Engine, Entry, Event, Millis, Spec, Start};

@@ -2,12 +2,10 @@
 //! to find it within a thousand seeds, for the right reason.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use common::{chaos, decode, duel, message, options, restore};
+use crate::common::{chaos, decode, duel, message, options, restore};
 use prost::Message as _;
 use weft_engine::{
     Action, ConsenterSet, ConsenterSetError, Engine, EngineError, Event, LogWrite, Millis, NodeId,

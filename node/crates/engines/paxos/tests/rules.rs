@@ -1,10 +1,8 @@
 //! The rules of the crate's page, one by one: message by message, or in a cluster without faults.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
+use crate::common::{Node, batch, make, message, options, sent};
 use bytes::Bytes;
-use common::{Node, batch, make, message, options, sent};
 use weft_engine::{Action, Engine, Event, Millis, NodeId, Role, Start};
 use weft_paxos::message::{Accept, Accepted, Body, Chosen, Promise, Seen};
 use weft_paxos::testing::promises;
@@ -206,5 +204,5 @@ fn a_channel_shrinks_to_one_consenter_by_removing_its_leaders() {
     }
     let (last, _) = load(&mut world, 1);
     world.run(2_000).unwrap();
-    assert_eq!(world.status(last).unwrap().leaving, []);
+    assert_eq!(world.status(last).unwrap().leaving, [0u64; 0]);
 }

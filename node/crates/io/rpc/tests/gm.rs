@@ -1,13 +1,10 @@
 //! The tests of TLS once more, with certificates of SM2 and so with RFC 8998 (`support::profile`).
-#![allow(clippy::duplicate_mod)]
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-#[path = "handshake.rs"]
+mod support;
+
 mod handshake;
-#[path = "https.rs"]
 mod https;
-#[path = "revocation.rs"]
 mod revocation;
-#[path = "session.rs"]
 mod session;
-#[path = "tls.rs"]
 mod tls;

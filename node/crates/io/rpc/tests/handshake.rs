@@ -1,13 +1,11 @@
 //! The error that a client gets when a TLS handshake fails: the side that refused, and why.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
+use crate::support::{Ca, Leaf, Server, call, connector};
 use axum::Router;
 use axum::routing::get;
 use rustls_pki_types::CertificateRevocationListDer;
 use rustls_pki_types::pem::PemObject;
-use support::{Ca, Leaf, Server, call, connector};
 use weft_rpc::connect::{ConnectError, Endpoint, explain};
 use weft_rpc::https::{Client, ClientOptions, HttpsOptions, HttpsServer};
 use weft_rpc::listen::Security;

@@ -1,13 +1,11 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::time::Duration;
 
+use crate::support::{Ca, hex};
 use axum::routing::{delete, get, post};
 use axum::{Extension, Router};
 use serde_json::json;
-use support::{Ca, hex};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;

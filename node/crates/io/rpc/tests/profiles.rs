@@ -1,16 +1,14 @@
 //! Where standard TLS and GM TLS meet.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::sync::Arc;
 
+use crate::support::{Ca, Server, call, connector, hex};
 use rcgen::CertificateParams;
 use rustls::crypto::CryptoProvider;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls_pki_types::pem::PemObject as _;
 use rustls_pki_types::{PrivateKeyDer, UnixTime};
-use support::{Ca, Server, call, connector, hex};
 use tokio::net::TcpListener;
 use weft_rpc::connect::{ConnectError, Endpoint};
 use weft_rpc::listen::Security;

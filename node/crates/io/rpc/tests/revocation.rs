@@ -1,13 +1,11 @@
 //! The revocation lists of channels, and certificates that expire while they are in use.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
 use std::time::Duration;
 
+use crate::support::{Ca, Server, connector, open};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
 use rustls_pki_types::UnixTime;
-use support::{Ca, Server, connector, open};
 use weft_crypto::{Certificate, Crl};
 use weft_rpc::connect::{ClientIdentity, Endpoint};
 use weft_rpc::listen::Security;

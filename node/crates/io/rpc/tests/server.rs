@@ -1,11 +1,11 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
+use crate::support;
 
 use std::time::Duration;
 
+use crate::support::{Ca, Server, call, connector, envelope, eventually, grpc_options, open};
 use prometheus::Registry;
-use support::{Ca, Server, call, connector, envelope, eventually, grpc_options, open};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tonic::Code;

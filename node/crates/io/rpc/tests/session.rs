@@ -1,8 +1,6 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
-use support::{Ca, LABEL, Server, connector, eventually, hex, open};
+use crate::support::{Ca, LABEL, Server, connector, eventually, hex, open};
 use weft_rpc::connect::{ChannelPool, Connection, Endpoint};
 use weft_rpc::listen::Security;
 use weft_rpc::tls::ClientAuth;

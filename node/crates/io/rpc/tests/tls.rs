@@ -1,11 +1,11 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
+use crate::support;
 
 use std::path::Path;
 use std::process::{Command, Output};
 
-use support::{Ca, Server, call, connector, eventually, hex, open, profile};
+use crate::support::{Ca, Server, call, connector, eventually, hex, open, profile};
 use weft_rpc::connect::{ClientIdentity, ConnectError, Endpoint, EndpointTls};
 use weft_rpc::listen::Security;
 use weft_rpc::tls::{

@@ -1,12 +1,12 @@
 //! The chain of blocks: what is appended, refused, found again and noticed as damaged.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
+use crate::common;
 
 use std::sync::Arc;
 
+use crate::common::SUITE;
 use bytes::Bytes;
-use common::SUITE;
 use prost::Message as _;
 use weft_ledger::kv::column::{BLOCKS, CHAIN, CONSENSUS_STATE, FORMAT, VERSION};
 use weft_ledger::kv::memory::MemoryKv;

@@ -1,13 +1,11 @@
 //! A peer's stored ledger, byte for byte: existing stores must stay readable.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::fmt::Write as _;
 use std::sync::Arc;
 
+use crate::common::{SUITE, channel, envelope, inputs, next_block, parsed, tx_ids};
 use bytes::Bytes;
-use common::{SUITE, channel, envelope, inputs, next_block, parsed, tx_ids};
 use prost::Message as _;
 use weft_ledger::kv::column::{EXPIRY, PEER_COLUMNS};
 use weft_ledger::kv::memory::MemoryKv;

@@ -1,15 +1,13 @@
 //! The peer's ledger: commits, history, queries of blocks, crashes, damage.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::sync::Arc;
 
-use bytes::Bytes;
-use common::{
+use crate::common::{
     Fault, FaultyKv, SUITE, channel, commit, envelope, inputs, memory_ledger, next_block, parsed,
     simulate, try_commit, tx_id, tx_ids,
 };
+use bytes::Bytes;
 use prost::Message as _;
 use weft_ledger::kv::column::CHAIN;
 use weft_ledger::kv::memory::MemoryKv;

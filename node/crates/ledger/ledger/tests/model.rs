@@ -2,14 +2,14 @@
 //! valid exactly where running their reads again on the map gives the same.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
+use crate::common;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
+use crate::common::{inputs, memory_ledger, results, try_commit};
 use bytes::Bytes;
-use common::{inputs, memory_ledger, results, try_commit};
 use proptest::prelude::*;
 use weft_ledger::mvcc;
 use weft_ledger::rwset::TxRwSet;

@@ -1,12 +1,10 @@
 //! Validation, case by case: what makes a transaction invalid, and what valid ones leave.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::sync::Arc;
 
+use crate::common::{SUITE, commit, inputs, memory_ledger, parsed, simulate};
 use bytes::Bytes;
-use common::{SUITE, commit, inputs, memory_ledger, parsed, simulate};
 use weft_ledger::mvcc::{self, Transaction};
 use weft_ledger::rwset::TxRwSet;
 use weft_ledger::state::{StateReader, metadata::Metadata};

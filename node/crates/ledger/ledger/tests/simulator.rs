@@ -1,10 +1,8 @@
 //! Simulation: what is read, what is recorded, and which combinations are refused.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
+use crate::common::{SUITE, commit, memory_ledger, results, simulate};
 use bytes::Bytes;
-use common::{SUITE, commit, memory_ledger, results, simulate};
 use weft_ledger::simulator::QueryLimits;
 use weft_ledger::state::metadata::Metadata;
 use weft_ledger::{Ledger, SimulationError, Simulator, Version};

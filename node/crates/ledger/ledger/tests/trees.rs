@@ -1,12 +1,12 @@
 //! Merkle trees: the published vectors, paths, and the index of a ledger.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
+use crate::common;
 
 use std::sync::Arc;
 
+use crate::common::{Fault, FaultyKv, SUITE, channel, commit, simulate};
 use bytes::Bytes;
-use common::{Fault, FaultyKv, SUITE, channel, commit, simulate};
 use weft_crypto::Digest;
 use weft_ledger::kv::column::{BlockTree, TREES};
 use weft_ledger::kv::memory::MemoryKv;

@@ -1,9 +1,7 @@
 //! Proofs of real ledgers, and attacks on them.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{Channel, Kind, updated};
+use crate::common::{Channel, Kind, updated};
 use weft_base::report;
 use weft_config::edit;
 use weft_msp::NodeRole;

@@ -2,9 +2,7 @@
 //! valid, so they are written anew only for a new form: `cargo test -p weft-proof -- --ignored`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{Kind, updated};
+use crate::common::{Kind, updated};
 use proptest::prelude::*;
 use prost::Message as _;
 use serde_json::{Value, json};

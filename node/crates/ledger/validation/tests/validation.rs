@@ -2,11 +2,9 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod support;
-
+use crate::support::World;
 use bytes::Bytes;
 use prost::Message;
-use support::World;
 use weft_protos::common::{Envelope, HeaderType, Payload};
 use weft_protos::kvrwset::{QueryReads, RangeQueryInfo, range_query_info::ReadsInfo};
 use weft_testkit::draft::{CHAINCODE, CHANNEL, Draft, application_policy};

@@ -1,11 +1,9 @@
 //! The identity of a running node while its folder is renewed.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use common::*;
+use crate::common::*;
 use proptest::prelude::*;
 use weft_msp::{NodeMsp, NodeRole, Renewal, RenewalError, SigningIdentity};
 use weft_protos::msp::FabricMspConfig;

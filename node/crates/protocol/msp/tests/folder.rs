@@ -1,14 +1,12 @@
 //! MSP directories: written, read, and wrong in every way.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::{
     fs,
     path::{Path, PathBuf},
 };
 
-use common::*;
+use crate::common::*;
 use tempfile::TempDir;
 use weft_crypto::{PrivateKey, RevokedCertificate};
 use weft_msp::{

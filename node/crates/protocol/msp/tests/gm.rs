@@ -1,9 +1,7 @@
 //! Keys of SM2 in MSPs: under which CAs they count, and what a GM channel takes.
 #![allow(clippy::unwrap_used, missing_docs)]
 
-mod common;
-
-use common::{ca_profile, identity, leaf_profile, node_ous, pem, serialized};
+use crate::common::{ca_profile, identity, leaf_profile, node_ous, pem, serialized};
 use weft_crypto::KeyAlgorithm::{self, P256, Sm2};
 use weft_crypto::{Certificate, CertificateAuthority, LeafProfile, LeafUsage, PrivateKey, Suite};
 use weft_msp::{ChainError, DeserializeError, IdentityError, Msp, MspError, ValidAt};

@@ -1,9 +1,7 @@
 //! Literal names of identities, which policies and peers' disks hold, for fixed certificates.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
-use common::{identity, pem};
+use crate::common::{identity, pem};
 use weft_crypto::Certificate;
 use weft_msp::Msp;
 use weft_protos::msp::FabricMspConfig;

@@ -1,12 +1,10 @@
 //! Hostile bytes: errors, never a panic.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::sync::{Arc, OnceLock};
 
+use crate::common::*;
 use bytes::Bytes;
-use common::*;
 use proptest::prelude::*;
 use prost::Message as _;
 use weft_msp::{Msp, MspManager, Policy, Principal, SigningIdentity, policy::plan};

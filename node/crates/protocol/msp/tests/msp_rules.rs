@@ -1,10 +1,8 @@
 //! The rules of membership and roles.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
+use crate::common::*;
 use bytes::Bytes;
-use common::*;
 use prost::Message as _;
 use weft_crypto::{CaProfile, CertificateAuthority, LeafUsage, Name, PrivateKey};
 use weft_msp::{

@@ -1,12 +1,10 @@
 //! Signature policies against independent evaluations of the same rules.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::sync::{Arc, OnceLock};
 
+use crate::common::*;
 use bytes::Bytes;
-use common::*;
 use proptest::prelude::*;
 use weft_msp::{
     Authenticated, Identity, MspManager, Policy, PolicyError, Principal, PrincipalRole,

@@ -1,12 +1,10 @@
 //! The policies of a channel, by path.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::{collections::BTreeMap, sync::Arc};
 
+use crate::common::*;
 use bytes::Bytes;
-use common::*;
 use prost::Message as _;
 use weft_msp::{
     PolicyError, PolicyManager, PolicyTree, SigningIdentity,

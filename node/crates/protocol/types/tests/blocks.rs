@@ -1,9 +1,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
+use crate::common::{NONCE, SUITE, TestSigner, channel, now};
 use bytes::Bytes;
-use common::{NONCE, SUITE, TestSigner, channel, now};
 use proptest::prelude::*;
 use prost::Message;
 use weft_protos::common::{

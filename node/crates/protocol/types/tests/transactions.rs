@@ -1,11 +1,9 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-mod common;
-
 use std::collections::BTreeMap;
 
+use crate::common::{NONCE, SUITE, TestSigner, channel, now};
 use bytes::Bytes;
-use common::{NONCE, SUITE, TestSigner, channel, now};
 use proptest::prelude::*;
 use prost::Message;
 use weft_protos::{

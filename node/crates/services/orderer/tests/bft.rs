@@ -2,9 +2,7 @@
 
 //! Four orderers of a channel that survives one that lies.
 
-mod support;
-
-use support::*;
+use crate::support::*;
 use weft_config::consensus::Consensus;
 use weft_config::edit::{set_consensus, set_consensus_state};
 use weft_config::{ConsensusState, block as config_block};

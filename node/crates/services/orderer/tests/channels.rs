@@ -2,9 +2,7 @@
 
 //! The channels of one orderer: the effect of a failure on the channel and on the others.
 
-mod support;
-
-use support::*;
+use crate::support::*;
 use weft_channels::Stores;
 use weft_client::ClientError;
 use weft_protos::common::Status;

@@ -2,12 +2,12 @@
 
 //! Orderers on loopback: ordering, fail-over, growth, eviction, restart.
 
-mod support;
+use crate::support;
 
 use std::time::Duration;
 
+use crate::support::*;
 use bytes::Bytes;
-use support::*;
 use weft_config::edit;
 use weft_msp::NodeRole;
 use weft_protos::common::Status;

@@ -2,14 +2,12 @@
 
 //! A consenter that behaves on the wire as Fabric's do.
 
-mod support;
-
 use std::pin::Pin;
 use std::time::Duration;
 
+use crate::support::*;
 use bytes::Bytes;
 use futures::Stream;
-use support::*;
 use tokio::sync::mpsc;
 use tonic::service::Routes;
 use tonic::{Request, Response, Streaming};

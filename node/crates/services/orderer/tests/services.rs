@@ -2,14 +2,12 @@
 
 //! The services of one orderer, for clients and administrators.
 
-mod support;
-
 use std::sync::Arc;
 
+use crate::support::*;
 use axum::body::Body;
 use axum::http::Request;
 use prost::Message as _;
-use support::*;
 use tower::ServiceExt as _;
 use weft_client::{ClientError, Connection};
 use weft_config::{BatchSize, ConsensusState, edit};

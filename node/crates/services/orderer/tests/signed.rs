@@ -2,9 +2,7 @@
 
 //! Streams of consenters that sign them.
 
-mod support;
-
-use support::*;
+use crate::support::*;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Streaming};

@@ -1,0 +1,44 @@
+//! The tests on networks of processes on this machine.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+#[path = "support/servers.rs"]
+mod servers;
+#[path = "support/shell.rs"]
+mod shell;
+mod support;
+
+mod adoption;
+mod bench_order;
+mod bench_workloads;
+mod by_hand;
+mod ca_server;
+mod coins;
+mod commands;
+mod encryption;
+mod fault_catch_up;
+mod fault_certificates;
+mod fault_clock;
+mod fault_disk;
+mod fault_failover;
+mod fault_fork;
+mod fault_hostile;
+mod fault_kafka;
+mod fault_kill;
+mod fault_links;
+mod fault_tls;
+mod fault_torn;
+mod files;
+mod flood;
+mod gm_network;
+mod identities;
+mod keys;
+mod learn;
+mod ledger_converge;
+mod local;
+mod operations;
+mod private_data;
+mod proofs;
+mod replay;
+mod restore;
+mod rollover;
+mod voting;

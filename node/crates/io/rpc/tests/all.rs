@@ -1,0 +1,13 @@
+//! The crate's tests, as one program: every program is compiled and linked apart.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+mod support;
+
+mod deliver;
+mod handshake;
+mod https;
+mod profiles;
+mod revocation;
+mod server;
+mod session;
+mod tls;

@@ -1,0 +1,17 @@
+//! The crate's tests, as one program: every program is compiled and linked apart.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+mod common;
+
+mod block_store;
+mod columns;
+mod golden;
+mod ledger;
+mod memory;
+mod model;
+mod mvcc;
+mod private;
+mod rwset;
+mod simulator;
+mod state;
+mod trees;

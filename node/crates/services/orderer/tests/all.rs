@@ -1,0 +1,12 @@
+//! The crate's tests, as one program: every program is compiled and linked apart.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+mod support;
+
+mod bft;
+mod channels;
+mod cluster;
+mod fabric;
+mod failover;
+mod services;
+mod signed;
