@@ -1,7 +1,9 @@
 //! What a command writes: answers to standard output, everything else to standard error.
 
+use std::fs::{self, Permissions};
 use std::future::Future;
-use std::io::Write;
+use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -57,6 +59,27 @@ pub fn save(path: &Path, contents: &[u8], shared: bool) -> Result<(), CommandErr
     let path = std::path::absolute(path)?;
     let write = if shared { write_shared } else { write };
     Ok(write(&path, contents)?)
+}
+
+/// Creates a directory for shared files, and its missing parents. Their mode follows the user's
+/// umask; a directory that exists keeps its mode.
+pub(crate) fn create_shared_directory(path: &Path) -> Result<(), CommandError> {
+    if path.as_os_str().is_empty() || path.is_dir() {
+        return Ok(());
+    }
+    if let Some(parent) = path.parent() {
+        create_shared_directory(parent)?;
+    }
+    let file_mode = weft_ops::private::shared_mode();
+    let searchable = (file_mode & 0o444) >> 2;
+    let created = match fs::create_dir(path) {
+        Ok(()) => fs::set_permissions(path, Permissions::from_mode(file_mode | searchable)),
+        // A path such as `new/..` exists once its parent does.
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists && path.is_dir() => Ok(()),
+        Err(error) => Err(error),
+    };
+    Ok(created
+        .map_err(|error| format!("failed to create the directory {}: {error}", path.display()))?)
 }
 
 /// Whether the command failed because the reader of its output is gone, as with `| head`.

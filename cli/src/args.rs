@@ -83,7 +83,8 @@ impl Name {
         }
     }
 
-    fn command(self) -> clap::Command {
+    /// The grammar of the program of this name: its commands, flags and help.
+    pub fn command(self) -> clap::Command {
         match self {
             Name::Weft => Cli::command(),
             Name::KubectlWeft => Cli::command().name("kubectl-weft").bin_name("kubectl weft"),
@@ -164,6 +165,13 @@ pub enum Command {
     /// Look after the network that `up --detach` left running.
     #[command(hide = true)]
     Supervise,
+    /// Write the man pages of this program and its commands.
+    #[command(hide = true)]
+    Manpages {
+        /// The directory for pages of section 1; it is created if it does not exist.
+        #[arg(value_name = "DIR")]
+        directory: PathBuf,
+    },
     /// Print a completion script for a shell.
     Completions {
         /// The shell.

@@ -24,6 +24,7 @@ pub mod key;
 pub mod lab;
 mod local;
 mod logs;
+pub mod manpages;
 pub mod network;
 pub mod offline;
 mod peer;
@@ -121,6 +122,7 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
             local::profile(&dir, &args)?.write(&args, output)
         }
         Command::Completions { shell } => put(&completions(name, shell)?),
+        Command::Manpages { directory } => manpages::write(name.command(), &directory),
         // A network's name or all namespaces mean a cluster as well.
         Command::Status(_) => Err(cluster::not_chosen("status")),
         Command::Channel(ChannelCommand::SignUpdate(_)) => {

@@ -90,6 +90,9 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Logs(args) => logs::logs(&open().await?, args, output).await,
         Command::Top(args) => top::top(&open().await?, args, output).await,
         Command::Report(args) => report::report(&open().await?, args, output).await,
+        Command::Manpages { directory } => {
+            weft_cli::manpages::write(Name::KubectlWeft.command(), &directory)
+        }
         Command::Completions { shell } => put(&completions(Name::KubectlWeft, shell)?),
     }
 }
