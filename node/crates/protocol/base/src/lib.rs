@@ -5,6 +5,8 @@
 
 pub mod duration;
 mod error;
+pub mod format;
 pub mod shares;
 
 pub use error::{causes, report};
+pub use format::{Format, FormatError};
