@@ -7,7 +7,7 @@ use clap::Args;
 use tracing::warn;
 use weft_ops::logging::{self, LogHandle};
 use weft_settings::fabric::{self, FromFabric};
-use weft_settings::{Logging, Settings, ignored_overrides};
+use weft_settings::{Logging, Settings, deprecated_in, ignored_overrides};
 
 /// The arguments of every kind of node.
 #[derive(Args)]
@@ -66,11 +66,18 @@ impl<T: Settings> Loaded<T> {
         self,
         logging_of: impl FnOnce(&T) -> &Logging,
     ) -> anyhow::Result<Option<(T, LogHandle)>> {
+        let deprecated = deprecated_in(&self.settings);
         if self.print {
+            for setting in deprecated {
+                eprintln!("warning: {setting}");
+            }
             print!("{}", serde_yaml::to_string(&self.settings)?);
             return Ok(None);
         }
         let logging = logging::init(logging_of(&self.settings))?;
+        for setting in deprecated {
+            warn!("{setting}");
+        }
         for name in ignored_overrides::<T>(std::env::vars()) {
             warn!(%name, "the environment variable overrides no setting");
         }

@@ -22,6 +22,7 @@
 
 mod addresses;
 mod ca;
+mod deprecated;
 pub mod duration;
 mod error;
 pub mod fabric;
@@ -34,6 +35,7 @@ mod validate;
 
 pub use addresses::{AddressOverride, Way};
 pub use ca::{Bootstrap, Ca, CaSettings, IssuingPolicy};
+pub use deprecated::{Deprecated, deprecated_in};
 pub use error::{Problem, SettingsError};
 pub use load::{Settings, ignored_overrides, override_names};
 pub use orderer::{

@@ -11,7 +11,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_yaml::{Mapping, Value};
 
-use crate::SettingsError;
+use crate::deprecated::DEPRECATED;
+use crate::{Limits, SettingsError};
 
 const PREFIX: &str = "WEFT_";
 
@@ -29,6 +30,9 @@ pub trait Settings: Default + Serialize + DeserializeOwned {
     /// Resolves relative paths against `base`, the directory of the settings file.
     fn resolve_paths(&mut self, base: &Path);
 
+    /// The limits that every kind of node has.
+    fn limits_mut(&mut self) -> &mut Limits;
+
     /// Reads settings from YAML, applies overrides from the environment and validates.
     ///
     /// # Errors
@@ -37,7 +41,8 @@ pub trait Settings: Default + Serialize + DeserializeOwned {
         yaml: &str,
         env: impl Iterator<Item = (String, String)>,
     ) -> Result<Self, SettingsError> {
-        let settings: Self = read(yaml, env)?;
+        let mut settings: Self = read(yaml, env)?;
+        settings.limits_mut().grow_default_memory();
         settings.validate()?;
         Ok(settings)
     }
@@ -165,6 +170,13 @@ fn collect(value: &Value, path: &mut Vec<String>, found: &mut Vec<Override>) {
         path.push(key.to_owned());
         collect(value, path, found);
         path.pop();
+    }
+    // The defaults leave deprecated settings out.
+    for (section, key) in DEPRECATED.iter().filter_map(|setting| setting.path.rsplit_once('.')) {
+        if section == path.join(".") {
+            let path = path.iter().cloned().chain([key.to_owned()]).collect();
+            found.push(Override { path, kind: Kind::Scalar });
+        }
     }
 }
 

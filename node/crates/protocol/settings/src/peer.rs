@@ -151,6 +151,17 @@ pub struct Chaincode {
     pub max_package_bytes: usize,
     /// Depth of calls from contract to contract. Default 16.
     pub max_call_depth: usize,
+    /// Deprecated. Contracts that register need a certificate whatever its value, unless
+    /// `chaincode.development` is on. With `true` they need one of `chaincode.clientRootCas` then, too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub require_client_cert: Option<bool>,
+}
+
+impl Chaincode {
+    /// Whether a contract may register without a client certificate.
+    pub fn allows_anonymous(&self) -> bool {
+        self.development && self.require_client_cert != Some(true)
+    }
 }
 
 impl Default for Chaincode {
@@ -165,6 +176,7 @@ impl Default for Chaincode {
             keepalive: Duration::ZERO,
             max_package_bytes: 100 * 1024 * 1024,
             max_call_depth: 16,
+            require_client_cert: None,
         }
     }
 }
@@ -332,11 +344,20 @@ pub struct LedgerOptions {
     /// Bytes of keys and values in one page that a contract asked for; the page ends there, and its
     /// bookmark says where the next one begins. Default 32 MiB.
     pub query_page_bytes: usize,
+    /// Deprecated, and without effect: contracts get results in batches of 100, as from Fabric's
+    /// peers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub query_page_size: Option<usize>,
 }
 
 impl Default for LedgerOptions {
     fn default() -> Self {
-        Self { history: true, total_query_limit: 100_000, query_page_bytes: 32 * 1024 * 1024 }
+        Self {
+            history: true,
+            total_query_limit: 100_000,
+            query_page_bytes: 32 * 1024 * 1024,
+            query_page_size: None,
+        }
     }
 }
 

@@ -137,7 +137,9 @@ impl Default for Keepalive {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Limits {
-    /// Largest gRPC message received or sent, bytes. Default 100 MiB, as Fabric.
+    /// Largest gRPC message received or sent, bytes. Default 100 MiB, as Fabric. `receiveBytes`,
+    /// `strangerReceiveBytes` and `sendBytes` must be at least five fourths of it; at their default
+    /// values they grow to that.
     pub max_message_bytes: usize,
     /// Largest query (Discovery, Deliver, CommitStatus, ChaincodeEvents) and largest first message
     /// between nodes, bytes. Default 256 KiB.
@@ -199,6 +201,24 @@ pub struct Limits {
     pub time_window: Duration,
     /// Keepalive of HTTP/2 connections.
     pub keepalive: Keepalive,
+}
+
+impl Limits {
+    /// Makes room for the largest message, so that raising `maxMessageBytes` needs no other setting.
+    /// The value decides whether a limit is the default: `weft up` and `--print-config` write them all.
+    pub(crate) fn grow_default_memory(&mut self) {
+        let defaults = Limits::default();
+        let needed = self.max_message_bytes.div_ceil(4).saturating_mul(5);
+        for (bytes, default) in [
+            (&mut self.receive_bytes, defaults.receive_bytes),
+            (&mut self.stranger_receive_bytes, defaults.stranger_receive_bytes),
+            (&mut self.send_bytes, defaults.send_bytes),
+        ] {
+            if *bytes == default {
+                *bytes = default.max(needed);
+            }
+        }
+    }
 }
 
 impl Default for Limits {

@@ -53,6 +53,10 @@ impl Settings for OrdererSettings {
         check.finish()
     }
 
+    fn limits_mut(&mut self) -> &mut Limits {
+        &mut self.limits
+    }
+
     fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
@@ -110,6 +114,10 @@ impl Settings for PeerSettings {
         check.finish()
     }
 
+    fn limits_mut(&mut self) -> &mut Limits {
+        &mut self.limits
+    }
+
     fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve(base, &mut self.chaincode.client_root_cas);
@@ -150,6 +158,10 @@ impl Settings for CaSettings {
         check.finish()
     }
 
+    fn limits_mut(&mut self) -> &mut Limits {
+        &mut self.limits
+    }
+
     fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.data_dir, &mut self.logging.file.path]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
@@ -174,6 +186,10 @@ impl Settings for SignerSettings {
             check.filled(&format!("keys[{index}].clients"), &key.clients);
         }
         check.finish()
+    }
+
+    fn limits_mut(&mut self) -> &mut Limits {
+        &mut self.limits
     }
 
     fn resolve_paths(&mut self, base: &Path) {

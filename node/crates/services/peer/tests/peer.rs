@@ -246,11 +246,16 @@ async fn the_port_of_contracts_is_for_the_peers_own_organization() {
 
 /// The first answer to a program that registers under this name without a certificate.
 async fn registered(address: SocketAddr, tls: Option<EndpointTls>, name: &str) -> i32 {
+    try_register(address, tls, name).await.unwrap()
+}
+
+/// The same; `None` if the peer refuses the program.
+async fn try_register(address: SocketAddr, tls: Option<EndpointTls>, name: &str) -> Option<i32> {
     let limits = weft_settings::Limits::default();
     let nobody = ReloadingTls::from_parts(None, RootSet::new(), RootSet::new());
     let connector = Connector::new(nobody, ConnectOptions::new(SOON, &limits));
     let address = Address { address: address.to_string(), tls };
-    let transport = connector.connect(&address).await.unwrap();
+    let transport = connector.connect(&address).await.ok()?;
     let id = ChaincodeId { name: name.to_owned(), ..Default::default() };
     let register = ChaincodeMessage {
         r#type: chaincode_message::Type::Register.into(),
@@ -259,7 +264,7 @@ async fn registered(address: SocketAddr, tls: Option<EndpointTls>, name: &str) -
     };
     let stream = tokio_stream::iter([register]).chain(tokio_stream::pending());
     let answers = ChaincodeSupportClient::new(transport).register(stream).await;
-    answers.unwrap().into_inner().message().await.unwrap().unwrap().r#type
+    Some(answers.ok()?.into_inner().message().await.ok()??.r#type)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -280,6 +285,32 @@ async fn a_peer_in_development_takes_programs_with_and_without_tls_and_says_so()
     assert_eq!(health.run().await, []);
     let degraded = health.degraded();
     assert_eq!(degraded[0].component, "chaincode/development");
+    peer.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn require_client_cert_holds_in_development_too() {
+    let world = World::new().await;
+    let change = |settings: &mut PeerSettings| {
+        settings.chaincode.development = true;
+        settings.chaincode.require_client_cert = Some(true);
+    };
+    let peer = world.start(&[], Arc::new(MemoryStores::default()), &Health::new(), change).await;
+    let address = peer.chaincode_address().unwrap();
+    let org = world.network.org(1);
+    let roots = org.tls_ca.certificate().pem();
+    let tls = |client| EndpointTls {
+        roots: Roots::Fixed(certificates_from_pem(roots.as_bytes(), "test").unwrap()),
+        client,
+        ..EndpointTls::default()
+    };
+    assert_eq!(try_register(address, None, "asset:1.0").await, None);
+    let anonymous = tls(ClientIdentity::Anonymous);
+    assert_eq!(try_register(address, Some(anonymous), "asset:1.0").await, None);
+    let own = org.tls("contract", &["contract"]);
+    let own = TlsIdentity::from_pem(&own.cert_pem(), own.key_pem().as_bytes(), "contract").unwrap();
+    let answer = registered(address, Some(tls(ClientIdentity::Fixed(own))), "asset:1.0").await;
+    assert_eq!(answer, i32::from(chaincode_message::Type::Registered));
     peer.shutdown().await;
 }
 

@@ -74,7 +74,7 @@ pub(super) async fn bind(options: &PeerOptions) -> Result<Listeners, StartError>
         let security = Security::tls(&options.contract_tls, contract_auth(settings));
         let bound = GrpcServer::bind(&settings.chaincode.listen, grpc, security, Some(metrics));
         let bound = bound.await.map_err(listen("contracts"))?.with_budget(&budget);
-        Some(if settings.chaincode.development { bound.accepting_plain() } else { bound })
+        Some(if settings.chaincode.allows_anonymous() { bound.accepting_plain() } else { bound })
     };
     Ok(Listeners { main, chaincode, refusals })
 }
@@ -89,7 +89,7 @@ fn contract_auth(settings: &PeerSettings) -> ClientAuth {
         "UNSAFE: DEVELOPMENT MODE. chaincode.development is on, so any program that reaches this port \
          can register as any contract and has its answers endorsed; never use it with real data"
     );
-    ClientAuth::Optional
+    if settings.chaincode.allows_anonymous() { ClientAuth::Optional } else { ClientAuth::Required }
 }
 
 impl Listeners {
