@@ -12,7 +12,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, Registry, filter};
 use weft_settings::{LogFormat, Logging};
 
-use crate::logspec::{LogSpecError, to_directives};
+use crate::logspec::{LogSpecError, to_directives, with_moved_modules};
 use crate::rotate::RotatingFile;
 
 /// Errors of setting up or changing the logging.
@@ -127,7 +127,7 @@ pub fn init(logging: &Logging) -> Result<LogHandle, LoggingError> {
 }
 
 fn filter_of(spec: &str) -> Result<EnvFilter, LoggingError> {
-    let directives = to_directives(spec).map_err(LoggingError::Spec)?;
+    let directives = with_moved_modules(&to_directives(spec).map_err(LoggingError::Spec)?);
     EnvFilter::builder()
         .parse(directives)
         .map_err(|source| LoggingError::Filter { spec: spec.to_owned(), source })
