@@ -1,5 +1,4 @@
 //! Blocks in words: golden cases, and blocks with faults.
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use std::path::Path;
 

@@ -1,8 +1,10 @@
 //! The interface of signing identities.
 
 use bytes::Bytes;
-use weft_crypto::{Digest, Suite};
+use prost::Message as _;
+use weft_crypto::{Certificate, Digest, Suite};
 use weft_protos::common::SignatureHeader;
+use weft_protos::msp::SerializedIdentity;
 
 /// Length of generated nonces, in bytes (Fabric: protoutil/commonutils.go). Received ones may have
 /// any length except 0.
@@ -17,7 +19,12 @@ pub trait Signer: Send + Sync {
     fn serialized_identity(&self) -> Bytes;
 
     /// The suite of the identity's key. That of a channel can be another one.
-    fn suite(&self) -> Suite;
+    ///
+    /// By default each call reads it from the identity's certificate; an identity without a readable
+    /// one has Fabric's suite.
+    fn suite(&self) -> Suite {
+        suite_of(self.serialized_identity()).unwrap_or(Suite::P256Sha256)
+    }
 
     /// A signature over `message` (hashed by the signer's suite).
     ///
@@ -34,6 +41,12 @@ pub trait Signer: Send + Sync {
         let _ = input;
         Err(SignError::new("a random number", "this signer cannot prove one"))
     }
+}
+
+fn suite_of(serialized_identity: Bytes) -> Option<Suite> {
+    let identity = SerializedIdentity::decode(serialized_identity).ok()?;
+    let certificate = Certificate::from_pem(std::str::from_utf8(&identity.id_bytes).ok()?).ok()?;
+    Some(certificate.public_key().suite())
 }
 
 /// A signature could not be made.
