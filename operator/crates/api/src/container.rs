@@ -48,8 +48,8 @@ mod plain {
     #[derive(Serialize, Deserialize, Clone, Debug, PartialEq)]
     #[serde(untagged)]
     pub enum Quantity {
-        /// As a number.
-        Number(f64),
+        /// As a number. A whole one must stay whole when the manifest is written again.
+        Number(serde_json::Number),
         /// As text.
         Text(String),
     }

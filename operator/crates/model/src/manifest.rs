@@ -22,6 +22,7 @@ mod error;
 mod objects;
 mod schema;
 mod text;
+mod yaml;
 
 pub use error::ManifestError;
 use objects::{Raw, Sorted};
@@ -173,46 +174,36 @@ impl Manifest {
     /// # Errors
     /// When a spec has no form in JSON.
     pub fn to_yaml(&self) -> Result<String, serde_json::Error> {
-        let mut text = String::new();
-        append(&mut text, NETWORK, &self.networks)?;
-        append(&mut text, ORGANIZATION, &self.organizations)?;
-        append(&mut text, CHANNEL, &self.channels)?;
-        append(&mut text, CHAINCODE, &self.chaincodes)?;
-        Ok(text)
+        Ok(self.to_objects()?.iter().map(yaml::document).collect())
+    }
+
+    /// The objects with their defaults, as JSON. Of their metadata they have only the name.
+    ///
+    /// # Errors
+    /// When a spec has no form in JSON.
+    pub fn to_objects(&self) -> Result<Vec<Value>, serde_json::Error> {
+        let mut all = Vec::new();
+        append(&mut all, NETWORK, &self.networks)?;
+        append(&mut all, ORGANIZATION, &self.organizations)?;
+        append(&mut all, CHANNEL, &self.channels)?;
+        append(&mut all, CHAINCODE, &self.chaincodes)?;
+        Ok(all)
     }
 }
 
 fn append<S: Serialize>(
-    text: &mut String,
+    all: &mut Vec<Value>,
     kind: &str,
     objects: &[Object<S>],
 ) -> Result<(), serde_json::Error> {
     for Object { name, spec } in objects {
         let spec = serde_json::to_value(spec)?;
         let metadata = json!({ "name": name });
-        let document =
-            json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec});
-        text.push_str(&format!("---{}\n", block(&document, 0)));
+        all.push(
+            json!({"apiVersion": API_VERSION, "kind": kind, "metadata": metadata, "spec": spec}),
+        );
     }
     Ok(())
-}
-
-/// A value in YAML's block style. All text is in quotes, as JSON has it: YAML 1.1 takes words such as
-/// `on` for booleans, and the YAML library writes them without.
-fn block(value: &Value, depth: usize) -> String {
-    let begin = format!("\n{}", "  ".repeat(depth));
-    match value {
-        Value::Object(fields) if !fields.is_empty() => {
-            let field = |(name, value): (&String, &Value)| {
-                format!("{begin}{}:{}", json!(name), block(value, depth + 1))
-            };
-            fields.iter().map(field).collect()
-        }
-        Value::Array(items) if !items.is_empty() => {
-            items.iter().map(|item| format!("{begin}-{}", block(item, depth + 1))).collect()
-        }
-        plain => format!(" {plain}"),
-    }
 }
 
 #[cfg(test)]
