@@ -14,6 +14,11 @@ use weft_local::files::{write, write_shared};
 /// A command that failed. The binary prints it with its causes and exits with 1.
 pub type CommandError = Box<dyn std::error::Error + Send + Sync>;
 
+/// A wrong command line that only the command itself can detect. The binary exits with 2.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct UsageError(pub(crate) &'static str);
+
 /// Form of an answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Output {

@@ -11,7 +11,9 @@ use crate::block::{BlockArgs, TxArgs};
 use crate::ca::CaCommand;
 use crate::channel::InspectArgs;
 use crate::genesis::GenesisArgs;
+use crate::help;
 use crate::identity::IdentityCommand;
+use crate::init::InitArgs;
 use crate::invoke::{CallArgs, InvokeArgs};
 use crate::key::KeyCommand;
 use crate::lab::LabCommand;
@@ -23,12 +25,15 @@ use crate::proof::{ProofCommand, VerifyArgs};
 use crate::verbs::Verb;
 use crate::wallet::WalletArgs;
 
+/// The default of `--dir`.
+pub(crate) const DEFAULT_DIR: &str = ".weft";
+
 /// Runs permissioned ledger networks: on this machine from a manifest, and in a cluster.
 #[derive(Debug, Parser)]
-#[command(name = "weft", version, about, propagate_version = true)]
+#[command(name = "weft", version, propagate_version = true)]
 pub struct Cli {
     /// Folder of the network on this machine.
-    #[arg(long, global = true, value_name = "DIR", default_value = ".weft", env = "WEFT_DIR")]
+    #[arg(long, global = true, value_name = "DIR", default_value = DEFAULT_DIR, env = "WEFT_DIR")]
     pub dir: PathBuf,
     /// Form of the answer.
     #[arg(short, long, global = true, value_enum, default_value_t)]
@@ -85,10 +90,10 @@ impl Name {
 
     /// The grammar of the program of this name: its commands, flags and help.
     pub fn command(self) -> clap::Command {
-        match self {
+        help::grouped(match self {
             Name::Weft => Cli::command(),
             Name::KubectlWeft => Cli::command().name("kubectl-weft").bin_name("kubectl weft"),
-        }
+        })
     }
 }
 
@@ -105,13 +110,16 @@ pub fn completions(name: Name, shell: clap_complete::Shell) -> Result<String, Co
 /// The commands. Those on a cluster alone are carried out by `kubectl-weft`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Start the network of a manifest on this machine, or update a running one to match the
-    /// manifest.
+    /// Write a new project: a manifest, and with --lang a contract and a client.
+    Init(InitArgs),
+    /// Start the network of a manifest on this machine, or update the running one.
     Up(UpArgs),
     /// Stop the network on this machine; its ledgers and keys stay.
     Down(DownArgs),
-    /// Check a manifest without starting anything.
+    /// Check a manifest and start nothing; -o yaml prints it with its defaults.
     Validate(ValidateArgs),
+    /// Print the JSON Schema of manifests, for editors and validators.
+    Schema,
     /// Show nodes, heights and certificates.
     Status(StatusArgs),
     /// Submit a transaction and wait until it is committed.
@@ -120,7 +128,7 @@ pub enum Command {
     Query(CallArgs),
     /// Show a block: its transactions, what they read and write, and what came of them.
     Block(BlockArgs),
-    /// Show a transaction: the call, what it reads and writes, and what came of it. Or make one with a key that is kept offline.
+    /// Show a transaction and its outcome, or make one with an offline key.
     Tx(TxCommand),
     /// Make a proof for somebody who has no ledger.
     #[command(subcommand)]

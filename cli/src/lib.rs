@@ -18,7 +18,10 @@ pub mod channel;
 pub mod choice;
 pub mod cluster;
 pub mod genesis;
+mod help;
 pub mod identity;
+pub mod init;
+mod installed;
 pub mod invoke;
 pub mod key;
 pub mod lab;
@@ -35,8 +38,10 @@ pub mod table;
 pub mod verbs;
 pub mod wallet;
 
+use std::path::Path;
 use std::process::ExitCode;
 
+use answer::UsageError;
 pub use answer::{CommandError, Output, patiently, put, save};
 use args::{ChannelCommand, Cli, Command, Name, completions};
 use call::{Reached, Wanted};
@@ -63,7 +68,7 @@ pub fn start(name: Name, run: impl AsyncFnOnce(Cli) -> Result<(), CommandError>)
         Err(error) if answer::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {}", report(error.as_ref()));
-            ExitCode::FAILURE
+            if error.is::<UsageError>() { ExitCode::from(2) } else { ExitCode::FAILURE }
         }
     }
 }
@@ -84,9 +89,15 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         }
     };
     match cli.command {
+        Command::Init(_) if is_named_by_flag(&dir) => Err(UsageError(
+            "--dir names a network's directory; name a project's with `weft init DIR`",
+        )
+        .into()),
+        Command::Init(args) => init::init(args, output),
+        Command::Schema => network::schema(output),
         Command::Up(args) => network::up(&dir, args, output).await,
         Command::Down(args) => network::down(&dir, args).await,
-        Command::Validate(args) => network::validate(args, Place::Machine),
+        Command::Validate(args) => network::validate(args, Place::Machine, output),
         Command::Status(args) if args.network.is_none() && !args.all_namespaces => {
             status::status(&dir, output).await
         }
@@ -140,6 +151,11 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Top(_) => Err(cluster::not_chosen("top")),
         Command::Report(_) => Err(cluster::not_chosen("report")),
     }
+}
+
+/// Whether `--dir` differs from its default and from its variable.
+fn is_named_by_flag(dir: &Path) -> bool {
+    dir != std::env::var_os("WEFT_DIR").unwrap_or_else(|| args::DEFAULT_DIR.into())
 }
 
 #[cfg(test)]

@@ -1,26 +1,56 @@
-//! `weft up`, `weft down`, `weft validate`, and the process that looks after a detached network.
+//! `weft up`, `weft down`, `weft validate`, `weft schema`, and the process that looks after a detached
+//! network.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
 use clap::Args;
+use serde_json::{Value, json};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use weft_local::connection::ConnectionFile;
 use weft_local::layout::Layout;
 use weft_local::progress::{Dated, Progress, Terminal};
-use weft_local::{self as local, End, LocalError, LocalManifest, Runner, UpOptions};
+use weft_local::{
+    self as local, DEFAULT_MANIFEST, End, LocalError, LocalManifest, Runner, UpOptions,
+};
 use weft_model::Place;
 use weft_model::text::counted;
 
-use crate::answer::{CommandError, Output, put};
+use crate::answer::{CommandError, Output, UsageError, put};
+
+/// The JSON Schema of manifests. A test of the operator generates it from the kinds.
+pub(crate) const MANIFEST_SCHEMA: &str = include_str!("../../docs/manifest.schema.json");
+
+/// Which manifest a command reads.
+#[derive(Debug, Args)]
+struct ManifestArgs {
+    /// The manifest: a file, a folder of files, or - for standard input. It may be in several. By
+    /// default network.yaml in the working directory, which `weft init` writes.
+    #[arg(short = 'f', long, value_name = "FILE")]
+    file: Vec<PathBuf>,
+}
+
+impl ManifestArgs {
+    fn files(self) -> Result<Vec<PathBuf>, UsageError> {
+        if !self.file.is_empty() {
+            return Ok(self.file);
+        }
+        match Path::new(DEFAULT_MANIFEST).try_exists() {
+            Ok(false) => Err(UsageError(
+                "there is no network.yaml in this directory; write one with `weft init`, or name a manifest with -f FILE",
+            )),
+            // Reading it reports any other failure.
+            _ => Ok(vec![DEFAULT_MANIFEST.into()]),
+        }
+    }
+}
 
 /// Arguments of `weft up`.
 #[derive(Debug, Args)]
 pub struct UpArgs {
-    /// The manifest: a file, a folder of files, or - for standard input. It may be in several.
-    #[arg(short = 'f', long, value_name = "FILE", required = true)]
-    file: Vec<PathBuf>,
+    #[command(flatten)]
+    manifest: ManifestArgs,
     /// Return when the network is ready, and leave it running. A small process stays that restarts
     /// what ends and renews certificates.
     #[arg(long)]
@@ -44,23 +74,23 @@ pub struct DownArgs {
 /// Arguments of `weft validate`.
 #[derive(Debug, Args)]
 pub struct ValidateArgs {
-    /// The manifest: a file, a folder of files, or - for standard input. It may be in several.
-    #[arg(short = 'f', long, value_name = "FILE", required = true)]
-    file: Vec<PathBuf>,
+    #[command(flatten)]
+    manifest: ManifestArgs,
 }
 
 /// Brings a network up, and looks after it here or leaves a process that does.
 pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), CommandError> {
     let begun = Instant::now();
+    let files = args.manifest.files()?;
     let progress: Arc<dyn Progress> = Arc::new(Terminal);
     let weft = std::env::current_exe()?;
     let options = UpOptions {
-        manifest: args.file.clone(),
+        manifest: files.clone(),
         manifest_folder: None,
         folder: dir.to_owned(),
         weft: weft.clone(),
     };
-    eprintln!("{} in {}", local::describe(&args.file), dir.display());
+    eprintln!("{} in {}", local::describe(&files), dir.display());
     let show = |connection: &ConnectionFile| -> Result<(), CommandError> {
         eprintln!("ready in {:.1} s", begun.elapsed().as_secs_f64());
         match output.structured(connection)? {
@@ -181,28 +211,51 @@ pub(super) async fn down(dir: &Path, args: DownArgs) -> Result<(), CommandError>
     Ok(())
 }
 
-/// Checks a manifest for a network in that place.
+/// Prints the JSON Schema of manifests.
+///
+/// # Errors
+/// When it cannot be written.
+pub fn schema(output: Output) -> Result<(), CommandError> {
+    match output {
+        Output::Text | Output::Json => put(MANIFEST_SCHEMA),
+        Output::Yaml => {
+            let schema: Value = serde_json::from_str(MANIFEST_SCHEMA)?;
+            put(&serde_yaml::to_string(&schema)?)
+        }
+    }
+}
+
+/// Checks a manifest for a network in that place. As YAML or JSON, the answer is the manifest with
+/// its defaults.
 ///
 /// # Errors
 /// Everything that is wrong with it.
-pub fn validate(args: ValidateArgs, place: Place) -> Result<(), CommandError> {
-    let (networks, others) = match place {
+pub fn validate(args: ValidateArgs, place: Place, output: Output) -> Result<(), CommandError> {
+    let files = args.manifest.files()?;
+    let (networks, manifest, others) = match place {
         Place::Machine => {
-            let LocalManifest { network, others, .. } = local::read_manifest(&args.file)?;
-            (vec![network], others)
+            let LocalManifest { network, manifest, others } = local::read_manifest(&files)?;
+            (vec![network], manifest, others)
         }
         Place::Cluster => {
-            let (networks, reading) = local::read_networks(&args.file, place)?;
-            (networks, reading.others)
+            let (networks, reading) = local::read_networks(&files, place)?;
+            (networks, reading.manifest, reading.others)
         }
     };
     for other in others {
         eprintln!("{other} is not of weft.dev and left out");
     }
+    if output == Output::Yaml {
+        return put(&manifest.to_yaml()?);
+    }
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": manifest.to_objects()?});
+    if let Some(text) = output.structured(&list)? {
+        return put(&text);
+    }
     for network in networks {
         println!(
             "{}: network {} with {}, {}, {}",
-            local::describe(&args.file),
+            local::describe(&files),
             network.name,
             counted(network.ordering.replicas as usize, "orderer"),
             counted(network.organizations.len(), "organization"),

@@ -13,7 +13,7 @@ pub enum Verb {
     Resume(NetworkArg),
     /// Stop all pods of a network in a cluster, and keep their volumes.
     Hibernate(NetworkArg),
-    /// Start them again.
+    /// Start the pods of a hibernated network again.
     Wake(NetworkArg),
     /// Restart nodes in a cluster, one of a group at a time.
     Restart {
@@ -21,7 +21,7 @@ pub enum Verb {
         #[arg(value_name = "NODE", required = true)]
         names: Vec<String>,
     },
-    /// Take a backup now, to where a schedule or an earlier backup goes, and wait for it.
+    /// Take a backup now, to where a schedule or an earlier one goes, and wait for it.
     Backup {
         /// The ScheduledLedgerBackup or LedgerBackup; the only schedule when absent.
         #[arg(value_name = "LIKE")]

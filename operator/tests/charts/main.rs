@@ -7,6 +7,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod generated;
+mod manifest_schema;
 mod monitoring;
 mod packages;
 mod pods;

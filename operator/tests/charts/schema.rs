@@ -96,7 +96,7 @@ fn name(about: &str) -> Value {
 }
 
 /// A schema without what only Kubernetes knows, that refuses unknown fields.
-fn plain(schema: &Value) -> Value {
+pub fn plain(schema: &Value) -> Value {
     let Value::Object(schema) = schema else { return schema.clone() };
     let mut plain = Map::new();
     for (key, value) in schema {

@@ -53,7 +53,9 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
             Err(elsewhere("bench", "it measures processes, which it starts itself"))
         }
         Command::Supervise => Err(elsewhere("supervise", "a cluster has its operator")),
-        Command::Validate(args) => network::validate(args, Place::Cluster),
+        Command::Validate(args) => network::validate(args, Place::Cluster, output),
+        Command::Init(args) => weft_cli::init::init(args, output),
+        Command::Schema => network::schema(output),
         Command::Status(args) => status::status(open().await?, args, output).await,
         Command::Invoke(args) => call::invoke(args, output, reach).await,
         Command::Query(args) => call::query(args, output, reach).await,

@@ -33,6 +33,8 @@ mod wait;
 pub use chaincodes::ChaincodeChanges;
 pub use channels::ChannelChanges;
 pub use error::{LocalError, Unready};
-pub use manifest::{LocalManifest, describe, read_manifest, read_networks};
+pub use manifest::{
+    DEFAULT_MANIFEST, LocalManifest, SCHEMA_FILE, describe, read_manifest, read_networks,
+};
 pub use runner::{Runner, UpOptions};
 pub use supervise::{End, SUPERVISOR, down, leave_supervisor, supervise};

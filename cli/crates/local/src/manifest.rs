@@ -12,6 +12,10 @@ use super::files::{self, FileError};
 use super::layout::Layout;
 use super::state::State;
 
+/// The manifest that commands read when none is named.
+pub const DEFAULT_MANIFEST: &str = "network.yaml";
+/// The JSON Schema that `weft init` writes beside the manifest. It is no part of a directory's manifest.
+pub const SCHEMA_FILE: &str = "manifest.schema.json";
 /// The name of standard input among files.
 const STDIN: &str = "-";
 /// Endings of files that are read from a folder.
@@ -159,7 +163,8 @@ fn contents(path: &Path) -> Result<Vec<(PathBuf, Vec<u8>)>, LocalError> {
     for entry in std::fs::read_dir(path).map_err(failed("read the folder", path))? {
         let file = entry.map_err(failed("read the folder", path))?.path();
         let ending = file.extension().and_then(|ending| ending.to_str());
-        if file.is_file() && ending.is_some_and(|ending| ENDINGS.contains(&ending)) {
+        let has_ending = ending.is_some_and(|ending| ENDINGS.contains(&ending));
+        if file.is_file() && has_ending && !file.ends_with(SCHEMA_FILE) {
             let bytes = files::read(&file)?.unwrap_or_default();
             found.push((file, bytes));
         }

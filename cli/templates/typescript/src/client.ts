@@ -1,0 +1,53 @@
+// Greets a name on the network that `weft up` started: node dist/client.js NAME
+
+import { createPrivateKey } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as grpc from '@grpc/grpc-js';
+import { connect, hash, signers } from '@hyperledger/fabric-gateway';
+
+/** The fields of `connection.json` that this client uses. */
+interface ConnectionFile {
+    channel: string;
+    chaincode: string;
+    orgs: {
+        mspId: string;
+        peer: string;
+        tlsCaCert: string;
+        tlsServerName: string;
+        user: { cert: string; key: string };
+    }[];
+}
+
+async function greet(name: string): Promise<void> {
+    const file = join(process.env.WEFT_DIR ?? '.weft', 'connection.json');
+    const network: ConnectionFile = JSON.parse(readFileSync(file, 'utf8'));
+    const org = network.orgs[0];
+
+    const tls = grpc.credentials.createSsl(readFileSync(org.tlsCaCert));
+    const client = new grpc.Client(org.peer, tls, {
+        'grpc.ssl_target_name_override': org.tlsServerName,
+    });
+    const gateway = connect({
+        client,
+        identity: { mspId: org.mspId, credentials: readFileSync(org.user.cert) },
+        signer: signers.newPrivateKeySigner(createPrivateKey(readFileSync(org.user.key))),
+        hash: hash.sha256,
+    });
+    try {
+        const contract = gateway.getNetwork(network.channel).getContract(network.chaincode);
+        // Returns once the transaction is committed.
+        await contract.submitTransaction('greet', name);
+        // Asks one peer, and writes nothing.
+        const count = await contract.evaluateTransaction('count', name);
+        console.log(`greetings for ${name}: ${Buffer.from(count)}`);
+    } finally {
+        gateway.close();
+        client.close();
+    }
+}
+
+greet(process.argv[2] ?? 'world').catch((error: unknown) => {
+    console.error(error);
+    process.exitCode = 1;
+});
