@@ -9,7 +9,7 @@
 //! | `queue` | the queues to the actor |
 //! | `actor` | running the core: inputs, effects, clocks |
 //! | `tasks` | work on the orderer's runtime: fetched blocks, probes, forwarded envelopes |
-//! | `partition` | the session with Kafka's brokers |
+//! | `partition` | the session with Kafka's brokers; empty without the cargo feature `kafka` |
 //! | `miner` | the search for nonces, on a thread of its own |
 //! | `published` | the state that the actor publishes |
 //!
@@ -21,6 +21,7 @@ mod actor;
 mod channel;
 mod forward;
 mod miner;
+#[cfg_attr(not(feature = "kafka"), path = "no_partition.rs")]
 mod partition;
 mod published;
 mod queue;

@@ -15,6 +15,12 @@ pub enum ProtocolError {
         /// The consensus type.
         kind: &'static str,
     },
+    /// The type is `Kafka`, and this build leaves it out.
+    #[error(
+        "failed to take part in consensus: this weft-node was built without Kafka; use a build with \
+         the cargo feature `kafka`, which is the default"
+    )]
+    WithoutKafka,
     /// The consenter metadata of a block cannot be decoded.
     #[error("failed to read the consenter metadata of the newest block")]
     Metadata(#[source] DecodeError),

@@ -9,7 +9,7 @@
 //! | `paxos` | `Paxos` |
 //! | `solo` | `solo` |
 //! | `bft` | `BFT`, `ProofOfStake` |
-//! | `kafka` | `Kafka` |
+//! | `kafka` | `Kafka`, with the cargo feature `kafka` |
 //! | `work` | `ProofOfWork` |
 //!
 //! `listed` has what the types share that list their consenters as Raft does.
@@ -18,6 +18,7 @@ mod bft;
 mod consenter;
 mod contract;
 mod error;
+#[cfg(any(test, feature = "kafka"))]
 mod kafka;
 #[cfg(any(test, feature = "liar"))]
 pub(crate) mod liar;
@@ -27,6 +28,7 @@ mod raft;
 mod solo;
 mod work;
 
+use weft_config::consensus::KAFKA;
 use weft_config::{Bundle, OrdererConfig};
 
 pub use consenter::{Consenter, ConsenterLink, NodeIdentity};
@@ -39,6 +41,7 @@ const PROTOCOLS: &[&dyn Protocol] = &[
     &bft::BY_NUMBER,
     &bft::BY_STAKE,
     &solo::Solo,
+    #[cfg(any(test, feature = "kafka"))]
     &kafka::Kafka,
     &paxos::Paxos,
     &work::Work,
@@ -47,11 +50,19 @@ const PROTOCOLS: &[&dyn Protocol] = &[
 /// The protocol of a channel, with the orderer group of its configuration.
 ///
 /// # Errors
-/// [`ProtocolError::NoOrderer`], [`ProtocolError::Unsupported`].
+/// [`ProtocolError::NoOrderer`], [`ProtocolError::Unsupported`], [`ProtocolError::WithoutKafka`].
 pub fn of(bundle: &Bundle) -> Result<(&'static dyn Protocol, &OrdererConfig), ProtocolError> {
     let config = bundle.orderer().ok_or(ProtocolError::NoOrderer)?;
     let kind = config.consensus.name();
-    named(kind).map(|protocol| (protocol, config)).ok_or(ProtocolError::Unsupported { kind })
+    named(kind).map(|protocol| (protocol, config)).ok_or_else(|| missing(kind))
+}
+
+/// Why this orderer has no protocol of this consensus type.
+fn missing(kind: &'static str) -> ProtocolError {
+    match kind {
+        KAFKA => ProtocolError::WithoutKafka,
+        _ => ProtocolError::Unsupported { kind },
+    }
 }
 
 /// The protocol of this consensus type.
