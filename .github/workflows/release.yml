@@ -1,0 +1,81 @@
+# A tag such as v0.2.0 builds the release for x86-64 and ARM, and drafts it. docs/releasing.md has the
+# steps around it.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+env:
+  IMAGE_SOURCE: ${{ github.server_url }}/${{ github.repository }}
+  RELEASE_URL: ${{ github.server_url }}/${{ github.repository }}/releases/download/${{ github.ref_name }}
+
+jobs:
+  dist:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 180
+    container:
+      # Programs need at least the C library that they were built with: Debian 12's.
+      image: rust:1-bookworm
+      # For the namespaces of `make dist-check`.
+      options: --privileged
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: azure/setup-helm@v4
+      - name: Check the tag
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          source packaging/common.sh
+          [ "$GITHUB_REF_NAME" = "v$VERSION" ] || fail "the tag is not v$VERSION, as in Cargo.toml"
+      - run: make dist
+      - run: make dist-check WAYS="archive deb"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.runner }}
+          path: dist/
+          if-no-files-found: error
+
+  publish:
+    needs: dist
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: azure/setup-helm@v4
+      - uses: actions/download-artifact@v4
+        with:
+          path: platforms
+      - name: Join the platforms
+        run: |
+          mkdir dist
+          for platform in platforms/*; do cp "$platform"/* dist; done
+          packaging/index dist
+      - name: Push images and charts
+        if: vars.REGISTRY != ''
+        env:
+          REGISTRY: ${{ vars.REGISTRY }}
+          LOGIN: ${{ secrets.REGISTRY_USERNAME }}
+          PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+        run: |
+          skopeo login "${REGISTRY%%/*}" --username "$LOGIN" --password-stdin <<<"$PASSWORD"
+          helm registry login "${REGISTRY%%/*}" --username "$LOGIN" --password-stdin <<<"$PASSWORD"
+          make push FROM=dist
+      - name: Draft the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$GITHUB_REF_NAME" dist/* --draft --verify-tag --notes-file CHANGELOG.md

@@ -1,0 +1,32 @@
+# What the scripts of this directory share. They run in the root of the checkout.
+# shellcheck shell=bash disable=SC2034
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+umask 022
+
+fail() {
+    echo "error: $*" >&2
+    exit 1
+}
+
+VERSION=$(sed -n '/^\[workspace.package\]/,/^$/s/^version = "\(.*\)"/\1/p' Cargo.toml)
+INSTALLED=(weft weft-node kubectl-weft asset-contract)
+IMAGES=(weft-node weft-operator asset-contract)
+CHARTS=(weft-operator weft-network)
+HELM=${HELM:-helm}
+export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$HOME/.cache/weft/target}
+
+# The name that Debian, OCI and krew have in common.
+case $(uname -m) in
+x86_64) ARCH=amd64 ;;
+aarch64) ARCH=arm64 ;;
+*) ARCH=$(uname -m) ;;
+esac
+
+# Prints "NAME FILE" for each shared library that a program loads.
+libraries_of() {
+    local listed
+    listed=$(env -u LD_LIBRARY_PATH -u LD_PRELOAD ldd "$1") || fail "failed to list the libraries of $1"
+    # The loader, and a library that is linked by its path, have no arrow.
+    sed -E -n 's/ \(0x[0-9a-f]+\)$//; s/^\t(\/.*)/\t\1 => \1/; s/^\t(.*) => /\1 /p' <<<"$listed"
+}

@@ -1,0 +1,44 @@
+# What ships: installs, images, releases. The Makefile includes this file.
+#
+# Variables on make's command line reach the scripts as environment variables. Each script names its
+# own; all take PROGRAM_DIR, a directory of programs that are built already.
+
+# These goals never use the prebuilt RocksDB.
+SHIPPING := release install uninstall images images-load dist push dist-check push-check
+.PHONY: $(SHIPPING)
+
+DIST ?= dist
+WAYS ?= archive deb make cargo
+
+release: deps ## build the optimized programs that are installed, packaged and measured
+	@packaging/build
+
+install: deps ## build them and install them in PREFIX (/usr/local), with completions and man pages
+	@packaging/install
+
+uninstall: ## remove what `make install` put in PREFIX
+	@packaging/install --remove
+
+images: deps ## build the container images of release programs as archives in dist/
+	@programs=$$(packaging/build); "$$programs/weft-images" build --bin-dir "$$programs" --out "$(DIST)"
+
+images-load: images ## build the images and load them into the Docker engine
+	@images/load "$(DIST)"/{weft-node,weft-operator,asset-contract}.tar
+
+dist: deps ## build what a release publishes in dist/: archive, .deb, images, charts, CRDs; needs Helm
+	@packaging/deps dist
+	@packaging/dist "$(DIST)"
+
+push: ## push images and charts to REGISTRY: those of `make dist`, or of a release in the directory FROM
+	@packaging/push --check
+	@packaging/deps push
+	@$(if $(FROM),,$(MAKE) --no-print-directory dist)
+	@packaging/push "$(or $(FROM),$(DIST))"
+
+dist-check: ## after `make dist`: install in a clean Debian 12 in all WAYS, and commit a transaction; needs root
+	@packaging/deps dist-check
+	@packaging/try-install "$(DIST)" $(WAYS)
+
+push-check: deps ## install from a registry on the cluster of KUBECONFIG, by the commands of docs/install.md
+	@packaging/deps push
+	@packaging/try-registry
