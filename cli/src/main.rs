@@ -10,3 +10,6 @@ fn main() -> ExitCode {
     let name = called.map_or(Name::Weft, |program| Name::of(Path::new(&program)));
     weft_cli::start(name, async |cli| weft_cli::run(cli, name).await)
 }
+
+#[cfg(test)]
+mod surface;

@@ -15,6 +15,8 @@ mod setup;
 mod shutdown;
 mod signer;
 mod stores;
+#[cfg(test)]
+mod surface;
 
 use std::process::ExitCode;
 

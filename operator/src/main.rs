@@ -16,6 +16,8 @@ mod reference;
 mod run;
 
 #[cfg(test)]
+mod surface;
+#[cfg(test)]
 mod tests;
 
 use std::path::{Path, PathBuf};
