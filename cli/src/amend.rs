@@ -108,7 +108,13 @@ fn identities(layout: &Layout, org: &str) -> Result<Vec<Identity>, CommandError>
     let Object { name, spec } = organization(&mut manifest, org)?;
     let read = |user: String| {
         let files = files_below(&layout.user(name, &user))?;
-        Ok(Identity { organization: name.clone(), msp_id: spec.msp_id.clone(), user, files })
+        Ok(Identity {
+            organization: name.clone(),
+            msp_id: spec.msp_id.clone(),
+            user,
+            secret: None,
+            files,
+        })
     };
     identity::users(spec).into_iter().map(|user| read(user.name)).collect()
 }

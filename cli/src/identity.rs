@@ -149,6 +149,8 @@ pub struct Identity {
     pub msp_id: String,
     /// Name of the user.
     pub user: String,
+    /// Name of the Secret that contains it, in a cluster.
+    pub secret: Option<String>,
     /// The files of the folders `msp` and `tls`, by path.
     pub files: BTreeMap<PathBuf, String>,
 }
@@ -169,6 +171,8 @@ struct View<'a> {
     organization: &'a str,
     msp_id: &'a str,
     user: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    secret: Option<&'a str>,
     role: String,
     subject: String,
     serial: String,
@@ -189,6 +193,7 @@ impl Identity {
             organization: &self.organization,
             msp_id: &self.msp_id,
             user: &self.user,
+            secret: self.secret.as_deref(),
             role: certificate.subject_ous().join(","),
             subject: certificate.subject_text().to_owned(),
             serial: serial_of(&certificate),

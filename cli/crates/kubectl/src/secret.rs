@@ -136,6 +136,7 @@ impl Identity {
             organization: organization.name_any(),
             msp_id: self.msp_id.clone(),
             user: user.to_owned(),
+            secret: Some(secret_name(organization, user)),
             files: FOLDER.into_iter().filter_map(file).collect::<Result<_, _>>()?,
         })
     }
@@ -216,7 +217,9 @@ mod tests {
             whole.files(&crate::objects::tests::objects().organizations[0], "ada")
         };
         assert!(with_keys("pkcs11:object=x?module-path=/tmp/evil.so").is_err());
-        let files = with_keys(&format!("Password-File: /etc/shadow\n{pem}")).unwrap().files;
+        let exported = with_keys(&format!("Password-File: /etc/shadow\n{pem}")).unwrap();
+        assert_eq!(exported.secret.as_deref(), Some("org1-user-ada"));
+        let files = exported.files;
         let file = |path: &str| files.get(std::path::Path::new(path)).map(String::as_str);
         assert_eq!(file("msp/keystore/key.pem"), Some(pem.as_str()));
         assert_eq!(file("tls/ca.crt"), Some(key::TLS_CA_CERTS));
