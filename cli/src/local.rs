@@ -20,7 +20,7 @@ use weft_types::{ChannelId, MspId};
 
 use crate::answer::CommandError;
 use crate::call::{Reached, Wanted};
-use crate::choice::{Contract, choose};
+use crate::choice::{ChoiceError, Contract, choose};
 use crate::profile::{CaSource, PeerSource, Profile, ProfileArgs, Source};
 
 /// The peer and identity of a call: those of the network's connection file.
@@ -30,7 +30,7 @@ use crate::profile::{CaSource, PeerSource, Profile, ProfileArgs, Source};
 pub(super) fn reach(dir: &Path, wanted: &Wanted) -> Result<Reached, CommandError> {
     let file = connection_file(dir)?;
     let contract = match wanted.needs_chaincode {
-        true => choose(&contracts(dir, &file)?, wanted)?,
+        true => choose_or_first(&contracts(dir, &file)?, &file, wanted)?,
         false => None,
     };
     let (channel, chaincode) = match contract {
@@ -55,6 +55,23 @@ pub(super) fn reach(dir: &Path, wanted: &Wanted) -> Result<Reached, CommandError
     })
 }
 
+/// The contract of a call. Among several, scripts of the first release count on the manifest's first
+/// channel and chaincode in place of missing flags; that is deprecated, and gets a warning.
+fn choose_or_first(
+    all: &[Contract],
+    file: &ConnectionFile,
+    wanted: &Wanted,
+) -> Result<Option<Contract>, ChoiceError> {
+    let chosen = choose(all, wanted);
+    let Err(error @ ChoiceError::Several { known }) = &chosen else { return chosen };
+    let channel = wanted.channel.as_ref().unwrap_or(&file.channel);
+    let name = wanted.chaincode.as_ref().unwrap_or(&file.chaincode);
+    let is_first = |contract: &&Contract| contract.channel == *channel && contract.name == *name;
+    let Some(first) = known.iter().find(is_first) else { return chosen };
+    eprintln!("warning: calling {name} on channel {channel} by a deprecated default: {error}");
+    Ok(Some(first.clone()))
+}
+
 /// The network's contracts. One whose process has ended is not ready.
 fn contracts(dir: &Path, file: &ConnectionFile) -> Result<Vec<Contract>, CommandError> {
     let state = State::load(&Layout::new(std::path::absolute(dir)?))?.unwrap_or_default();
@@ -66,6 +83,12 @@ fn contracts(dir: &Path, file: &ConnectionFile) -> Result<Vec<Contract>, Command
             ready: state.contract_is_ready(&name),
         }
     };
+    if file.chaincode_all.is_empty() && !file.chaincode.is_empty() {
+        // The first release's file names one contract; it stays until the next `weft up`.
+        let entry =
+            ChaincodeEntry { channel: file.channel.clone(), chaincode: file.chaincode.clone() };
+        return Ok(vec![contract(&entry)]);
+    }
     Ok(file.chaincode_all.iter().map(contract).collect())
 }
 

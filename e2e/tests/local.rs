@@ -330,6 +330,47 @@ impl Drop for Detached {
     }
 }
 
+#[test]
+fn a_script_of_the_first_release_keeps_its_settings_its_contract_and_its_log() {
+    let network = Detached { folder: tempfile::tempdir().unwrap() };
+    let file = network.folder.path().join("network.yaml");
+    let dir = network.folder.path().join("net");
+    let contracts = ["asset", "other"].map(|name| (name, "command: [asset-contract]"));
+    let settings = "{chaincode.requireClientCert: 'true', ledger.queryPageSize: '10'}";
+    let peers = format!("mspId: Org1MSP, peers: {{node: {{config: {settings}}}}}");
+    let manifest = small(&contracts).replace("mspId: Org1MSP", &peers);
+    std::fs::write(&file, in_suite(&manifest).unwrap()).unwrap();
+    let succeed = |args: &[&str]| {
+        let output = network.weft(args);
+        assert!(output.status.success(), "{output:?}");
+        [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap())
+    };
+    succeed(&["up", "--detach", "-f", file.to_str().unwrap()]);
+    let log = std::fs::read_to_string(dir.join("org1/nodes/peer0.org1/node.log")).unwrap();
+    for setting in ["chaincode.requireClientCert", "ledger.queryPageSize"] {
+        assert_eq!(log.matches(&format!("{setting} is deprecated")).count(), 1, "{log}");
+    }
+
+    let [_, warning] = succeed(&["invoke", "Put", "k", "v"]);
+    assert!(warning.contains("calling asset on channel supply by a deprecated"), "{warning}");
+    let [value, warning] = succeed(&["query", "--chaincode", "asset", "Get", "k"]);
+    assert_eq!(value, "v");
+    assert!(!warning.contains("deprecated"), "{warning}");
+
+    // The first release's connection file has no list of contracts.
+    let path = dir.join("connection.json");
+    let mut connection: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    connection.as_object_mut().unwrap().remove("chaincodeAll").unwrap();
+    std::fs::write(&path, connection.to_string()).unwrap();
+    assert_eq!(succeed(&["query", "Get", "k"])[0], "v");
+
+    succeed(&["down"]);
+    std::fs::write(dir.join("org1/contracts/supply.asset/chaincode.log"), "a line").unwrap();
+    let log = std::fs::read_to_string(dir.join("chaincodes/supply.asset/chaincode.log"));
+    assert_eq!(log.unwrap(), "a line");
+}
+
 /// One orderer, one organization, and contracts by name with what runs them.
 fn small(contracts: &[(&str, &str)]) -> String {
     let object = |kind: &str, name: &str, spec: &str| {

@@ -21,12 +21,15 @@ use weft_types::MspId;
 
 use super::channels::node_ref;
 use super::error::LocalError;
+use super::logs;
 use super::nodes::{HOST, beside};
 use super::process::Program as Process;
 use super::runner::Runner;
 use super::state::{package_name, program_key};
 use super::wait::Patience;
 
+/// The file with a program's output.
+const LOG: &str = "chaincode.log";
 /// How long a definition may take for one step towards what it should be.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Time for peers to learn of each other and of each other's chaincodes.
@@ -135,7 +138,20 @@ impl Runner {
             changes.started |= self.ensure_program(channel, chaincode, &service).await?;
             services.push(service);
         }
+        self.link_first_log(channel, chaincode, &services);
         Ok(Begun { channel, chaincode, services, at: Instant::now(), changes })
+    }
+
+    /// Keeps the deprecated path of the first release, which ran one program for all organizations: it
+    /// leads to the log of the first organization's program. The network runs without it.
+    fn link_first_log(&self, channel: &Channel, chaincode: &Chaincode, services: &[Service]) {
+        let first = services.first().and_then(|service| service.organization.as_ref());
+        let (Some(first), Program::Command(_)) = (first, &chaincode.program) else { return };
+        let log = self.layout.contract(&first.name, &channel.id, &chaincode.name).join(LOG);
+        let alias = self.layout.chaincode(&channel.id, &chaincode.name).join(LOG);
+        if let Err(error) = logs::link(&log, &alias) {
+            self.note(&format!("failed to link {} to its log: {error}", alias.display()));
+        }
     }
 
     /// Brings a chaincode to what the manifest says, and waits until its programs listen.
@@ -241,7 +257,7 @@ impl Runner {
             command: resolve(command, &self.manifest_folder, &self.weft),
             env: self.environment_of_service(channel, chaincode, service),
             folder: self.manifest_folder.clone(),
-            log: folder.join("chaincode.log"),
+            log: folder.join(LOG),
         };
         self.ensure_process(&program_key(&service.name), program).await
     }

@@ -5,6 +5,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// Size past which a log is cut, bytes: that of nodes' logs, which cut them themselves.
@@ -75,6 +76,21 @@ pub fn bound(path: &Path, max_bytes: u64) -> io::Result<()> {
     copied.map(|_| ())
 }
 
+/// Makes `alias` a second name of a log; another log of that name moves to `NAME.1`. A hard link
+/// has the log's mode, and stays valid because [`bound`] empties logs in place.
+///
+/// # Errors
+/// The system's.
+pub fn link(log: &Path, alias: &Path) -> io::Result<()> {
+    let file = fs::metadata(log)?;
+    match fs::metadata(alias) {
+        Ok(found) if (found.dev(), found.ino()) == (file.dev(), file.ino()) => return Ok(()),
+        Ok(_) => fs::rename(alias, earlier(alias))?,
+        Err(_) => alias.parent().map_or(Ok(()), weft_ops::private::make_folder)?,
+    }
+    fs::hard_link(log, alias)
+}
+
 /// Where a log's earlier lines are.
 fn earlier(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
@@ -114,5 +130,18 @@ mod tests {
         // It was cut since.
         fs::write(&path, "more\n").unwrap();
         assert_eq!(tail_since(&path, from, 5), "more");
+    }
+
+    #[test]
+    fn an_alias_follows_its_log_and_keeps_the_log_that_it_replaces() {
+        let folder = tempfile::tempdir().unwrap();
+        let log = folder.path().join("own.log");
+        let alias = folder.path().join("chaincode.log");
+        fs::write(&log, "").unwrap();
+        fs::write(&alias, "before\n").unwrap();
+        link(&log, &alias).unwrap();
+        link(&log, &alias).unwrap();
+        fs::write(&log, "after\n").unwrap();
+        assert_eq!(tail(&alias, 5), "before\nafter");
     }
 }
