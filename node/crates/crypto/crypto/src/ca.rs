@@ -2,6 +2,12 @@
 //!
 //! The certificates equal those of openssl in `openssl x509 -text`: version 3, random serial
 //! numbers, subject and authority key identifiers, critical basic constraints and key usage.
+//!
+//! With the feature `rcgen`, that library writes every certificate that it can write correctly, and
+//! [`der`] the others.
+
+#[cfg(feature = "rcgen")]
+mod with_rcgen;
 
 use std::time::Duration;
 
@@ -200,11 +206,8 @@ impl CertificateAuthority {
             subject: &subject,
             validity: profile.validity,
             key: key.public_key(),
-            extensions: ca_extensions(
-                profile,
-                key.public_key(),
-                &key.public_key().key_identifier(),
-            ),
+            authority_key_id: key.public_key().key_identifier(),
+            role: Role::Ca(profile),
         };
         let certificate = tbs.sign(&key)?;
         Ok(Self { certificate, key })
@@ -229,8 +232,7 @@ impl CertificateAuthority {
             let subject = self.certificate.subject_text().to_owned();
             return Err(CaError::PathLength { subject });
         }
-        let extensions = ca_extensions(profile, key, &self.key_identifier());
-        self.sign(&profile.name, profile.validity, key, extensions)
+        self.sign(&profile.name, profile.validity, key, Role::Ca(profile))
     }
 
     /// A CA with an existing certificate and key, such as openssl's.
@@ -275,8 +277,7 @@ impl CertificateAuthority {
     /// # Errors
     /// [`CaError`] naming the part that cannot be written.
     pub fn issue(&self, key: &PublicKey, profile: &LeafProfile) -> Result<Certificate, CaError> {
-        let extensions = self.leaf_extensions(key, profile)?;
-        self.sign(&profile.name, profile.validity, key, extensions)
+        self.sign(&profile.name, profile.validity, key, Role::Leaf(profile))
     }
 
     /// A leaf certificate for a request's key. The request proves possession of the private key;
@@ -325,7 +326,7 @@ impl CertificateAuthority {
         name: &Name,
         validity: Validity,
         key: &PublicKey,
-        extensions: Vec<Vec<u8>>,
+        role: Role<'_>,
     ) -> Result<Certificate, CaError> {
         let issuer_end = self.certificate.not_after();
         if validity.not_after.seconds() > issuer_end.seconds() {
@@ -334,7 +335,9 @@ impl CertificateAuthority {
         }
         let subject = name.to_der().map_err(CaError::Name)?;
         let issuer = self.certificate.subject();
-        ToBeSigned { issuer, subject: &subject, validity, key, extensions }.sign(&self.key)
+        let authority_key_id = self.key_identifier();
+        ToBeSigned { issuer, subject: &subject, validity, key, authority_key_id, role }
+            .sign(&self.key)
     }
 
     /// The identifier that issued certificates name. It is taken from the CA's certificate, so that
@@ -343,28 +346,13 @@ impl CertificateAuthority {
         let own = || self.key.public_key().key_identifier();
         self.certificate.ski().map_or_else(own, <[u8]>::to_vec)
     }
+}
 
-    fn leaf_extensions(
-        &self,
-        key: &PublicKey,
-        profile: &LeafProfile,
-    ) -> Result<Vec<Vec<u8>>, CaError> {
-        let is_for_encryption = profile.usage == LeafUsage::Encryption;
-        let usage = if is_for_encryption { ENCIPHERMENT } else { DIGITAL_SIGNATURE };
-        let mut extensions = vec![key_usage(usage)];
-        if profile.usage != LeafUsage::Identity {
-            let purposes = der::sequence([der::oid(&SERVER_AUTH), der::oid(&CLIENT_AUTH)]);
-            extensions.push(extension(&extension_oid::EXTENDED_KEY_USAGE, false, &purposes));
-        }
-        extensions.push(basic_constraints(&der::sequence::<Vec<u8>>([])));
-        extensions.push(subject_key_id(key));
-        extensions.push(authority_key_id(&self.key_identifier()));
-        extensions.extend(x509::alternative_names_extension(&profile.sans).map_err(CaError::Name)?);
-        if !profile.attributes.is_empty() {
-            extensions.push(extension(&ATTRIBUTES_ID, false, &profile.attributes));
-        }
-        Ok(extensions)
-    }
+/// What a certificate is for, which decides its extensions.
+#[derive(Clone, Copy)]
+enum Role<'a> {
+    Ca(&'a CaProfile),
+    Leaf(&'a LeafProfile),
 }
 
 /// The parts of a TBSCertificate (RFC 5280, 4.1) that differ between certificates.
@@ -373,7 +361,8 @@ struct ToBeSigned<'a> {
     subject: &'a [u8],
     validity: Validity,
     key: &'a PublicKey,
-    extensions: Vec<Vec<u8>>,
+    authority_key_id: Vec<u8>,
+    role: Role<'a>,
 }
 
 impl ToBeSigned<'_> {
@@ -382,18 +371,34 @@ impl ToBeSigned<'_> {
         if not_after.seconds() < not_before.seconds() {
             return Err(CaError::Validity { not_before, not_after });
         }
+        let signed = self.write(&serial()?, key)?;
+        Certificate::from_der(&signed).map_err(CaError::Certificate)
+    }
+
+    fn write(&self, serial: &[u8], key: &PrivateKey) -> Result<Vec<u8>, CaError> {
+        #[cfg(feature = "rcgen")]
+        if let Some(signed) = with_rcgen::write(self, serial, key) {
+            return signed.map_err(CaError::Sign);
+        }
+        self.write_der(serial, key)
+    }
+
+    fn write_der(&self, serial: &[u8], key: &PrivateKey) -> Result<Vec<u8>, CaError> {
+        let extensions = match self.role {
+            Role::Ca(profile) => ca_extensions(profile, self.key, &self.authority_key_id),
+            Role::Leaf(profile) => leaf_extensions(profile, self.key, &self.authority_key_id)?,
+        };
         let tbs = der::sequence([
             der::context_constructed(0, &der::integer(2)),
-            der::unsigned_integer(&serial()?),
+            der::unsigned_integer(serial),
             key.algorithm().x509_scheme().identifier(),
             self.issuer.to_vec(),
-            der::sequence([time(not_before)?, time(not_after)?]),
+            der::sequence([time(self.validity.not_before)?, time(self.validity.not_after)?]),
             self.subject.to_vec(),
             self.key.spki_der().to_vec(),
-            der::context_constructed(3, &der::sequence(self.extensions)),
+            der::context_constructed(3, &der::sequence(extensions)),
         ]);
-        let signed = x509::signed(&tbs, key).map_err(CaError::Sign)?;
-        Certificate::from_der(&signed).map_err(CaError::Certificate)
+        x509::signed(&tbs, key).map_err(CaError::Sign)
     }
 }
 
@@ -419,6 +424,28 @@ fn ca_extensions(profile: &CaProfile, key: &PublicKey, authority: &[u8]) -> Vec<
         subject_key_id(key),
         authority_key_id(authority),
     ]
+}
+
+fn leaf_extensions(
+    profile: &LeafProfile,
+    key: &PublicKey,
+    authority: &[u8],
+) -> Result<Vec<Vec<u8>>, CaError> {
+    let is_for_encryption = profile.usage == LeafUsage::Encryption;
+    let usage = if is_for_encryption { ENCIPHERMENT } else { DIGITAL_SIGNATURE };
+    let mut extensions = vec![key_usage(usage)];
+    if profile.usage != LeafUsage::Identity {
+        let purposes = der::sequence([der::oid(&SERVER_AUTH), der::oid(&CLIENT_AUTH)]);
+        extensions.push(extension(&extension_oid::EXTENDED_KEY_USAGE, false, &purposes));
+    }
+    extensions.push(basic_constraints(&der::sequence::<Vec<u8>>([])));
+    extensions.push(subject_key_id(key));
+    extensions.push(authority_key_id(authority));
+    extensions.extend(x509::alternative_names_extension(&profile.sans).map_err(CaError::Name)?);
+    if !profile.attributes.is_empty() {
+        extensions.push(extension(&ATTRIBUTES_ID, false, &profile.attributes));
+    }
+    Ok(extensions)
 }
 
 fn key_usage((unused, bits): (u8, u8)) -> Vec<u8> {
