@@ -24,6 +24,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let mut signals = Signals::listen()?;
     let (folder, options) = (settings.data_dir.join("cas"), stores::options(&settings.storage));
+    stores::check_formats(&folder)?;
     let shelf = Shelf::new(folder, COLUMNS, options, Content::Entries);
     let mut copies = copies(&settings, &shelf).await?;
     if let Some(copies) = &mut copies

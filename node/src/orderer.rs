@@ -14,12 +14,13 @@ use crate::backup::Port;
 use crate::identity::{MspFolder, show_expiry};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
-use crate::stores::RocksStores;
+use crate::stores::{self, RocksStores};
 
 /// Runs an orderer until it is asked to end.
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let loaded = args.load_or_fabrics::<OrdererSettings>()?;
     let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
+    stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
     setup::tighten(&settings.data_dir);
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let build = setup::build_info("orderer");

@@ -16,12 +16,13 @@ use crate::encryption::Encryption;
 use crate::identity::{MspFolder, show_expiry};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
-use crate::stores::RocksStores;
+use crate::stores::{self, RocksStores};
 
 /// Runs a peer until it is asked to end.
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let loaded = args.load_or_fabrics::<PeerSettings>()?;
     let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
+    stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
     setup::tighten(&settings.data_dir);
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let build = setup::build_info("peer");

@@ -15,8 +15,11 @@ use weft_ledger_rocks::{BlockCache, RocksKv, RocksOptions};
 use weft_settings::Storage;
 use weft_types::ChannelId;
 
-use crate::backup::{Content, Shelf};
+use crate::backup::{Content, Shelf, is_store};
 use crate::encryption::Encryption;
+
+/// The directory of the stores, in the data directory.
+pub const CHANNELS: &str = "channels";
 
 /// The mark of a store that a join has created and not kept yet.
 const UNFINISHED: &str = "UNFINISHED";
@@ -41,11 +44,25 @@ pub fn options(storage: &Storage) -> RocksOptions {
     }
 }
 
+/// Refuses a directory of stores if one has a newer format. A node calls this before it writes
+/// anything, so that it does not change some of a newer node's stores and fail on the others.
+pub fn check_formats(directory: &Path) -> Result<(), KvError> {
+    // Other failures concern one store only, and are reported when it is opened.
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        if entry.file_name().to_str().is_some_and(is_store)
+            && let Err(newer @ KvError::Format { .. }) = RocksKv::check_format(&entry.path())
+        {
+            return Err(newer);
+        }
+    }
+    Ok(())
+}
+
 impl RocksStores {
     /// Stores in `data_dir/channels`, each with these columns.
     pub fn new(data_dir: &Path, columns: &'static [Column], storage: &Storage) -> RocksStores {
         let content = if columns == ORDERER_COLUMNS { Content::Blocks } else { Content::Entries };
-        let shelf = Shelf::new(data_dir.join("channels"), columns, options(storage), content);
+        let shelf = Shelf::new(data_dir.join(CHANNELS), columns, options(storage), content);
         RocksStores { shelf, encryption: Encryption::default() }
     }
 
@@ -202,6 +219,23 @@ mod tests {
         fs::write(path.join("anything"), "what is left of a ledger").unwrap();
         assert!(!matches!(stores.open(&id()), Ok(Opened::Created(..))));
         assert!(path.join("anything").exists());
+    }
+
+    #[test]
+    fn one_newer_store_stops_the_start_and_a_damaged_one_does_not() {
+        let folder = tempfile::tempdir().unwrap();
+        let channels = folder.path().join(CHANNELS);
+        check_formats(&channels).unwrap();
+        stores(folder.path()).open(&id()).unwrap();
+        fs::write(channels.join("damaged"), "not a directory").unwrap();
+        check_formats(&channels).unwrap();
+        // Spelled out, because every later release must write its version in this way.
+        let version = 2_u64.to_le_bytes();
+        let checksum = weft_crypto::sha256(&[b"weft synced sequence", &version[..]].concat());
+        let record = [&[0; 8192][..], &version, &checksum[..8], b"9.0.0"].concat();
+        fs::write(channels.join("supply/SYNCED"), record).unwrap();
+        let error = weft_base::report(&check_formats(&channels).unwrap_err());
+        assert!(error.contains("supply") && error.contains("use Weft 9.0.0"), "{error}");
     }
 
     #[test]

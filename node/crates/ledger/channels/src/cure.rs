@@ -2,6 +2,7 @@
 
 use std::error::Error;
 
+use weft_base::FormatError;
 use weft_ledger::kv::KvError;
 use weft_ledger::{BlockStoreError, LedgerError};
 
@@ -16,8 +17,8 @@ pub enum Cure {
 }
 
 impl Cure {
-    /// The cure for an error of a ledger, by its causes: data that is damaged or belongs to another
-    /// channel needs a repair.
+    /// The cure for an error of a ledger, by its causes: data that is damaged, belongs to another
+    /// channel or has a newer format needs a repair.
     #[must_use]
     pub fn of(error: &(dyn Error + 'static)) -> Self {
         if weft_base::causes(error).any(is_damage) { Self::Repair } else { Self::Retry }
@@ -28,17 +29,13 @@ fn is_damage(error: &(dyn Error + 'static)) -> bool {
     let kv = error.downcast_ref().is_some_and(KvError::is_corruption);
     let blocks = matches!(
         error.downcast_ref(),
-        Some(
-            BlockStoreError::Corrupt { .. }
-                | BlockStoreError::Decode { .. }
-                | BlockStoreError::Version { .. }
-        )
+        Some(BlockStoreError::Corrupt { .. } | BlockStoreError::Decode { .. })
     );
     let ledger = matches!(
         error.downcast_ref(),
         Some(LedgerError::Channel { .. } | LedgerError::Damaged { .. })
     );
-    kv || blocks || ledger
+    kv || blocks || ledger || error.is::<FormatError>()
 }
 
 #[cfg(test)]
@@ -58,5 +55,7 @@ mod tests {
         }
         let other = BlockStoreError::Corrupt { what: "two tips".to_owned() };
         assert_eq!(Cure::of(&other), Cure::Repair);
+        let newer = weft_base::Format::new("the ledger", 1).check(2, None).unwrap_err();
+        assert_eq!(Cure::of(&BlockStoreError::Version(newer)), Cure::Repair);
     }
 }

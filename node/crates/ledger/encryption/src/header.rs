@@ -1,11 +1,13 @@
 //! The data key of a store, and its form beside the store.
 
-use weft_base::report;
+use weft_base::{Format, FormatError, report};
 use weft_crypto::{RandomError, random_bytes};
 use zeroize::Zeroizing;
 
 use crate::cipher::Cipher;
 use crate::scope::Scope;
+
+const FORMAT: Format = Format::new("the data key", 1);
 
 /// The failure of a [`WrappingKey`].
 pub type WrapError = Box<dyn std::error::Error + Send + Sync>;
@@ -58,8 +60,11 @@ impl WrappingKey for FileKey {
 #[derive(Debug, thiserror::Error)]
 pub enum HeaderError {
     /// The bytes are not a header.
-    #[error("its data key is damaged, or of a later version")]
+    #[error("its data key is damaged")]
     Unknown,
+    /// A newer Weft wrote the header.
+    #[error(transparent)]
+    Format(FormatError),
     /// No key unwraps the data key.
     #[error("none of the keys decrypts its data key")]
     WrongKey,
@@ -106,15 +111,27 @@ pub struct Header {
 }
 
 fn first_line(scope: Scope) -> String {
-    format!("weft SM4-GCM 1 {scope}\n")
+    format!("weft SM4-GCM {} {scope}\n", FORMAT.version())
+}
+
+/// The first line of every version has the words `weft CIPHER VERSION SCOPE`. From version 2 on,
+/// the version of Weft follows.
+fn check_version(stored: &[u8]) -> Result<(), HeaderError> {
+    let line = stored.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let line = String::from_utf8_lossy(line);
+    let words: Vec<&str> = line.split(' ').collect();
+    let ["weft", _cipher, version, ..] = words[..] else { return Err(HeaderError::Unknown) };
+    let found = version.parse().map_err(|_| HeaderError::Unknown)?;
+    FORMAT.check(found, words.get(4).copied()).map_err(HeaderError::Format)
 }
 
 impl Header {
     /// Reads the stored form.
     ///
     /// # Errors
-    /// [`HeaderError::Unknown`].
+    /// [`HeaderError::Format`], [`HeaderError::Unknown`].
     pub fn from_stored(stored: &[u8]) -> Result<Self, HeaderError> {
+        check_version(stored)?;
         let read = |scope| {
             let wrapped = stored.strip_prefix(first_line(scope).as_bytes())?;
             Some(Self { scope, wrapped: wrapped.to_vec() })
@@ -149,5 +166,19 @@ impl Header {
             }
         }
         Err(HeaderError::WrongKey)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_newer_header_differs_from_a_damaged_one() {
+        let newer = Header::from_stored(b"weft AES-GCM 2 all 9.0.0\n\xff\x00").unwrap_err();
+        assert!(newer.to_string().contains("use Weft 9.0.0"), "{newer}");
+        for damaged in [&b""[..], b"weft SM4-GCM x all\n", b"weft SM4-GCM 1 some\n"] {
+            assert!(matches!(Header::from_stored(damaged), Err(HeaderError::Unknown)));
+        }
     }
 }

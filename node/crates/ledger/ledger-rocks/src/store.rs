@@ -12,7 +12,7 @@ use weft_ledger::kv::{Batch, Column, Direction, Durability, Entry, KeyRange, Kv,
 use crate::database::Database;
 use crate::options::{Absent, RocksOptions};
 use crate::snapshot::RocksSnapshot;
-use crate::synced::Synced;
+use crate::synced::{self, Synced};
 use crate::{error, folder};
 
 /// A database in a folder.
@@ -30,7 +30,7 @@ impl RocksKv {
     ///
     /// # Errors
     /// Fails when another process has it open, the folder cannot be used, or the database is
-    /// damaged. See the crate's page on crashes.
+    /// damaged or has a newer format. See the crate's page on crashes.
     pub fn open(
         path: impl AsRef<Path>,
         columns: &[Column],
@@ -57,6 +57,7 @@ impl RocksKv {
                 mark(beside).map_err(|source| error::folder(beside, source))
             })?;
         }
+        Self::check_format(path)?;
         let stored = folder::stored_columns(path)?;
         folder::check_logs(path)?;
         let mut families = options.columns(columns);
@@ -73,6 +74,19 @@ impl RocksKv {
         let synced = check_synced(path, &db, record)?;
         let database = Arc::new(Database { db });
         Ok(Arc::new(Self { database, synced, stopped: RwLock::new(None) }))
+    }
+
+    /// Checks that this program reads the format of the store in `path`, without opening the store
+    /// and without writing.
+    ///
+    /// # Errors
+    /// [`KvError::Format`] for a newer format, [`KvError::Open`] if the directory cannot be read.
+    pub fn check_format(path: &Path) -> Result<(), KvError> {
+        let (found, writer) =
+            synced::read_version(path).map_err(|source| error::folder(path, source))?;
+        synced::FORMAT
+            .check(found, writer.as_deref())
+            .map_err(|source| KvError::Format { store: path.display().to_string(), source })
     }
 
     fn check_running(&self) -> Result<(), KvError> {
@@ -139,7 +153,7 @@ fn check_synced(path: &Path, db: &DB, record: Option<Synced>) -> Result<Synced, 
     let record = match record {
         Some(record) => record,
         None if marked => {
-            let what = format!("{store} has lost {}: its end cannot be known", crate::synced::NAME);
+            let what = format!("{store} has lost {}: its end cannot be known", synced::NAME);
             return Err(KvError::Corrupt { what });
         }
         None => {

@@ -16,18 +16,33 @@
 //!
 //! **Form.** Two slots, a page apart and written alternately, each an 8-byte little-endian number
 //! and the first 8 bytes of its SHA-256. A truncated slot leaves the other one intact.
+//!
+//! **Version.** A third slot holds the version of [`FORMAT`], followed by the version of Weft that
+//! wrote it, as text. Both are written only when the record is created. A record without that slot
+//! has version 1.
 
 use std::fs::{File, OpenOptions};
-use std::io;
+use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use weft_base::format::{FIRST_VERSION, Format, WEFT_VERSION};
 use weft_crypto::Suite;
 
 /// The record's name in the database's folder. RocksDB ignores names that it does not know.
 pub(crate) const NAME: &str = "SYNCED";
+
+/// The format of this record and of the directory around it. It is the only version that can be read
+/// without opening the database, which writes, so it rises with every format inside the database.
+pub(crate) const FORMAT: Format = Format::new("the store", 1);
+
+/// The slot of the version.
+const VERSION_SLOT: u64 = 2;
+
+/// How much of the text after the version is read.
+const MAX_WRITER_BYTES: u64 = 64;
 
 /// The longest delay of the record behind the log after a power cut.
 const SYNC_EVERY: Duration = Duration::from_secs(1);
@@ -66,6 +81,8 @@ impl Synced {
         for slot in 0..2 {
             file.write_all_at(&encode(sequence), slot * SLOT_BYTES)?;
         }
+        let stamp = [&encode(FORMAT.version())[..], WEFT_VERSION.as_bytes()].concat();
+        file.write_all_at(&stamp, VERSION_SLOT * SLOT_BYTES)?;
         file.sync_all()?;
         std::fs::rename(&beside, folder.join(NAME))?;
         File::open(folder)?.sync_all()
@@ -122,6 +139,21 @@ impl Drop for Synced {
     }
 }
 
+/// The version of a directory's record, and the version of Weft that wrote it. Writes nothing.
+pub(crate) fn read_version(folder: &Path) -> io::Result<(u64, Option<String>)> {
+    let mut file = match File::open(folder.join(NAME)) {
+        Ok(file) => file,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((FIRST_VERSION, None)),
+        Err(error) => return Err(error),
+    };
+    // A damaged slot must not lock a sound database: the formats inside have their own versions.
+    let Some(version) = read(&file, VERSION_SLOT)? else { return Ok((FIRST_VERSION, None)) };
+    let mut writer = Vec::new();
+    file.seek(SeekFrom::Start(VERSION_SLOT * SLOT_BYTES + size_of::<Slot>() as u64))?;
+    file.take(MAX_WRITER_BYTES).read_to_end(&mut writer)?;
+    Ok((version, String::from_utf8(writer).ok()))
+}
+
 fn digest(number: [u8; NUMBER_BYTES]) -> [u8; NUMBER_BYTES] {
     // The default suite for every ledger, as the file belongs to the database alone.
     let digest = Suite::P256Sha256.hash_parts([DOMAIN, &number]);
@@ -153,10 +185,55 @@ fn read(file: &File, slot: u64) -> io::Result<Option<u64>> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+    use std::path::PathBuf;
+
+    use weft_ledger::kv::KvError;
+    use weft_ledger::kv::column::{CHAIN, PEER_COLUMNS};
+
     use super::*;
+    use crate::{RocksKv, RocksOptions};
 
     fn bytes(folder: &Path) -> Vec<u8> {
         std::fs::read(folder.join(NAME)).unwrap()
+    }
+
+    fn replace_stamp(folder: &Path, stamp: &[u8]) {
+        let file = OpenOptions::new().write(true).open(folder.join(NAME)).unwrap();
+        file.set_len(SLOT_BYTES + size_of::<Slot>() as u64).unwrap();
+        file.write_all_at(stamp, VERSION_SLOT * SLOT_BYTES).unwrap();
+    }
+
+    fn all_files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+        let paths = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+        paths.map(|path| (path.clone(), std::fs::read(path).unwrap())).collect()
+    }
+
+    #[test]
+    fn a_record_without_a_readable_version_has_the_first() {
+        let folder = tempfile::tempdir().unwrap();
+        Synced::create(folder.path(), 3).unwrap();
+        Synced::open(folder.path()).unwrap().unwrap().advance(9).unwrap();
+        let stated = (FORMAT.version(), Some(WEFT_VERSION.to_owned()));
+        assert_eq!(read_version(folder.path()).unwrap(), stated);
+        for stamp in [&[][..], &[7; 21]] {
+            replace_stamp(folder.path(), stamp);
+            assert_eq!(read_version(folder.path()).unwrap(), (1, None));
+            assert_eq!(Synced::open(folder.path()).unwrap().unwrap().sequence(), 9);
+        }
+    }
+
+    #[test]
+    fn a_newer_store_is_refused_and_no_file_changes() {
+        let folder = tempfile::tempdir().unwrap();
+        drop(RocksKv::open(folder.path(), &[CHAIN], RocksOptions::default()).unwrap());
+        replace_stamp(folder.path(), &[&encode(FORMAT.version() + 1)[..], b"9.0.0"].concat());
+        let before = all_files(folder.path());
+        let opened = RocksKv::open(folder.path(), PEER_COLUMNS, RocksOptions::default());
+        let error = opened.err().unwrap();
+        assert!(matches!(error, KvError::Format { .. }), "{error}");
+        assert!(weft_base::report(&error).contains("use Weft 9.0.0"));
+        assert!(all_files(folder.path()) == before);
     }
 
     #[test]

@@ -12,13 +12,14 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use prost::Message as _;
+use weft_base::format::{FIRST_VERSION, Format, FormatError};
 use weft_crypto::{Digest, Suite};
 use weft_protos::common::{Block, BlockHeader};
 use weft_protos::ext::{DecodeError, decode};
 use weft_types::block::{self, BlockError};
 use weft_types::{BlockNumber, TxFilter, ValidationCode};
 
-use crate::kv::column::{BLOCK_HASHES, BLOCKS, FORMAT, TIP, TRANSACTIONS, VERSION};
+use crate::kv::column::{BLOCK_HASHES, BLOCKS, FORMAT, TIP, TRANSACTIONS, VERSION, WRITTEN_BY};
 pub use crate::kv::column::{Tip, TransactionLocation};
 use crate::kv::{Batch, Direction, Durability, Entries, KeyRange, Kv, KvError, KvRead};
 
@@ -60,15 +61,9 @@ pub enum BlockStoreError {
         /// The cause.
         source: DecodeError,
     },
-    /// The store has the format of another version of the node.
-    #[error(
-        "failed to open the store: its records have the form of version {found}, this node knows \
-         version {VERSION}: open it with the version that wrote it, or a later one"
-    )]
-    Version {
-        /// The version in the store.
-        found: u64,
-    },
+    /// A newer Weft wrote the store.
+    #[error("failed to open the store")]
+    Version(#[source] FormatError),
     /// The stored data contradicts itself.
     #[error("failed to read the chain: it is corrupt: {what}")]
     Corrupt {
@@ -381,8 +376,12 @@ impl BlockStore {
 
 /// Stores from before the record of the version have version 1.
 fn check_version(kv: &dyn KvRead) -> Result<(), BlockStoreError> {
-    let found = FORMAT.get(kv).map_err(store("read the version of the store"))?.unwrap_or(1);
-    if found == VERSION { Ok(()) } else { Err(BlockStoreError::Version { found }) }
+    let found = FORMAT.get(kv).map_err(store("read the version of the store"))?;
+    let writer = WRITTEN_BY.get(kv).map_err(store("read the version of the store"))?;
+    let writer = writer.as_deref().and_then(|text| str::from_utf8(text).ok());
+    Format::new("the ledger", VERSION)
+        .check(found.unwrap_or(FIRST_VERSION), writer)
+        .map_err(BlockStoreError::Version)
 }
 
 fn next_tip(tip: &Tip, header: &BlockHeader, hash: Digest, block: &Block) -> Tip {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::common::SUITE;
 use bytes::Bytes;
 use prost::Message as _;
-use weft_ledger::kv::column::{BLOCKS, CHAIN, CONSENSUS_STATE, FORMAT, VERSION};
+use weft_ledger::kv::column::{BLOCKS, CHAIN, CONSENSUS_STATE, FORMAT, VERSION, WRITTEN_BY};
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Batch, Durability, Kv, KvRead};
 use weft_ledger::{BlockAppend, BlockStore, BlockStoreError, Tip, TransactionLocation};
@@ -204,6 +204,8 @@ fn a_store_has_a_version_and_one_without_is_of_the_first() {
     };
     assert!(set(&|batch| batch.delete(CHAIN, FORMAT.name())).is_ok());
     let error = set(&|batch| batch.put_record(FORMAT, VERSION + 1)).err().unwrap();
-    assert!(matches!(error, BlockStoreError::Version { found } if found == VERSION + 1));
+    assert!(matches!(&error, BlockStoreError::Version(newer) if newer.found() == VERSION + 1));
     assert!(!error.can_retry());
+    let error = set(&|batch| batch.put_record(WRITTEN_BY, "9.0.0")).err().unwrap();
+    assert!(weft_base::report(&error).contains("use Weft 9.0.0"));
 }

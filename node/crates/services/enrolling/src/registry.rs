@@ -7,6 +7,7 @@ use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use weft_base::Format;
 use weft_ledger::kv::{Batch, Column, Direction, Durability, KeyRange, Kv, KvError, Record, Value};
 
 use crate::affiliation::Affiliation;
@@ -19,6 +20,8 @@ const META: Column = Column::new("meta");
 /// The version of the forms below, written with the first registrar.
 const FORMAT: Record<u64> = Record::new(META, "format");
 const VERSION: u64 = 1;
+/// The version of Weft that wrote [`FORMAT`], as text. Registries of version 1 have none.
+const WRITTEN_BY: Record<Bytes> = Record::new(META, "written_by");
 /// By enrollment id.
 const IDENTITIES: Table<Identity> = Column::new("identities");
 /// By name.
@@ -108,13 +111,13 @@ impl Transaction<'_> {
     }
 
     pub(crate) fn is_new(&self) -> Result<bool, KvError> {
-        match FORMAT.get(&**self.store)? {
-            None => Ok(true),
-            Some(VERSION) => Ok(false),
-            Some(other) => {
-                Err(KvError::Corrupt { what: format!("format {other} is of a later version") })
-            }
-        }
+        let Some(found) = FORMAT.get(&**self.store)? else { return Ok(true) };
+        let writer = WRITTEN_BY.get(&**self.store)?;
+        let writer = writer.as_deref().and_then(|text| str::from_utf8(text).ok());
+        Format::new("the registry", VERSION)
+            .check(found, writer)
+            .map_err(|source| KvError::Format { store: "of the CA".to_owned(), source })?;
+        Ok(false)
     }
 
     pub(crate) fn mark_format(&mut self) {
@@ -201,5 +204,24 @@ impl Transaction<'_> {
         if revoked.is_some() {
             self.batch.put(REVOKED, &**serial, Json(issued.clone()));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_ledger::kv::memory::MemoryKv;
+
+    use super::*;
+
+    #[test]
+    fn a_newer_registry_is_refused_and_not_called_corrupt() {
+        let registry = Registry::new(Arc::new(MemoryKv::new()));
+        let mut newer = registry.begin();
+        newer.batch.put_record(FORMAT, VERSION + 1);
+        newer.batch.put_record(WRITTEN_BY, "9.0.0");
+        newer.commit().unwrap();
+        let error = registry.begin().is_new().unwrap_err();
+        assert!(!error.is_corruption());
+        assert!(weft_base::report(&error).contains("use Weft 9.0.0"));
     }
 }

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use weft_base::FormatError;
+
 use super::Column;
 
 /// The cause as the store below reports it.
@@ -25,6 +27,14 @@ pub enum KvError {
         store: String,
         /// The lock's error.
         source: Cause,
+    },
+    /// A newer Weft wrote the store.
+    #[error("failed to open the store {store}")]
+    Format {
+        /// The store's path, or its kind.
+        store: String,
+        /// The versions.
+        source: FormatError,
     },
     /// The column was not declared when the store was opened.
     #[error("failed to find column {column}: the store was opened without it")]

@@ -7,11 +7,12 @@
 //! # Versions
 //!
 //! [`FORMAT`] holds the version of the forms in a store. It is written with the first block; older
-//! stores have none and are of version 1. A node refuses a store of an unknown version.
+//! stores have none and are of version 1. A node refuses a store of a newer version.
 //!
 //! A change of the form of a stored key or value raises [`VERSION`] and adds an upgrade step from
 //! the previous version, which runs when a store is opened. The step rewrites the affected columns
 //! in repeatable batches, and the version in the last of them. After a crash it runs again.
+//! `docs/formats.md` has the other steps.
 
 mod chain;
 mod parts;
@@ -134,6 +135,9 @@ pub const CHAIN: Column = Column::new("chain");
 
 /// The version of the forms in the store.
 pub const FORMAT: Record<u64> = Record::new(CHAIN, "format");
+
+/// The version of Weft that wrote [`FORMAT`], as text. Stores of version 1 have none.
+pub const WRITTEN_BY: Record<Bytes> = Record::new(CHAIN, "written_by");
 
 /// The version that this node writes and reads.
 pub const VERSION: u64 = 1;
