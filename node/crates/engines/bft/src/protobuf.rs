@@ -199,6 +199,16 @@ pub struct Promises {
     pub signature: Option<Signature>,
 }
 
+/// The fields that every version of [`Promises`] keeps.
+#[derive(Clone, PartialEq, Protobuf)]
+pub struct Stamp {
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    /// The version of Weft, from version 2 on.
+    #[prost(string, optional, tag = "15")]
+    pub written_by: Option<String>,
+}
+
 /// How a node came into its view.
 #[derive(Clone, PartialEq, Protobuf)]
 pub struct Entrance {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as _;
+use weft_base::{Format, FormatError};
 
 use super::message::{Digest, read_proposal};
 use super::promises::{Adopted, Entrance, Promises};
@@ -16,7 +17,7 @@ use weft_engine::engine::{LogWrite, Persist};
 use weft_engine::proposal::Proposal;
 use weft_engine::units::{Index, NodeId};
 
-const VERSION: u64 = 1;
+const FORMAT: Format = Format::new("the BFT log", 1);
 const NUMBERS: &[u8] = b"s";
 const PROPOSAL: &[u8] = b"p";
 
@@ -34,9 +35,9 @@ pub enum StoreError {
         /// What is wrong with it.
         reason: String,
     },
-    /// The log was written by another version.
-    #[error("failed to read the log: its version {0} is unknown")]
-    Version(u64),
+    /// A newer Weft wrote the log.
+    #[error("failed to read the log: {0}")]
+    Version(#[source] FormatError),
     /// The log belongs to another node.
     #[error("failed to read the log: it is of node {found}, not of node {expected}")]
     WrongNode {
@@ -68,6 +69,7 @@ impl Store {
         records: Vec<(Bytes, Bytes)>,
         digest: Digest,
     ) -> Result<(Self, Option<Promises>), StoreError> {
+        check_version(&records)?;
         let mut store = Self { node, numbers: Bytes::new(), proposals: BTreeMap::new() };
         for (key, value) in records {
             if key == NUMBERS {
@@ -91,9 +93,6 @@ impl Store {
 
     fn read(&self) -> Result<Promises, StoreError> {
         let read = wire::Promises::decode(self.numbers.clone()).map_err(damaged("a promise"))?;
-        if read.version != VERSION {
-            return Err(StoreError::Version(read.version));
-        }
         if read.node != self.node {
             return Err(StoreError::WrongNode { expected: self.node, found: read.node });
         }
@@ -142,7 +141,7 @@ impl Store {
         let adopted = promises.adopted.iter();
         let prepared = promises.prepared.as_ref();
         wire::Promises {
-            version: VERSION,
+            version: FORMAT.version(),
             node: self.node,
             mute: promises.mute,
             view: promises.view,
@@ -160,10 +159,31 @@ impl Store {
     }
 }
 
+/// Runs first: a newer log may have records that this version would report as damage.
+fn check_version(records: &[(Bytes, Bytes)]) -> Result<(), StoreError> {
+    let Some((_, numbers)) = records.iter().find(|(key, _)| key == NUMBERS) else { return Ok(()) };
+    let stamp = wire::Stamp::decode(numbers.clone()).map_err(damaged("a promise"))?;
+    FORMAT.check(stamp.version, stamp.written_by.as_deref()).map_err(StoreError::Version)
+}
+
 fn key(sequence: Index, view: u64) -> Bytes {
     [PROPOSAL, &sequence.to_be_bytes(), &view.to_be_bytes()].concat().into()
 }
 
 fn damaged(what: &'static str) -> impl Fn(prost::DecodeError) -> StoreError {
     move |error| StoreError::Damaged { what, reason: error.to_string() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_newer_log_is_reported_as_newer_whatever_records_it_has() {
+        let stamp = wire::Stamp { version: 2, written_by: Some("9.0.0".to_owned()) };
+        let records =
+            vec![("a".into(), "new".into()), (NUMBERS.into(), stamp.encode_to_vec().into())];
+        let error = Store::restore(1, records, |_| String::new()).unwrap_err();
+        assert!(error.to_string().contains("use Weft 9.0.0"), "{error}");
+    }
 }

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use prost::Message as _;
 use tracing::warn;
+use weft_base::FormatError;
 use weft_engine::leaderless::{Batch, Marks, Verdict};
 use weft_engine::partition::Offset;
 use weft_engine::{Applied, Entry, NodeId, ProposedBlock};
@@ -17,12 +18,18 @@ pub fn first_bookmark(chain: Bytes, limits: Limits) -> Bytes {
     Bookmark { chain, envelopes, bytes, ..Bookmark::default() }.encode_to_vec().into()
 }
 
-/// The engine data of a block is not this engine's.
+/// The engine data of the last block cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("failed to read the partition's position in the last of {height} blocks")]
-pub struct BookmarkError {
-    /// The number of blocks.
-    pub height: u64,
+pub enum BookmarkError {
+    /// It is not this engine's.
+    #[error("failed to read the partition's position in the last of {height} blocks")]
+    Unreadable {
+        /// The number of blocks.
+        height: u64,
+    },
+    /// A newer Weft wrote it.
+    #[error("failed to read the partition's position: {0}")]
+    Version(#[source] FormatError),
 }
 
 /// A block with what it was made of.
@@ -62,7 +69,8 @@ pub(crate) struct Cutter {
 impl Cutter {
     /// The state at the end of a ledger.
     pub fn behind(applied: Applied, options: Options) -> Result<Self, BookmarkError> {
-        let unreadable = BookmarkError { height: applied.height };
+        wire::check_bookmark(&applied.engine_data).map_err(BookmarkError::Version)?;
+        let unreadable = BookmarkError::Unreadable { height: applied.height };
         let bookmark = Bookmark::decode(applied.engine_data.clone()).ok();
         let Bookmark { chain, digest, marks, envelopes, bytes } =
             bookmark.filter(|bookmark| !bookmark.chain.is_empty()).ok_or(unreadable.clone())?;
@@ -182,9 +190,11 @@ impl Cutter {
 mod tests {
     use proptest::prelude::*;
     use weft_engine::ConsenterSet;
+    use weft_engine::partition::Reply;
     use weft_sim::config_envelope;
 
     use super::*;
+    use crate::session::{Session, Trouble};
     use crate::testing::options;
 
     /// Blocks have three envelopes or ten bytes.
@@ -264,6 +274,36 @@ mod tests {
         let (a, early, stranger) = (batch(1, 0, 0, "a"), batch(1, 0, 2, "x"), batch(9, 0, 0, "y"));
         let other = record("other", body(2, 0, 0, "z"));
         check(&[a.clone(), a, early, stranger, other, "junk".into(), cut(1)], &[(7, "a")]);
+    }
+
+    /// An encoded message with a stated version.
+    fn with_version(message: &[u8], version: u64) -> Bytes {
+        let stamp = wire::Stamp { version: Some(version), ..wire::Stamp::default() };
+        [message, &stamp.encode_to_vec()].concat().into()
+    }
+
+    #[test]
+    fn a_newer_bookmark_is_refused() {
+        let applied = cutter().applied;
+        let behind = |version| {
+            let engine_data = with_version(&applied.engine_data, version);
+            Cutter::behind(Applied { engine_data, ..applied.clone() }, options())
+        };
+        assert_eq!(behind(1).unwrap().limits, cutter().limits);
+        assert!(matches!(behind(2), Err(BookmarkError::Version(_))));
+    }
+
+    #[test]
+    fn a_newer_record_of_the_channel_is_not_skipped() {
+        let mut cutter = cutter();
+        let (mut session, _) = Session::open(1, &cutter, 0);
+        let mut take = |offset, record: Bytes| {
+            session.take(Reply::Record { offset, value: with_version(&record, 2) }, &mut cutter)
+        };
+        assert!(take(0, record("other", Body::Cut(1))).is_ok());
+        let trouble = take(1, cut(1)).err().unwrap();
+        assert!(matches!(trouble, Trouble::Version { offset: 1, .. }) && !trouble.is_loss());
+        assert_eq!(cutter.next, 1);
     }
 
     proptest! {

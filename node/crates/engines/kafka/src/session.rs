@@ -1,6 +1,7 @@
 //! Reading the partition, once it is known to be the one that was read before.
 
 use bytes::Bytes;
+use weft_base::FormatError;
 use weft_engine::partition::{Fault, Offset, Reply, Request};
 
 use crate::cutter::{Cutter, Formed};
@@ -27,12 +28,18 @@ pub(crate) enum Trouble {
          the topic was truncated or created again"
     )]
     Replaced { offset: Offset },
+    #[error("failed to read record {offset} of the channel's partition: {source}")]
+    Version { offset: Offset, source: FormatError },
 }
 
 impl Trouble {
     /// Whether the partition has lost records.
     pub fn is_loss(&self) -> bool {
-        !matches!(self, Self::Fault(fault) if *fault != Fault::Missing)
+        match self {
+            Self::Fault(fault) => *fault == Fault::Missing,
+            Self::Version { .. } => false,
+            Self::Gap { .. } | Self::Short { .. } | Self::Replaced { .. } => true,
+        }
     }
 
     /// Whether it may pass without an operator.
@@ -98,6 +105,8 @@ impl Session {
         if offset < self.next || (known && wire::digest(value) != cutter.digest) {
             return Err(Trouble::Replaced { offset });
         }
+        wire::check_record(value, &cutter.chain)
+            .map_err(|source| Trouble::Version { offset, source })?;
         self.next = offset.saturating_add(1);
         Ok(if known { Vec::new() } else { cutter.take(value) })
     }

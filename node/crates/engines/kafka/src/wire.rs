@@ -3,7 +3,45 @@
 use bytes::Bytes;
 use prost::{Message, Oneof};
 use sha2::{Digest as _, Sha256};
+use weft_base::format::{FIRST_VERSION, Format, FormatError};
 use weft_engine::partition::Offset;
+
+const RECORD: Format = Format::new("the Kafka record", 1);
+const BOOKMARK: Format = Format::new("the Kafka bookmark", 1);
+
+/// The fields that every version of [`Record`] and [`Bookmark`] keeps.
+///
+/// A bookmark is part of a block, which must have the same bytes at every orderer, whatever its
+/// release. So version 1 is never stated, and a bookmark never names the version of Weft.
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Stamp {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub chain: Bytes,
+    #[prost(uint64, optional, tag = "14")]
+    pub version: Option<u64>,
+    #[prost(string, optional, tag = "15")]
+    pub written_by: Option<String>,
+}
+
+impl Stamp {
+    fn check(&self, format: Format) -> Result<(), FormatError> {
+        format.check(self.version.unwrap_or(FIRST_VERSION), self.written_by.as_deref())
+    }
+}
+
+/// Refuses a bookmark in a newer format. Other faults show when it is decoded.
+pub(crate) fn check_bookmark(engine_data: &Bytes) -> Result<(), FormatError> {
+    Stamp::decode(engine_data.clone()).unwrap_or_default().check(BOOKMARK)
+}
+
+/// Refuses a record of this chain in a newer format. Skipping it would fork the chain, because newer
+/// orderers form blocks from it.
+pub(crate) fn check_record(value: &Bytes, chain: &Bytes) -> Result<(), FormatError> {
+    match Stamp::decode(value.clone()) {
+        Ok(stamp) if stamp.chain == chain && stamp.version > Some(0) => stamp.check(RECORD),
+        _ => Ok(()),
+    }
+}
 
 /// The value of a record in the partition. It has no key.
 #[derive(Clone, PartialEq, Message)]

@@ -7,7 +7,7 @@ use weft_engine::{Action, ConsenterSet, Delivered};
 use crate::message::Body;
 use crate::proposer::majority;
 use crate::state::{End, Office, PaxosEngine};
-use crate::store::{Head, VERSION};
+use crate::store::{FORMAT, Head};
 
 impl PaxosEngine {
     /// Persist, then send, then deliver. The one exception is the leader's phase 2a: it syncs its own
@@ -183,7 +183,7 @@ impl PaxosEngine {
 
     fn persist(&mut self) -> Option<Action> {
         let head = Head {
-            version: VERSION,
+            version: FORMAT.version(),
             node: self.node,
             promised: self.acceptor.promised(),
             seen: self.acceptor.seen(),

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use prost::Message as _;
+use weft_base::{Format, FormatError};
 use weft_engine::{ConsenterSetError, LogWrite, NodeId, Persist};
 
 use crate::ballot::Ballot;
@@ -21,7 +22,7 @@ use crate::options::OptionsError;
 use crate::value::{Slot, Snapshot, Vote};
 
 /// The format that this version writes.
-pub(crate) const VERSION: u64 = 1;
+pub(crate) const FORMAT: Format = Format::new("the Paxos log", 1);
 const HEAD: &[u8] = b"h";
 
 /// All that a consenter persists besides its votes.
@@ -53,6 +54,16 @@ pub struct Head {
     pub quarantined: bool,
 }
 
+/// The fields that every version of [`Head`] keeps.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Stamp {
+    #[prost(uint64, tag = "1")]
+    version: u64,
+    /// The version of Weft, from version 2 on.
+    #[prost(string, optional, tag = "15")]
+    written_by: Option<String>,
+}
+
 /// Why an engine cannot be made from what is persisted.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
@@ -78,9 +89,9 @@ pub enum RestoreError {
     /// The log belongs to another node.
     #[error("failed to start paxos: the log belongs to node {0}")]
     WrongNode(NodeId),
-    /// The log was written by another version.
-    #[error("failed to start paxos: log format {0} is unknown")]
-    Version(u64),
+    /// A newer Weft wrote the log.
+    #[error("failed to start paxos: {0}")]
+    Version(#[source] FormatError),
     /// A record is missing, does not decode or contradicts the others.
     #[error("failed to start paxos: the log is damaged: {0}")]
     Damaged(String),
@@ -94,10 +105,9 @@ pub(crate) fn read(node: NodeId, records: &[(Bytes, Bytes)]) -> Result<(Head, Lo
     let damaged = RestoreError::Damaged;
     let (heads, rest): (Vec<_>, Vec<_>) = records.iter().partition(|(key, _)| key == HEAD);
     let (_, head) = heads.first().ok_or_else(|| damaged("it has no head".into()))?;
+    let stamp = Stamp::decode(head.clone()).map_err(|error| damaged(error.to_string()))?;
+    FORMAT.check(stamp.version, stamp.written_by.as_deref()).map_err(RestoreError::Version)?;
     let head = Head::decode(head.clone()).map_err(|error| damaged(error.to_string()))?;
-    if head.version != VERSION {
-        return Err(RestoreError::Version(head.version));
-    }
     if head.node != node {
         return Err(RestoreError::WrongNode(head.node));
     }
@@ -156,4 +166,18 @@ impl Writer {
 
 fn key(slot: Slot) -> Bytes {
     [&b"v"[..], &slot.to_be_bytes()].concat().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_newer_log_is_reported_as_newer_whatever_its_head_has() {
+        let stamp = Stamp { version: 2, written_by: Some("9.0.0".to_owned()) };
+        // Field 2 as bytes, which version 1 has as a number.
+        let head = [stamp.encode_to_vec(), vec![0x12, 0]].concat();
+        let error = read(1, &[(HEAD.into(), head.into())]).err().unwrap();
+        assert!(error.to_string().contains("use Weft 9.0.0"), "{error}");
+    }
 }

@@ -4,14 +4,18 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as Protobuf;
+use weft_base::{Format, FormatError};
 use weft_engine::leaderless::{Batch, Marks};
 use weft_engine::{Applied, NodeId};
 
 use crate::block::{Block, BlockError};
 use crate::header::Header;
-use crate::link::Link;
+use crate::link::{Link, VERSION};
 use crate::options::Options;
 use crate::target::Target;
+
+/// A seal has the version of its header.
+const FORMAT: Format = Format::new("the last block's proof of work", VERSION as u64);
 
 #[derive(Clone, PartialEq, Protobuf)]
 struct Seal {
@@ -91,6 +95,13 @@ pub(crate) fn encode(link: &Link) -> Bytes {
     seal.encode_to_vec().into()
 }
 
+/// Refuses a seal with a newer header. Other faults are left to [`decode`].
+pub(crate) fn check_version(engine_data: &Bytes) -> Result<(), FormatError> {
+    let seal = Seal::decode(engine_data.clone()).unwrap_or_default();
+    let Some(version) = seal.header.first_chunk() else { return Ok(()) };
+    FORMAT.check(u32::from_le_bytes(*version).into(), None)
+}
+
 /// The link at the end of a ledger, without its batches; `None` if the engine data is no seal.
 pub(crate) fn decode(applied: &Applied, options: &Options) -> Option<Link> {
     if applied.engine_data.is_empty() {
@@ -110,4 +121,21 @@ pub(crate) fn decode(applied: &Applied, options: &Options) -> Option<Link> {
         consenters: Arc::clone(&applied.consenters),
         entry: None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seal_with_a_newer_header_is_refused() {
+        let seal = |version: u32| {
+            let header = Bytes::from([&version.to_le_bytes()[..], &[0; 76]].concat());
+            assert_eq!(Header::from_bytes(&header).unwrap().version, version);
+            Bytes::from(Seal { header, ..Seal::default() }.encode_to_vec())
+        };
+        assert_eq!(check_version(&Bytes::new()), Ok(()));
+        assert_eq!(check_version(&seal(VERSION)), Ok(()));
+        assert_eq!(check_version(&seal(VERSION + 1)).unwrap_err().found(), 2);
+    }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use tracing::debug;
+use weft_base::FormatError;
 use weft_engine::leaderless::{Batch, Outbox};
 use weft_engine::rng::Rng;
 use weft_engine::{
@@ -91,6 +92,9 @@ pub enum RestoreError {
     /// The engine data of the last block is not this engine's.
     #[error("failed to start proof of work: the ledger's last block has no valid seal")]
     Seal,
+    /// A newer Weft wrote the records, or the last block's seal.
+    #[error("failed to start proof of work: {0}")]
+    Version(#[source] FormatError),
     /// A record does not decode.
     #[error("failed to start proof of work: a record of the log is damaged")]
     Damaged,
@@ -107,6 +111,8 @@ impl WorkEngine {
     /// [`RestoreError`].
     pub fn restore(options: Options, read: ReadKind, spec: Spec) -> Result<Self, RestoreError> {
         let Spec { node, applied, records, seed, now, .. } = spec;
+        store::check_version(&records).map_err(RestoreError::Version)?;
+        seal::check_version(&applied.engine_data).map_err(RestoreError::Version)?;
         let stored = store::read(records).ok_or(RestoreError::Damaged)?;
         if let Some(evidence) = stored.evidence.filter(|_| !options.has(Bug::EvidenceForgotten)) {
             let [own, other] = evidence.to_hex();
