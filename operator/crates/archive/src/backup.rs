@@ -11,6 +11,7 @@ use prost::Message as _;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
+use weft_base::format::{Format, JsonError};
 use weft_crypto::{Suite, sha256};
 use weft_protos::backup::Record;
 use weft_protos::backup::record::Kind;
@@ -25,8 +26,9 @@ use crate::segment::Segment;
 const SEGMENT: usize = 4 << 20;
 
 /// The first byte of an index. Then come the SHA-256 of the rest, by which damage differs from a wrong
-/// key, and the sealed JSON.
-const FORMAT: u8 = 1;
+/// key, and the sealed JSON, which names the version of Weft that wrote it.
+const VERSION: u8 = 1;
+const FORMAT: Format = Format::new("the backup", VERSION as u64);
 
 /// The id of a backup that begins at that time, RFC 3339 in UTC. Ids of a network sort by time.
 ///
@@ -154,10 +156,11 @@ impl Backup {
         &self,
         index: &Index<T>,
     ) -> Result<(), ArchiveError> {
-        let plain = serde_json::to_vec(index).map_err(ArchiveError::at("write the index"))?;
+        let plain = serde_json::to_vec(&FORMAT.stamp(index))
+            .map_err(ArchiveError::at("write the index"))?;
         let sealed =
             self.keys.seal(&self.id, &plain).map_err(ArchiveError::at("seal the index"))?;
-        let stored = [&[FORMAT][..], &sha256(&sealed)[..], &sealed].concat();
+        let stored = [&[VERSION][..], &sha256(&sealed)[..], &sealed].concat();
         let segments = index.copies.values().flatten().collect();
         self.repository.put_index(&self.id, stored.into(), segments).await?;
         self.index::<T>().await.map(drop)
@@ -177,10 +180,16 @@ impl Backup {
         let (format, (_, sealed)) = parts
             .filter(|(_, (digest, sealed))| sha256(sealed)[..] == **digest)
             .ok_or_else(|| self.damaged("its index is altered"))?;
-        if *format != FORMAT {
-            return Err(ArchiveError::Format { id: id(), found: *format });
+        let plain = self.keys.open(&self.id, sealed);
+        let newer = |source| ArchiveError::Format { id: id(), source };
+        // The sealed version comes first, as it has the version of Weft beside it.
+        if let Some(Err(JsonError::Format(source))) =
+            plain.as_ref().map(|json| FORMAT.check_json(json))
+        {
+            return Err(newer(source));
         }
-        let plain = self.keys.open(&self.id, sealed).ok_or_else(|| ArchiveError::WrongKey(id()))?;
+        FORMAT.check((*format).into(), None).map_err(newer)?;
+        let plain = plain.ok_or_else(|| ArchiveError::WrongKey(id()))?;
         // The parser's own words may quote a key.
         serde_json::from_slice(&plain)
             .map_err(|_| self.damaged("its index has objects of another version"))

@@ -30,12 +30,12 @@ pub enum ArchiveError {
     #[error("the keys must be lines of 32 or more hexadecimal digits")]
     Keys,
     /// A later version wrote it.
-    #[error("backup {id} has format {found}, which needs a later version of the operator")]
+    #[error("failed to read backup {id}: {source}")]
     Format {
         /// The backup.
         id: String,
-        /// Its format.
-        found: u8,
+        /// The versions.
+        source: weft_base::FormatError,
     },
 }
 

@@ -159,3 +159,15 @@ async fn an_answer_without_end_is_not_read_to_it() {
     let refusal = backup.verify(&[Segment::of(b"short")]).await.unwrap_err();
     assert!(refusal.to_string().ends_with("is altered"), "{refusal}");
 }
+
+#[tokio::test]
+async fn a_newer_backup_is_refused_with_the_release_that_wrote_it() {
+    let top = tempfile::tempdir().unwrap();
+    let newer = backup(top.path(), ID, KEY);
+    let sealed = newer.keys.seal(ID, br#"{"version": 2, "writtenBy": "9.0.0"}"#).unwrap();
+    let stored = [&[2][..], &weft_crypto::sha256(&sealed)[..], &sealed].concat();
+    newer.repository.put_index(ID, stored.into(), Vec::new()).await.unwrap();
+    assert!(read(&newer).await.unwrap_err().contains("use Weft 9.0.0"));
+    let without_key = read(&backup(top.path(), ID, OTHER_KEY)).await.unwrap_err();
+    assert!(without_key.contains("format version 2"), "{without_key}");
+}

@@ -12,6 +12,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
 use weft_api::RestoreFrom;
+use weft_base::format::{Format, FormatError, JsonError};
 use weft_settings::AddressOverride;
 
 use crate::conditions::{Finding, kind};
@@ -100,6 +101,21 @@ pub fn asked(from: Option<&RestoreFrom>) -> String {
 }
 
 impl Record {
+    /// Version 1 is not stated, so that an upgrade changes no object.
+    const FORMAT: Format = Format::new("the restore record", 1);
+
+    /// Checks that this operator may continue or replace the record in a ConfigMap.
+    ///
+    /// # Errors
+    /// [`FormatError`] if a newer operator wrote it.
+    pub fn check_format(map: &ConfigMap) -> Result<(), FormatError> {
+        let json = map.data.as_ref().and_then(|data| data.get(key::RESTORE));
+        match json.map(|json| Self::FORMAT.check_json(json.as_bytes())) {
+            Some(Err(JsonError::Format(newer))) => Err(newer),
+            _ => Ok(()),
+        }
+    }
+
     /// The record in a ConfigMap.
     pub fn read(map: &ConfigMap) -> Option<Record> {
         serde_json::from_str(map.data.as_ref()?.get(key::RESTORE)?).ok()
@@ -118,7 +134,8 @@ impl Record {
             ..ObjectMeta::default()
         };
         // Text and numbers always have a JSON form.
-        let data = [(key::RESTORE.to_owned(), serde_json::to_string(self).unwrap_or_default())];
+        let json = serde_json::to_string(&Self::FORMAT.stamp_after_first(self)).unwrap_or_default();
+        let data = [(key::RESTORE.to_owned(), json)];
         ConfigMap { metadata, data: Some(data.into()), ..ConfigMap::default() }
     }
 
@@ -235,5 +252,14 @@ mod tests {
         assert_eq!(phases, [None, Some(Phase::Done), Some(Phase::Reading)]);
         let filling = Record { phase: Phase::Filling, ..record };
         assert_eq!(filling.phase_of(Some(&second)), Some(Phase::Filling), "it waits for its turn");
+    }
+
+    #[test]
+    fn a_newer_record_is_refused() {
+        let mut map = Record::default().config_map("a", "n");
+        assert_eq!(Record::check_format(&map), Ok(()));
+        let newer = r#"{"version": 2, "writtenBy": "9.0.0", "phase": "Moving"}"#;
+        map.data = Some([(key::RESTORE.to_owned(), newer.to_owned())].into());
+        assert!(Record::check_format(&map).unwrap_err().to_string().contains("use Weft 9.0.0"));
     }
 }

@@ -3,6 +3,7 @@
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
+use weft_base::format::JsonError;
 use weft_model::pki::rollover::Rollover;
 use weft_objects::group::GroupSpec;
 use weft_objects::identity::CaError;
@@ -21,7 +22,7 @@ pub(super) async fn read(
 ) -> Result<Option<Rollover>, GroupError> {
     let stored = stored(secrets).await?;
     let progress = |one: &Rollover| (one.generation, one.phase as u8);
-    match published.and_then(|json| serde_json::from_str(json).ok()) {
+    match published.map(|json| parse(json.as_bytes())).transpose()?.flatten() {
         Some(copy) if Some(progress(&copy)) > stored.as_ref().map(progress) => {
             record(secrets.context, secrets.spec, &copy).await?;
             Ok(Some(copy))
@@ -31,8 +32,15 @@ pub(super) async fn read(
 }
 
 pub(super) fn json(rollover: &Rollover) -> String {
-    // Text and numbers always have a JSON form.
-    serde_json::to_string(rollover).unwrap_or_default()
+    rollover.to_json()
+}
+
+/// `None` for a damaged record.
+fn parse(json: &[u8]) -> Result<Option<Rollover>, CaError> {
+    match Rollover::from_json(json) {
+        Err(JsonError::Format(newer)) => Err(CaError::RolloverFormat(newer)),
+        read => Ok(read.ok()),
+    }
 }
 
 /// Never from the cache: an earlier phase would have the old CAs issue again.
@@ -46,7 +54,7 @@ async fn stored(Secrets { context, spec }: Secrets<'_>) -> Result<Option<Rollove
         return Ok(None);
     };
     let json = secret.data.unwrap_or_default().remove(key::ROLLOVER).unwrap_or_default();
-    Ok(Some(serde_json::from_slice(&json.0).map_err(|_| CaError::Rollover { secret: name })?))
+    Ok(Some(parse(&json.0)?.ok_or(CaError::Rollover { secret: name })?))
 }
 
 /// Writes the record.

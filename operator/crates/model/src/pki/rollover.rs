@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use weft_api::{CaSpec, RolloverSpec};
+use weft_base::format::{Format, JsonError};
 use weft_msp::folder::{FolderParts, NodeOus};
 use weft_types::Timestamp;
 
@@ -67,6 +68,22 @@ pub struct Rollover {
 }
 
 impl Rollover {
+    const FORMAT: Format = Format::new("the rollover record", 1);
+
+    /// Reads a record that is stored on its own.
+    ///
+    /// # Errors
+    /// [`JsonError`] for a damaged record, or a newer format.
+    pub fn from_json(json: &[u8]) -> Result<Rollover, JsonError> {
+        Self::FORMAT.read_json(json)
+    }
+
+    /// The stored form. Version 1 is not stated, so that an upgrade changes no object.
+    pub fn to_json(&self) -> String {
+        // Text and numbers always have a JSON form.
+        serde_json::to_string(&Self::FORMAT.stamp_after_first(self)).unwrap_or_default()
+    }
+
     /// The generation to begin now. One roll-over ends before the next begins, and none goes back.
     pub fn due(last: Option<&Rollover>, spec: &CaSpec) -> Option<u32> {
         let reached =

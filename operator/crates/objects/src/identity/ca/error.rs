@@ -89,6 +89,9 @@ pub enum CaError {
         /// Name of the Secret.
         secret: String,
     },
+    /// A newer operator wrote the record of a rollover.
+    #[error("failed to read the rollover: {0}")]
+    RolloverFormat(#[source] weft_base::FormatError),
 }
 
 impl CaError {
