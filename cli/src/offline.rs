@@ -11,6 +11,7 @@ use bytes::Bytes;
 use clap::Subcommand;
 use prost::Message as _;
 use serde::{Deserialize, Serialize};
+use weft_base::format::{Format, JsonError};
 use weft_client::inspect;
 use weft_crypto::Certificate;
 use weft_protos::common::Envelope;
@@ -22,6 +23,8 @@ use weft_types::{ParsedHeader, ParsedPayload};
 use crate::answer::{CommandError, load, patiently, put, save};
 use crate::call::{Reached, Wanted};
 use crate::invoke::{self, CallArgs};
+
+const FORMAT: Format = Format::new("the offline transaction", 1);
 
 /// The steps of signing offline: prepare, sign, submit, sign, submit.
 #[derive(Debug, Subcommand)]
@@ -53,7 +56,8 @@ pub enum OfflineCommand {
     },
 }
 
-/// The file. Bytes are in base64.
+/// The file. Bytes are in base64. Version 1 is not stated, because the machine that signs may have a
+/// released `weft`, which refuses unknown fields.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Pending {
@@ -83,8 +87,11 @@ impl Pending {
     }
 
     fn read(path: &Path) -> Result<(Self, Contents), CommandError> {
-        let pending: Self = serde_json::from_slice(&load(path)?).map_err(|error| {
-            format!("{} is not from `weft tx prepare`: {error}", path.display())
+        let pending: Self = FORMAT.read_json(&load(path)?).map_err(|error| match error {
+            JsonError::Format(newer) => format!("failed to read {}: {newer}", path.display()),
+            JsonError::Shape(error) => {
+                format!("{} is not from `weft tx prepare`: {error}", path.display())
+            }
         })?;
         // The readers want some signature.
         let (message, signature) =
@@ -109,7 +116,7 @@ impl Pending {
 
     /// A proposal may hold transient data.
     fn write(&self, path: &Path, next: &str) -> Result<(), CommandError> {
-        save(path, &serde_json::to_vec_pretty(self)?, false)?;
+        save(path, &serde_json::to_vec_pretty(&FORMAT.stamp_after_first(self))?, false)?;
         eprintln!("next: weft tx {next} {}", path.display());
         Ok(())
     }
@@ -185,4 +192,18 @@ async fn submit(
     patiently("waiting for the commit", gateway.committed(&id)).await.map_err(failed)?;
     eprintln!("committed {id}");
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_newer_file_is_not_signed() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("tx.json");
+        std::fs::write(&file, r#"{"version": 2, "writtenBy": "9.0.0", "steps": []}"#).unwrap();
+        let error = sign(&file, None).unwrap_err().to_string();
+        assert!(error.contains("tx.json") && error.contains("use Weft 9.0.0"), "{error}");
+    }
 }

@@ -54,7 +54,7 @@ pub async fn run(
     let reached = reach(&args.ask.about(args.channel)).await?;
     let demand = Demand { organizations: args.from, ..Demand::default() };
     let proof = patiently("asking the peers", gather::proof(&reached, &args.id, &demand)).await?;
-    let json = format!("{}\n", serde_json::to_string_pretty(&proof)?);
+    let json = format!("{}\n", serde_json::to_string_pretty(&proof.stamped())?);
     match &args.out {
         Some(path) => save(path, json.as_bytes(), true),
         None => put(&json),

@@ -130,7 +130,7 @@ async fn spend(
     let addresses = u32::try_from(funds.addresses.len())?;
     let mut draft = Draft { payment: Hex(build(&funds)?.into()), addresses };
     if let Some(out) = out {
-        files::create(out, &serde_json::to_vec_pretty(&draft)?)?;
+        files::create(out, &draft.to_json()?)?;
         eprintln!("next: weft wallet sign {}", out.display());
         return Ok(());
     }

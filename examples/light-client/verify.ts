@@ -4,8 +4,14 @@
 // It reads neither configs nor certificates. It trusts the keys in the file of
 // `weft verify-proof --export-trust`, which has followed the configs from the genesis block.
 
+/** The format of a file, and the Weft that wrote it. A file without a version has version 1. */
+export interface Stamp {
+    version?: number;
+    writtenBy?: string;
+}
+
 /** A proof. Bytes are lower-case hexadecimal digits. Its `configs` are not read. */
-export interface Proof {
+export interface Proof extends Stamp {
     channel: string;
     transaction: { id: string; index: number; code: number; envelope: string };
     path: { side: 'left' | 'right'; hash: string }[];
@@ -21,7 +27,7 @@ export interface Proof {
 }
 
 /** A trust file. `configs` says, oldest first, who signs the blocks after each config block. */
-export interface Trust {
+export interface Trust extends Stamp {
     channel: string;
     configs: { block: number; orderers: Rule }[];
     peers: Rule;
@@ -48,6 +54,8 @@ const SM2 = '06082a811ccf5501822d';
 
 /** Resolves to what the proof proves, or rejects with the reason. */
 export async function verify(proof: Proof, trust: Trust): Promise<Proved> {
+    checkFormat('the proof', proof);
+    checkFormat('the trust file', trust);
     const { channel, transaction, tree, block } = proof;
     check(channel === trust.channel, `the proof: it is of channel ${channel}, not of ${trust.channel}`);
     check(!JSON.stringify(trust).includes(SM2), 'the trust file: it has keys of SM2, which WebCrypto lacks; use `weft verify-proof`');
@@ -76,6 +84,14 @@ export async function verify(proof: Proof, trust: Trust): Promise<Proved> {
     const id = await idOf(envelope);
     check(id === transaction.id, `the transaction's id: its envelope has ${id}`);
     return { valid: transaction.code === 0, code: transaction.code, id, block: block.number, envelope, orderers, peers };
+}
+
+/** Refuses a file in a newer format, whose fields may mean something else. */
+function checkFormat(what: string, { version = 1, writtenBy = '' }: Stamp): void {
+    const isRelease = /^\d[\w.+-]{0,39}$/.test(writtenBy);
+    const writer = isRelease ? `Weft ${writtenBy}` : 'the Weft that wrote it';
+    const reason = `it has format version ${Number(version)}, but this verifier reads only version 1`;
+    check(version === 1, `${what}: ${reason}; use the verifier of ${writer}`);
 }
 
 /** A block is signed under the config before it, and names the newest config up to itself. */

@@ -58,7 +58,11 @@ pub fn verify(args: VerifyArgs, output: Output) -> Result<(), CommandError> {
         let signers = signers.map(|one| Ok(one.certificate().clone()));
         let nodes = signers.chain(args.node.iter().map(|path| certificate(path)));
         let trust = Trust::new(&history, &demand, &nodes.collect::<Result<Vec<_>, _>>()?)?;
-        save(path, format!("{}\n", serde_json::to_string_pretty(&trust)?).as_bytes(), true)?;
+        save(
+            path,
+            format!("{}\n", serde_json::to_string_pretty(&trust.stamped())?).as_bytes(),
+            true,
+        )?;
     }
     let verdict = Verdict::new(&proof, &proved);
     let printed = put(&output.structured(&verdict)?.unwrap_or_else(|| verdict.to_string()));

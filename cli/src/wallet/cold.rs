@@ -53,7 +53,7 @@ pub(super) fn sign(file: &WalletFile, path: &Path, yes: bool) -> Result<(), Comm
         }
         Err(other) => return Err(other.into()),
     };
-    save(path, &serde_json::to_vec_pretty(&draft)?, false)?;
+    save(path, &draft.to_json()?, false)?;
     eprintln!("{next} {}", path.display());
     Ok(())
 }

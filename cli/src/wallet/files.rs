@@ -5,6 +5,7 @@ use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use weft_base::format::JsonError;
 use weft_coin::{Encoding as _, Preimage};
 use weft_model::text::report;
 use weft_wallet::{Draft, Keyring, Wallet};
@@ -59,7 +60,10 @@ impl WalletFile {
 }
 
 pub(super) fn draft(path: &Path) -> Result<Draft, CommandError> {
-    serde_json::from_str(&text(path)?).map_err(|error| {
+    Draft::from_json(text(path)?.as_bytes()).map_err(|error| {
+        if let JsonError::Format(newer) = &error {
+            return unread(path, newer);
+        }
         // The text comes from another machine, and errors quote it.
         let reason = error.to_string();
         format!("{} is not a prepared payment: {}", path.display(), reason.escape_debug()).into()

@@ -51,6 +51,15 @@ test('keys of SM2 are refused in words', async () => {
     await assert.rejects(verify(proof, ofSm2), /keys of SM2/);
 });
 
+test('a newer format is refused with the release that wrote it', async () => {
+    const vectors = path.join(checkout, 'node/crates/ledger/proof/tests/vectors/raft.json');
+    const { proof, trust } = read(vectors);
+    const newer = { version: 2, writtenBy: '9.0.0' };
+    await assert.rejects(verify(newer, trust), /the proof: .* Weft 9\.0\.0/);
+    await assert.rejects(verify(proof, newer), /the trust file: .* Weft 9\.0\.0/);
+    await verify({ ...proof, version: 1 }, { ...trust, version: 1 });
+});
+
 test('a proof of the network holds under the trust file that weft exports', async () => {
     const dir = process.env.WEFT_NETWORK;
     const [proof, trust] = ['proof.json', 'trust.json'].map((name) => path.join(folder, name));

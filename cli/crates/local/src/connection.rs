@@ -5,11 +5,14 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use weft_api::CryptoSuite;
+use weft_base::Format;
 use weft_model::{Channel, Network, NodeKind, Organization, crypto_of};
 
 use super::files::{self, FileError};
 use super::layout::{Layout, ORDERING};
 use super::nodes::{HOST, Node};
+
+const FORMAT: Format = Format::new("the connection file", 1);
 
 /// The file. Paths are absolute.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -178,10 +181,10 @@ impl ConnectionFile {
     /// [`FileError`] when the file is there and cannot be read.
     pub fn load(layout: &Layout) -> Result<Option<ConnectionFile>, FileError> {
         let Some(text) = files::read(&layout.connection())? else { return Ok(None) };
-        serde_json::from_slice(&text).map(Some).map_err(|error| FileError {
+        FORMAT.read_json(&text).map(Some).map_err(|error| FileError {
             action: "read as a connection file",
             path: layout.connection(),
-            source: error.into(),
+            source: std::io::Error::new(std::io::ErrorKind::InvalidData, error),
         })
     }
 
@@ -191,10 +194,8 @@ impl ConnectionFile {
     /// [`FileError`] when it cannot be written.
     pub fn save(&self, layout: &Layout) -> Result<(), FileError> {
         let path = layout.connection();
-        let mut text = serde_json::to_vec_pretty(self).map_err(|error| FileError {
-            action: "write",
-            path: path.clone(),
-            source: error.into(),
+        let mut text = serde_json::to_vec_pretty(&FORMAT.stamp(self)).map_err(|error| {
+            FileError { action: "write", path: path.clone(), source: error.into() }
         })?;
         text.push(b'\n');
         files::write(&path, &text)

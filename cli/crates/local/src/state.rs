@@ -11,6 +11,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use weft_base::format::{Format, JsonError};
 use weft_model::pki::rollover::Rollover;
 use weft_model::{Chaincode, Channel, Fixed, Organization};
 
@@ -18,6 +19,10 @@ use super::files::{self, FileError};
 use super::layout::Layout;
 use super::logs;
 use super::process::{ProcessId, Program};
+
+/// The format of the file, and of the network's directory: every command that changes the directory
+/// reads this file first. Version 1 is not stated, because released programs refuse unknown fields.
+const FORMAT: Format = Format::new("the network's directory", 1);
 
 /// Ports are taken from here: below the range from which Linux picks ports for outgoing
 /// connections, so that a node that is down does not lose its port to one.
@@ -29,14 +34,14 @@ pub enum StateError {
     /// The file cannot be read or written.
     #[error("failed to read or write the network's record")]
     File(#[source] FileError),
-    /// The file is not what this program wrote.
+    /// The file is not what this program wrote, or has a newer format.
     #[error("failed to read the network's record {path}: {source}")]
     Json {
         /// The file.
         path: String,
         /// Where and why.
         #[source]
-        source: serde_json::Error,
+        source: JsonError,
     },
     /// Every port of the range is taken.
     #[error("no free port from {} to {}", PORTS.start, PORTS.end)]
@@ -153,7 +158,8 @@ impl State {
     pub fn load(layout: &Layout) -> Result<Option<State>, StateError> {
         let path = layout.state();
         let Some(text) = files::read(&path).map_err(StateError::File)? else { return Ok(None) };
-        serde_json::from_slice(&text)
+        FORMAT
+            .read_json(&text)
             .map(Some)
             .map_err(|source| StateError::Json { path: path.display().to_string(), source })
     }
@@ -164,7 +170,8 @@ impl State {
     /// [`StateError`] when it cannot be written.
     pub fn save(&self, layout: &Layout) -> Result<(), StateError> {
         let path = layout.state();
-        let text = serde_json::to_vec_pretty(self)
+        let text = serde_json::to_vec_pretty(&FORMAT.stamp_after_first(self))
+            .map_err(JsonError::Shape)
             .map_err(|source| StateError::Json { path: path.display().to_string(), source })?;
         files::write(&path, &text).map_err(StateError::File)
     }
@@ -244,7 +251,12 @@ pub(super) fn program_key(package: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
+    use crate::progress::Silent;
+    use crate::runner::{Runner, UpOptions};
+    use crate::supervise::down;
 
     #[test]
     fn ports_stay_and_never_clash() {
@@ -279,6 +291,29 @@ mod tests {
         let ended = Started { program, build: None, log_from: 0 };
         state.programs.insert(program_key("a.asset/org2"), ended);
         assert!(!state.contract_is_ready("a.asset") && state.contract_is_ready("a.other"));
+    }
+
+    #[tokio::test]
+    async fn a_newer_network_is_neither_started_nor_deleted() {
+        let folder = tempfile::tempdir().unwrap();
+        let layout = Layout::new(folder.path().to_owned());
+        let newer = r#"{"version": 2, "writtenBy": "9.0.0", "networks": []}"#;
+        std::fs::write(layout.state(), newer).unwrap();
+        let options = UpOptions {
+            manifest: vec![
+                concat!(env!("CARGO_MANIFEST_DIR"), "/../../../examples/basic.yaml").into(),
+            ],
+            manifest_folder: None,
+            folder: folder.path().to_owned(),
+            weft: PathBuf::new(),
+        };
+        let up = Runner::prepare(&options, Arc::new(Silent)).err().unwrap();
+        let down = down(folder.path(), true).await.unwrap_err();
+        for error in [up, down] {
+            assert!(weft_base::report(&error).contains("use Weft 9.0.0"), "{error}");
+        }
+        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
+        assert_eq!(std::fs::read_to_string(layout.state()).unwrap(), newer);
     }
 
     #[test]

@@ -230,7 +230,8 @@ fn is_ours(state: &State) -> bool {
 /// [`LocalError`] when it cannot be started or recorded.
 pub async fn leave_supervisor(folder: &Path, weft: &Path) -> Result<(), LocalError> {
     let layout = Layout::new(absolute(folder)?);
-    if !layout.state().exists() {
+    // Read before the lock file is created: a newer directory must stay untouched.
+    if State::load(&layout)?.is_none() {
         return Ok(());
     }
     let _lock = Lock::take(&layout)?;

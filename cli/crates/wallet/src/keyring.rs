@@ -6,6 +6,7 @@ use p256::ecdsa::signature::Signer as _;
 use p256::ecdsa::{self, SigningKey};
 use p256::pkcs8::EncodePrivateKey as _;
 use serde::{Deserialize, Serialize};
+use weft_base::format::{Format, JsonError};
 use weft_coin::{Encoding, Hex, Key, Payment, Refusal, Signature, SignedPayment};
 use weft_crypto::{KeyError, PrivateKey};
 
@@ -30,6 +31,26 @@ pub struct Draft {
     pub payment: Hex<SignedPayment>,
     /// How many addresses its maker's wallet uses. It only tells a signer how far to look for keys.
     pub addresses: u32,
+}
+
+impl Draft {
+    const FORMAT: Format = Format::new("the prepared payment", 1);
+
+    /// Reads the file of a prepared payment.
+    ///
+    /// # Errors
+    /// [`JsonError`] for another kind of file, or a newer format.
+    pub fn from_json(json: &[u8]) -> Result<Draft, JsonError> {
+        Self::FORMAT.read_json(json)
+    }
+
+    /// The file. Version 1 is not stated, because released signers refuse unknown fields.
+    ///
+    /// # Errors
+    /// Those of `serde_json`.
+    pub fn to_json(&self) -> serde_json::Result<Vec<u8>> {
+        serde_json::to_vec_pretty(&Self::FORMAT.stamp_after_first(self))
+    }
 }
 
 /// A payment that is not signed.

@@ -3,6 +3,7 @@
 use bip39::Mnemonic;
 use p256::PublicKey;
 use serde::{Deserialize, Serialize};
+use weft_base::format::{Format, FormatError, JsonError};
 use weft_coin::{Address, Encoding, Hex, Key};
 use weft_crypto::{RandomError, random_bytes};
 use zeroize::Zeroizing;
@@ -11,7 +12,7 @@ use crate::derive::{ExtendedPublicKey, HARDENED, compress};
 use crate::keyring::Keyring;
 use crate::seal::{SealError, Sealed, Seed};
 
-const VERSION: u32 = 1;
+const FORMAT: Format = Format::new("the wallet", 1);
 
 /// The public key from which the addresses derive, and the sealed seed unless it only watches.
 #[derive(Clone)]
@@ -26,9 +27,9 @@ pub enum WalletError {
     /// The file has another shape.
     #[error("it is not a wallet")]
     Shape(#[source] serde_json::Error),
-    /// The file is of another version.
-    #[error("it is a wallet of version {0}, and this program reads {VERSION}")]
-    Version(u32),
+    /// A newer Weft wrote the file.
+    #[error(transparent)]
+    Version(FormatError),
     /// The file's public key is no point of the curve.
     #[error("its public key is damaged")]
     Key,
@@ -43,7 +44,7 @@ pub enum WalletError {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
-    version: u32,
+    version: u64,
     account: Hex<(Key, [u8; 32])>,
     #[serde(skip_serializing_if = "Option::is_none")]
     seed: Option<Sealed>,
@@ -76,11 +77,12 @@ impl Wallet {
     /// # Errors
     /// [`WalletError`] says what is wrong with it.
     pub fn from_json(json: &[u8]) -> Result<Wallet, WalletError> {
-        let File { version, account: Hex((key, chain)), seed } =
+        FORMAT.check_json(json).map_err(|error| match error {
+            JsonError::Format(newer) => WalletError::Version(newer),
+            JsonError::Shape(error) => WalletError::Shape(error),
+        })?;
+        let File { account: Hex((key, chain)), seed, .. } =
             serde_json::from_slice(json).map_err(WalletError::Shape)?;
-        if version != VERSION {
-            return Err(WalletError::Version(version));
-        }
         let point = PublicKey::from_sec1_bytes(&key.0).map_err(|_| WalletError::Key)?;
         Ok(Wallet { account: ExtendedPublicKey { point, chain }, sealed: seed })
     }
@@ -91,7 +93,7 @@ impl Wallet {
     /// Those of `serde_json`.
     pub fn to_json(&self) -> serde_json::Result<Vec<u8>> {
         let (account, seed) = (Hex(self.public()), self.sealed.clone());
-        serde_json::to_vec_pretty(&File { version: VERSION, account, seed })
+        serde_json::to_vec_pretty(&File { version: FORMAT.version(), account, seed })
     }
 
     /// The same wallet without its seed: it sees everything and signs nothing.

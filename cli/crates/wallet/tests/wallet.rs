@@ -63,7 +63,9 @@ fn a_seed_opens_with_its_passphrase_in_its_file_alone() {
         open(&Wallet::from_json(file.to_string().as_bytes())?, "right").map(drop)
     };
     altered("/version", json!(1)).unwrap();
-    assert!(matches!(altered("/version", json!(2)), Err(WalletError::Version(2))));
+    assert!(matches!(altered("/version", json!(2)), Err(WalletError::Version(_))));
+    let newer = Wallet::from_json(br#"{"version": 2, "writtenBy": "9.0.0", "accounts": []}"#);
+    assert!(newer.err().unwrap().to_string().contains("use Weft 9.0.0"));
     assert!(matches!(open(&ANN, "wrong"), Err(WalletError::Seal(SealError::Cipher))));
     let of_eve = altered("/account", file(&EVE)["account"].clone());
     assert!(matches!(of_eve, Err(WalletError::Seal(SealError::Cipher))));

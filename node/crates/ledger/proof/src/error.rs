@@ -1,5 +1,6 @@
 //! Why a proof is refused, or cannot be made.
 
+use weft_base::format::JsonError;
 use weft_config::block::BlockError;
 use weft_msp::PolicyError;
 use weft_types::BlockNumber;
@@ -11,9 +12,9 @@ pub(crate) type Cause = Box<dyn std::error::Error + Send + Sync>;
 /// A proof is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum ProofError {
-    /// The file is no proof.
+    /// The file is no proof, or has a newer format.
     #[error("failed to read the proof")]
-    Form(#[source] serde_json::Error),
+    Form(#[source] JsonError),
     /// The trusted block is no genesis block.
     #[error("failed to read the genesis block")]
     Genesis(#[source] Cause),

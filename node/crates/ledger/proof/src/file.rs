@@ -4,6 +4,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use weft_base::format::{Format, Stamped};
 use weft_crypto::Suite;
 use weft_ledger::merkle;
 use weft_protos::common::{
@@ -13,6 +14,8 @@ use weft_types::BlockNumber;
 use weft_types::block::{self, metadata};
 
 use crate::error::ProofError;
+
+const FORMAT: Format = Format::new("the proof", 1);
 
 /// That a transaction is in a channel's ledger, and with which validation code.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,9 +136,15 @@ impl Proof {
     /// Reads a file. Nothing is verified.
     ///
     /// # Errors
-    /// [`ProofError::Form`] with the line and the column.
+    /// [`ProofError::Form`] with the line and the column, or with the Weft that reads a newer format.
     pub fn from_json(json: &[u8]) -> Result<Self, ProofError> {
-        serde_json::from_slice(json).map_err(ProofError::Form)
+        FORMAT.read_json(json).map_err(ProofError::Form)
+    }
+
+    /// What is written to a file or sent to a client. Version 1 is not stated, because released
+    /// verifiers refuse unknown fields.
+    pub fn stamped(&self) -> Stamped<'_, Self> {
+        FORMAT.stamp_after_first(self)
     }
 
     /// The text that a peer signs. It names the signer, so that no byte of a statement can be changed.

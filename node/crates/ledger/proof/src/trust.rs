@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use serde::Serialize;
+use weft_base::format::{Format, Stamped};
 use weft_config::{Bundle, keys};
 use weft_crypto::Certificate;
 use weft_msp::{Identity, Principal, ValidAt};
@@ -13,6 +14,8 @@ use crate::error::{Cause, ProofError};
 use crate::file::Hex;
 use crate::history::{Demand, History};
 use crate::signers;
+
+const FORMAT: Format = Format::new("the trust file", 1);
 
 /// The trust file: which keys must sign. Whoever writes it is trusted in place of the genesis block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -64,6 +67,11 @@ pub enum TrustError {
 }
 
 impl Trust {
+    /// What is written to a file.
+    pub fn stamped(&self) -> Stamped<'_, Self> {
+        FORMAT.stamp(self)
+    }
+
     /// The rules of a history. Configs name CAs, and of the nodes only BFT consenters; so the rules list
     /// those, and of `nodes` the ones that each config accepts in that role.
     ///

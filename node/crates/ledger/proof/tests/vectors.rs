@@ -56,6 +56,17 @@ fn the_vectors_have_their_results() {
 }
 
 #[test]
+fn version_1_is_not_written_and_a_newer_proof_is_refused() {
+    let mut file = serde_json::from_str::<Value>(RAFT).unwrap()["proof"].take();
+    let proof = read(&file).unwrap();
+    assert_eq!(json!(proof.stamped()), file);
+    file["version"] = json!(1);
+    assert_eq!(read(&file).unwrap(), proof);
+    let newer = json!({"version": 2, "writtenBy": "9.0.0", "links": []});
+    assert!(report(&read(&newer).unwrap_err()).contains("use Weft 9.0.0"));
+}
+
+#[test]
 fn under_stake_the_keys_have_weights() {
     let (channel, ids) = updated(Kind::Stake);
     let trust = trust(&channel.prove(&ids[0]), &channel.genesis);

@@ -107,7 +107,7 @@ fn transaction_by_id(channel: &Channel, argument: &[u8]) -> Result<Bytes, String
 fn proof(channel: &Channel, argument: &[u8], peer: &SigningIdentity) -> Result<Bytes, String> {
     let id = String::from_utf8_lossy(argument);
     let proof = Proof::issue(channel.ledger(), &id, peer).map_err(|e| report(&e))?;
-    serde_json::to_vec(&proof).map(Bytes::from).map_err(|e| report(&e))
+    serde_json::to_vec(&proof.stamped()).map(Bytes::from).map_err(|e| report(&e))
 }
 
 /// The stored bytes of a block, which are its encoding.
