@@ -1,0 +1,121 @@
+"""JSON that no type describes, because the code builds it by hand: from a running network."""
+
+import json
+import math
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from urllib.request import ProxyHandler, build_opener
+
+from build import run
+from record import Item, SurfaceError
+
+MANIFEST = Path(__file__).resolve().with_name("network.yaml")
+HTTP_TIMEOUT_SECONDS = 60
+JSON_TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number"}
+
+
+def shape(name: str, value: Any, depth: float = math.inf) -> Iterator[Item]:
+    """The fields of a document with their types. A null says nothing about a type."""
+    if value is not None:
+        yield Item(name, JSON_TYPES.get(type(value), "number"))
+    if isinstance(value, dict) and depth > 0:
+        for key, inner in value.items():
+            yield from shape(f"{name}.{key}", inner, depth - 1)
+    elif isinstance(value, list):
+        for inner in value:
+            yield from shape(f"{name}[]", inner, depth)
+
+
+class Network:
+    """A network of the programs in `bin_dir`, in a directory of its own."""
+
+    def __init__(self, bin_dir: Path, directory: Path) -> None:
+        self.bin_dir = bin_dir
+        self.directory = directory
+        self.items: list[Item] = []
+        self.exposition = ""
+        # The caller's variables could point the commands at another network.
+        foreign = ("WEFT_", "CORE_", "ORDERER_", "FABRIC_")
+        self.env = {name: text for name, text in os.environ.items() if not name.startswith(foreign)}
+        self.env["PATH"] = f"{bin_dir}{os.pathsep}{os.environ['PATH']}"
+        self.env["WEFT_PASSPHRASE"] = "a wallet for one check"
+
+    def sample(self) -> None:
+        self.directory.mkdir()
+        try:
+            self._weft("up", "-f", str(MANIFEST), "--detach", "--quiet")
+            self._contract()
+            self._wallet()
+            self._identity()
+            self._operations()
+            self._typed_answers()
+            self._channel_list()
+        finally:
+            if (self.directory / ".weft/state.json").exists():
+                self._weft("down")
+
+    def _weft(self, *arguments: str) -> str:
+        return run([self.bin_dir / "weft", *arguments], self.directory, self.env)
+
+    def _answer(self, command: str, *arguments: str, depth: float = math.inf) -> Any:
+        answer = json.loads(self._weft("-o", "json", *command.split(), *arguments))
+        self.items += shape(f"(weft {command})", answer, depth)
+        return answer
+
+    def _contract(self) -> None:
+        self._answer("invoke", "--chaincode=asset", "CreateAsset", "a", "red", "1", "ada", "2")
+        self._answer("query", "--chaincode=asset", "ReadAsset", "a")
+
+    def _wallet(self) -> None:
+        coin = ("--chaincode=coin", "--user=issuer")
+        address = self._answer("wallet new").get("address", "")
+        self._answer("wallet address")
+        self._answer("wallet receive", *coin)
+        secret_hash = self._answer("wallet secret", "--out=secret").get("hash", "")
+        self._answer("wallet mint", *coin, address, "100")
+        self._answer("wallet pay", *coin, address, "1", "--not-before=48h")
+        lock = (f"--hash-lock={secret_hash}", "--refund-after=48h")
+        self._answer("wallet pay", *coin, address, "1", *lock)
+        self._answer("wallet balance", *coin)
+
+    def _identity(self) -> None:
+        self._weft("identity", "export", "org1", "issuer", "--wallet", "--out=identities")
+        entry = json.loads((self.directory / "identities/issuer.id").read_bytes())
+        self.items += shape("(weft identity export --wallet)", entry)
+
+    def _typed_answers(self) -> None:
+        """Their types are in json-types.txt. The first level shows which command prints which."""
+        self._answer("block", "1", depth=1)
+        self._answer("channel inspect", depth=1)
+        self._answer("connection-profile", "org1", depth=1)
+        self._answer("identity list", "org1", depth=1)
+        self._answer("status", depth=1)
+
+    def _channel_list(self) -> None:
+        organization = json.loads((self.directory / ".weft/connection.json").read_bytes())["orgs"][
+            0
+        ]
+        self.env |= {
+            "CORE_PEER_ADDRESS": organization["peer"],
+            "CORE_PEER_LOCALMSPID": organization["mspId"],
+            "CORE_PEER_MSPCONFIGPATH": str(Path(organization["admin"]["cert"]).parents[1]),
+            "CORE_PEER_TLS_ROOTCERT_FILE": organization["tlsCaCert"],
+        }
+        self._answer("channel list")
+
+    def _operations(self) -> None:
+        for node in json.loads(self._weft("status", "-o", "json"))["nodes"]:
+            self.exposition += _get(node["metrics"])
+            base = node["metrics"].removesuffix("/metrics")
+            for route in ("/healthz", "/logspec", "/version"):
+                self.items += shape(f"(GET {route})", json.loads(_get(base + route)))
+
+
+def _get(url: str) -> str:
+    try:
+        with build_opener(ProxyHandler({})).open(url, timeout=HTTP_TIMEOUT_SECONDS) as response:
+            return str(response.read().decode())
+    except OSError as error:
+        raise SurfaceError(f"failed to get {url}: {error}") from error
