@@ -85,7 +85,7 @@ tests:
       - {series: 'weft_operator_node_wanted{namespace="n", network="demo", role="orderer", node="1"}', values: '1x60'}
       - {series: 'weft_operator_node_wanted{namespace="n", network="demo", role="orderer", node="2"}', values: '1x60'}
       - {series: 'weft_operator_node_wanted{namespace="n", network="gone", role="orderer", node="g"}', values: '1x60'}
-      - {series: 'weft_operator_node_wanted{namespace="n", network="demo", role="peer", node="p"}', values: '1x60'}
+      - {series: 'weft_operator_node_wanted{namespace="n", network="demo", role="peer", node="org1-peer-0"}', values: '1x60'}
       - {series: 'weft_operator_orderers_needed{namespace="n", network="demo"}', values: '2x60'}
       - {series: 'weft_operator_orderers_needed{namespace="n", network="gone"}', values: '1x60'}
       - {series: 'up{job="weft-node", role="orderer", namespace="n", network="demo", node="0"}', values: '1x60'}
@@ -94,9 +94,9 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 30m
         exp_samples:
-          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="demo", node="2"}', value: 1}
-          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="gone", node="g"}', value: 1}
-          - {labels: 'ALERTS{alertname="PeerDown", alertstate="firing", severity="warning", namespace="n", network="demo", node="p"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="demo", node="2", job="weft-node", role="orderer", pod="2-0"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="gone", node="g", job="weft-node", role="orderer", pod="g-0"}', value: 1}
+          - {labels: 'ALERTS{alertname="PeerDown", alertstate="firing", severity="warning", namespace="n", network="demo", node="org1-peer-0", job="weft-node", role="peer", pod="org1-peer-0-0", organization="org1"}', value: 1}
           - {labels: 'ALERTS{alertname="OrderingQuorumAtRisk", alertstate="firing", severity="critical", namespace="n", network="demo"}', value: 1}
           - {labels: 'ALERTS{alertname="OrderingQuorumAtRisk", alertstate="firing", severity="critical", namespace="n", network="gone"}', value: 1}
 
@@ -112,7 +112,7 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 30m
         exp_samples:
-          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="demo", node="demo-orderer-2"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="demo", node="demo-orderer-2", job="weft-node", role="orderer", pod="demo-orderer-2-0"}', value: 1}
           - {labels: 'ALERTS{alertname="OrderingQuorumAtRisk", alertstate="firing", severity="critical", namespace="n", network="demo"}', value: 1}
 
   - name: one of five orderers is down, which leaves one to lose
@@ -129,7 +129,7 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 30m
         exp_samples:
-          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="demo", node="4"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="demo", node="4", job="weft-node", role="orderer", pod="4-0"}', value: 1}
 
   - name: two of seven orderers are down, which is all that BFT spares and not all that Raft does
     interval: 1m
@@ -155,10 +155,10 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 30m
         exp_samples:
-          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="bft", node="bft-5"}', value: 1}
-          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="bft", node="bft-6"}', value: 1}
-          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="raft", node="raft-5"}', value: 1}
-          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="raft", node="raft-6"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="bft", node="bft-5", job="weft-node", role="orderer", pod="bft-5-0"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="bft", node="bft-6", job="weft-node", role="orderer", pod="bft-6-0"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="raft", node="raft-5", job="weft-node", role="orderer", pod="raft-5-0"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="raft", node="raft-6", job="weft-node", role="orderer", pod="raft-6-0"}', value: 1}
           - {labels: 'ALERTS{alertname="OrderingQuorumAtRisk", alertstate="firing", severity="critical", namespace="n", network="bft"}', value: 1}
 
   - name: an orderer that signed two blocks, as two others know and one does not
@@ -216,8 +216,8 @@ tests:
       - {series: 'participation_height{job="weft-node", namespace="n", network="demo", node="0", channel="c"}', values: '100x60'}
       - {series: 'participation_height{job="weft-node", namespace="n", network="demo", node="1", channel="c"}', values: '50x60'}
       - {series: 'participation_height{job="weft-node", namespace="n", network="demo", node="0", channel="d"}', values: '9x60'}
-      - {series: 'ledger_blockchain_height{job="weft-node", namespace="n", network="demo", organization="org1", node="p", channel="c"}', values: '60x60'}
-      - {series: 'ledger_blockchain_height{job="weft-node", namespace="n", network="demo", organization="org1", node="p", channel="d"}', values: '9x60'}
+      - {series: 'ledger_blockchain_height{job="weft-node", namespace="n", network="demo", organization="org1", node="org1-peer-0", channel="c"}', values: '60x60'}
+      - {series: 'ledger_blockchain_height{job="weft-node", namespace="n", network="demo", organization="org1", node="org1-peer-0", channel="d"}', values: '9x60'}
       - {series: 'ledger_blockchain_height{job="weft-node", namespace="n", network="demo", organization="org1", node="q", channel="c"}', values: '99x60'}
       - {series: 'consensus_role{job="weft-node", namespace="n", network="demo", node="2", channel="c"}', values: '4x60'}
       - {series: 'channel_state{job="weft-node", namespace="n", network="demo", node="2", channel="c", state="failed"}', values: '1x60'}
@@ -227,7 +227,7 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: 'ALERTS{alertname="OrdererLagging", alertstate="firing", severity="warning", namespace="n", network="demo", node="1", channel="c"}', value: 1}
-          - {labels: 'ALERTS{alertname="PeerLagging", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", node="p", channel="c"}', value: 1}
+          - {labels: 'ALERTS{alertname="PeerLagging", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", node="org1-peer-0", channel="c"}', value: 1}
           - {labels: 'ALERTS{alertname="OrdererQuarantined", alertstate="firing", severity="critical", job="weft-node", namespace="n", network="demo", node="2", channel="c"}', value: 1}
           - {labels: 'ALERTS{alertname="ChannelFailed", alertstate="firing", severity="critical", job="weft-node", namespace="n", network="demo", node="2", channel="c", state="failed"}', value: 1}
 
@@ -248,7 +248,7 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 40m
         exp_samples:
-          - {labels: 'ALERTS{alertname="PeerDown", alertstate="firing", severity="warning", namespace="n", node="down"}', value: 1}
+          - {labels: 'ALERTS{alertname="PeerDown", alertstate="firing", severity="warning", namespace="n", node="down", job="weft-node", role="peer", pod="down-0", organization="down"}', value: 1}
           - {labels: 'ALERTS{alertname="PeerBusy", alertstate="firing", severity="warning", namespace="n", node="busy"}', value: 1}
           - {labels: 'ALERTS{alertname="ChaincodeUnreachable", alertstate="firing", severity="critical", namespace="n", node="alone", chaincode="asset"}', value: 1}
           - {labels: 'ALERTS{alertname="NodeRestartsOften", alertstate="firing", severity="warning", job="weft-node", namespace="n", node="restarts"}', value: 1}
@@ -281,8 +281,8 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 1200m
         exp_samples:
-          - {labels: 'ALERTS{alertname="VolumeFillingUp", alertstate="firing", severity="warning", namespace="n", node="demo-orderer-0"}', value: 1}
-          - {labels: 'ALERTS{alertname="VolumeAlmostFull", alertstate="firing", severity="critical", namespace="n", node="org1-peer-12"}', value: 1}
+          - {labels: 'ALERTS{alertname="VolumeFillingUp", alertstate="firing", severity="warning", namespace="n", node="demo-orderer-0", persistentvolumeclaim="demo-orderer-0"}', value: 1}
+          - {labels: 'ALERTS{alertname="VolumeAlmostFull", alertstate="firing", severity="critical", namespace="n", node="org1-peer-12", persistentvolumeclaim="org1-peer-12"}', value: 1}
 
   - name: a schedule that fails, one that was forgotten, one that works, and an update that waits
     interval: 5m

@@ -76,6 +76,10 @@ groups:
         for: 5m
         labels:
           severity: warning
+          # For routes of Alertmanager. A node without a pod has no target to take them from.
+          job: weft-node
+          role: orderer
+          pod: '{{ $labels.node }}-0'
         annotations:
           summary: Orderer {{ $labels.node }} does not answer
           description: >-
@@ -233,6 +237,11 @@ groups:
         for: 5m
         labels:
           severity: warning
+          # For routes of Alertmanager. A node without a pod has no target to take them from.
+          job: weft-node
+          role: peer
+          pod: '{{ $labels.node }}-0'
+          organization: '{{ reReplaceAll "-peer-[0-9]+$" "" $labels.node }}'
         annotations:
           summary: Peer {{ $labels.node }} does not answer
           description: >-
@@ -352,6 +361,8 @@ groups:
         for: 1h
         labels:
           severity: warning
+          # Deprecated: use `node`.
+          persistentvolumeclaim: '{{ $labels.node }}'
         annotations:
           summary: The volume of {{ $labels.node }} will be full within 4 days
           description: >-
@@ -365,6 +376,8 @@ groups:
         for: 5m
         labels:
           severity: critical
+          # Deprecated: use `node`.
+          persistentvolumeclaim: '{{ $labels.node }}'
         annotations:
           summary: The volume of {{ $labels.node }} is almost full
           description: >-
