@@ -33,8 +33,6 @@ pub struct Builder {
     pub prefix: String,
     /// Address of the source, if it is published.
     pub source_url: Option<String>,
-    /// The crates of the workspace.
-    pub crates: Crates,
 }
 
 /// An image that was built.
@@ -69,8 +67,9 @@ impl Builder {
         let own = libraries.iter().filter(|library| library.own);
         let own: Vec<&str> = own.map(|library| library.path.as_str()).collect();
         let time = self.time_text()?;
-        let version = self.crates.version(image.packages[0])?;
-        let bill = self.crates.bill(&Parts {
+        let crates = Crates::load(&self.source, &image.compiled_with())?;
+        let version = crates.version(image.packages[0])?;
+        let bill = crates.bill(&Parts {
             image,
             packages: &packages,
             own: &own,

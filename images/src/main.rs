@@ -9,7 +9,6 @@ use std::process::{Command, ExitCode};
 use anyhow::{Context, bail};
 use clap::{Args, Parser, Subcommand};
 use weft_images::build::Builder;
-use weft_images::sbom::Crates;
 use weft_images::{check, spec};
 
 #[derive(Parser)]
@@ -90,11 +89,7 @@ fn build(args: BuildArgs) -> anyhow::Result<()> {
             .and_then(|text| text.parse().context("failed to read the commit's time"))
             .context("set SOURCE_DATE_EPOCH")?,
     };
-    // The programs are compiled together, whichever images are built.
-    let packages: Vec<&str> =
-        spec::IMAGES.iter().flat_map(|image| image.packages).copied().collect();
     let builder = Builder {
-        crates: Crates::load(&args.source, &packages)?,
         programs: args.bin_dir,
         source: args.source,
         revision,

@@ -64,6 +64,16 @@ pub const IMAGES: &[Image] = &[
     },
 ];
 
+impl Image {
+    /// The packages that one cargo command compiles with this image's, and so shares features with.
+    /// The node is compiled alone, as in `packaging/build`.
+    pub fn compiled_with(&self) -> Vec<&'static str> {
+        let is_node = |image: &Image| image.name == "weft-node";
+        let together = IMAGES.iter().filter(|image| is_node(image) == is_node(self));
+        together.flat_map(|image| image.packages).copied().collect()
+    }
+}
+
 /// The image of that name.
 pub fn by_name(name: &str) -> Option<&'static Image> {
     IMAGES.iter().find(|image| image.name == name)

@@ -174,7 +174,10 @@ fn the_bill_names_what_is_linked_and_only_that() {
     for name in ["serde_derive", "prost-build", "weft-testkit", "proptest", "weft-operator"] {
         assert!(!node.contains(name), "{name} is not linked");
     }
+    // `weft lab` needs the simulator, and is compiled apart from the node.
+    assert!(!node.contains("weft-sim"));
     let operator = names("weft-operator");
+    assert!(operator.contains("weft-sim"));
     assert!(operator.contains("kube") && !operator.contains("librocksdb-sys"));
     assert!(operator.contains("weft-kubectl"));
     assert!(names("asset-contract").contains("weft-contract"));
