@@ -20,4 +20,5 @@ mod hostile;
 mod mutants;
 mod promises;
 mod raft_faults;
+mod raft_format1;
 mod restore;

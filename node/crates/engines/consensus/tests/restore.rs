@@ -137,7 +137,7 @@ fn damage_is_refused() {
     check(|s| drop(s.remove(&b"b"[..])), |e| matches!(e, E::Incomplete(_)));
     check(|s| put(s, b"z", b""), |e| matches!(e, E::UnknownKey(_)));
     check(|s| put(s, b"e123", b""), |e| matches!(e, E::UnknownKey(_)));
-    check(|s| put(s, b"m", b"\x01\x01\x00\x00"), |e| matches!(e, E::Version(1)));
+    check(|s| put(s, b"m", b"\x03\x01\x00\x00"), |e| matches!(e, E::Version(_)));
     let other = |e: &E| matches!(e, E::WrongNode { expected: 1, found: 9 });
     check(|s| put(s, b"m", b"\x02\x09\x00\x00"), other);
     check(|s| put(s, b"h", b"\x01"), |e| matches!(e, E::Damaged { .. }));

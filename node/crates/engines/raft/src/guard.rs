@@ -16,7 +16,7 @@ use prost::Message as _;
 use raft::eraftpb::{Entry as RaftEntry, Message, MessageType};
 use raft::{Raft, StateRole};
 
-use super::log::{Base, Log};
+use super::log::{Base, Log, block_in};
 use super::voters::VoterChange;
 use weft_engine::consenter_set::ConsenterSet;
 use weft_engine::entry::{EntryError, LoggedBlock};
@@ -210,12 +210,14 @@ fn is_response(kind: MessageType) -> bool {
 }
 
 fn check_payload(entry: &mut RaftEntry) -> Result<(), EntryError> {
-    if VoterChange::of(entry)?.is_some() || entry.data.is_empty() {
+    VoterChange::of(entry)?;
+    let block = block_in(entry);
+    if block.is_empty() {
         return Ok(());
     }
     // Without a copy: the vector becomes `Bytes` and then a vector again.
-    let bytes = Bytes::from(std::mem::take(&mut entry.data));
+    let bytes = Bytes::from(std::mem::take(block));
     let decoded = LoggedBlock::decode(bytes.clone()).map(|_| ());
-    entry.data = Vec::from(bytes);
+    *block = Vec::from(bytes);
     decoded
 }

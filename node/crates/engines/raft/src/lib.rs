@@ -8,6 +8,7 @@
 //! | [`log`] | the log in memory: the base, and the entries since |
 //! | `voters` | changes of the voters as entries of the log |
 //! | [`store`] | the persisted log: its format, and its validation |
+//! | `format1` | the conversion of logs of format 1 |
 //! | [`guard`] | validation of other nodes' messages before they reach the `raft` crate |
 //! | `elections` | election timeouts, early campaigns, late leaders |
 //! | `start` | an engine from the ledger's end and the persisted log |
@@ -97,6 +98,15 @@
 //! campaign changes nothing about safety, because a node may campaign at any time. Fabric's orderers
 //! obey it like ours; if it is lost, an election timeout does the same.
 //!
+//! **Logs of format 1.** They are converted entry by entry and stored in one write, before the node
+//! sends anything. They differ from other logs in two ways:
+//!
+//! * A config block and its change of the voters are one entry, and take effect together.
+//! * The log does not begin with one entry for each of the n first voters. A new node that read it
+//!   from the start would not learn them, and a first voter that starts without a log takes those n
+//!   entries as committed. So the log is cut as soon as index n + 1 is applied, and both get a
+//!   snapshot. A leader pads a shorter log with changes that have no effect.
+//!
 //! # Deviations from Fabric's etcdraft
 //!
 //! They are the node's own affair: no other node depends on them.
@@ -126,6 +136,7 @@ pub mod testing;
 mod clock;
 mod elections;
 mod engine;
+mod format1;
 mod membership;
 mod ready;
 mod start;

@@ -32,19 +32,16 @@ pub struct Base {
 }
 
 impl Base {
-    /// The base behind a ledger whose log is gone, in term 1. Of a snapshot's block only the number is
-    /// ever read.
+    /// The base behind a ledger whose log is gone, in term 1.
     pub(super) fn behind(applied: &Applied) -> Self {
-        let Applied { index, height, .. } = *applied;
+        Self::at_height(applied.index, 1, Voters::of(&applied.consenters), applied.height)
+    }
+
+    /// A base whose block is not at hand. Of a snapshot's block only the number is ever read.
+    pub(super) fn at_height(index: Index, term: u64, voters: Voters, height: u64) -> Self {
         let (hashes, envelopes) = (Hashes::default(), vec![Bytes::from_static(b"restored")]);
         let block = LoggedBlock { number: height.saturating_sub(1), hashes, envelopes }.encode();
-        Self {
-            index,
-            term: 1,
-            voters: Voters::of(&applied.consenters),
-            height,
-            block: block.into(),
-        }
+        Self { index, term, voters, height, block: block.into() }
     }
 
     /// Reads a snapshot.
@@ -82,9 +79,13 @@ pub(super) fn entry_bytes(entry: &Entry) -> usize {
     entry.data.len() + entry.context.len() + ENTRY_OVERHEAD
 }
 
-/// Whether the entry is a block. A new leader's first entry is empty.
-pub(super) fn is_block(entry: &Entry) -> bool {
-    entry.entry_type == EntryType::EntryNormal as i32 && !entry.data.is_empty()
+/// The entry's block; empty in a new leader's first entry. A change of the voters has a block only
+/// if it was converted from format 1.
+pub(super) fn block_in(entry: &mut Entry) -> &mut Vec<u8> {
+    match entry.entry_type == EntryType::EntryNormal as i32 {
+        true => &mut entry.data,
+        false => &mut entry.context,
+    }
 }
 
 /// The log in memory.
@@ -114,6 +115,14 @@ impl Log {
     #[must_use]
     pub fn base(&self) -> &Base {
         &self.base
+    }
+
+    /// If the log starts at index 0 without the entries that add the first voters, as one of format
+    /// 1 does: the index that it has to pass before it is cut (see "Logs of format 1" in the
+    /// crate's text).
+    pub(super) fn missing_start(&self) -> Option<Index> {
+        let first_voters = self.base.voters.ids().count() as u64;
+        (self.base.index == 0 && first_voters > 0).then_some(first_voters)
     }
 
     /// Bytes of the entries in memory, with a little for each.
@@ -191,13 +200,15 @@ impl Log {
     }
 
     /// Makes the log's first entry part of its base.
-    fn advance(&mut self, entry: Entry) {
+    fn advance(&mut self, mut entry: Entry) {
         let base = &mut self.base;
         (base.index, base.term) = (entry.index, entry.term);
         if let Ok(Some(change)) = VoterChange::of(&entry) {
             base.voters.apply(change);
-        } else if is_block(&entry) {
-            base.block = entry.data.into();
+        }
+        let block = std::mem::take(block_in(&mut entry));
+        if !block.is_empty() {
+            base.block = block.into();
         }
     }
 }

@@ -39,7 +39,8 @@ impl RaftEngine {
         if !leads || busy || self.catch_up.is_some() {
             return;
         }
-        let Some(change) = self.voters.towards(&self.delivered.consenters) else { return };
+        let wanted = self.voters.towards(&self.delivered.consenters);
+        let Some(change) = wanted.or_else(|| self.padding()) else { return };
         match self.best_successor() {
             // The others need not wait for an election timeout.
             Some(to) if change == VoterChange::Remove(self.node) => self.raw.transfer_leader(to),
@@ -50,6 +51,13 @@ impl RaftEngine {
                 }
             }
         }
+    }
+
+    /// A change without effect, while a log of format 1 is too short to be cut.
+    fn padding(&self) -> Option<VoterChange> {
+        let raft = &self.raw.raft;
+        let end = raft.store().missing_start()?;
+        (raft.raft_log.last_index() <= end).then_some(VoterChange::Add(self.node))
     }
 
     /// Applies a change of the voters in the log.

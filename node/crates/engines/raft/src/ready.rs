@@ -5,7 +5,7 @@ use raft::eraftpb::{Entry as RaftEntry, EntryType, Message, MessageType};
 use raft::{Ready, StateRole};
 
 use super::engine::RaftEngine;
-use super::log::{Base, is_block};
+use super::log::{Base, block_in};
 use super::store::{Quarantine, Writer};
 use super::voters::VoterChange;
 use weft_engine::block::Delivered;
@@ -195,14 +195,17 @@ impl RaftEngine {
         }
     }
 
-    fn deliver_one(&mut self, entry: RaftEntry) -> Result<(), String> {
+    fn deliver_one(&mut self, mut entry: RaftEntry) -> Result<(), String> {
         let index = entry.index;
         let malformed = |e: EntryError| format!("entry {index} is malformed: {e}");
-        if let Some(change) = VoterChange::of(&entry).map_err(malformed)? {
-            self.change_voters(index, change)?;
-        } else if is_block(&entry) && index > self.delivered.index {
-            let block = LoggedBlock::decode(entry.data.into()).map_err(malformed)?;
+        let change = VoterChange::of(&entry).map_err(malformed)?;
+        let block = std::mem::take(block_in(&mut entry));
+        if !block.is_empty() && index > self.delivered.index {
+            let block = LoggedBlock::decode(block.into()).map_err(malformed)?;
             self.deliver_block(index, block)?;
+        }
+        if let Some(change) = change {
+            self.change_voters(index, change)?;
         }
         if self.evicted {
             return Ok(());
@@ -264,8 +267,12 @@ impl RaftEngine {
         if self.catch_up.is_some() {
             return;
         }
-        let (limit, applied) =
-            (self.options.snapshot_interval_bytes, self.raw.raft.raft_log.applied);
+        let applied = self.raw.raft.raft_log.applied;
+        let limit = match self.raw.raft.store().missing_start() {
+            Some(end) if applied > end => 0,
+            Some(_) => return,
+            None => self.options.snapshot_interval_bytes,
+        };
         if let Some(dropped) = self.raw.mut_store().compact(limit, applied) {
             let mut writer = Writer::default();
             writer.base(self.raw.raft.store().base());

@@ -30,16 +30,16 @@ impl RaftEngine {
     ) -> Result<Self, RestoreError> {
         options.validate().map_err(RestoreError::Options)?;
         let Spec { node, applied, records, start, .. } = &spec;
-        let (persisted, fresh) = match Persisted::decode(*node, records.iter().cloned())? {
-            Some(persisted) => (persisted, false),
-            None => (first_start(*node, applied, *start)?, true),
+        let persisted = match Persisted::decode(*node, records.iter().cloned())? {
+            Some(persisted) => persisted,
+            None => first_start(*node, applied, *start)?,
         };
         let behind = applied.height < persisted.base.height;
         let last_index = persisted.last_index();
         if !behind && applied.index > last_index.max(persisted.joined_at) {
             return Err(RestoreError::LedgerAhead { applied: applied.index, last_index });
         }
-        Self::assemble(options, read_kind, spec, persisted, fresh)
+        Self::assemble(options, read_kind, spec, persisted)
     }
 
     fn assemble(
@@ -47,10 +47,10 @@ impl RaftEngine {
         read_kind: ReadKind,
         spec: Spec,
         persisted: Persisted,
-        fresh: bool,
     ) -> Result<Self, RestoreError> {
         let Spec { node, mut applied, start, seed, now, .. } = spec;
-        let Persisted { quarantine, joined_at, mut hard_state, base, entries } = persisted;
+        let Persisted { is_stored, quarantine, joined_at, mut hard_state, base, entries } =
+            persisted;
         let last_index = base.index + entries.len() as u64;
         let catch_up = (applied.height < base.height).then(|| base.clone());
         check_weights(&applied.consenters).map_err(RestoreError::Consenters)?;
@@ -73,7 +73,8 @@ impl RaftEngine {
             return Err(RestoreError::NotAConsenter { node });
         }
         let mut writer = Writer::default();
-        if fresh {
+        // One atomic write, so a crash leaves a converted log wholly in one format or the other.
+        if !is_stored {
             writer.meta(node, quarantine, joined_at);
             writer.hard_state(&hard_state);
             writer.base(&base);
@@ -152,7 +153,14 @@ fn first_start(node: NodeId, applied: &Applied, start: Start) -> Result<Persiste
         // No node has the entries up to here: all logs begin as if they had been cut behind them.
         let base = Base::behind(applied);
         let hard_state = HardState { term: base.term, commit: index, ..HardState::default() };
-        return Ok(Persisted { quarantine, joined_at: 0, hard_state, base, entries: Vec::new() });
+        return Ok(Persisted {
+            is_stored: false,
+            quarantine,
+            joined_at: 0,
+            hard_state,
+            base,
+            entries: Vec::new(),
+        });
     }
     let entries = match start {
         Start::Bootstrap => first_entries(&applied.consenters),
@@ -163,7 +171,7 @@ fn first_start(node: NodeId, applied: &Applied, start: Start) -> Result<Persiste
     // The log starts at index 0. Entries whose blocks are already in the ledger are skipped as they
     // arrive.
     let base = Base::default();
-    Ok(Persisted { quarantine, joined_at: index, hard_state, base, entries })
+    Ok(Persisted { is_stored: false, quarantine, joined_at: index, hard_state, base, entries })
 }
 
 /// The entries with which every log of a channel begins: its first voters, in term 1 (etcd:

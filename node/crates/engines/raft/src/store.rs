@@ -9,13 +9,18 @@
 //!
 //! Numbers are LEB128. Writes of one [`Persist`] are atomic, so a contradiction means damage and is
 //! refused: a node that guessed could break an earlier vote.
+//!
+//! This is format 2. A log of format 1 is converted as it is read (`format1`). In later formats,
+//! `m` begins with the format version and then the version of Weft, after its length.
 
 use std::ops::Range;
 
 use bytes::Bytes;
 use prost::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
+use weft_base::{Format, FormatError};
 
+use super::format1;
 use super::guard;
 use super::log::Base;
 use super::options::OptionsError;
@@ -25,7 +30,7 @@ use weft_engine::consenter_set::ConsenterSetError;
 use weft_engine::engine::{LogWrite, Persist};
 use weft_engine::units::{Index, NodeId};
 
-const VERSION: u64 = 2;
+const FORMAT: Format = Format::new("the Raft log", 2);
 const META: &[u8] = b"m";
 const HARD_STATE: &[u8] = b"h";
 const BASE: &[u8] = b"b";
@@ -77,9 +82,9 @@ pub enum RestoreError {
         /// The log's node.
         found: NodeId,
     },
-    /// The log was written by another version.
-    #[error("failed to start raft: log format {0} is unknown")]
-    Version(u64),
+    /// A newer Weft wrote the log.
+    #[error("failed to start raft: {0}")]
+    Version(#[source] FormatError),
     /// A key that no version writes.
     #[error("failed to start raft: unknown key {0:02x?} in the log")]
     UnknownKey(Bytes),
@@ -139,6 +144,8 @@ pub enum Quarantine {
 /// A persisted log.
 #[derive(Debug)]
 pub struct Persisted {
+    /// Whether the store has it in the present format.
+    pub is_stored: bool,
     /// See [`Quarantine`].
     pub quarantine: Quarantine,
     /// The ledger's index when the log was created: blocks up to here came from other orderers, and
@@ -169,19 +176,24 @@ impl Persisted {
         // Its version says how to read the others.
         let meta = sorted.iter().find(|(key, _)| key == META).map(|(_, value)| value.clone());
         let meta = meta.ok_or(RestoreError::Incomplete("node id"))?;
-        let (quarantine, joined_at) = decode_meta(node, meta)?;
+        let (version, quarantine, joined_at) = decode_meta(node, meta)?;
+        let is_format1 = version == format1::VERSION;
         let (mut hard_state, mut base) = (None, None);
         let mut entries = Vec::new();
         for (key, value) in sorted {
             match key.as_ref() {
                 META => {}
                 HARD_STATE => hard_state = Some(decode_hard_state(value)?),
+                BASE if is_format1 => {
+                    base = Some(format1::decode_base(value).map_err(damaged("the base"))?);
+                }
                 BASE => base = Some(decode_base(value)?),
                 [ENTRY, index @ ..] if index.len() == 8 => entries.push(decode_entry(&key, value)?),
                 _ => return Err(RestoreError::UnknownKey(key)),
             }
         }
-        let persisted = Self {
+        let mut persisted = Self {
+            is_stored: !is_format1,
             quarantine,
             joined_at,
             hard_state: hard_state.ok_or(RestoreError::Incomplete("hard state"))?,
@@ -189,6 +201,10 @@ impl Persisted {
             entries,
         };
         persisted.check()?;
+        if is_format1 {
+            format1::convert_entries(&persisted.base, &mut persisted.entries)
+                .map_err(damaged("an entry"))?;
+        }
         Ok(Some(persisted))
     }
 
@@ -238,13 +254,13 @@ fn numbers<const N: usize>(
     Ok(out)
 }
 
-fn decode_meta(node: NodeId, value: Bytes) -> Result<(Quarantine, Index), RestoreError> {
+fn decode_meta(node: NodeId, value: Bytes) -> Result<(u64, Quarantine, Index), RestoreError> {
     let mut input = value;
-    let [version, found, quarantine, joined_at] = numbers("the node id", &mut input)?;
+    let [version] = numbers("the format version", &mut input)?;
+    let written_by = wire::take_bytes(&mut input.clone(), "the writer").unwrap_or_default();
+    FORMAT.check(version, str::from_utf8(&written_by).ok()).map_err(RestoreError::Version)?;
+    let [found, quarantine, joined_at] = numbers("the node id", &mut input)?;
     wire::finish(&input).map_err(damaged("the node id"))?;
-    if version != VERSION {
-        return Err(RestoreError::Version(version));
-    }
     if found != node {
         return Err(RestoreError::WrongNode { expected: node, found });
     }
@@ -253,7 +269,7 @@ fn decode_meta(node: NodeId, value: Bytes) -> Result<(Quarantine, Index), Restor
         1 => Quarantine::Waiting,
         more => Quarantine::Barrier(more - 2),
     };
-    Ok((quarantine, joined_at))
+    Ok((version, quarantine, joined_at))
 }
 
 fn decode_hard_state(value: Bytes) -> Result<HardState, RestoreError> {
@@ -302,7 +318,7 @@ impl Writer {
             Quarantine::Waiting => 1,
             Quarantine::Barrier(term) => term.saturating_add(2),
         };
-        self.put_numbers(META, &[VERSION, node, quarantine, joined_at]);
+        self.put_numbers(META, &[FORMAT.version(), node, quarantine, joined_at]);
     }
 
     pub(super) fn hard_state(&mut self, state: &HardState) {

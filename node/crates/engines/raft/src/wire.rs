@@ -13,6 +13,14 @@ pub enum WireError {
     /// A number is longer than it need be, or than 64 bits.
     #[error("{0} is not a canonical number")]
     Number(&'static str),
+    /// A version or a kind that the format does not have.
+    #[error("{what} {value} is unknown")]
+    Unknown {
+        /// Which number.
+        what: &'static str,
+        /// Its value.
+        value: u64,
+    },
     /// Bytes follow the last value.
     #[error("{0} bytes are left over")]
     Trailing(usize),
@@ -51,6 +59,14 @@ pub fn take_number(input: &mut Bytes, what: &'static str) -> Result<u64, WireErr
         }
     }
     Err(WireError::Number(what))
+}
+
+/// Takes bytes that follow their length, without a copy.
+pub fn take_bytes(input: &mut Bytes, what: &'static str) -> Result<Bytes, WireError> {
+    match usize::try_from(take_number(input, what)?) {
+        Ok(length) if length <= input.len() => Ok(input.split_to(length)),
+        _ => Err(WireError::Truncated(what)),
+    }
 }
 
 /// Checks that no bytes are left.
