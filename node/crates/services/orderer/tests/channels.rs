@@ -5,6 +5,8 @@
 use crate::support::*;
 use weft_channels::Stores;
 use weft_client::ClientError;
+use weft_ledger::kv::column::{CONSENSUS_LOG, CONSENSUS_STATE};
+use weft_ledger::kv::{Batch, Direction, Durability, KeyRange};
 use weft_protos::common::Status;
 use weft_testkit::network::Network;
 use weft_types::ChannelId;
@@ -187,4 +189,30 @@ async fn an_end_waits_for_joins_that_are_under_way() {
     node.start(&network).await;
     assert_eq!(node.height(), 1);
     node.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_newer_raft_log_is_refused_and_nothing_is_written() {
+    let (network, mut node) = with_two_channels().await;
+    node.stop().await;
+    let (store, _) = node.stores.open(&channel()).unwrap().into_parts();
+    let mut batch = Batch::new();
+    batch.put(CONSENSUS_LOG, &b"m"[..], &b"\x03\x059.0.0 and other fields"[..]);
+    batch.delete(CONSENSUS_STATE, &b"flushed"[..]);
+    store.write(batch, Durability::Synced).unwrap();
+    let contents = || {
+        [CONSENSUS_LOG, CONSENSUS_STATE]
+            .map(|column| store.scan(column, &KeyRange::all(), Direction::Forward, 1000).unwrap())
+    };
+    let before = contents();
+
+    node.start(&network).await;
+    let registrar = node.handle.as_ref().unwrap().registrar().clone();
+    eventually("it has failed", || !registrar.failures().is_empty()).await;
+    let info = node.admin(&network).channel(&channel()).await.unwrap().unwrap();
+    let failure = info.failure.unwrap();
+    assert!(failure.contains("the Raft log has format version 3"), "{failure}");
+    assert!(failure.contains("use Weft 9.0.0"), "{failure}");
+    node.stop().await;
+    assert_eq!(contents(), before);
 }

@@ -121,7 +121,8 @@ impl Actor {
     pub(super) async fn run(mut self) {
         let failure = self.serve().await.err();
         self.abandon();
-        if let Err(error) = self.channel.store.flush() {
+        let may_write = !failure.as_ref().is_some_and(ChainError::is_newer_format);
+        if may_write && let Err(error) = self.channel.store.flush() {
             error!(channel = %self.channel.id, %error, "failed to flush the channel's store");
         }
         self.channel.stopped(failure.as_ref());

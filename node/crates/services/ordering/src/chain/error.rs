@@ -65,7 +65,14 @@ impl ChainError {
             Self::Engine(EngineError::Forked { .. }) | Self::Protocol(ProtocolError::Forked(_)) => {
                 Cure::Repair
             }
+            _ if self.is_newer_format() => Cure::Repair,
             _ => Cure::Retry,
         }
+    }
+
+    /// Whether a newer Weft wrote the data. Nothing may be written to the store then.
+    #[must_use]
+    pub fn is_newer_format(&self) -> bool {
+        weft_base::causes(self).any(|cause| cause.is::<weft_base::FormatError>())
     }
 }

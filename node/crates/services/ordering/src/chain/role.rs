@@ -172,15 +172,16 @@ impl Core {
         }
         let (node, height, start) = (spec.node, spec.applied.height, spec.start);
         let removed = !spec.applied.consenters.contains(node);
-        let engine = match protocol.restore(config, &self.settings, spec) {
+        let restored = protocol.restore(config, &self.settings, spec);
+        let engine = match restored.map_err(ChainError::Protocol) {
             Ok(engine) => engine,
-            Err(_) if removed => {
+            Err(error) if removed && !error.is_newer_format() => {
                 // Nobody needs its vote any more.
                 self.effects.push(Effect::DeleteLog);
                 self.reconsider = true;
                 return Ok(());
             }
-            Err(error) => return Err(ChainError::Protocol(error)),
+            Err(error) => return Err(error),
         };
         let kind = protocol.name();
         info!(channel = %self.channel, kind, node, height, ?start, "started consensus");
