@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use weft_api::Stored;
 use weft_objects::names::{MANAGER, label};
 use weft_objects::quantity;
 
@@ -208,6 +209,11 @@ impl Applier {
         Applier { client, metrics, memory: Arc::default() }
     }
 
+    /// The answer to any request may have values of a newer CustomResourceDefinition.
+    fn api<K: Object>(&self, namespace: &str) -> Api<Stored<K>> {
+        Api::namespaced(self.client.clone(), namespace)
+    }
+
     /// Forgets objects that nobody has applied within `unused`: mostly, they are gone. One that is
     /// not is compared field by field the next time.
     pub fn prune(&self, unused: Duration) {
@@ -226,7 +232,7 @@ impl Applier {
     ) -> Result<Applied<K>, ApplyError> {
         let subject = subject_of(desired);
         let desired = to_json(&subject, desired)?;
-        let api: Api<K> = Api::namespaced(self.client.clone(), &subject.namespace);
+        let api = self.api::<K>(&subject.namespace);
         let hash = hash_of(&desired);
         let read = async || {
             let found = api.get_opt(&subject.name).await.map_err(failed("read", &subject))?;
@@ -262,7 +268,7 @@ impl Applier {
         let version = version_of(&to_json(&subject, &written)?);
         tracing::debug!(%subject, "applied");
         self.memory.lock().insert(subject, Memory::new(hash, version));
-        Ok(Applied::Written(written))
+        Ok(Applied::Written(written.object))
     }
 
     /// Creates an object that must exist only once.
@@ -271,16 +277,16 @@ impl Applier {
     /// [`ApplyError`].
     pub async fn create<K: Object>(&self, desired: &K) -> Result<Created<K>, ApplyError> {
         let subject = subject_of(desired);
-        let api: Api<K> = Api::namespaced(self.client.clone(), &subject.namespace);
+        let api = self.api::<K>(&subject.namespace);
         let params = PostParams { field_manager: Some(MANAGER.to_owned()), ..Default::default() };
         self.metrics.write(&subject.kind, "create");
-        match api.create(&params, desired).await {
-            Ok(object) => Ok(Created::New(object)),
+        match api.create(&params, &desired.clone().into()).await {
+            Ok(created) => Ok(Created::New(created.object)),
             Err(kube::Error::Api(status)) if status.is_already_exists() => {
                 let existing = api.get(&subject.name).await.map_err(failed("read", &subject))?;
                 let current = to_json(&subject, &existing)?;
                 check_owner(&subject, &to_json(&subject, desired)?, &current)?;
-                Ok(Created::Existing(existing))
+                Ok(Created::Existing(existing.object))
             }
             Err(error) => Err(failed("create", &subject)(error)),
         }
@@ -293,10 +299,10 @@ impl Applier {
     pub async fn replace<K: Object>(&self, live: &K, object: &K) -> Result<Replaced, ApplyError> {
         let subject = subject_of(object);
         check_owner(&subject, &to_json(&subject, object)?, &to_json(&subject, live)?)?;
-        let api: Api<K> = Api::namespaced(self.client.clone(), &subject.namespace);
+        let api = self.api::<K>(&subject.namespace);
         let params = PostParams { field_manager: Some(MANAGER.to_owned()), ..Default::default() };
         self.metrics.write(&subject.kind, "replace");
-        match api.replace(&subject.name, &params, object).await {
+        match api.replace(&subject.name, &params, &object.clone().into()).await {
             Ok(_) => Ok(Replaced::Done),
             Err(kube::Error::Api(status)) if status.is_conflict() => Ok(Replaced::Conflict),
             Err(error) => Err(failed("replace", &subject)(error)),
@@ -313,8 +319,9 @@ impl Applier {
         name: &str,
     ) -> Result<Option<K>, ApplyError> {
         let subject = named::<K>(namespace, name);
-        let api: Api<K> = Api::namespaced(self.client.clone(), namespace);
-        api.get_opt(name).await.map_err(failed("read", &subject))
+        let api = self.api::<K>(namespace);
+        let found = api.get_opt(name).await.map_err(failed("read", &subject))?;
+        Ok(found.map(|stored| stored.object))
     }
 
     /// Objects as the API server has them now.
@@ -327,10 +334,10 @@ impl Applier {
         selector: &str,
     ) -> Result<Vec<K>, ApplyError> {
         let subject = named::<K>(namespace, selector);
-        let api: Api<K> = Api::namespaced(self.client.clone(), namespace);
+        let api = self.api::<K>(namespace);
         let params = ListParams::default().labels(selector);
         let list = api.list(&params).await.map_err(failed("list", &subject))?;
-        Ok(list.items)
+        Ok(list.items.into_iter().map(|stored| stored.object).collect())
     }
 
     /// Deletes an object of ours; one that is gone or not ours is ignored.
@@ -339,7 +346,7 @@ impl Applier {
     /// [`ApplyError`].
     pub async fn delete<K: Object>(&self, namespace: &str, name: &str) -> Result<(), ApplyError> {
         let subject = named::<K>(namespace, name);
-        let api: Api<K> = Api::namespaced(self.client.clone(), namespace);
+        let api = self.api::<K>(namespace);
         let Some(live) = self.get::<K>(namespace, name).await? else { return Ok(()) };
         if live.labels().get(label::MANAGED_BY).is_none_or(|manager| manager != MANAGER)
             || live.meta().deletion_timestamp.is_some()
@@ -368,7 +375,7 @@ impl Applier {
         status: &impl Serialize,
     ) -> Result<(), ApplyError> {
         let subject = subject_of(object);
-        let api: Api<K> = Api::namespaced(self.client.clone(), &subject.namespace);
+        let api = self.api::<K>(&subject.namespace);
         let patch = json!({
             "apiVersion": K::api_version(&()),
             "kind": K::kind(&()),
@@ -431,7 +438,7 @@ impl Applier {
         patch: &Value,
     ) -> Result<(), ApplyError> {
         let subject = subject_of(object);
-        let api: Api<K> = Api::namespaced(self.client.clone(), &subject.namespace);
+        let api = self.api::<K>(&subject.namespace);
         let params = PatchParams { field_manager: Some(MANAGER.to_owned()), ..Default::default() };
         self.metrics.write(&subject.kind, verb);
         match api.patch(&subject.name, &params, &Patch::Merge(patch)).await {

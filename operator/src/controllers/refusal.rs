@@ -41,6 +41,11 @@ pub async fn attempt<K: Managed>(
     reconcile: Reconcile<K>,
     failures: u32,
 ) -> Result<Duration, ReconcileError> {
+    // Not even a deletion goes ahead: the unknown value may be its policy.
+    if let Some(finding) = report::unknown_value(object.as_ref()) {
+        let report = Report::held(object.as_ref(), finding, LATE);
+        return Ok(report::conclude(context, object.as_ref(), report).await?);
+    }
     let error = match reconcile(context.clone(), object.clone()).await {
         Ok(again) => return Ok(again),
         Err(error) => error,

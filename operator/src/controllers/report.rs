@@ -188,6 +188,16 @@ pub fn paused() -> Finding {
     Finding::no(kind::PROGRESSING, "Paused", "is paused: nothing is reconciled")
 }
 
+/// The condition of an object that has a value of a newer CustomResourceDefinition.
+pub fn unknown_value<K: Managed>(object: &K) -> Option<Finding> {
+    let value = weft_api::unknown_value(object)?;
+    let version = env!("CARGO_PKG_VERSION");
+    let text = format!(
+        "{value}, which operator {version} does not support: upgrade the operator, or change the field"
+    );
+    Some(Finding::no(kind::PROGRESSING, conditions::UNKNOWN_VALUE, text))
+}
+
 /// The condition of an object that waits for another one.
 pub fn waiting(message: impl Into<String>) -> Finding {
     Finding::no(kind::PROGRESSING, "Waiting", message)

@@ -6,14 +6,14 @@ use kube::core::object::HasSpec;
 use kube::{Resource, ResourceExt};
 use weft_api::{Address, Chaincode, LedgerNetwork, RestoreFrom};
 use weft_model::manifest::{Manifest, Object};
-use weft_model::{self as model, Network, Problem, Remedy};
+use weft_model::{self as model, Network, ObjectId, Problem, Remedy};
 use weft_objects::conditions::Finding;
 use weft_objects::names::{self, annotation};
 use weft_objects::resources::labels::is_set;
 use weft_objects::restore::{Phase, Record};
 use weft_settings::AddressOverride;
 
-use super::report;
+use super::report::{self, Managed};
 use super::stores::{Stores, find, select};
 
 /// A network and the objects that name it, validated.
@@ -37,17 +37,18 @@ impl Snapshot {
         let object = find(&stores.networks, namespace, name);
         let channels = stores.channels_of(namespace, name);
         let is_on = |channel: &str| channels.iter().any(|one| one.name_any() == channel);
+        let organizations =
+            select(&stores.organizations, namespace, |one| one.spec.network_ref == name);
+        let chaincodes = select(&stores.chaincodes, namespace, |one| is_on(&one.spec.channel_ref));
+        let mut problems = Vec::new();
         let manifest = Manifest {
-            networks: oldest_first(object.iter().cloned().collect()),
-            organizations: oldest_first(select(&stores.organizations, namespace, |one| {
-                one.spec.network_ref == name
-            })),
-            chaincodes: oldest_first(select(&stores.chaincodes, namespace, |one| {
-                is_on(&one.spec.channel_ref)
-            })),
-            channels: oldest_first(channels),
+            networks: oldest_first(understood(object.iter().cloned().collect(), &mut problems)),
+            organizations: oldest_first(understood(organizations, &mut problems)),
+            chaincodes: oldest_first(understood(chaincodes, &mut problems)),
+            channels: oldest_first(understood(channels, &mut problems)),
         };
-        let (mut networks, problems) = model::admissible(manifest);
+        let (mut networks, invalid) = model::admissible(manifest);
+        problems.extend(invalid);
         let record = find(&stores.config_maps, namespace, &names::restore(name));
         let restore = record.and_then(|map| Record::read(&map)).unwrap_or_default();
         Snapshot {
@@ -140,6 +141,21 @@ impl Snapshot {
     fn is_annotated(&self, annotation: &str) -> bool {
         self.object.as_ref().is_some_and(|one| is_set(one.as_ref(), annotation))
     }
+}
+
+/// Leaves out objects with unknown values, like invalid ones: those that name them wait.
+fn understood<K: Managed>(mut objects: Vec<Arc<K>>, problems: &mut Vec<Problem>) -> Vec<Arc<K>> {
+    objects.retain(|object| {
+        let Some(finding) = report::unknown_value(object.as_ref()) else { return true };
+        problems.push(Problem {
+            object: ObjectId { kind: K::KIND, name: object.name_any() },
+            remedy: Remedy::Correct,
+            field: "spec".to_owned(),
+            message: finding.message,
+        });
+        false
+    });
+    objects
 }
 
 /// Objects by age: of two that claim the same name, the older one has it.

@@ -6,7 +6,7 @@ use std::hash::Hash;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use futures::StreamExt;
+use futures::{StreamExt, TryStreamExt};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::PodTemplateSpec;
@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use weft_api::{
     Chaincode, Channel, ChannelUpdate, LedgerBackup, LedgerNetwork, Organization,
-    ScheduledLedgerBackup,
+    ScheduledLedgerBackup, Stored,
 };
 use weft_objects::names::{MANAGER, label};
 
@@ -195,7 +195,7 @@ impl Hub {
             + 'static,
         K::DynamicType: Eq + Hash + Clone + Default,
     {
-        let api: Api<K> = match &self.namespace {
+        let api: Api<Stored<K>> = match &self.namespace {
             Some(namespace) => Api::namespaced(self.client.clone(), namespace),
             None => Api::all(self.client.clone()),
         };
@@ -210,7 +210,8 @@ impl Hub {
         let metrics = self.metrics.clone();
         let store = writer.as_reader();
         let is_ours = !matches!(scope, Scope::All);
-        let events = watcher(api, config.page_size(PAGE)).default_backoff().modify(move |object| {
+        let events = watcher(api, config.page_size(PAGE)).default_backoff().map_ok(typed);
+        let events = events.modify(move |object| {
             // They are long, and of no use here.
             object.meta_mut().managed_fields = None;
             if let Scope::Abridged(abridge) = scope {
@@ -277,6 +278,17 @@ impl Hub {
                 }
             }
         })
+    }
+}
+
+/// The event without the second copy of the spec, for which caches have no use.
+fn typed<K>(event: Event<Stored<K>>) -> Event<K> {
+    match event {
+        Event::Apply(stored) => Event::Apply(stored.object),
+        Event::Delete(stored) => Event::Delete(stored.object),
+        Event::Init => Event::Init,
+        Event::InitApply(stored) => Event::InitApply(stored.object),
+        Event::InitDone => Event::InitDone,
     }
 }
 

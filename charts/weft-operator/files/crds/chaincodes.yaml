@@ -515,11 +515,21 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              packageId:
+                description: |-
+                  Deprecated: use `packages`. Id of the package that the peers install; where each
+                  organization has its own, that of the oldest member with peers here.
+                nullable: true
+                type: string
               packages:
                 additionalProperties:
                   type: string
                 description: Id of the package that each organization's peers install, `label:hash`, by MSP id.
                 type: object
+              program:
+                description: 'Deprecated: use `programs`. The Deployment and Service of the program that runs `packageId`.'
+                nullable: true
+                type: string
               programs:
                 description: The Deployments and Services of its programs, by name.
                 items:

@@ -6,8 +6,9 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};
+use serde_json::json;
 use weft_api::{
-    Condition, LedgerBackup, LedgerBackupSpec, LedgerNetwork, RestoreFrom, ScheduledLedgerBackup,
+    Condition, LedgerBackup, LedgerNetwork, RestoreFrom, ScheduledLedgerBackup, Stored,
 };
 use weft_cli::CommandError;
 use weft_cli::verbs::RestoreArgs;
@@ -27,26 +28,23 @@ pub(crate) async fn take(
     like: Option<&str>,
     name: Option<String>,
 ) -> Result<(), CommandError> {
-    let schedules: Vec<ScheduledLedgerBackup> = list(context, "scheduledledgerbackups").await?;
-    let of = |one: &ScheduledLedgerBackup| LedgerBackupSpec {
-        network_ref: one.spec.network_ref.clone(),
-        destination: one.spec.destination.clone(),
-    };
-    let spec = match like {
+    let schedules: Vec<Stored<ScheduledLedgerBackup>> =
+        list(context, "scheduledledgerbackups").await?;
+    let mut backup = match like {
         None => {
             let here = Objects { namespace: context.namespace.clone(), ..Objects::default() };
-            of(here.only("schedule", "its name", schedules.iter().collect())?)
+            here.only("schedule", "its name", schedules.iter().collect())?.backup("")
         }
         Some(like) => match schedules.iter().find(|one| one.name_any() == like) {
-            Some(schedule) => of(schedule),
-            None => context.get::<LedgerBackup>(like).await?.spec,
+            Some(schedule) => schedule.backup(""),
+            None => context.get(like).await?,
         },
     };
     let name = name.unwrap_or_else(|| {
-        format!("{}-{}", spec.network_ref, Timestamp::now().strftime("%Y%m%d-%H%M%S"))
+        format!("{}-{}", backup.object.spec.network_ref, Timestamp::now().strftime("%Y%m%d-%H%M%S"))
     });
-    let created =
-        context.api().create(&PostParams::default(), &LedgerBackup::new(&name, spec)).await;
+    backup.object = LedgerBackup::new(&name, backup.object.spec);
+    let created = context.api().create(&PostParams::default(), &backup).await;
     created.map_err(ClusterError::at(format!("create LedgerBackup {name}")))?;
     follow(&format!("backup {name}"), kind::READY, async || {
         Ok(context.get::<LedgerBackup>(&name).await?.status.unwrap_or_default().conditions)
@@ -56,7 +54,8 @@ pub(crate) async fn take(
 
 /// Asks for a restore, and waits for it.
 pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), CommandError> {
-    let LedgerBackup { spec, status, .. } = context.get(&args.backup).await?;
+    let backup: Stored<LedgerBackup> = context.get(&args.backup).await?;
+    let LedgerBackup { spec, status, .. } = backup.object;
     let id = status.filter(|status| status.taken_at.is_some()).and_then(|status| status.id);
     let from = RestoreFrom {
         backup: Some(id.ok_or_else(|| format!("backup {} is not whole", args.backup))?),
@@ -64,8 +63,10 @@ pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), 
         replace: args.replace,
         requested_at: Some(Timestamp::now().to_string()),
     };
-    let (name, mut network) =
-        (&spec.network_ref, context.get::<LedgerNetwork>(&spec.network_ref).await?);
+    let mut request = json!(from);
+    request["destination"] = backup.spec["destination"].clone();
+    let name = &spec.network_ref;
+    let mut network: Stored<LedgerNetwork> = context.get(name).await?;
     let target = Context {
         namespace: args.into.clone().unwrap_or_else(|| context.namespace.clone()),
         ..context.clone()
@@ -81,17 +82,21 @@ pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), 
                 .await;
             applied.map_err(ClusterError::at(format!("copy Secret {}", secret.name)))?;
         }
-        (network.spec.restore_from, network.spec.paused, network.spec.hibernate) =
-            (Some(from), false, false);
-        target.api().create(&PostParams::default(), &LedgerNetwork::new(name, network.spec)).await
+        if let Some(fields) = network.spec.as_object_mut() {
+            fields.retain(|field, _| field != "paused" && field != "hibernate");
+        }
+        network.spec["restoreFrom"] = request;
+        network.object = LedgerNetwork::new(name, network.object.spec);
+        target.api().create(&PostParams::default(), &network).await
     } else {
         // As a whole: a merge would keep parts of an earlier request.
-        let patch = serde_json::json!([{"op": "add", "path": "/spec/restoreFrom", "value": from}]);
+        let patch = json!([{"op": "add", "path": "/spec/restoreFrom", "value": request}]);
         let patch = Patch::<()>::Json(serde_json::from_value(patch)?);
         target.api().patch(name, &PatchParams::default(), &patch).await
     };
     let generation = asked
         .map_err(ClusterError::at(format!("ask LedgerNetwork {name} to restore")))?
+        .object
         .metadata
         .generation;
     follow(&format!("network {name}"), kind::RESTORED, async || {

@@ -6,6 +6,7 @@ use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use weft_api::Stored;
 use weft_cli::answer::CommandError;
 use weft_cli::args::ClusterArgs;
 
@@ -34,7 +35,8 @@ impl Context {
         let patch =
             json!({"metadata": {"resourceVersion": object.resource_version()}, "spec": spec});
         let params = PatchParams { field_manager: Some(MANAGER.into()), ..Default::default() };
-        self.api().patch(&object.name_any(), &params, &Patch::Merge(patch)).await
+        let api = self.api::<Stored<K>>();
+        Ok(api.patch(&object.name_any(), &params, &Patch::Merge(patch)).await?.object)
     }
 
     /// Merges a patch into the object of that name.
@@ -44,20 +46,18 @@ impl Context {
         K: Clone + DeserializeOwned + std::fmt::Debug,
     {
         let params = PatchParams { field_manager: Some(MANAGER.into()), ..Default::default() };
-        let merged = self.api().patch(name, &params, &Patch::Merge(patch)).await;
-        merged.map_err(ClusterError::at(format!("change {} {name}", K::kind(&()))))
+        let merged = self.api::<Stored<K>>().patch(name, &params, &Patch::Merge(patch)).await;
+        Ok(merged.map_err(ClusterError::at(format!("change {} {name}", K::kind(&()))))?.object)
     }
 
-    /// The object of that name.
+    /// The object of that name. To copy its spec, ask for a [`Stored`] one.
     pub(super) async fn get<K>(&self, name: &str) -> Result<K, ClusterError>
     where
         K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
         K: Clone + DeserializeOwned + std::fmt::Debug,
     {
-        self.api()
-            .get(name)
-            .await
-            .map_err(ClusterError::at(format!("read {} {name}", K::kind(&()))))
+        let found = self.api::<Stored<K>>().get(name).await;
+        Ok(found.map_err(ClusterError::at(format!("read {} {name}", K::kind(&()))))?.object)
     }
 
     /// Reads the kubeconfig. Nothing is asked of the cluster yet.

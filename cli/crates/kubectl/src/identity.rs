@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use kube::ResourceExt;
-use serde_json::json;
-use weft_api::{Organization, OrganizationSpec};
+use serde_json::{Value, json};
+use weft_api::{Organization, OrganizationSpec, Stored, UserSpec};
 use weft_cli::answer::{CommandError, Output, patiently};
 use weft_cli::identity::{self, IdentityCommand, IssueArgs, UserArgs};
 
@@ -71,17 +71,32 @@ async fn change(
     change: impl Fn(&mut OrganizationSpec) -> Result<(), CommandError>,
 ) -> Result<Organization, CommandError> {
     retrying(async || {
-        let before = managed(context, org).await?;
+        let name = managed(context, org).await?.name_any();
+        let stored: Stored<Organization> = context.get(&name).await?;
+        let before = &stored.object;
         let mut spec = before.spec.clone();
         change(&mut spec)?;
         if spec == before.spec {
-            return Ok(before);
+            return Ok(stored.object);
         }
-        let after = context.patch(&before, json!({"users": spec.users, "ca": spec.ca})).await?;
-        identity::remind(&after.name_any(), &before.spec, &after.spec);
+        let users: Vec<Value> = spec.users.iter().map(|user| as_stored(&stored, user)).collect();
+        let mut patch = json!({"users": users});
+        if spec.ca.revoked != before.spec.ca.revoked {
+            patch["ca"] = json!({"revoked": spec.ca.revoked});
+        }
+        let after = context.patch(before, patch).await?;
+        identity::remind(&name, &before.spec, &after.spec);
         Ok(after)
     })
     .await
+}
+
+/// A patch replaces the whole list of users, so an unchanged user needs its unknown fields, too.
+fn as_stored(organization: &Stored<Organization>, user: &UserSpec) -> Value {
+    match organization.object.spec.users.iter().position(|known| known == user) {
+        Some(index) => organization.spec["users"][index].clone(),
+        None => json!(user),
+    }
 }
 
 async fn wait(
@@ -114,8 +129,7 @@ async fn wait(
 
 /// What the organization's status says about it.
 async fn because(context: &Context, organization: &Organization) -> Vec<String> {
-    let api = context.api::<Organization>();
-    let now = api.get(&organization.name_any()).await.ok();
+    let now = context.get::<Organization>(&organization.name_any()).await.ok();
     let status = now.and_then(|organization| organization.status).unwrap_or_default();
     let bad = status.conditions.into_iter().filter(|one| one.status != "True");
     let reported: Vec<String> =

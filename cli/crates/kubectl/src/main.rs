@@ -17,6 +17,8 @@ mod identity;
 mod invoke;
 mod logs;
 mod metrics;
+#[cfg(test)]
+mod newer_tests;
 mod objects;
 mod pods;
 mod profile;

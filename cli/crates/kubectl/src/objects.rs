@@ -4,7 +4,7 @@ use k8s_openapi::NamespaceResourceScope;
 use kube::api::ListParams;
 use kube::{Api, ResourceExt};
 use serde::de::DeserializeOwned;
-use weft_api::{Chaincode, Channel, LedgerNetwork, Organization};
+use weft_api::{Chaincode, Channel, LedgerNetwork, Organization, Stored, unknown_value};
 use weft_cli::call::Wanted;
 use weft_cli::choice::{Contract, choose};
 use weft_cli::patiently;
@@ -48,7 +48,7 @@ impl Objects {
 
     /// Namespaces of the cluster that have networks; empty when the user may not list them.
     pub(super) async fn elsewhere(context: &Context) -> Vec<String> {
-        let all: Api<LedgerNetwork> = Api::all(context.client.clone());
+        let all: Api<Stored<LedgerNetwork>> = Api::all(context.client.clone());
         let found = all.list(&ListParams::default()).await.map(|list| list.items);
         let mut namespaces: Vec<String> =
             found.unwrap_or_default().iter().filter_map(ResourceExt::namespace).collect();
@@ -60,17 +60,23 @@ impl Objects {
 
 pub(super) async fn list<K>(context: &Context, plural: &str) -> Result<Vec<K>, ClusterError>
 where
-    K: kube::Resource<Scope = NamespaceResourceScope> + Clone + DeserializeOwned + std::fmt::Debug,
-    K::DynamicType: Default,
+    K: kube::Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
+    K: Clone + DeserializeOwned + std::fmt::Debug,
 {
     let step = format!("list {plural} in namespace {:?}", context.namespace);
-    let mut found = context
-        .api::<K>()
-        .list(&ListParams::default())
-        .await
-        .map_err(ClusterError::at(step))?
-        .items;
+    let listed = context.api::<Stored<K>>().list(&ListParams::default()).await;
+    let stored = listed.map_err(ClusterError::at(step))?.items;
+    let mut found: Vec<K> = stored.into_iter().map(|stored| stored.object).collect();
     found.sort_by_key(ResourceExt::name_any);
+    for object in &found {
+        if let Some(value) = unknown_value(object) {
+            eprintln!(
+                "note: {} {}: {value}, which this kubectl-weft does not know and may show wrongly: upgrade it",
+                K::kind(&()),
+                object.name_any()
+            );
+        }
+    }
     Ok(found)
 }
 

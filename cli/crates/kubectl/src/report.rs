@@ -17,7 +17,7 @@ use kube::{Api, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use weft_api::{Chaincode, Channel, LedgerNetwork, Organization};
+use weft_api::{Chaincode, Channel, LedgerNetwork, Organization, Stored};
 use weft_cli::args::ReportArgs;
 use weft_cli::{CommandError, Output, patiently, put, save};
 use weft_model::text::report as chain;
@@ -105,10 +105,10 @@ async fn about(context: &Context, bundle: &mut Bundle, now: &str) {
 async fn collect_objects(context: &Context, objects: &Objects, bundle: &mut Bundle) {
     let ours = ListParams::default().labels(&format!("{}={MANAGER}", label::MANAGED_BY));
     let all = ListParams::default();
-    add::<LedgerNetwork>(context, "ledgernetworks", &all, bundle).await;
-    add::<Organization>(context, "organizations", &all, bundle).await;
-    add::<Channel>(context, "channels", &all, bundle).await;
-    add::<Chaincode>(context, "chaincodes", &all, bundle).await;
+    add::<Stored<LedgerNetwork>>(context, "ledgernetworks", &all, bundle).await;
+    add::<Stored<Organization>>(context, "organizations", &all, bundle).await;
+    add::<Stored<Channel>>(context, "channels", &all, bundle).await;
+    add::<Stored<Chaincode>>(context, "chaincodes", &all, bundle).await;
     add::<StatefulSet>(context, "statefulsets", &ours, bundle).await;
     add::<Deployment>(context, "deployments", &ours, bundle).await;
     add::<Pod>(context, "pods", &ours, bundle).await;

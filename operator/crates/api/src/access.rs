@@ -9,7 +9,8 @@ use crate::patterns::{HOSTS, HOSTS_PORT, OBJECT_NAME};
 
 /// How clients reach the nodes of a group: all together by one Service, and each by itself.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct ServiceOptions {
     /// How it is reached: within the cluster, or from outside as well. The address of a load balancer
     /// is added to the nodes' TLS certificates; other names and addresses are those of `hosts`.
@@ -37,7 +38,8 @@ impl ServiceOptions {
 
 /// A Gateway of the Gateway API, with a listener that passes TLS through.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct GatewayOptions {
     /// Name of the Gateway.
     #[schemars(regex(pattern = OBJECT_NAME), length(min = 1, max = 253))]
@@ -65,7 +67,8 @@ impl GatewayOptions {
 
 /// Where nodes that run elsewhere are dialled.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct Address {
     /// The host that channel configs and peers announce, such as `basic-orderer-0.ledger.svc`. One `*`
     /// stands for any text.

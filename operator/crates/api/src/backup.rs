@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::destination::Destination;
 use crate::rules::{fixed, numbers};
 use crate::status::Condition;
+use crate::stored::Stored;
 
 /// One backup of a network, taken while it serves: its CAs, identities, genesis blocks, objects and
 /// ledgers, sealed with a key of yours. Deleting this object leaves the backup where it is.
@@ -29,7 +31,8 @@ use crate::status::Condition;
     printcolumn = r#"{"name":"Status","type":"string","jsonPath":".status.message"}"#,
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct LedgerBackupSpec {
     /// Name of the LedgerNetwork, in the same namespace.
     #[schemars(transform = fixed("a backup cannot move to another network"))]
@@ -65,6 +68,10 @@ pub struct LedgerBackupStatus {
     /// `Ready` and its parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
+    /// Fields that a newer version wrote. They are written back unchanged.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub newer: BTreeMap<String, serde_json::Value>,
 }
 
 /// Backups of a network at regular times; the first is taken at once. Deleting this object leaves them.
@@ -86,7 +93,8 @@ pub struct LedgerBackupStatus {
     printcolumn = r#"{"name":"Status","type":"string","jsonPath":".status.message"}"#,
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers)]
 pub struct ScheduledLedgerBackupSpec {
     /// Name of the LedgerNetwork, in the same namespace.
@@ -104,6 +112,19 @@ pub struct ScheduledLedgerBackupSpec {
     /// Whether no backups are begun. One that is under way is finished.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
+}
+
+impl Stored<ScheduledLedgerBackup> {
+    /// A backup of the schedule's network, with every field of its destination.
+    pub fn backup(&self, name: &str) -> Stored<LedgerBackup> {
+        let known = LedgerBackupSpec {
+            network_ref: self.object.spec.network_ref.clone(),
+            destination: self.object.spec.destination.clone(),
+        };
+        let spec =
+            json!({"networkRef": known.network_ref, "destination": self.spec["destination"]});
+        Stored { object: LedgerBackup::new(name, known), spec }
+    }
 }
 
 fn default_keep() -> u32 {
@@ -133,4 +154,8 @@ pub struct ScheduledLedgerBackupStatus {
     /// `Ready` and its parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
+    /// Fields that a newer version wrote. They are written back unchanged.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub newer: BTreeMap<String, serde_json::Value>,
 }

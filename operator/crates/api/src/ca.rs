@@ -9,7 +9,8 @@ use crate::shared::SecretRef;
 /// Where an organization's two CAs (identities and TLS) come from, each by itself: one may be the
 /// user's own and the other one managed.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct CaSpec {
     /// Secret with `tls.crt` and `tls.key` of the user's own CA for identities; a managed CA is
     /// made once when absent, also beside a TLS CA of the user's.
@@ -37,7 +38,8 @@ pub struct CaSpec {
 
 /// The CA above the managed ones.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct IssuerRef {
     /// The kind of an issuer of cert-manager, such as `Issuer` or `ClusterIssuer`; or `Manual`: a
     /// person signs the requests that the status names.
@@ -66,7 +68,8 @@ fn default_kind() -> String {
 
 /// The roll-over of both CAs: the new ones are trusted, then they issue, then the old ones are dropped.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct RolloverSpec {
     /// Raising it begins a roll-over; the first CAs are generation 0. For CAs of your own, name their
     /// new Secrets in the same change.
@@ -88,7 +91,8 @@ impl RolloverSpec {
 
 /// A CA server. Its first registrar is `admin`, with a secret that is generated.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct CaServerSpec {
     /// Hosts besides its own by which the server is reached; its TLS certificate names them as well.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -40,7 +40,8 @@ use crate::status::ChaincodeStatus;
         printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
     )
 )]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers)]
 #[schemars(transform = rule("[has(self.command), has(self.address), has(self.image), has(self.register) && self.register].filter(x, x).size() == 1", "set exactly one of command, address, image and register"))]
 #[schemars(transform = rule("!(has(self.shared) && self.shared && has(self.register) && self.register)", "a contract that registers has a process for each peer: leave out shared"))]
@@ -138,7 +139,8 @@ fn default_replicas() -> u32 {
 
 /// A collection of private data.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = rule("has(self.organizations) != has(self.policy)", "set exactly one of organizations and policy"))]
 pub struct CollectionSpec {
     /// Name of the collection, by which the contract knows it.

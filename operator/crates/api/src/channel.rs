@@ -35,7 +35,8 @@ use crate::status::ChannelStatus;
     printcolumn = r#"{"name":"Crypto","type":"string","jsonPath":".status.crypto","priority":1}"#,
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 ))]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers, transform = keeps_crypto)]
 pub struct ChannelSpec {
     /// Name of the LedgerNetwork, in the same namespace.
@@ -71,7 +72,8 @@ pub struct ChannelSpec {
 /// Policies of a channel's application: `MAJORITY Endorsement`, `ANY Writers` and the like, or
 /// policy text such as `OutOf(2, 'Org1MSP.peer', 'Org2MSP.peer', 'Org3MSP.peer')`.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct PolicyOverrides {
     /// Who must endorse a transaction of a chaincode without a policy of its own;
     /// `MAJORITY Endorsement` when absent.

@@ -9,7 +9,8 @@ use crate::shared::SecretRef;
 
 /// Where backups are kept, and the keys that seal them.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = rule("[has(self.s3), has(self.oci), has(self.volume)].filter(x, x).size() == 1", "set exactly one of s3, oci and volume"))]
 pub struct Destination {
     /// Secret with `keys`: one key of 32 or more hexadecimal digits in each line. The first seals new
@@ -40,7 +41,8 @@ impl Destination {
 
 /// A bucket.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct S3Destination {
     /// Name of the bucket, which has to exist.
     #[schemars(regex(pattern = OBJECT_NAME), length(min = 3, max = 63))]
@@ -63,7 +65,8 @@ pub struct S3Destination {
 
 /// A repository, in which each backup is an artifact with its id as tag.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct OciDestination {
     /// Registry and repository, such as `registry.example.com/weft/backups`.
     #[schemars(regex(pattern = REPOSITORY), length(max = 300))]
@@ -78,7 +81,8 @@ pub struct OciDestination {
 
 /// A folder of the operator's volume.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct VolumeDestination {
     /// Its path from the top of the volume, such as `production`.
     #[schemars(regex(pattern = PATH), length(max = 200))]
@@ -87,7 +91,8 @@ pub struct VolumeDestination {
 
 /// A backup from which a network gets what it lacks.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct RestoreFrom {
     /// Where the backup is.
     pub destination: Destination,

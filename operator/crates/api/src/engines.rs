@@ -9,7 +9,8 @@ use crate::shared::SecretRef;
 
 /// A Kafka cluster that runs already, and how orderers reach it.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = rule("!has(self.sasl) || self.sasl.mechanism != 'PLAIN' || has(self.tls)", "PLAIN sends the password as it is: set tls, or use SCRAM"))]
 pub struct KafkaOptions {
     /// `host:port` of the brokers that orderers ask first. A change is ordered like a transaction, so
@@ -40,7 +41,8 @@ fn default_replication_factor() -> u32 {
 
 /// TLS of connections to brokers. When a Secret changes, the orderers restart one at a time.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct KafkaTls {
     /// Secret with `ca.crt`: the CAs of the brokers' certificates.
     pub ca_secret_ref: SecretRef,
@@ -51,7 +53,8 @@ pub struct KafkaTls {
 
 /// Authentication at brokers. When the Secret changes, the orderers restart one at a time.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct KafkaSasl {
     /// How the password is proved.
     pub mechanism: SaslMechanism,
@@ -75,7 +78,8 @@ pub enum SaslMechanism {
 
 /// Timing of Paxos. The defaults are those of Raft, so that the two compare.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[serde(rename_all = "camelCase", default)]
+#[schemars(deny_unknown_fields)]
 pub struct PaxosOptions {
     /// Time between a leader's heartbeats.
     #[schemars(regex(pattern = DURATION))]
@@ -106,7 +110,8 @@ impl Default for PaxosOptions {
 
 /// The rules of mining.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[serde(rename_all = "camelCase", default)]
+#[schemars(deny_unknown_fields)]
 pub struct WorkOptions {
     /// The mean time between mined blocks, at which retargeting aims.
     #[schemars(regex(pattern = DURATION), length(max = 32))]

@@ -8,6 +8,9 @@
 //! The feature `kube` (on by default) makes each `…Spec` a custom resource with a `status`.
 //! `weft` for one machine is built without it, and so without a Kubernetes client.
 //!
+//! The schemas refuse unknown fields, and manifests are checked against them. The types ignore
+//! unknown fields, because an API server may have newer definitions than the program that reads it.
+//!
 //! Field descriptions are written for `kubectl explain`.
 
 mod access;
@@ -28,6 +31,8 @@ mod schema;
 mod shared;
 #[cfg(feature = "kube")]
 mod status;
+#[cfg(feature = "kube")]
+mod stored;
 #[cfg(feature = "kube")]
 mod update;
 
@@ -64,6 +69,7 @@ pub use self::{
     network::LedgerNetwork,
     organization::Organization,
     status::{ChaincodeStatus, ChannelStatus, Condition, LedgerNetworkStatus, OrganizationStatus},
+    stored::{Stored, unknown_value},
     update::{ChannelUpdate, ChannelUpdateSpec, ChannelUpdateStatus},
 };
 

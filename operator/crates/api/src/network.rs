@@ -50,7 +50,8 @@ use crate::status::LedgerNetworkStatus;
         printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
     )
 )]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers)]
 pub struct LedgerNetworkSpec {
     /// The ordering service.
@@ -125,7 +126,8 @@ impl std::fmt::Display for ConsensusType {
 
 /// The ordering service of a network.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = rule("self.consensus != 'Solo' || self.replicas <= 1", "Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft"))]
 #[schemars(transform = rule("self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0", "BFT needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
 #[schemars(transform = rule("self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0", "ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
@@ -180,7 +182,8 @@ pub struct OrderingSpec {
 
 /// An ordering service whose orderers and keys are elsewhere.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct ExternalOrdering {
     /// Its MSP id.
     #[schemars(regex(pattern = MSP_ID), length(min = 1, max = 253))]
@@ -224,7 +227,8 @@ fn default_orderer_msp() -> String {
 
 /// Timing of Raft (Fabric: `orderer/etcdraft/configuration.proto`, `Options`).
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = rule("self.electionTicks > self.heartbeatTicks", "electionTicks must be larger than heartbeatTicks"))]
 pub struct RaftOptions {
     /// Length of a tick, such as `100ms`.
@@ -283,7 +287,8 @@ fn default_snapshot_interval() -> u32 {
 
 /// Timing of BFT (Fabric: `orderer/smartbft/configuration.proto`, `Options`).
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct BftOptions {
     /// Silence of the leader after which the other orderers replace it.
     #[serde(default = "default_leader_heartbeat_timeout")]
@@ -339,7 +344,8 @@ impl Default for BftOptions {
 
 /// The stakes of the orderers: their votes, and their share of the blocks that they propose.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct StakeOptions {
     /// The stake of each orderer, that of the first one first. Orderers beyond the list have 100.
     /// Each has to have less than a third of the sum, so that ordering continues without it.

@@ -46,7 +46,8 @@ use crate::status::OrganizationStatus;
         printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
     )
 )]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers)]
 #[schemars(transform = rule("!has(self.external) || self.peers.replicas == 0", "an external organization runs its own peers: set peers.replicas to 0"))]
 pub struct OrganizationSpec {
@@ -83,7 +84,8 @@ pub struct OrganizationSpec {
 
 /// The peers of an organization.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct PeersSpec {
     /// Number of peers.
     #[serde(default = "default_peers")]
@@ -110,7 +112,8 @@ fn default_peers() -> u32 {
 
 /// Encryption of ledgers on disk.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct EncryptionSpec {
     /// Secret with `keys`: one key of 32 or more hexadecimal digits in each line, the current one
     /// first. With `weft up`, the file `ORGANIZATION/secrets/NAME/keys` of the network's folder.
@@ -147,7 +150,8 @@ pub enum UserRole {
 
 /// A user, person or program, with an identity.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = keeps_crypto)]
 pub struct UserSpec {
     /// Name: the common name of the certificate and the name of its files or Secret.
@@ -179,7 +183,8 @@ impl UserSpec {
 
 /// An organization whose nodes and keys are elsewhere.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct ExternalOrganization {
     /// ConfigMap with the organization's public bundle: its MSP without keys.
     pub bundle_ref: ConfigMapRef,

@@ -12,7 +12,8 @@ use crate::patterns::OBJECT_NAME;
 /// Where and how a pod runs. Each field that is absent comes from the level above; labels and
 /// annotations of all levels add up.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct PodOptions {
     /// Labels of the machines on which the pod may run.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -55,7 +56,8 @@ pub struct PodOptions {
 
 /// A Secret of the same namespace with which an image is pulled.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct PullSecret {
     /// Name of the Secret.
     #[schemars(regex(pattern = OBJECT_NAME), length(max = 253))]

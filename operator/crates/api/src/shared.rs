@@ -40,7 +40,8 @@ impl std::fmt::Display for CryptoSuite {
 
 /// A Secret of the same namespace.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct SecretRef {
     /// Name of the Secret.
     #[schemars(regex(pattern = OBJECT_NAME), length(min = 1, max = 253))]
@@ -49,7 +50,8 @@ pub struct SecretRef {
 
 /// A ConfigMap of the same namespace.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct ConfigMapRef {
     /// Name of the ConfigMap.
     #[schemars(regex(pattern = OBJECT_NAME), length(min = 1, max = 253))]
@@ -58,7 +60,8 @@ pub struct ConfigMapRef {
 
 /// When the orderers cut a batch of transactions into a block.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 #[schemars(transform = rule("self.preferredMaxBytes <= self.absoluteMaxBytes", "preferredMaxBytes must not be larger than absoluteMaxBytes"))]
 pub struct BatchSpec {
     /// The longest time that a transaction waits for others to share its block, as a duration
@@ -109,7 +112,8 @@ fn default_preferred_max_bytes() -> u32 {
 
 /// Which certificates are issued, how long they live and when they are renewed.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct CertificateSpec {
     /// Lifetime of node, admin and user certificates, such as `2160h` (90 days).
     #[serde(default = "default_leaf_duration")]
@@ -154,7 +158,8 @@ fn default_ca_duration() -> String {
 
 /// The volume of a node.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct StorageSpec {
     /// Size of the volume, such as `10Gi`. It may grow later and never shrinks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -169,7 +174,8 @@ pub struct StorageSpec {
 
 /// How a node runs. `weft up` uses only `hosts`, `logLevel` and `config`.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct NodeSpec {
     /// Container image of the node; the operator's own version when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -62,6 +62,10 @@ pub struct LedgerNetworkStatus {
     /// `Ready` and its parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
+    /// Fields that a newer version wrote. They are written back unchanged.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub newer: BTreeMap<String, serde_json::Value>,
 }
 
 /// The last observed state of an organization.
@@ -106,6 +110,10 @@ pub struct OrganizationStatus {
     /// `Ready` and its parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
+    /// Fields that a newer version wrote. They are written back unchanged.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub newer: BTreeMap<String, serde_json::Value>,
 }
 
 /// The last observed state of a channel.
@@ -118,8 +126,9 @@ pub struct ChannelStatus {
     pub observed_generation: Option<i64>,
     /// The cryptography of the ledger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    // Text, so that the name of a newer suite is kept.
     #[schemars(with = "CryptoSuite")]
-    pub crypto: Option<CryptoSuite>,
+    pub crypto: Option<String>,
     /// Names of the member organizations in one text, for the column of `kubectl get`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<String>,
@@ -154,6 +163,10 @@ pub struct ChannelStatus {
     /// `Ready` and its parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
+    /// Fields that a newer version wrote. They are written back unchanged.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub newer: BTreeMap<String, serde_json::Value>,
 }
 
 /// The last observed state of a chaincode.
@@ -173,6 +186,13 @@ pub struct ChaincodeStatus {
     /// The Deployments and Services of its programs, by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub programs: Vec<String>,
+    /// Deprecated: use `packages`. Id of the package that the peers install; where each
+    /// organization has its own, that of the oldest member with peers here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub package_id: Option<String>,
+    /// Deprecated: use `programs`. The Deployment and Service of the program that runs `packageId`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program: Option<String>,
     /// Whether each organization has approved the definition, by MSP id.
     #[serde(default)]
     pub approvals: BTreeMap<String, bool>,
@@ -182,4 +202,8 @@ pub struct ChaincodeStatus {
     /// `Ready` and its parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
+    /// Fields that a newer version wrote. They are written back unchanged.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub newer: BTreeMap<String, serde_json::Value>,
 }

@@ -58,14 +58,6 @@ fn a_minimal_network_takes_every_default() {
     assert_eq!(network.spec.deletion_policy, DeletionPolicy::Retain);
 }
 
-#[test]
-fn an_unknown_field_is_refused_by_name() {
-    let error = serde_yaml::from_str::<OrganizationSpec>("networkRef: n\nmspId: A\npers: {}")
-        .unwrap_err()
-        .to_string();
-    assert!(error.contains("pers"), "{error}");
-}
-
 /// What `kubectl scale`, `kubectl get` and `kubectl explain` make of the kinds.
 #[test]
 fn kinds_are_scaled_listed_and_explained() {

@@ -1,5 +1,7 @@
 //! `ChannelUpdate`: a change of a channel's config that several owners sign.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::ByteString;
 use kube::CustomResource;
 use schemars::JsonSchema;
@@ -29,7 +31,8 @@ use crate::status::Condition;
     printcolumn = r#"{"name":"Status","type":"string","jsonPath":".status.message"}"#,
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
 pub struct ChannelUpdateSpec {
     /// Name of the Channel, in the same namespace.
     #[schemars(transform = fixed("an update cannot move to another channel"))]
@@ -71,4 +74,8 @@ pub struct ChannelUpdateStatus {
     /// `Ready` and its parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
+    /// Fields that a newer version wrote. They are written back unchanged.
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub newer: BTreeMap<String, serde_json::Value>,
 }

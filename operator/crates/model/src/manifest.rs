@@ -105,6 +105,10 @@ fn take<S: DeserializeOwned>(
     if is_known {
         faults.push(("metadata.name".to_owned(), "is in the manifest twice".to_owned()));
     }
+    // The rules would report what follows from a misspelt name, such as a field that is missing.
+    if schema::has_unknown_field(&schema["properties"]["spec"], &raw.value["spec"]) {
+        raw.value["spec"].take();
+    }
     let spec = serde_json::from_value(raw.value["spec"].take());
     let is_whole = spec.is_ok() && !is_known;
     match spec {

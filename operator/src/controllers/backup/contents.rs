@@ -1,13 +1,15 @@
 //! Everything in a backup but ledgers: collected in one namespace, and created in the same or another.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::object::HasStatus;
 use kube::{Resource, ResourceExt};
 use serde::{Deserialize, Serialize};
-use weft_api::{Chaincode, Channel, LedgerNetwork, LedgerNetworkSpec, Organization};
+use serde_json::Value;
+use weft_api::{Chaincode, Channel, LedgerNetwork, LedgerNetworkSpec, Organization, Stored};
 use weft_objects::names::{annotation, component, key, label};
 use weft_objects::resources::labels::label_of;
 
@@ -30,10 +32,11 @@ pub(super) struct Contents {
     pub heights: BTreeMap<String, u64>,
     /// What identifies each chain of that height.
     pub tips: BTreeMap<String, String>,
-    pub network: LedgerNetworkSpec,
-    pub organizations: Vec<Organization>,
-    channels: Vec<Channel>,
-    chaincodes: Vec<Chaincode>,
+    /// The network's spec. It and the objects have the fields of newer definitions, too.
+    network: Value,
+    pub organizations: Vec<Stored<Organization>>,
+    channels: Vec<Stored<Channel>>,
+    chaincodes: Vec<Stored<Chaincode>>,
     secrets: Vec<Secret>,
     config_maps: Vec<ConfigMap>,
 }
@@ -44,7 +47,7 @@ impl Contents {
         context: &Context,
         snapshot: &Snapshot,
         object: &LedgerNetwork,
-    ) -> Result<Contents, ApplyError> {
+    ) -> Result<Contents, BackupError> {
         let (stores, namespace, name) = (&context.stores, &snapshot.namespace, object.name_any());
         let organizations =
             select(&stores.organizations, namespace, |one| one.spec.network_ref == name);
@@ -75,12 +78,21 @@ impl Contents {
             namespaces: snapshot.restore.formerly.iter().chain([namespace]).cloned().collect(),
             heights: BTreeMap::new(),
             tips: BTreeMap::new(),
-            network: object.spec.clone(),
-            organizations: organizations.iter().map(|one| without_status(portable(one))).collect(),
-            channels: channels.iter().map(|one| without_status(portable(one))).collect(),
-            chaincodes: chaincodes.iter().map(|one| without_status(portable(one))).collect(),
+            network: whole(context, object).await?.spec,
+            organizations: all_whole(context, &organizations).await?,
+            channels: all_whole(context, &channels).await?,
+            chaincodes: all_whole(context, &chaincodes).await?,
             secrets: secrets.iter().map(portable).collect(),
             config_maps: maps.iter().map(portable).collect(),
+        })
+    }
+
+    /// The spec that the network had.
+    pub(super) fn network(&self) -> Result<LedgerNetworkSpec, BackupError> {
+        LedgerNetworkSpec::deserialize(&self.network).map_err(|error| {
+            BackupError::Refused(format!(
+                "failed to read the backup's network ({error}): use the operator version that took the backup"
+            ))
         })
     }
 
@@ -93,8 +105,9 @@ impl Contents {
         let essence = |spec: &LedgerNetworkSpec| {
             (spec.crypto, spec.standard_tls, spec.ordering.msp_id.clone())
         };
-        let (crypto, standard_tls, msp_id) = essence(&self.network);
-        if essence(&object.spec) != essence(&self.network) {
+        let network = self.network()?;
+        let (crypto, standard_tls, msp_id) = essence(&network);
+        if essence(&object.spec) != essence(&network) {
             return Err(BackupError::Refused(format!(
                 "the backup's network has crypto {crypto}, standardTls {standard_tls} and ordering.mspId {msp_id}"
             )));
@@ -147,7 +160,7 @@ fn is_of<K: Resource>(object: &K, network: &str, components: &[&str]) -> bool {
 }
 
 /// An object without what ties it to its namespace.
-fn portable<K: Object>(object: &std::sync::Arc<K>) -> K {
+fn portable<K: Object>(object: &Arc<K>) -> K {
     let mut object = K::clone(object);
     let ObjectMeta { name, labels, mut annotations, .. } = std::mem::take(object.meta_mut());
     annotations
@@ -157,9 +170,29 @@ fn portable<K: Object>(object: &std::sync::Arc<K>) -> K {
     object
 }
 
-fn without_status<K: HasStatus>(mut object: K) -> K {
-    *object.status_mut() = None;
-    object
+/// A cached object with the fields that this version does not know, portable and without its status.
+async fn whole<K: Object + HasStatus>(
+    context: &Context,
+    cached: &K,
+) -> Result<Stored<K>, BackupError> {
+    let name = cached.name_any();
+    let namespace = cached.namespace().unwrap_or_default();
+    let Some(mut stored) = context.applier.get::<Stored<K>>(&namespace, &name).await? else {
+        return Err(BackupError::Waiting(format!("{} {name} was just deleted", K::kind(&()))));
+    };
+    *stored.object.status_mut() = None;
+    Ok(portable(&Arc::new(stored)))
+}
+
+async fn all_whole<K: Object + HasStatus>(
+    context: &Context,
+    cached: &[Arc<K>],
+) -> Result<Vec<Stored<K>>, BackupError> {
+    let mut all = Vec::new();
+    for object in cached {
+        all.push(whole(context, object.as_ref()).await?);
+    }
+    Ok(all)
 }
 
 async fn create<K: Object>(
@@ -177,3 +210,7 @@ async fn create<K: Object>(
     }
     Ok(())
 }
+
+#[cfg(test)]
+#[path = "contents_tests.rs"]
+mod tests;

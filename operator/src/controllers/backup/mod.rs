@@ -75,7 +75,8 @@ async fn live(
         .applier
         .get::<LedgerBackup>(&seen.namespace().unwrap_or_default(), &seen.name_any())
         .await?;
-    Ok(found.filter(|live| live.uid() == seen.uid()))
+    // An unknown value is reported when the cache shows it.
+    Ok(found.filter(|live| live.uid() == seen.uid() && weft_api::unknown_value(live).is_none()))
 }
 
 async fn advance(

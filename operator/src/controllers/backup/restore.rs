@@ -138,7 +138,7 @@ impl Restore<'_> {
         }
         let needed: BTreeSet<&String> =
             copies.iter().chain(replaced.iter().map(|one| &one.copy)).collect();
-        let least = index.contents.network.ordering.replicas;
+        let least = index.contents.network()?.ordering.replicas;
         if needed.contains(&ordering) && network.ordering.replicas < least {
             return Err(BackupError::Refused(format!(
                 "the backup's channels need {least} orderers: scale down afterwards"

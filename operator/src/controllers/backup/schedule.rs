@@ -7,8 +7,8 @@ use chrono::{DateTime, Utc};
 use croner::Cron;
 use croner::parser::{CronParser, Seconds, Year};
 use kube::ResourceExt;
-use weft_api::{Condition, LedgerBackup, LedgerBackupSpec, ScheduledLedgerBackup};
-use weft_objects::conditions::{Finding, kind};
+use weft_api::{Condition, LedgerBackup, ScheduledLedgerBackup, Stored};
+use weft_objects::conditions::{Finding, UNKNOWN_VALUE, kind};
 use weft_objects::names::{MANAGER, annotation, label};
 use weft_objects::resources::labels::{is_set, label_of};
 
@@ -50,7 +50,9 @@ pub async fn reconcile(
     let is_busy =
         backups.first().and_then(|one| ready(one)).is_some_and(|one| one.reason == RUNNING);
     if !object.spec.suspend && !is_busy && status.last_scheduled_at.as_ref() < Some(&due_at) {
-        context.applier.create(&backup(object, due.timestamp())).await?;
+        // The cache has only the fields of the destination that this version knows.
+        let Some(whole) = context.applier.get(&namespace, &name).await? else { return Ok(LATE) };
+        context.applier.create(&backup(&whole, due.timestamp())).await?;
         status.last_scheduled_at = Some(due_at);
     }
     prune(context, &backups, object.spec.keep as usize).await?;
@@ -89,13 +91,9 @@ fn times(schedule: &str, created: i64, now: i64) -> Result<(DateTime<Utc>, Durat
 }
 
 /// It has no owner: it outlives its schedule, as what it stands for does.
-fn backup(schedule: &ScheduledLedgerBackup, due: i64) -> LedgerBackup {
-    let spec = LedgerBackupSpec {
-        network_ref: schedule.spec.network_ref.clone(),
-        destination: schedule.spec.destination.clone(),
-    };
-    let mut backup = LedgerBackup::new(&format!("{}-{due}", schedule.name_any()), spec);
-    backup.metadata.namespace = schedule.namespace();
+fn backup(schedule: &Stored<ScheduledLedgerBackup>, due: i64) -> Stored<LedgerBackup> {
+    let mut backup = schedule.backup(&format!("{}-{due}", schedule.name_any()));
+    backup.object.metadata.namespace = schedule.namespace();
     backup.labels_mut().insert(label::MANAGED_BY.to_owned(), MANAGER.to_owned());
     backup.labels_mut().insert(label::SCHEDULE.to_owned(), schedule.name_any());
     backup
@@ -132,8 +130,10 @@ fn is_good(backup: &LedgerBackup) -> bool {
     ready(backup).is_some_and(|one| one.status == "True") && !is_set(backup, annotation::DISCARD)
 }
 
+/// A backup with an unknown value may be a good one of a newer operator.
 fn has_failed(backup: &LedgerBackup) -> bool {
-    ready(backup).is_some_and(|one| one.status == "False" && one.reason != RUNNING)
+    let is_failure = |reason: &str| ![RUNNING, UNKNOWN_VALUE].contains(&reason);
+    ready(backup).is_some_and(|one| one.status == "False" && is_failure(&one.reason))
 }
 
 #[cfg(test)]

@@ -33,6 +33,8 @@ pub(super) struct Applied {
     pub programs: Vec<Program>,
     /// Id of each member's package, by MSP id.
     pub packages: BTreeMap<String, String>,
+    /// Id of the package of the oldest member that has one: the first program runs it.
+    pub first_package: Option<String>,
     /// The definition on the ledger, or the condition that says what it waits for.
     pub ledger: Result<ChaincodeOutcome, Finding>,
 }
@@ -70,7 +72,9 @@ pub(super) async fn apply(
         remove_orphans(context, subject, &programs).await?;
     }
     let package = |id: &MspId| Some((id.to_string(), planned.packages.of(id)?.id.clone()));
-    Ok(Applied { programs, packages: members.iter().filter_map(package).collect(), ledger })
+    let packages = members.iter().filter_map(package).collect();
+    let first_package = members.iter().find_map(package).map(|(_, id)| id);
+    Ok(Applied { programs, packages, first_package, ledger })
 }
 
 /// The channel's members.

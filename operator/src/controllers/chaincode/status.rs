@@ -22,6 +22,8 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
     let mut status = status_of(object);
     status.packages = done.packages;
     status.programs = done.programs.iter().map(|program| program.name.clone()).collect();
+    status.package_id = done.first_package;
+    status.program = status.programs.first().cloned();
     let mut notes = Vec::new();
     let committed = match &done.ledger {
         Err(finding) => finding.clone(),

@@ -1,13 +1,14 @@
 //! Config updates that need signatures from elsewhere are published as a `ChannelUpdate`, whose own
-//! controller collects them.
+//! controller collects them. The deprecated ConfigMap `CHANNEL-update` has a copy.
 
 use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 use prost::Message as _;
 use weft_api::{Channel, ChannelUpdate, ChannelUpdateSpec};
 use weft_converge::channel::ConfigState;
-use weft_objects::names::component;
-use weft_objects::resources::{hash, labels};
+use weft_objects::names::{self, component};
+use weft_objects::resources::{hash, labels, pending_update};
 
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
@@ -28,7 +29,14 @@ pub async fn publish(
     let owner = report::owner(object);
     let pending = match config {
         ConfigState::Waiting(_) | ConfigState::Refused(_) => return Ok(()),
-        ConfigState::InSync => None,
+        ConfigState::InSync => {
+            let copy = names::pending_update(&channel);
+            let is_copy = |map: &ConfigMap| {
+                map.metadata.name.as_ref() == Some(&copy) && map.owner_references().contains(&owner)
+            };
+            context.delete_where(&namespace, is_copy).await?;
+            None
+        }
         ConfigState::NeedsSignatures(needed) => {
             let name =
                 format!("{}-{}", labels::value(&channel), hash::short(&needed.signed.update));
@@ -43,9 +51,17 @@ pub async fn publish(
             update.metadata.labels =
                 Some(labels::for_channel(&channel, &object.spec.network_ref, component::UPDATE));
             update.metadata.owner_references = Some(vec![owner.clone()]);
-            if find(&context.stores.updates, &namespace, &name).is_none() {
+            let live = find(&context.stores.updates, &namespace, &name);
+            if live.is_none() {
                 context.applier.create(&update).await?;
             }
+            // Only the update's status knows the signatures that were given meanwhile.
+            let status = live.as_ref().and_then(|live| live.status.as_ref());
+            let missing =
+                status.map(|status| &status.missing).filter(|missing| !missing.is_empty());
+            let copy =
+                pending_update::config_map(&update, missing.unwrap_or(&needed.missing), &owner);
+            write_copy(context, &copy).await?;
             needed.message += &format!("; see ChannelUpdate {name}");
             Some(name)
         }
@@ -55,3 +71,18 @@ pub async fn publish(
     };
     context.delete_where(&namespace, is_earlier).await.map(drop)
 }
+
+/// A name that is taken, or a quota, must not stop a channel for the sake of a deprecated copy.
+async fn write_copy(context: &Context, copy: &ConfigMap) -> Result<(), ApplyError> {
+    match context.write(copy).await {
+        Err(error) if !error.can_retry() => {
+            tracing::debug!(%error, "left out the deprecated ConfigMap of an update");
+            Ok(())
+        }
+        written => written,
+    }
+}
+
+#[cfg(test)]
+#[path = "signatures_tests.rs"]
+mod tests;

@@ -37,7 +37,7 @@ pub(super) fn report(
     let did = outcome.did.iter().map(|text| Note::normal("ChannelChanged", text.clone()));
     Report {
         status: ChannelStatus {
-            crypto: Some(weft_model::crypto_of(suite)),
+            crypto: Some(weft_model::crypto_of(suite).to_string()),
             height,
             consenters: consenters(object, done),
             leader: outcome.leader.clone(),

@@ -107,7 +107,7 @@ pub(super) struct ChannelView {
     /// Its id.
     pub name: String,
     /// The suite of its ledger.
-    pub crypto: Option<CryptoSuite>,
+    pub crypto: Option<String>,
     /// Names of its members.
     pub organizations: Vec<String>,
     /// Number of blocks of the furthest peer.
@@ -306,7 +306,7 @@ fn channel(channel: &Channel) -> ChannelView {
     ChannelView {
         name: channel.name_any(),
         organizations: channel.spec.organizations.clone(),
-        crypto: status.crypto,
+        crypto: status.crypto.clone(),
         height: status.height,
         config_sequence: status.config_sequence,
         in_sync: word(&status.conditions, kind::CONFIG),

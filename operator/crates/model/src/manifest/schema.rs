@@ -55,6 +55,20 @@ pub(super) fn fit(schema: &Value, value: &mut Value, field: &str, faults: &mut V
     }
 }
 
+/// Whether `value` has a field that its schema forbids. [`fit`] reports each.
+pub(super) fn has_unknown_field(schema: &Value, value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(|item| has_unknown_field(&schema["items"], item)),
+        Value::Object(fields) => {
+            fields.iter().any(|(name, field)| match schema["properties"].get(name) {
+                Some(schema) => has_unknown_field(schema, field),
+                None => schema["additionalProperties"] == false,
+            })
+        }
+        _ => false,
+    }
+}
+
 enum Kind {
     Any,
     Boolean,

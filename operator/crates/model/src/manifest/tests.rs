@@ -311,3 +311,24 @@ fn patterns_take_what_they_should() {
     check(patterns::IMAGE, &["a", "ghcr.io/a/b:1.0", "a:5000/b@sha256:0f"], &["", "a b", "/a"]);
     check(patterns::VARIABLE_NAME, &["A_1", "a.b-c"], &["", "1A", "A=B", "A B"]);
 }
+
+#[test]
+fn an_unknown_field_is_refused_by_name_and_nothing_that_follows_from_it() {
+    let text = r#"
+apiVersion: weft.dev/v1alpha1
+kind: LedgerNetwork
+metadata: {name: basic}
+spec: {ordering: {consensus: Solo, replikas: 1}}
+---
+apiVersion: weft.dev/v1alpha1
+kind: Organization
+metadata: {name: a}
+spec: {networkRef: basic, mspId: A, pers: {}, users: [{name: b, rolle: Admin}]}
+"#;
+    let mut reading = Reading::default();
+    reading.add(text.as_bytes()).unwrap();
+    let Problems(problems) = crate::check(&reading).unwrap_err();
+    let fields: Vec<&str> = problems.iter().map(|problem| problem.field.as_str()).collect();
+    assert_eq!(fields, ["spec.ordering.replikas", "spec.pers", "spec.users[0].rolle"]);
+    assert!(problems.iter().all(|problem| problem.message.starts_with("there is no such field")));
+}

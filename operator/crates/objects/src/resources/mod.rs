@@ -20,6 +20,7 @@
 //! | [`ca_server`] | all objects of a group's CA server |
 //! | [`certificate_request`] | what asks cert-manager to sign a CA |
 //! | [`genesis`] | genesis block of a channel (ConfigMap) |
+//! | [`pending_update`] | deprecated copy of a `ChannelUpdate` (ConfigMap) |
 //!
 //! [`security`] holds the security contexts of all pods, and [`restricted`] checks pods against
 //! the Pod Security Standard of that name.
@@ -35,6 +36,7 @@ pub(crate) mod mark;
 pub mod network_policy;
 pub mod node;
 mod options;
+pub mod pending_update;
 mod pod;
 mod ports;
 pub mod restricted;
