@@ -1,6 +1,6 @@
 //! `weft init`: writes a new project, and never replaces a file.
 //!
-//! [`project`] decides what the files contain; [`crates`] says where a Rust project gets Weft's
+//! `project.rs` decides what the files contain; `crates.rs` says where a Rust project gets Weft's
 //! crates.
 
 mod crates;
