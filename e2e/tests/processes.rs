@@ -31,6 +31,7 @@ mod files;
 mod flood;
 mod gm_network;
 mod identities;
+mod init;
 mod keys;
 mod learn;
 mod ledger_converge;
