@@ -274,8 +274,8 @@ fn a_root_of_ours_reads_as_one_of_openssl() {
     openssl.write(
         "ca.cnf",
         "[req]\ndistinguished_name=dn\nprompt=no\nx509_extensions=v3\n[dn]\nO=Org1\nCN=root\n\
-         [v3]\nkeyUsage=critical,keyCertSign,cRLSign\nbasicConstraints=critical,CA:TRUE\n\
-         subjectKeyIdentifier=hash\nauthorityKeyIdentifier=keyid:always\n",
+         [v3]\nauthorityKeyIdentifier=keyid:always\nkeyUsage=critical,keyCertSign,cRLSign\n\
+         subjectKeyIdentifier=hash\nbasicConstraints=critical,CA:TRUE\n",
     );
     openssl.run("req -x509 -new -key key.pem -sha256 -days 7300 -config ca.cnf -out theirs.pem");
     let shape = |name: &str| {
