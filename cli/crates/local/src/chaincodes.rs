@@ -275,7 +275,8 @@ impl Runner {
         let (key, program) = (program_key(&service.name), service.program());
         let mut patience = Patience::since(*at, chaincode.startup_timeout);
         loop {
-            let listens = TcpStream::connect(&service.address).await.is_ok();
+            let addresses = weft_rpc::connect::resolve(&service.address).await.unwrap_or_default();
+            let listens = TcpStream::connect(addresses.as_slice()).await.is_ok();
             // Asked afterwards: another program may have the port.
             let what = match (self.is_running(&key), listens) {
                 (true, true) => return Ok(()),

@@ -3,6 +3,7 @@
 
 mod dial;
 mod error;
+mod resolve;
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -20,6 +21,7 @@ use weft_settings::{AddressOverride, Limits};
 
 pub(crate) use dial::Dialer;
 pub use error::{ConnectError, explain};
+pub use resolve::resolve;
 
 use crate::tls::{Alpn, ReloadingTls, RootSet, TlsError, TlsIdentity, TlsSession};
 use dial::{DialTls, Dialed};

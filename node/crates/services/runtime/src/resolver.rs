@@ -21,6 +21,6 @@ pub(crate) struct SystemResolver;
 #[async_trait]
 impl Resolver for SystemResolver {
     async fn resolve(&self, service: &str) -> io::Result<Vec<SocketAddr>> {
-        Ok(tokio::net::lookup_host(service).await?.collect())
+        weft_rpc::connect::resolve(service).await
     }
 }

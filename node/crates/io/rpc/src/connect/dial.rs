@@ -19,6 +19,7 @@ use tokio_rustls::client::TlsStream;
 use weft_crypto::{Digest, tls_certificate_hash};
 
 use super::error::ConnectError;
+use super::resolve::resolve;
 use crate::tls::{
     Alpn, Exporter, HandshakeFailure, Offer, Profile, ReloadingTls, RootSet, Shared, Shown,
     TlsIdentity, TlsSession, export, mixes_profiles,
@@ -110,7 +111,8 @@ impl Dialer {
     async fn tcp(&self) -> Result<TcpStream, ConnectError> {
         let failed =
             |error| ConnectError::Dial { address: self.address.clone(), source: Arc::new(error) };
-        let tcp = TcpStream::connect(&self.address).await.map_err(failed)?;
+        let addresses = resolve(&self.address).await.map_err(failed)?;
+        let tcp = TcpStream::connect(addresses.as_slice()).await.map_err(failed)?;
         let _ = tcp.set_nodelay(true);
         Ok(tcp)
     }
