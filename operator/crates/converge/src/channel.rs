@@ -246,7 +246,11 @@ impl<'a> Run<'a> {
             }
         }
         let Some(current) = &self.current else {
-            return Ok(Waiting::new("OrderersNotReady", "no orderer returns the config").into());
+            // Such as an orderer's reason for refusing to join.
+            let why = self.seen.orderers.values().find_map(|facts| facts.problem.as_deref());
+            let why = why.map(|why| format!(": {why}")).unwrap_or_default();
+            let message = format!("no orderer returns the config{why}");
+            return Ok(Waiting::new("OrderersNotReady", message).into());
         };
         let bundle = current.bundle.clone();
         let edited = match self.consenters_only {
