@@ -136,8 +136,8 @@ fn the_default_network_is_one_that_the_operator_takes() {
 /// Values that the documentation says to set.
 #[test]
 fn every_documented_value_exists() {
-    let schema = json("charts/weft-operator/values.schema.json");
-    let known = fields(&schema);
+    let mut known = fields(&json("charts/weft-operator/values.schema.json"));
+    known.extend(fields(&json("charts/weft-network/values.schema.json")));
     let mut pages = texts_below("docs", ".md");
     pages.push(("README.md".to_owned(), crate::text("README.md")));
     let mut found = 0;
