@@ -6,7 +6,7 @@
 mod bundle;
 mod secrets;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
@@ -29,6 +29,15 @@ use super::error::ClusterError;
 use super::metrics::Scraped;
 use super::objects::Objects;
 use super::{logs, pods, redact, status};
+
+/// The answer of `report`.
+#[derive(Serialize)]
+struct Written<'a> {
+    bytes: usize,
+    file: &'a Path,
+    files: usize,
+    problems: &'a [String],
+}
 
 /// Collects, and writes the file.
 pub(crate) async fn report(
@@ -67,9 +76,7 @@ pub(crate) async fn report(
     let problems = bundle.problems().to_vec();
     let (count, bytes) = (bundle.len(), bundle.archive(now)?);
     save(&path, &bytes, false)?;
-    let answer = json!({
-        "file": path, "files": count, "bytes": bytes.len(), "problems": problems,
-    });
+    let answer = Written { bytes: bytes.len(), file: &path, files: count, problems: &problems };
     match output.structured(&answer)? {
         Some(text) => put(&text)?,
         None => {
