@@ -1,10 +1,12 @@
 //! `weft status`: what runs, its ledger height, and when the first certificate expires.
 
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 use serde::Serialize;
 use weft_api::CryptoSuite;
-use weft_client::Peer;
+use weft_client::{Operations, Peer};
 use weft_local::access::Access;
 use weft_local::connection::CryptoEntry;
 use weft_local::layout::{Layout, ORDERING};
@@ -17,6 +19,9 @@ use weft_model::{Network, NodeKind};
 use weft_types::{ChannelId, Timestamp};
 
 use crate::answer::{CommandError, Output, put};
+
+/// Time for a node to report its health.
+const HEALTH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What a network is doing.
 #[derive(Clone, Debug, Serialize)]
@@ -69,6 +74,9 @@ pub struct NodeStatus {
     pub heights: Vec<(String, u64)>,
     /// What it said when it was asked and did not answer well.
     pub problem: Option<String>,
+    /// The channels that it does not serve although it runs, each with the reason.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub failed_channels: BTreeMap<String, String>,
 }
 
 /// A contract of a channel.
@@ -142,10 +150,14 @@ async fn node_status(node: &Node, network: &Network, state: &State, access: &Acc
         resident_bytes: process.and_then(ProcessId::usage).map(|usage: Usage| usage.resident_bytes),
         heights: Vec::new(),
         problem: None,
+        failed_channels: BTreeMap::new(),
     };
     if process.is_none() {
         return status;
     }
+    // A node that does not answer shows as a problem below.
+    let operations = Operations::new(format!("127.0.0.1:{}", node.operations), HEALTH_TIMEOUT);
+    status.failed_channels = operations.healthy().await.unwrap_or_default();
     for channel in &network.channels {
         if node.kind == NodeKind::Peer && !channel.organizations.contains(&node.organization) {
             continue;
@@ -231,6 +243,9 @@ fn text(status: &NetworkStatus) -> String {
             node.heights.iter().map(|(channel, height)| format!("{channel} {height}")).collect();
         let (name, state, address) = (&node.name, node.state, &node.address);
         lines.push(format!("{name:<18}{state:<9}{memory:>9}  {address:<18}{}", heights.join(", ")));
+        for (channel, reason) in &node.failed_channels {
+            lines.push(format!("{:<18}channel {channel} failed: {reason}", ""));
+        }
         if let Some(problem) = &node.problem {
             lines.push(format!("{:<18}{problem}", ""));
         }
