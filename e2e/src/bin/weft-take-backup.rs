@@ -1,0 +1,85 @@
+//! Takes a backup of a network of `weft up`, for the fixtures of a release (`e2e/fixtures`).
+//!
+//! Copies and archive are those that the operator makes in a cluster. The index has no objects of
+//! Kubernetes, and each copy is named after its organization.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context, bail};
+use futures::{TryStreamExt, stream};
+use weft_archive::{Backup, Index, Keys, Repository, Segment, new_id};
+use weft_client::Copies;
+use weft_local::access::Access;
+use weft_local::layout::{Layout, ORDERING};
+use weft_local::nodes::{Node, nodes};
+use weft_local::read_manifest;
+use weft_local::state::State;
+use weft_protos::backup::record::Kind;
+use weft_protos::backup::{End, Record, Store};
+use weft_types::ChannelId;
+use weft_types::seek::Position;
+
+#[tokio::main]
+async fn main() -> anyhow::Result<()> {
+    let arguments: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
+    let [network, keys, destination] = &arguments[..] else {
+        bail!("usage: weft-take-backup NETWORK_DIR KEYS_FILE DESTINATION_DIR");
+    };
+    take(network, keys, destination).await
+}
+
+async fn take(directory: &Path, keys: &Path, destination: &Path) -> anyhow::Result<()> {
+    let layout = Layout::new(std::path::absolute(directory)?);
+    let mut state = State::load(&layout)?.context("the directory has no network")?;
+    let network = read_manifest(&[layout.manifest()])?.network;
+    let access = Access::open(&layout, &network)?;
+    let nodes = nodes(&network, &layout, &mut state)?;
+    std::fs::create_dir_all(destination)?;
+    let backup = Backup {
+        repository: Repository::folder(destination, &network.name)?,
+        id: new_id(&network.name, &weft_rpc::clock::now().to_string())?,
+        keys: Arc::new(Keys::parse(&std::fs::read_to_string(keys)?)?),
+    };
+    let (orderers, peers): (Vec<&Node>, Vec<&Node>) =
+        nodes.iter().partition(|node| node.organization == ORDERING);
+    let mut copies = BTreeMap::new();
+    for peer in peers {
+        copies.insert(peer.organization.clone(), copy_peer(&backup, &access, peer).await?);
+    }
+    // The orderers' copy is the last, so that no peer is ahead of it.
+    let orderer = orderers.first().context("the network has no orderer")?;
+    let mut records = Vec::new();
+    for channel in &network.channels {
+        records.extend(read_chain(&access, orderer, &channel.id).await?);
+    }
+    records.push(Kind::End(End {}));
+    let records = records.into_iter().map(|kind| anyhow::Ok(Record { kind: Some(kind) }));
+    copies.insert(ORDERING.to_owned(), backup.write(stream::iter(records)).await?);
+    Ok(backup.finish(&Index { contents: (), copies }).await?)
+}
+
+async fn copy_peer(backup: &Backup, access: &Access, peer: &Node) -> anyhow::Result<Vec<Segment>> {
+    let address = peer.overrides.get("backup.listen").context("a peer has no `backup.listen`")?;
+    let grpc = address.parse::<std::net::SocketAddr>()?.port();
+    let admin = access.admin(&peer.organization).context("a peer has no administrator")?;
+    let copies = Copies(access.connection(&Node { grpc, ..peer.clone() }, admin)?);
+    backup.write(copies.export().await?.err_into()).await
+}
+
+async fn read_chain(
+    access: &Access,
+    orderer: &Node,
+    channel: &ChannelId,
+) -> anyhow::Result<Vec<Kind>> {
+    let info = access.participation(orderer)?.channel(channel).await?;
+    let height = info.context("the orderer has not joined a channel")?.height;
+    let client = access.orderer(orderer, ORDERING)?;
+    let mut blocks = client.blocks(channel, Position::Block(0)).await?;
+    let mut records = vec![Kind::Store(Store { name: channel.to_string(), ..Store::default() })];
+    for _ in 0..height {
+        records.push(Kind::Block(blocks.next().await?));
+    }
+    Ok(records)
+}

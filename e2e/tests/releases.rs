@@ -1,0 +1,316 @@
+//! What the releases stored opens whole, and the networks commit again: see `fixtures/README.md`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+
+use futures::{TryStreamExt, stream};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use weft_archive::{Backup, Index, Keys, Repository};
+use weft_client::{Connection, ConnectionSpec, Copies};
+use weft_crypto::Certificate;
+use weft_e2e::load::assert_all_there;
+use weft_e2e::{LocalNetwork, programs};
+use weft_model::pki::RootUse;
+use weft_protos::common::Block;
+use weft_types::block::metadata::orderer_metadata;
+use weft_types::seek::Position;
+
+use crate::servers::{Caller, Holder};
+use crate::shell::can_run_apart;
+use crate::support::{Node, authority, eventually, nodes, orderer, spawn, user_tls};
+
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures");
+const BROKERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/kafka/brokers");
+/// Names the archive for the process that opens it.
+const ARCHIVE: &str = "WEFT_FIXTURE";
+/// The directory in which the fixtures were written.
+const WRITTEN_IN: &str = "/srv/ledger";
+
+/// Declares a test for each fixture, which opens it as each release wrote it.
+macro_rules! fixtures {
+    ($($name:ident: $check:ident,)*) => {
+        const NAMES: &[&str] = &[$(stringify!($name)),*];
+        $(
+            #[tokio::test(flavor = "multi_thread")]
+            async fn $name() {
+                match std::env::var_os(ARCHIVE) {
+                    Some(archive) => $check(Fixture::unpack(Path::new(&archive))).await,
+                    None => open_in_own_processes(stringify!($name)),
+                }
+            }
+        )*
+    };
+}
+
+fixtures! {
+    solo: check_network,
+    raft: check_growth,
+    raft_killed: check_network,
+    bft: check_network,
+    stake: check_network,
+    paxos: check_network,
+    work: check_network,
+    kafka: check_kafka,
+    gm: check_network,
+    encrypted: check_network,
+    applications: check_applications,
+    backup: check_backup,
+}
+
+/// The archives of all releases, each with the name of its test.
+fn archives() -> Vec<(String, PathBuf)> {
+    let list = |directory: &Path| directory.read_dir().unwrap().map(|entry| entry.unwrap().path());
+    let releases = list(Path::new(FIXTURES)).filter(|path| path.is_dir());
+    let named = |path: PathBuf| {
+        let file = path.file_name().unwrap().to_str().unwrap();
+        (file.trim_end_matches(".tar.xz").replace('-', "_"), path)
+    };
+    releases.flat_map(|release| list(&release)).map(named).collect()
+}
+
+#[test]
+fn every_fixture_has_a_test() {
+    for (name, path) in archives() {
+        assert!(NAMES.contains(&name.as_str()), "no test opens {}", path.display());
+    }
+}
+
+/// Runs the test again for each archive. Channel configs name the ports, so each gets a network
+/// namespace. Where the system allows none, the fixtures take turns.
+fn open_in_own_processes(test: &str) {
+    if test == "kafka" {
+        if Command::new("mvn").arg("--version").output().is_err() {
+            return eprintln!("skipped: Kafka's brokers need Maven");
+        }
+        // Kafka cannot be fetched from within a namespace.
+        succeed(Command::new(BROKERS).arg("jars"));
+    }
+    let namespace = ["unshare", "-rn", "sh", "-c", "ip link set lo up && exec \"$@\"", "sh"];
+    let lock = ["flock", "--close", FIXTURES];
+    let wrapper = if can_run_apart() { &namespace[..] } else { &lock };
+    let own: Vec<_> = archives().into_iter().filter(|(name, _)| name == test).collect();
+    assert!(!own.is_empty(), "no release has the fixture {test}");
+    for (_, archive) in own {
+        let mut command = Command::new(wrapper[0]);
+        command.args(&wrapper[1..]).arg(std::env::current_exe().unwrap());
+        command.args(["--exact", &format!("releases::{test}")]).env(ARCHIVE, &archive);
+        let output = command.output().unwrap();
+        let printed =
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        let passed = output.status.success() && printed.contains(" 1 passed");
+        assert!(passed, "{}:\n{printed}", archive.display());
+    }
+}
+
+/// An unpacked fixture.
+struct Fixture {
+    network: LocalNetwork,
+    directory: PathBuf,
+}
+
+/// A line of `answers.jsonl`.
+#[derive(Deserialize)]
+struct Answer {
+    query: Vec<String>,
+    answer: String,
+}
+
+fn succeed(command: &mut Command) -> String {
+    let output = command.output().unwrap();
+    assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
+}
+
+impl Fixture {
+    fn unpack(archive: &Path) -> Fixture {
+        let network = LocalNetwork::empty().unwrap();
+        let directory = network.dir().parent().unwrap().to_owned();
+        succeed(Command::new("tar").arg("-xJf").arg(archive).arg("-C").arg(&directory));
+        Fixture { network, directory }
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.directory.join(file)).unwrap()
+    }
+
+    /// Runs `weft` with the words of `line`, and returns its output.
+    fn weft(&self, line: &str) -> String {
+        let mut command = Command::new(programs().unwrap().join("weft"));
+        command.current_dir(&self.directory).env("WEFT_DIR", self.network.dir());
+        succeed(command.env("WEFT_PASSPHRASE_FILE", "passphrase").args(line.split(' ')))
+    }
+
+    fn weft_json(&self, line: &str) -> Value {
+        serde_json::from_str(&self.weft(&format!("-o json {line}"))).unwrap()
+    }
+
+    fn up(&self) {
+        self.weft("up -f network.yaml --detach");
+    }
+
+    /// Starts the network, commits a transaction, and checks all that the release had stored.
+    async fn open(&self) {
+        self.up();
+        self.weft("invoke --chaincode asset Put today today");
+        self.assert_same_blocks().await;
+        for line in self.read("answers.jsonl").lines() {
+            let Answer { query, answer } = serde_json::from_str(line).unwrap();
+            let query = format!("query --chaincode asset {}", query.join(" "));
+            assert_eq!(self.weft(&query), answer, "{query}");
+        }
+        let acknowledged = self.read("acknowledged");
+        let keys: Vec<String> = acknowledged.lines().chain(["today"]).map(str::to_owned).collect();
+        for org in 0..2 {
+            assert_all_there(&self.network.gateway(org).unwrap(), &keys).await.unwrap();
+        }
+        // Peers prove old transactions too, also of a release without proofs.
+        let history = self.weft_json("query --chaincode asset GetAssetHistory asset7");
+        let id = history["result"][0]["TxId"].as_str().unwrap();
+        self.weft(&format!("proof tx {id} --out history.json"));
+        self.weft("verify-proof history.json --genesis net/channels/supply.block");
+    }
+
+    /// Checks that every orderer has the blocks of the peers.
+    async fn assert_same_blocks(&self) {
+        // Signatures and validation codes are each node's own.
+        let agreed = |block: Block| (orderer_metadata(&block).unwrap(), block.header, block.data);
+        let channel = self.network.channel().unwrap();
+        let (height, _) = self.network.settled().await.unwrap();
+        let peer = self.network.peer(0, 0).unwrap();
+        let mut committed = Vec::new();
+        for number in 0..height {
+            committed.push(agreed(peer.block(&channel, number).await.unwrap()));
+        }
+        for index in 0..self.network.connection().unwrap().orderers.len() {
+            let client = orderer(&self.network, &format!("orderer{index}"));
+            let mut blocks = client.blocks(&channel, Position::Block(0)).await.unwrap();
+            for (number, expected) in committed.iter().enumerate() {
+                let next = tokio::time::timeout(crate::support::PATIENCE, blocks.next()).await;
+                let ordered = agreed(next.unwrap().unwrap());
+                assert!(ordered == *expected, "orderer{index} has another block {number}");
+            }
+        }
+    }
+}
+
+async fn check_network(fixture: Fixture) {
+    fixture.open().await;
+}
+
+/// The opened logs also serve a new consenter, and survive a kill.
+async fn check_growth(fixture: Fixture) {
+    fixture.open().await;
+    let grown = fixture.read("network.yaml").replace("replicas: 3", "replicas: 4");
+    fs::write(fixture.directory.join("network.yaml"), grown).unwrap();
+    fixture.up();
+    for index in 0..4 {
+        fixture.network.kill(&format!("orderer{index}")).await.unwrap();
+    }
+    fixture.open().await;
+}
+
+/// The fixture's brokers. They are killed when it is dropped.
+struct Brokers(PathBuf);
+
+impl Brokers {
+    fn script(&self, verb: &str) -> Command {
+        let mut command = Command::new(BROKERS);
+        command.arg(verb).arg(&self.0);
+        command
+    }
+}
+
+impl Drop for Brokers {
+    fn drop(&mut self) {
+        let _ = self.script("stop").status();
+    }
+}
+
+async fn check_kafka(fixture: Fixture) {
+    let brokers = Brokers(fixture.directory.join("brokers"));
+    succeed(&mut brokers.script("start"));
+    fixture.open().await;
+}
+
+async fn check_applications(fixture: Fixture) {
+    fixture.open().await;
+    check_registry(&fixture).await;
+
+    fixture.weft("wallet sign payment.json -w wallet.json --yes");
+    fixture.weft("wallet submit payment.json");
+    for (wallet, amount) in [("wallet.json", 700), ("payee.json", 300)] {
+        let balance = fixture.weft_json(&format!("wallet balance --chaincode coin -w {wallet}"));
+        assert_eq!(balance["spendable"], amount, "{balance}");
+    }
+
+    let proved = fixture.weft("verify-proof proof.json --genesis net/channels/supply.block");
+    assert!(proved.contains(r#""Put" "proved" "proved""#), "{proved}");
+
+    // Peers refuse a proposal of this age, so it is only shown.
+    let shown = fixture.weft("tx sign proposal.json");
+    assert!(shown.contains("offline"), "{shown}");
+    fixture.weft("tx sign --key net/org1/users/user1/msp/keystore/key.pem transaction.json");
+    fixture.weft("tx submit transaction.json");
+    assert_eq!(fixture.weft("query --chaincode asset Get offline"), "signed");
+}
+
+/// The registry has its identities with their secrets, their certificates, and the revocation.
+async fn check_registry(fixture: &Fixture) {
+    let entry = fixture.network.connection().unwrap().cas.remove(0);
+    let root = Certificate::from_pem(&fixture.read("net/org1/tlscacerts.pem")).unwrap();
+    let caller = Caller::new(&entry.url.replace("https://localhost", "127.0.0.1"), &root, None);
+    let enroll = async |id: &str, secret: &str| caller.enroll(&entry.ca_name, id, secret).await;
+    let password = fixture.read("net/org1/ca-server/password");
+    let admin: Holder = enroll("admin", password.trim()).await.unwrap();
+    let issued = caller.call(&admin, "GET /certificates", json!({})).await.unwrap();
+    let issued = issued["certs"].as_array().unwrap();
+    for file in ["admin.pem", "alice.pem", "bob.pem"] {
+        assert!(
+            issued.iter().any(|certificate| certificate["PEM"] == fixture.read(file)),
+            "{file}"
+        );
+    }
+    assert!(enroll("alice", "secret of alice").await.is_ok());
+    assert!(enroll("alice", "secret of bob").await.is_err());
+    assert!(enroll("bob", "secret of bob").await.is_err());
+}
+
+async fn check_backup(fixture: Fixture) {
+    let repository = Repository::folder(&fixture.directory.join("backups"), "fixture").unwrap();
+    let id = repository.newest("fixture").await.unwrap();
+    let keys = Arc::new(Keys::parse(&fixture.read("backup.keys")).unwrap());
+    let backup = Backup { repository, id, keys };
+    let index: Index<()> = backup.index().await.unwrap();
+    for node in nodes(&fixture.network) {
+        let segments = index.copies[&node.organization].clone();
+        backup.verify(&segments).await.unwrap();
+        restore(&fixture, &node, backup.read(segments).try_collect().await.unwrap()).await;
+    }
+    fixture.open().await;
+}
+
+/// Starts a node without stores from the release's settings, and fills it through its backup port.
+async fn restore(fixture: &Fixture, node: &Node, records: Vec<weft_protos::backup::Record>) {
+    let file = node.folder.join("node.yaml");
+    let settings = fs::read_to_string(&file).unwrap();
+    fs::write(&file, settings.replace(WRITTEN_IN, fixture.directory.to_str().unwrap())).unwrap();
+    fs::write(node.folder.join("node.log"), "").unwrap();
+    let address = format!("127.0.0.1:{}", weft_testkit::free_port());
+    let variables = [("WEFT_BACKUP_LISTEN", address.as_str()), ("WEFT_BACKUP_AWAIT_COPY", "true")];
+    let mut process = spawn(node, &variables);
+    let is_open = async || tokio::net::TcpStream::connect(&address).await.is_ok();
+    eventually("the backup port", is_open).await;
+    let root = authority(&fixture.network, &node.organization, RootUse::Tls);
+    let spec = ConnectionSpec {
+        address: address.clone(),
+        server_name: None,
+        roots: vec![root.certificate().clone()],
+        client: Some(user_tls(&fixture.network, &node.organization, "admin")),
+    };
+    let copies = Copies(Connection::new(&spec).unwrap());
+    assert!(copies.import(stream::iter(records)).await.unwrap());
+    process.kill().await.unwrap();
+}
