@@ -20,7 +20,7 @@ use rcgen::{
 use x509_parser::asn1_rs::{Any, FromDer as _, Tag};
 use x509_parser::x509::X509Name;
 
-use super::{CaProfile, LeafProfile, LeafUsage, Role, ToBeSigned};
+use super::profile::{CaProfile, LeafProfile, LeafUsage, Role, ToBeSigned};
 use crate::{KeyAlgorithm, PrivateKey, PublicKey, SignError, SubjectAltName, der};
 
 /// The arcs of [`ATTRIBUTES`](super::ATTRIBUTES).
