@@ -49,7 +49,7 @@ impl Format {
             return Ok(());
         }
         let written_by = written_by.filter(|text| is_weft_version(text)).map(Box::from);
-        Err(FormatError { format: self, found, written_by })
+        Err(FormatError(Box::new(Mismatch { format: self, found, written_by })))
     }
 }
 
@@ -62,7 +62,11 @@ fn is_weft_version(text: &str) -> bool {
 
 /// Data has a format version that this program cannot read. The message says which Weft can.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FormatError {
+pub struct FormatError(Box<Mismatch>);
+
+/// Boxed, because the errors of every store contain it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Mismatch {
     format: Format,
     found: u64,
     written_by: Option<Box<str>>,
@@ -72,19 +76,19 @@ impl FormatError {
     /// The version that the data states.
     #[must_use]
     pub fn found(&self) -> u64 {
-        self.found
+        self.0.found
     }
 }
 
 impl fmt::Display for FormatError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Format { name, version } = self.format;
-        write!(f, "{name} has format version {}, ", self.found)?;
-        if self.found < FIRST_VERSION {
+        let Format { name, version } = self.0.format;
+        write!(f, "{name} has format version {}, ", self.0.found)?;
+        if self.0.found < FIRST_VERSION {
             return f.write_str("which no Weft writes: it is damaged");
         }
         write!(f, "but Weft {WEFT_VERSION} reads only up to version {version}; ")?;
-        match self.written_by.as_deref() {
+        match self.0.written_by.as_deref() {
             Some(WEFT_VERSION) => {
                 write!(f, "use the later build of Weft {WEFT_VERSION} that wrote it")
             }
