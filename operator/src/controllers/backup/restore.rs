@@ -51,7 +51,7 @@ pub async fn reconcile(
     }))
 }
 
-async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, ApplyError> {
+async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, BackupError> {
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
     let mut snapshot = Snapshot::of_network(&context.stores, &namespace, &name);
     let from = object.spec.restore_from.as_ref();
@@ -61,6 +61,10 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
     }
     // Never from the cache: an earlier phase would replace volumes again.
     let stored = context.applier.get::<ConfigMap>(&namespace, &names::restore(&name)).await?;
+    if let Some(Err(newer)) = stored.as_ref().map(Record::check_format) {
+        // Treated as missing, the record would let the restore replace the volumes again.
+        return Err(BackupError::Refused(newer.to_string()));
+    }
     snapshot.restore = stored.as_ref().and_then(Record::read).unwrap_or_default();
     let mut record = snapshot.restore.clone();
     if !record.holds(from) {
