@@ -15,6 +15,7 @@ defaults:
 
 env:
   IMAGE_SOURCE: ${{ github.server_url }}/${{ github.repository }}
+  WEFT_SOURCE: ${{ github.server_url }}/${{ github.repository }}#${{ github.ref_name }}
   RELEASE_URL: ${{ github.server_url }}/${{ github.repository }}/releases/download/${{ github.ref_name }}
 
 jobs:
