@@ -7,11 +7,16 @@ SHELL := /bin/bash
 # Build outputs live outside the checkout, so that the next clone builds only what differs.
 export CARGO_TARGET_DIR ?= $(HOME)/.cache/weft/target
 # Debian's ccache, when installed, makes the second build profile of the C++ code cheap.
-export PATH := /usr/lib/ccache:$(HOME)/.cargo/bin:$(PATH)
+export PATH := /usr/lib/ccache:$(HOME)/.cache/weft/tools/bin:$(HOME)/.cargo/bin:$(PATH)
 
-# A RocksDB that is compiled already spares a first build most of its time. Images and measurements
-# have one that is compiled with them.
-ifneq ($(filter-out help down clean-run images images-load bench bench-functions,$(MAKECMDGOALS)),)
+# Cargo runs its own jobs, whatever -j says.
+unexport MAKEFLAGS
+
+include packaging/targets.mk
+
+# A RocksDB that is compiled already spares a first build most of its time. What ships and what is
+# measured has one that is compiled with it.
+ifneq ($(filter-out help down clean-run bench bench-functions $(SHIPPING),$(MAKECMDGOALS)),)
 ifndef ROCKSDB_LIB_DIR
 ROCKSDB_LIB_DIR := $(shell .ci/rocksdb)
 ifneq ($(ROCKSDB_LIB_DIR),)
@@ -33,7 +38,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # of packages asks for, so everything that tests chooses the whole workspace.
 ALL := --workspace --bins --tests
 
-.PHONY: help deps build run down test e2e faults sim crosscheck fuzz fuzz-cmin verify fix bench bench-functions clean-run images images-load packages
+.PHONY: help deps build run down test-programs test templates fixtures e2e faults sim crosscheck fuzz fuzz-cmin verify fix bench bench-functions clean-run packages
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -64,59 +69,87 @@ down: ## stop the network that `make run` started
 clean-run: ## stop that network and delete its ledgers, keys and logs
 	@if [ -e $(DIR)/state.json ]; then $(BIN)/weft down --dir $(DIR) --delete; else echo "no network in $(DIR)"; fi
 
-test: deps ## everything that can be tested without a cluster
+# What `test` and `verify` share. After it the tests call cargo for no build, so that
+# `make -j2 test verify` checks while the tests wait.
+test-programs: deps
+	@.ci/deps test
 	@.ci/deps clients
+	@$(MAKE) --no-print-directory -C e2e/clients install
 	cargo build --locked $(ALL)
-	cargo test --locked --workspace --no-fail-fast --exclude weft-e2e
-	@# One network of processes at a time: what is tested is faults, not an overloaded machine.
-	cargo test --locked --workspace --no-fail-fast $(PROCESSES:%=--test %) -- --test-threads 1
-	$(MAKE) --no-print-directory -C e2e/clients test
+	@cargo nextest list --locked --workspace --cargo-quiet --list-type binaries-only --message-format json >$(TEST_PROGRAMS)
 
-# Tests on networks of processes. Their names are theirs alone in the workspace.
-PROCESSES := $(filter-out cluster_%,$(patsubst e2e/tests/%.rs,%,$(wildcard e2e/tests/*.rs)))
+TEST_PROGRAMS := $(CARGO_TARGET_DIR)/test-programs.json
+
+test: test-programs ## everything that can be tested without a cluster; TESTS chooses Rust tests by name
+	@# The tests have no network, so Kafka is fetched first.
+	@if command -v mvn >/dev/null; then examples/kafka/brokers jars >/dev/null; fi
+	cargo nextest run --binaries-metadata $(TEST_PROGRAMS) --profile $(if $(shell .ci/isolate --check),isolated,shared-ports) $(TESTS)
+ifeq ($(TESTS),)
+	$(MAKE) --no-print-directory -C e2e/clients test
+	cargo test --locked --workspace --doc --quiet
+endif
+
 # What fails for real: processes, links, disks, clocks; floods; certificates; replays.
-FAULTS := $(filter fault_%,$(PROCESSES)) flood replay
+FAULTS := $(patsubst e2e/tests/%.rs,%,$(wildcard e2e/tests/fault_*.rs)) flood replay
 # What runs once more on GM networks. For all that can: `WEFT_SUITE=GM make faults`.
 GM_FAULTS := fault_certificates fault_tls fault_kill replay rollover private_data voting
 
 faults: deps ## the campaign of faults on real processes; needs root for disks and clocks
 	@.ci/deps faults
 	cargo build --locked $(ALL)
-	WEFT_CAMPAIGN=1 cargo test --locked --workspace --no-fail-fast $(FAULTS:%=--test %) \
-	  -- --test-threads 1 --include-ignored --nocapture
-	WEFT_SUITE=GM cargo test --locked --workspace --no-fail-fast $(GM_FAULTS:%=--test %) \
-	  -- --test-threads 1 --nocapture
+	WEFT_CAMPAIGN=1 cargo test --locked --workspace --test processes \
+	  -- --test-threads 1 --include-ignored --nocapture $(FAULTS:%=%::)
+	WEFT_SUITE=GM cargo test --locked --workspace --test processes \
+	  -- --test-threads 1 --nocapture $(GM_FAULTS:%=%::)
+
+templates: deps ## build and run the project of `weft init` in each language, or in LANGUAGES; needs their toolchains
+	cargo build --locked $(LOCAL)
+	PATH=$(BIN):$$PATH e2e/templates $(LANGUAGES)
+
+fixtures: ## keep the data that the programs in FROM write as the fixtures of RELEASE; see e2e/fixtures/README.md
+	e2e/fixtures/write $(RELEASE) $(FROM)
 
 e2e: deps ## the end-to-end tests on the cluster of KUBECONFIG, or on one that kind makes
 	@.ci/deps clients
 	@$(MAKE) --no-print-directory -C e2e/clients install
 	@e2e/cluster $(TESTS)
 
-verify: deps ## structure, formatting, lints, docs, licences, generated files, instruction counts; writes nothing
+# Beside the tests, the long checks take only the processor time that those leave.
+IDLE := nice -n 19
+
+verify: test-programs ## structure, formatting, lints, docs, licences, generated files, public surface, instruction counts; writes nothing
 	@.ci/deps verify
 	python3 .ci/structure/tests.py -q
 	python3 .ci/structure
+	python3 .ci/lint/tests.py -q
+	python3 .ci/lint
 	cargo fmt --all --check
-	cargo clippy --locked --workspace --all-targets -- -D warnings
-	RUSTDOCFLAGS="-D warnings" cargo doc --locked --workspace --no-deps
+	$(IDLE) cargo clippy --locked --workspace --all-targets -- -D warnings
+	RUSTDOCFLAGS="-D warnings" $(IDLE) cargo doc --locked --workspace --no-deps
 	.ci/deny
-	cargo build --locked $(ALL)
 	$(BIN)/weft-operator crd --check crds
 	$(BIN)/weft-operator crd --check charts/weft-operator/files/crds
 	$(BIN)/weft-operator docs --check docs
-	e2e/bench/instructions $(BIN)/weft-instructions
+	python3 .ci/surface/tests.py -q
+	python3 .ci/surface $(BIN)
+	packaging/check-features
+	$(IDLE) e2e/bench/instructions $(BIN)/weft-instructions
 
 fix: ## format and regenerate
+	@.ci/deps verify
+	python3 .ci/lint --fix
 	cargo fmt --all
 	cargo build $(ALL)
 	$(BIN)/weft-operator crd --write crds
 	$(BIN)/weft-operator crd --write charts/weft-operator/files/crds
 	$(BIN)/weft-operator docs --write docs
-	WEFT_UPDATE=1 cargo test -q --workspace --test charts -- the_schema_of_networks_is_that_of_the_kinds the_tables_of_values
+	WEFT_UPDATE=1 cargo test -q --workspace --test charts -- the_schema_of_networks_is_that_of_the_kinds the_tables_of_values \
+	  the_schema_of_manifests_is_that_of_the_kinds
+	cargo build $(ALL)
+	python3 .ci/surface $(BIN) --write
 
 bench: deps ## measure all workloads on a release build, in turn with the one in BEFORE; appends to the docs
-	cargo build --locked --release $(LOCAL)
-	e2e/bench/table $(BEFORE:%=before=%) now=$(CARGO_TARGET_DIR)/release --append docs/performance.md
+	programs=$$(packaging/build); e2e/bench/table $(BEFORE:%=before=%) now="$$programs" --append docs/performance.md
 
 bench-functions: deps ## criterion benches of single functions
 	cargo bench --locked -p weft-gm -p weft-crypto -p weft-msp -p weft-types -p weft-validation -p weft-ledger-rocks
@@ -125,7 +158,7 @@ bench-functions: deps ## criterion benches of single functions
 SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-kafka -p weft-paxos -p weft-ordering
 
 sim: deps ## simulate SEEDS (10000) of each consensus type under random faults
-	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test chaos --test bft_liars -- --nocapture
+	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test consensus --test kafka --test paxos -- --nocapture chaos:: bft_liars::
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-work --lib survive -- --nocapture
 	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) $(SIM) --lib survive -- --nocapture
 
@@ -133,7 +166,7 @@ crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other imp
 	@.ci/deps clients
 	@.ci/deps crosscheck
 	WEFT_CAMPAIGN=1 WEFT_CASES=$(CASES) cargo test --locked -p weft-gm --test library --test constant_time
-	WEFT_CASES=$(CASES) cargo test --locked -p weft-crypto --test key_tables
+	WEFT_CASES=$(CASES) cargo test --locked -p weft-crypto --test crypto key_tables::
 	cargo build --locked $(ALL)
 	WEFT_CASES=$(CASES) $(MAKE) --no-print-directory -C e2e/clients gm-campaign
 
@@ -146,14 +179,7 @@ fuzz: deps ## fuzz TARGET, or all targets, for MINUTES (30) each
 fuzz-cmin: deps ## keep in node/fuzz/corpus what campaigns have learnt about TARGET, or all
 	@node/fuzz/campaign cmin $(TARGET)
 
-images: deps ## build the container images of release programs as archives in dist/
-	cargo build --locked --release $(PROGRAMS)
-	@cargo run --locked -q -p weft-images -- build --bin-dir $(CARGO_TARGET_DIR)/release --out dist
-
 packages: ## write the kustomize base from the chart, and the OLM bundle to dist/bundle; needs Helm
 	charts/kustomize/render >charts/kustomize/operator.yaml
 	WEFT_UPDATE=1 cargo test -q --workspace --test charts packages
 	charts/olm/bundle dist/bundle
-
-images-load: images ## build the images and load them into the Docker engine
-	@images/load dist/*.tar
