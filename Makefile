@@ -10,7 +10,9 @@ export CARGO_TARGET_DIR ?= $(HOME)/.cache/weft/target
 export PATH := /usr/lib/ccache:$(HOME)/.cache/weft/tools/bin:$(HOME)/.cargo/bin:$(PATH)
 
 # Cargo runs its own jobs, whatever -j says.
-unexport MAKEFLAGS
+ifneq ($(filter -j%,$(MAKEFLAGS)),)
+unexport MAKEFLAGS MFLAGS
+endif
 
 include packaging/targets.mk
 
