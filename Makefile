@@ -9,8 +9,8 @@ export CARGO_TARGET_DIR ?= $(HOME)/.cache/weft/target
 # Debian's ccache, when installed, makes the second build profile of the C++ code cheap.
 export PATH := /usr/lib/ccache:$(HOME)/.cache/weft/tools/bin:$(HOME)/.cargo/bin:$(PATH)
 
-# Cargo runs its own jobs, whatever -j says.
-ifneq ($(filter -j%,$(MAKEFLAGS)),)
+# Cargo runs its own jobs, whatever -j says. A dry run (-n) must still reach the sub-makes.
+ifeq ($(findstring n,$(firstword -$(MAKEFLAGS))),)
 unexport MAKEFLAGS MFLAGS
 endif
 
