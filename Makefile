@@ -131,7 +131,7 @@ verify: test-programs ## structure, formatting, lints, docs, licences, generated
 	.ci/deny
 	$(BIN)/weft-operator crd --check crds
 	$(BIN)/weft-operator crd --check charts/weft-operator/files/crds
-	$(BIN)/weft-operator docs --check docs
+	$(BIN)/weft-operator docs --check docs/reference
 	python3 .ci/surface/tests.py -q
 	python3 .ci/surface $(BIN)
 	packaging/check-features
@@ -144,14 +144,14 @@ fix: ## format and regenerate
 	cargo build $(ALL)
 	$(BIN)/weft-operator crd --write crds
 	$(BIN)/weft-operator crd --write charts/weft-operator/files/crds
-	$(BIN)/weft-operator docs --write docs
+	$(BIN)/weft-operator docs --write docs/reference
 	WEFT_UPDATE=1 cargo test -q --workspace --test charts -- the_schema_of_networks_is_that_of_the_kinds the_tables_of_values \
 	  the_schema_of_manifests_is_that_of_the_kinds
 	cargo build $(ALL)
 	python3 .ci/surface $(BIN) --write
 
 bench: deps ## measure all workloads on a release build, in turn with the one in BEFORE; appends to the docs
-	programs=$$(packaging/build); e2e/bench/table $(BEFORE:%=before=%) now="$$programs" --append docs/performance.md
+	programs=$$(packaging/build); e2e/bench/table $(BEFORE:%=before=%) now="$$programs" --append docs/reference/performance.md
 
 bench-functions: deps ## criterion benches of single functions
 	cargo bench --locked -p weft-gm -p weft-crypto -p weft-msp -p weft-types -p weft-validation -p weft-ledger-rocks

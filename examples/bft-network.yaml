@@ -1,5 +1,5 @@
 # Four orderers, one of which may fail or lie, two organizations with a peer each, one channel, one
-# contract. docs/consensus.md compares BFT with Raft.
+# contract. docs/concepts/consensus.md compares BFT with Raft.
 #
 #   weft up -f examples/bft-network.yaml --dir .weft-bft --detach
 #   weft invoke --dir .weft-bft Put hello world

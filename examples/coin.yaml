@@ -1,4 +1,4 @@
-# Two currencies: the coin contract on two channels, each with another issuer. See docs/coins.md.
+# Two currencies: the coin contract on two channels, each with another issuer. See docs/learn/coins.md.
 apiVersion: weft.dev/v1alpha1
 kind: LedgerNetwork
 metadata:

@@ -1,5 +1,5 @@
 # Three orderers that take their order from Kafka, two organizations with a peer each, one channel, one
-# contract. For those who run Kafka already: see docs/consensus.md. The first command starts three
+# contract. For those who run Kafka already: see docs/operate/kafka.md. The first command starts three
 # brokers on this machine.
 #
 #   examples/kafka/brokers start .weft-brokers

@@ -1,5 +1,5 @@
 # Three orderers that agree by Multi-Paxos, two organizations with a peer each, one channel, one contract.
-# For learning, and for comparing with Raft, which gives the same guarantees: see docs/consensus.md.
+# For learning, and for comparing with Raft, which gives the same guarantees: see docs/learn/paxos-and-pow.md.
 #
 #   weft up -f examples/paxos.yaml --dir .weft-paxos --detach
 #   weft invoke --dir .weft-paxos Put hello world

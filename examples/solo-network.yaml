@@ -1,5 +1,5 @@
 # One orderer, for development, two organizations with a peer each, one channel, one contract.
-# docs/consensus.md compares Solo with the types that survive a failure.
+# docs/concepts/consensus.md compares Solo with the types that survive a failure.
 #
 #   weft up -f examples/solo-network.yaml --dir .weft-solo --detach
 #   weft invoke --dir .weft-solo Put hello world

@@ -1,5 +1,5 @@
 # Four orderers whose votes are weighted by stake, two organizations with a peer each, one channel, one
-# contract. docs/consensus.md explains stakes.
+# contract. docs/concepts/consensus.md explains stakes.
 #
 #   weft up -f examples/stake-network.yaml --dir .weft-stake --detach
 #   weft invoke --dir .weft-stake Put hello world

@@ -1,6 +1,6 @@
 # Stands in for the test-network of Hyperledger's fabric-samples: two organizations, the channel
 # `mychannel`, the contract `basic`, and the same ports and host names. Its applications run
-# unchanged with the paths of keys and certificates in this network's folder, as docs/clients.md
+# unchanged with the paths of keys and certificates in this network's folder, as docs/develop/clients.md
 # shows.
 apiVersion: weft.dev/v1alpha1
 kind: LedgerNetwork

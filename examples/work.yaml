@@ -1,5 +1,5 @@
 # Three orderers that mine, two organizations with a peer each, one channel, one contract. For learning
-# and comparing: a transaction takes about seven seconds. See docs/consensus.md.
+# and comparing: a transaction takes about seven seconds. See docs/learn/paxos-and-pow.md.
 #
 #   weft up -f examples/work.yaml --dir .weft-work --detach
 #   weft invoke --dir .weft-work Put hello world

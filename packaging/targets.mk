@@ -39,6 +39,6 @@ dist-check: ## after `make dist`: install in a clean Debian 12 in all WAYS, and 
 	@packaging/deps dist-check
 	@packaging/try-install "$(DIST)" $(WAYS)
 
-push-check: deps ## install from a registry on the cluster of KUBECONFIG, by the commands of docs/install.md
+push-check: deps ## install from a registry on the cluster of KUBECONFIG, by the commands of docs/start/kubernetes.md
 	@packaging/deps push
 	@packaging/try-registry

@@ -1,4 +1,4 @@
-"""Checks the public surface against its record; see docs/surface.md."""
+"""Checks the public surface against its record; see docs/internals/surface.md."""
 
 import argparse
 import sys
@@ -79,7 +79,7 @@ def from_rustdoc(build: Build) -> Surface:
         version = public.crate(SDKS[0]).json.get("format_version")
         raise SurfaceError(
             f"failed to read version {version} of rustdoc's JSON ({error!r}): "
-            "use a toolchain that docs/surface.md names, or extend .ci/surface/rustdoc.py"
+            "use a toolchain that docs/internals/surface.md names, or extend .ci/surface/rustdoc.py"
         ) from error
     return surface
 

@@ -9,7 +9,7 @@ from record import Item
 
 
 def conditions(checkout: Path) -> Iterator[Item]:
-    """The words that the operator's source has and docs/troubleshooting.md explains.
+    """The words that the operator's source has and docs/reference/conditions.md explains.
 
     Reasons are plain strings, so the page tells them from other strings. The operator's test
     `reasons` fails when the page lacks one.
@@ -21,7 +21,7 @@ def conditions(checkout: Path) -> Iterator[Item]:
         for node in level
     }
     kind = "reason"
-    for line in (checkout / "docs/troubleshooting.md").read_text(encoding="utf-8").splitlines():
+    for line in (checkout / "docs/reference/conditions.md").read_text(encoding="utf-8").splitlines():
         if line.startswith("## "):
             kind = "condition type" if line == "## Condition types" else "reason"
         row = re.match(r"\| `([A-Z][A-Za-z]+)` \|", line)

@@ -12,7 +12,7 @@ from textwrap import indent
 
 BREAK_ADVICE = (
     "error: this breaks programs that were written against a release. Keep the old form and mark "
-    "it deprecated. If no release had it, edit the record by hand: see docs/surface.md."
+    "it deprecated. If no release had it, edit the record by hand: see docs/internals/surface.md."
 )
 ADDITION_ADVICE = "error: the public surface has grown: run `make fix` to record it."
 

@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 builds the release for x86-64 and ARM, and drafts it. docs/releasing.md has the
+# A tag such as v0.2.0 builds the release for x86-64 and ARM, and drafts it. docs/internals/releasing.md has the
 # steps around it.
 name: release
 

@@ -1,4 +1,4 @@
--- Argo CD's health of every kind of weft.dev. docs/install.md says where it goes.
+-- Argo CD's health of every kind of weft.dev. docs/operate/operator.md says where it goes.
 local held = {
   Paused = true, Hibernated = true, Discarded = true, SignaturesNeeded = true, ApprovalsNeeded = true, NotAMember = true,
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Follows docs/migrate-from-fabric.md under load: a Raft network of Hyperledger Fabric alone becomes one of weft, node by
+// Follows docs/operate/migrate-from-fabric.md under load: a Raft network of Hyperledger Fabric alone becomes one of weft, node by
 // node, then one that a manifest manages, and then one of Fabric again.
 //
 //     make fabric-migration FABRIC_HOME=FOLDER

@@ -32,7 +32,7 @@ async function decode(file) {
     return JSON.parse(read(`${file}.json`));
 }
 
-/** Gives a block of configtxgen the differences that docs/cli.md names. */
+/** Gives a block of configtxgen the differences that docs/reference/cli.md names. */
 function withKnownDifferences(block) {
     const channel = block.data.data[0].payload.data.config.channel_group;
     delete channel.values.Consortium;
@@ -80,8 +80,8 @@ scenario("Fabric's configuration", async (check) => {
             }
         });
 
-    const [, written] = read(checkout, 'docs/identity.md').match(/configtx.yaml <<'EOF'\n(.*?)\nEOF/s);
-    await profiles('the profile of docs/identity.md', written, ['OneOrg']);
+    const [, written] = read(checkout, 'docs/learn/pki-by-hand.md').match(/configtx.yaml <<'EOF'\n(.*?)\nEOF/s);
+    await profiles('the profile of docs/learn/pki-by-hand.md', written, ['OneOrg']);
 
     const merged = read(checkout, 'node/fuzz/corpus/configtx/seed-profiles.yaml');
     await profiles('anchors and merge keys', merged.replaceAll('tls.pem', tls(0)).replace('cert.pem', identity(0)), ['Solo', 'Raft', 'Bft']);

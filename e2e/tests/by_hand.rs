@@ -11,7 +11,7 @@ use weft_e2e::page::{keeps, parse, steps};
 
 #[test]
 fn from_a_root_of_openssl_to_a_transaction() {
-    let steps = steps("docs/identity.md", "The long way, by hand").unwrap();
+    let steps = steps("docs/learn/pki-by-hand.md", "The long way, by hand").unwrap();
     assert!(steps.iter().any(|step| step.command.starts_with("weft invoke")));
     follow(tempfile::tempdir().unwrap().path(), "", &steps);
 }

@@ -1,4 +1,4 @@
-//! The operator takes over a running network that nobody manages, as docs/migrate-from-fabric.md
+//! The operator takes over a running network that nobody manages, as docs/operate/migrate-from-fabric.md
 //! describes it.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 

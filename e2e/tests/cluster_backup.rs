@@ -1,4 +1,4 @@
-//! Backups at real destinations, and the drills of docs/operations.md with the commands that stand there.
+//! Backups at real destinations, and the drills of docs/operate/recovery.md with the commands that stand there.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use std::time::Instant;
@@ -13,7 +13,7 @@ use weft_e2e::cluster::{Fixture, Namespace, Shell, Stores, figures, operator};
 use weft_e2e::load::assert_all_there;
 use weft_objects::names::annotation;
 
-const PAGE: &str = "docs/operations.md";
+const PAGE: &str = "docs/operate/recovery.md";
 const SCHEDULE: &str = include_str!("../../examples/cluster/backup.yaml");
 const RESTORE: &str = include_str!("../../examples/cluster/restore.yaml");
 const ORGS: [&str; 2] = ["org1", "org2"];

@@ -9,7 +9,7 @@ use weft_e2e::cluster::fixture::{BASIC, CHANNEL, NETWORK, PEERS, READY, SMALL};
 use weft_e2e::cluster::load::ClusterLoad;
 use weft_e2e::cluster::{Fixture, Namespace, figures, operator};
 
-const PAGE: &str = "docs/operations.md";
+const PAGE: &str = "docs/operate/recovery.md";
 const ORGS: [&str; 2] = ["org1", "org2"];
 const ORDERERS: [&str; 3] = ["basic-orderer-0", "basic-orderer-1", "basic-orderer-2"];
 

@@ -5,9 +5,6 @@
 use weft_e2e::cluster::{Cluster, Namespace, Operator};
 use weft_e2e::page::{Step, keeps, steps};
 
-/// The section of both pages whose commands are run.
-const SECTION: &str = "On Kubernetes";
-
 /// Names of objects and nodes in the first columns of tables: they are there, whatever the rest.
 fn names(lines: &[String]) -> impl Iterator<Item = &str> {
     let has_columns = |line: &&String| line.contains("  ");
@@ -23,11 +20,11 @@ async fn the_first_steps_lead_to_a_committed_transaction() {
     let namespace = Namespace::new(&cluster, "readme").await.unwrap();
     let shell = namespace.shell().unwrap();
 
-    let first = steps("README.md", SECTION).unwrap();
+    let first = steps("README.md", "On Kubernetes").unwrap();
     let leads_there = first.len() == 4 && first[3].command.contains(" invoke ");
     assert!(leads_there, "four commands lead to a transaction");
     for Step { command, printed } in
-        first.into_iter().chain(steps("docs/tutorial.md", SECTION).unwrap())
+        first.into_iter().chain(steps("docs/start/kubernetes.md", "Run a network").unwrap())
     {
         let said = shell.run(&format!("cd $CHECKOUT; {command}")).unwrap();
         if printed.iter().any(|line| line.contains("  ")) {

@@ -71,7 +71,7 @@ async fn the_release_before_is_upgraded_under_load_and_rolled_back() {
     operator.set(&[]).await.unwrap();
 }
 
-/// The plan of docs/versions.md, there and back, under an operator that knows nothing of it.
+/// The plan of docs/reference/versions.md, there and back, under an operator that knows nothing of it.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
 async fn objects_move_to_another_stored_version() {
@@ -95,7 +95,7 @@ async fn objects_move_to_another_stored_version() {
         }));
         apply(&both);
         shell.set("VERSION", stored);
-        shell.follow("docs/versions.md", "The next version of the kinds", "").unwrap();
+        shell.follow("docs/reference/versions.md", "The next version of the kinds", "").unwrap();
         let user = format!("turn{turn}");
         namespace
             .patch("Organization", "org1", json!({"spec": {"users": [{"name": user}]}}))

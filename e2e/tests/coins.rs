@@ -31,7 +31,7 @@ const SECTIONS: [&str; 8] = [
 
 #[test]
 fn every_command_of_the_page_does_what_it_says() {
-    let steps = SECTIONS.iter().flat_map(|section| steps("docs/coins.md", section).unwrap());
+    let steps = SECTIONS.iter().flat_map(|section| steps("docs/learn/coins.md", section).unwrap());
     let before =
         format!("ln -s {}/examples .; trap 'weft down || true' EXIT", checkout().display());
     shell::follow(tempfile::tempdir().unwrap().path(), &before, &Vec::from_iter(steps));

@@ -1,4 +1,4 @@
-//! `docs/learn.md`: every command as written, and the pictures that they draw.
+//! `docs/learn/ledgers.md`: every command as written, and the pictures that they draw.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use crate::shell;
@@ -10,7 +10,7 @@ use weft_e2e::page::parse;
 
 #[test]
 fn the_page_is_true() {
-    let page = read_to_string(checkout().join("docs/learn.md")).unwrap();
+    let page = read_to_string(checkout().join("docs/learn/ledgers.md")).unwrap();
     let headings = page.lines().filter_map(|line| line.strip_prefix("## "));
     let steps = Vec::from_iter(headings.flat_map(|heading| parse(&page, heading).unwrap()));
     assert_eq!(steps.len(), page.lines().filter(|line| line.starts_with("$ ")).count());

@@ -1,4 +1,4 @@
-//! Proofs from the peers of a Raft channel, and the commands of `docs/proofs.md`.
+//! Proofs from the peers of a Raft channel, and the commands of `docs/develop/proofs.md`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use crate::shell;
@@ -12,7 +12,7 @@ use weft_types::ValidationCode;
 
 #[test]
 fn the_page_is_true() {
-    let steps = steps("docs/proofs.md", "Make one and check it").unwrap();
+    let steps = steps("docs/develop/proofs.md", "Make one and check it").unwrap();
     let before =
         format!("ln -s '{}'/{{examples,node}} .; trap 'weft down' EXIT", checkout().display());
     shell::follow(tempfile::tempdir().unwrap().path(), &before, &steps);

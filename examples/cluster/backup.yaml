@@ -1,4 +1,4 @@
-# Backups of network.yaml, each night. docs/operations.md has the two Secrets.
+# Backups of network.yaml, each night. docs/operate/backup.md has the two Secrets.
 apiVersion: weft.dev/v1alpha1
 kind: ScheduledLedgerBackup
 metadata: {name: nightly}

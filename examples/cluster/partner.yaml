@@ -1,5 +1,5 @@
 # One organization in a cluster of its own, on a channel that another owner orders in the namespace
-# `ledger`. docs/kubernetes.md says what the two exchange.
+# `ledger`. docs/operate/partners.md says what the two exchange.
 apiVersion: weft.dev/v1alpha1
 kind: LedgerNetwork
 metadata: {name: basic}

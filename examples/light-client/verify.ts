@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Verifies a file of `weft proof tx` with WebCrypto alone: SHA-256 and keys of P-256. See docs/proofs.md.
+// Verifies a file of `weft proof tx` with WebCrypto alone: SHA-256 and keys of P-256. See docs/develop/proofs.md.
 //
 // It reads neither configs nor certificates. It trusts the keys in the file of
 // `weft verify-proof --export-trust`, which has followed the configs from the genesis block.

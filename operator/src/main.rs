@@ -1,6 +1,6 @@
 //! `weft-operator`: reconciles the networks in a Kubernetes cluster. It also prints, writes and
 //! checks what is generated from the kinds' types: the CustomResourceDefinitions in `crds/` and
-//! the reference pages in `docs/`.
+//! the reference pages in `docs/reference/`.
 //!
 //! - [`run`]: the process: port, leader [`election`], controllers.
 //! - [`controllers`]: a folder a kind.

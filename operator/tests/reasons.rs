@@ -1,4 +1,4 @@
-//! `docs/troubleshooting.md` against the code: every condition type, every reason and every
+//! `docs/reference/conditions.md` against the code: every condition type, every reason and every
 //! reason of an Event has a row, and no row is of something that is gone.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
@@ -41,7 +41,7 @@ fn operator() -> PathBuf {
 }
 
 fn page() -> String {
-    std::fs::read_to_string(operator().join("../docs/troubleshooting.md")).unwrap()
+    std::fs::read_to_string(operator().join("../docs/reference/conditions.md")).unwrap()
 }
 
 fn files(path: &Path, found: &mut Vec<PathBuf>) {
@@ -105,14 +105,14 @@ fn every_word_of_a_condition_or_event_is_explained() {
     let (code, page) = (words_of_code(), words_of_page(&page()));
     assert!(code.len() > 40, "{code:?}");
     let missing: Vec<_> = code.difference(&page).collect();
-    assert!(missing.is_empty(), "docs/troubleshooting.md has no row for {missing:?}");
+    assert!(missing.is_empty(), "docs/reference/conditions.md has no row for {missing:?}");
 }
 
 #[test]
 fn nothing_is_explained_that_nothing_says() {
     let (code, page) = (words_of_code(), words_of_page(&page()));
     let stale: Vec<_> = page.difference(&code).collect();
-    assert!(stale.is_empty(), "docs/troubleshooting.md has rows that no code says: {stale:?}");
+    assert!(stale.is_empty(), "docs/reference/conditions.md has rows that no code says: {stale:?}");
 }
 
 #[test]

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The networks of examples/gm-mixed.yaml and examples/gm.yaml: the clients of docs/gm.md, the unmodified
+// The networks of examples/gm-mixed.yaml and examples/gm.yaml: the clients of docs/operate/gm.md, the unmodified
 // fabric-gateway, and every block recomputed by sm-crypto.
 
 import assert from 'node:assert/strict';
@@ -49,7 +49,7 @@ async function refusal(call) {
 }
 
 test('the documentation shows the clients as they are', () => {
-    for (const page of ['docs/gm.md', 'docs/gm.zh.md']) {
+    for (const page of ['docs/operate/gm.md', 'docs/operate/gm.zh.md']) {
         for (const name of ['client.mjs', 'Client.java']) {
             assert.ok(fs.readFileSync(checkout(page), 'utf8').includes(source(name)), `${page} differs from ${name}`);
         }

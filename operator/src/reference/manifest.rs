@@ -1,4 +1,4 @@
-//! `docs/manifest.md`: every field of the kinds, from their CustomResourceDefinitions.
+//! `docs/reference/manifest.md`: every field of the kinds, from their CustomResourceDefinitions.
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use serde_json::Value;

@@ -1,5 +1,5 @@
-//! Reference pages, generated from the types: `docs/manifest.md` from the kinds,
-//! `docs/node-settings.md` from the settings. `make verify` checks that they are up to date.
+//! Reference pages, generated from the types: `docs/reference/manifest.md` from the kinds,
+//! `docs/reference/node-settings.md` from the settings. `make verify` checks that they are up to date.
 
 mod manifest;
 mod page;

@@ -1,4 +1,4 @@
-//! `docs/node-settings.md`: every setting of each kind of node, from their types.
+//! `docs/reference/node-settings.md`: every setting of each kind of node, from their types.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -33,7 +33,7 @@ In a manifest, `node.config` sets the same paths, such as `limits.maxConnections
 Settings marked *Deprecated* below come from an earlier release. The node accepts them and logs one
 warning for each; `--print-config` shows the warnings without starting the node.
 
-Without `--config`, orderers and peers read [Fabric's settings](migrate-from-fabric.md#fabrics-settings).
+Without `--config`, orderers and peers read [Fabric's settings](../operate/migrate-from-fabric.md#fabrics-settings).
 
 ";
 

@@ -79,7 +79,7 @@ fn the_cluster_service_version_is_that_of_the_chart() {
 /// A reason that passes by itself must not fail a sync.
 #[test]
 fn argo_knows_the_reasons_that_pass() {
-    let (script, page) = (text("charts/argocd/health.lua"), text("docs/troubleshooting.md"));
+    let (script, page) = (text("charts/argocd/health.lua"), text("docs/reference/conditions.md"));
     let section = page.split("\n## ").find(|one| one.starts_with("It passes by itself")).unwrap();
     // These are of conditions that `Ready` does not wait for.
     let apart = ["Trusting", "Reissuing", "Retiring", "NotReady", "OutOfSync"];

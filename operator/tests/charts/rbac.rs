@@ -13,7 +13,7 @@ const RESTORE: &[&str] = &["get", "list", "watch", "create", "patch", "update"];
 const STATUS: &[&str] = &["get", "patch", "update"];
 
 /// Section, API group, resource, verbs. A new line here is a new power over somebody's cluster:
-/// explain it in `docs/install.md`.
+/// explain it in `docs/operate/permissions.md`.
 const ALLOWED: &[(&str, &str, &str, &[&str])] = &[
     ("operator", "weft.dev", "ledgernetworks", &["get", "list", "watch", "patch", "update"]),
     (

@@ -91,5 +91,5 @@ pub trait Contract: Send + Sync + 'static {
 
 /// The programs in the guide, compiled and run as doctests.
 #[cfg(doctest)]
-#[doc = include_str!("../../../../docs/contracts.md")]
+#[doc = include_str!("../../../../docs/develop/rust-contracts.md")]
 struct Guide;

@@ -114,7 +114,8 @@ fn faults_of(
         let Some((variable, _)) = names.iter().find(named) else {
             let message = match other_names.iter().any(|name| named(&name)) {
                 true => format!("is a setting of {others} alone: set it for them"),
-                false => "no node has such a setting; docs/node-settings.md lists them".to_owned(),
+                false => "no node has such a setting; docs/reference/node-settings.md lists them"
+                    .to_owned(),
             };
             faults.push((path.clone(), message));
             continue;

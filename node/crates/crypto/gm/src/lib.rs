@@ -5,7 +5,7 @@
 //! `weft-crypto`. Randomness is an input.
 //!
 //! No branch and no address in memory depends on a key, a nonce or a plaintext. Nothing here is a
-//! certified cryptographic module: `docs/gm.md` says what was verified, and by what.
+//! certified cryptographic module: `docs/operate/gm.md` says what was verified, and by what.
 
 pub mod sm2;
 pub mod sm3;

@@ -14,7 +14,7 @@
 //! of step 1 as lists of keys, for verifiers that cannot follow configs.
 //!
 //! A proof cannot show that its newest config is the channel's newest, and it has no time: certificates
-//! count as of their issuance, as in blocks. `docs/proofs.md` says what follows from that.
+//! count as of their issuance, as in blocks. `docs/develop/proofs.md` says what follows from that.
 
 #![deny(rustdoc::broken_intra_doc_links)]
 

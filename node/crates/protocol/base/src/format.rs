@@ -1,4 +1,4 @@
-//! Versions of stored and exchanged formats. `docs/formats.md` lists the formats and explains how to
+//! Versions of stored and exchanged formats. `docs/reference/formats.md` lists the formats and explains how to
 //! change one.
 //!
 //! A reader finds the version first, passes it to [`Format::check`], and only then parses the rest:

@@ -25,7 +25,8 @@ const fn advice(suite: Suite) -> &'static str {
         Suite::P256Sha256 => "SHA-256: hash transaction ids with it, whatever kind your key is of",
         Suite::Sm2Sm3 => {
             "SM2 and SM3, which unmodified Fabric clients do not know: sign with an SM2 key and \
-             hash transaction ids with SM3, as the `weft` command and the clients in docs/gm.md do"
+             hash transaction ids with SM3, as the `weft` command and the clients in \
+             docs/operate/gm.md do"
         }
     }
 }

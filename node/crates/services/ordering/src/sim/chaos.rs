@@ -132,7 +132,7 @@ impl Run {
         // hide.
         let mut faults: Vec<Fault> = FAULTS.into_iter().filter(|_| rng.range(0, 2) == 0).collect();
         // SmartBFT's rules may need the report of every consenter, so they promise no progress after the
-        // loss of a disk (docs/consensus.md).
+        // loss of a disk (docs/concepts/consensus.md).
         if seed % 4 == 1 && size >= 3 && kind != Kind::Fabric {
             // A quorum of the consenters has to keep its disks.
             faults.retain(|fault| !matches!(fault, Fault::Grow | Fault::Shrink));

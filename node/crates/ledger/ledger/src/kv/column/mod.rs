@@ -12,7 +12,7 @@
 //! A change of the form of a stored key or value raises [`VERSION`] and adds an upgrade step from
 //! the previous version, which runs when a store is opened. The step rewrites the affected columns
 //! in repeatable batches, and the version in the last of them. After a crash it runs again.
-//! `docs/formats.md` has the other steps.
+//! `docs/reference/formats.md` has the other steps.
 
 mod chain;
 mod parts;
