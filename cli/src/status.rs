@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use weft_api::CryptoSuite;
+use weft_client::inspect::printable;
 use weft_client::{Operations, Peer};
 use weft_local::access::Access;
 use weft_local::connection::CryptoEntry;
@@ -243,12 +244,7 @@ fn text(status: &NetworkStatus) -> String {
             node.heights.iter().map(|(channel, height)| format!("{channel} {height}")).collect();
         let (name, state, address) = (&node.name, node.state, &node.address);
         lines.push(format!("{name:<18}{state:<9}{memory:>9}  {address:<18}{}", heights.join(", ")));
-        for (channel, reason) in &node.failed_channels {
-            lines.push(format!("{:<18}channel {channel} failed: {reason}", ""));
-        }
-        if let Some(problem) = &node.problem {
-            lines.push(format!("{:<18}{problem}", ""));
-        }
+        lines.extend(problem_lines(&node.failed_channels, node.problem.as_deref()));
     }
     for chaincode in &status.chaincodes {
         let of = chaincode.organization.iter().map(|one| format!("/{one}"));
@@ -264,4 +260,27 @@ fn text(status: &NetworkStatus) -> String {
     }
     lines.push(String::new());
     lines.join("\n")
+}
+
+/// The lines below a node. A reason may quote what a client sent, so control characters are escaped.
+fn problem_lines(failed_channels: &BTreeMap<String, String>, problem: Option<&str>) -> Vec<String> {
+    failed_channels
+        .iter()
+        .map(|(channel, reason)| format!("channel {channel} failed: {reason}"))
+        .chain(problem.map(str::to_owned))
+        .map(|line| format!("{:<18}{}", "", printable(&line)))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_cannot_add_a_line_or_move_the_cursor() {
+        let failed = BTreeMap::from([("supply".to_owned(), "bad\npeer9 running".to_owned())]);
+        let lines = problem_lines(&failed, Some("\u{1b}[2J"));
+        let lines: Vec<&str> = lines.iter().map(|line| line.trim_start()).collect();
+        assert_eq!(lines, [r"channel supply failed: bad\npeer9 running", r"\u{1b}[2J"]);
+    }
 }
