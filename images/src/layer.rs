@@ -117,8 +117,10 @@ impl Layer {
         }
         let plain = tar.into_inner()?;
         // No name and no time in the gzip header; 255 means an unknown system.
-        let mut gzip =
-            GzBuilder::new().mtime(0).operating_system(255).write(Vec::new(), Compression::new(9));
+        let mut gzip = GzBuilder::new()
+            .mtime(0)
+            .operating_system(255)
+            .write(Vec::new(), Compression::default());
         gzip.write_all(&plain)?;
         let bytes = gzip.finish()?;
         Ok(Packed {
