@@ -36,3 +36,8 @@ pub use orderer::Orderer;
 pub use participation::{ChannelInfo, Participation};
 pub use peer::Peer;
 pub use streams::{Answers, Blocks};
+
+/// The program in the manual, compiled as a doc test.
+#[cfg(doctest)]
+#[doc = include_str!("../../../../docs/develop/rust-client.md")]
+struct Guide;

@@ -1,5 +1,5 @@
-//! Versions of stored and exchanged formats. `docs/reference/formats.md` lists the formats and explains how to
-//! change one.
+//! Versions of stored and exchanged formats. `docs/reference/formats.md` lists the formats and
+//! explains how to change one.
 //!
 //! A reader finds the version first, passes it to [`Format::check`], and only then parses the rest:
 //! data in a newer format must be reported as newer, not as damaged.
