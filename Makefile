@@ -18,7 +18,7 @@ include packaging/targets.mk
 
 # A RocksDB that is compiled already spares a first build most of its time. What ships and what is
 # measured has one that is compiled with it.
-ifneq ($(filter-out help down clean-run bench bench-functions $(SHIPPING),$(MAKECMDGOALS)),)
+ifneq ($(filter-out help docs down clean-run bench bench-functions $(SHIPPING),$(MAKECMDGOALS)),)
 ifndef ROCKSDB_LIB_DIR
 ROCKSDB_LIB_DIR := $(shell .ci/rocksdb)
 ifneq ($(ROCKSDB_LIB_DIR),)
@@ -40,7 +40,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # of packages asks for, so everything that tests chooses the whole workspace.
 ALL := --workspace --bins --tests
 
-.PHONY: help deps build run down test-programs test templates fixtures e2e faults sim crosscheck fuzz fuzz-cmin verify fix bench bench-functions clean-run packages
+.PHONY: help deps build run down test-programs test templates fixtures e2e faults sim crosscheck fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -71,8 +71,8 @@ down: ## stop the network that `make run` started
 clean-run: ## stop that network and delete its ledgers, keys and logs
 	@if [ -e $(DIR)/state.json ]; then $(BIN)/weft down --dir $(DIR) --delete; else echo "no network in $(DIR)"; fi
 
-# What `test` and `verify` share. After it the tests call cargo for no build, so that
-# `make -j2 test verify` checks while the tests wait.
+# What `test`, `e2e` and `verify` share. After it the tests call cargo for no build, so that
+# `make -j3 test e2e verify` runs the three side by side.
 test-programs: deps
 	@.ci/deps test
 	@.ci/deps clients
@@ -81,13 +81,21 @@ test-programs: deps
 	@cargo nextest list --locked --workspace --cargo-quiet --list-type binaries-only --message-format json >$(TEST_PROGRAMS)
 
 TEST_PROGRAMS := $(CARGO_TARGET_DIR)/test-programs.json
+# Many tests wait for networks and timers, so more of them run than there are cores.
+TEST_THREADS ?= $(shell echo $$(($$(nproc) * 3 / 2)))
+# Chooses the cluster tests alone, when `test` and `e2e` are goals of one command.
+CLUSTER_TESTS ?= $(TESTS)
 
 test: test-programs ## everything that can be tested without a cluster; TESTS chooses Rust tests by name
 	@# The tests have no network, so Kafka is fetched first.
 	@if command -v mvn >/dev/null; then examples/kafka/brokers jars >/dev/null; fi
-	cargo nextest run --binaries-metadata $(TEST_PROGRAMS) --profile $(if $(shell .ci/isolate --check),isolated,shared-ports) $(TESTS)
 ifeq ($(TESTS),)
+	@# These use one core, which leaves the other to the cluster tests in CI.
 	$(MAKE) --no-print-directory -C e2e/clients test
+endif
+	cargo nextest run --binaries-metadata $(TEST_PROGRAMS) --test-threads $(TEST_THREADS) \
+	  --profile $(if $(shell .ci/isolate --check),isolated,shared-ports) $(TESTS)
+ifeq ($(TESTS),)
 	cargo test --locked --workspace --doc --quiet
 endif
 
@@ -111,10 +119,12 @@ templates: deps ## build and run the project of `weft init` in each language, or
 fixtures: ## keep the data that the programs in FROM write as the fixtures of RELEASE; see e2e/fixtures/README.md
 	e2e/fixtures/write $(RELEASE) $(FROM)
 
-e2e: deps ## the end-to-end tests on the cluster of KUBECONFIG, or on one that kind makes
-	@.ci/deps clients
-	@$(MAKE) --no-print-directory -C e2e/clients install
-	@e2e/cluster $(TESTS)
+e2e: test-programs ## the end-to-end tests on the cluster of KUBECONFIG, or on one that kind makes
+	@e2e/cluster $(CLUSTER_TESTS)
+
+docs: ## build the manual as a searchable site, and check its links
+	@.ci/deps docs
+	python3 .ci/site $(CARGO_TARGET_DIR)/site
 
 # Beside the tests, the long checks take only the processor time that those leave.
 IDLE := nice -n 19
@@ -125,6 +135,7 @@ verify: test-programs ## structure, formatting, lints, docs, licences, generated
 	python3 .ci/structure
 	python3 .ci/lint/tests.py -q
 	python3 .ci/lint
+	@$(MAKE) --no-print-directory docs
 	cargo fmt --all --check
 	$(IDLE) cargo clippy --locked --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(IDLE) cargo doc --locked --workspace --no-deps
