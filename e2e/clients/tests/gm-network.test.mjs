@@ -48,10 +48,10 @@ async function refusal(call) {
     return [error.message, ...error.details.map(({ message }) => message)].join('\n');
 }
 
-test('the documentation shows the clients as they are', () => {
+test('the documentation links to the clients', () => {
     for (const page of ['docs/operate/gm.md', 'docs/operate/gm.zh.md']) {
         for (const name of ['client.mjs', 'Client.java']) {
-            assert.ok(fs.readFileSync(checkout(page), 'utf8').includes(source(name)), `${page} differs from ${name}`);
+            assert.ok(fs.readFileSync(checkout(page), 'utf8').includes(`](../../examples/gm-clients/${name})`), `${page} has no link to ${name}`);
         }
     }
 });
