@@ -4,7 +4,7 @@ SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
-# Build outputs live outside the checkout, so that the next clone builds only what differs.
+# Build outputs live outside the checkout, so that the next clone reuses the dependencies.
 export CARGO_TARGET_DIR ?= $(HOME)/.cache/weft/target
 # Debian's ccache, when installed, makes the second build profile of the C++ code cheap.
 export PATH := /usr/lib/ccache:$(HOME)/.cache/weft/tools/bin:$(HOME)/.cargo/bin:$(PATH)
@@ -161,8 +161,8 @@ fix: ## format and regenerate
 	cargo build $(ALL)
 	python3 .ci/surface $(BIN) --write
 
-bench: deps ## measure all workloads on a release build, in turn with the one in BEFORE; appends to the docs
-	programs=$$(packaging/build); e2e/bench/table $(BEFORE:%=before=%) now="$$programs" --append docs/reference/performance.md
+bench: deps ## measure all workloads on a release build, and replace the table in the docs; with BEFORE, only compare
+	programs=$$(packaging/build); e2e/bench/table $(if $(BEFORE),before=$(BEFORE),--replace docs/reference/performance.md) release="$$programs"
 
 bench-functions: deps ## criterion benches of single functions
 	cargo bench --locked -p weft-gm -p weft-crypto -p weft-msp -p weft-types -p weft-validation -p weft-ledger-rocks

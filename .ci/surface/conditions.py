@@ -21,7 +21,8 @@ def conditions(checkout: Path) -> Iterator[Item]:
         for node in level
     }
     kind = "reason"
-    for line in (checkout / "docs/reference/conditions.md").read_text(encoding="utf-8").splitlines():
+    page = checkout / "docs/reference/conditions.md"
+    for line in page.read_text(encoding="utf-8").splitlines():
         if line.startswith("## "):
             kind = "condition type" if line == "## Condition types" else "reason"
         row = re.match(r"\| `([A-Z][A-Za-z]+)` \|", line)

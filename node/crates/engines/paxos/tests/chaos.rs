@@ -48,7 +48,7 @@ fn paxos_survives_every_duel() {
     assert!(terms >= 10 * runs.len(), "too little happened");
 }
 
-/// The other column of the comparison in `docs/learn/paxos-and-pow.md`.
+/// Raft's side of the comparison in `docs/reference/performance.md`.
 #[test]
 fn raft_under_the_same_faults() {
     let Options { window, snapshot_interval_bytes, page_bytes, .. } = options();
