@@ -192,6 +192,16 @@ mod tests {
     }
 
     #[test]
+    fn a_record_is_read_back_and_a_newer_one_is_refused() {
+        let pair = || [(); 2].map(|()| CaRef { place: "ca".into(), fingerprint: "00".into() });
+        let record = Rollover::begin(2, pair(), pair(), NOW);
+        assert_eq!(Rollover::from_json(record.to_json().as_bytes()).unwrap(), record);
+        let newer = br#"{"version": 2, "writtenBy": "9.0.0", "phase": "Crossing"}"#;
+        let refusal = Rollover::from_json(newer).unwrap_err().to_string();
+        assert!(refusal.contains("use Weft 9.0.0"), "{refusal}");
+    }
+
+    #[test]
     fn the_phases_follow_each_other_after_the_overlap() {
         let at = Timestamp::from_seconds;
         let pair = |place: &str| {
