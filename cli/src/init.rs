@@ -133,13 +133,5 @@ fn change_directory(directory: &Path) -> Option<String> {
     if directory == Path::new(".") {
         return None;
     }
-    let mut path = directory.display().to_string();
-    if path.starts_with('-') {
-        path.insert_str(0, "./");
-    }
-    let is_plain = path.chars().all(|c| c.is_ascii_alphanumeric() || "_-./".contains(c));
-    Some(match is_plain {
-        true => format!("cd {path}"),
-        false => format!("cd '{}'", path.replace('\'', r"'\''")),
-    })
+    Some(format!("cd {}", weft_local::shell::argument(directory)))
 }

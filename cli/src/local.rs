@@ -45,14 +45,27 @@ pub(super) fn reach(dir: &Path, wanted: &Wanted) -> Result<Reached, CommandError
         None => member(&file, &channel)?,
     };
     let user = user(org, wanted)?;
+    let directory = dir.to_owned();
     Ok(Reached {
         connection: connection(org, &org.peer, &user)?,
         signer: Arc::new(signer(MspId::new(&org.msp_id)?, &user)?),
         channel: ChannelId::new(&channel)?,
         chaincode,
         no_certificate: Some(user.tls_cert).filter(|path| path.has_root() && !path.is_file()),
-        explain: Box::new(|text| text),
+        explain: Box::new(move |text| explain_if_stopped(&directory, text)),
     })
+}
+
+/// Adds to the error of a call that the network is stopped, if none of its processes runs.
+fn explain_if_stopped(dir: &Path, error: String) -> String {
+    let state = State::load(&Layout::new(dir.to_owned())).ok().flatten();
+    let is_stopped =
+        state.is_some_and(|state| !state.processes.values().any(|process| process.is_running()));
+    if !is_stopped {
+        return error;
+    }
+    let dir = weft_local::shell::argument(dir);
+    format!("{error}\nthe network is stopped; start it with `weft up -f MANIFEST --dir {dir}`")
 }
 
 /// The contract of a call. Among several, scripts of the first release count on the manifest's first

@@ -142,9 +142,10 @@ async fn start(
 
 fn hint(dir: &Path, connection: &ConnectionFile, detached: bool) -> Result<(), CommandError> {
     let file = Layout::new(std::path::absolute(dir)?).connection();
-    let dir = dir.display();
+    let dir = local::shell::argument(dir);
     // As it was called, so that the lines can be copied.
     let weft = std::env::args().next().unwrap_or_else(|| "weft".to_owned());
+    let weft = local::shell::argument(Path::new(&weft));
     eprintln!("\nnext:");
     if connection.chaincode == "asset" {
         eprintln!("  {weft} invoke --dir {dir} CreateAsset asset7 red 10 ada 700");

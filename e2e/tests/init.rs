@@ -70,6 +70,24 @@ fn the_printed_commands_lead_from_an_empty_directory_to_a_transaction() {
 }
 
 #[test]
+fn hints_can_be_copied_whatever_the_directory_is_called() {
+    let temporary = tempfile::tempdir().unwrap();
+    let project = temporary.path().join("ada's ledger");
+    answer(temporary.path(), r#"weft init "ada's ledger""#);
+    let _running = Running(&project);
+    let quoted = r"'../ada'\''s ledger/.weft'";
+    let started = answer(&project, &format!("weft up --detach --dir {quoted} 2>&1"));
+    let stop = started.lines().find(|line| line.starts_with("  weft down")).unwrap();
+    assert_eq!(stop, format!("  weft down --dir {quoted}"));
+    answer(&project, stop);
+
+    let refused = refusal(&project, &format!("weft invoke --dir {quoted} InitLedger"), 1);
+    let hint =
+        format!("the network is stopped; start it with `weft up -f MANIFEST --dir {quoted}`");
+    assert!(refused.contains(&hint), "{refused}");
+}
+
+#[test]
 fn every_language_has_its_files_and_a_valid_manifest() {
     let languages = [
         ("typescript", "package.json"),

@@ -14,6 +14,7 @@ use weft_types::ChannelId;
 use super::files::FileError;
 use super::material::MaterialError;
 use super::process::ProcessError;
+use super::shell;
 use super::state::StateError;
 
 /// A run that failed.
@@ -53,7 +54,7 @@ pub enum LocalError {
     /// The manifest changes what cannot change.
     #[error(
         "the network in {} cannot become this one:\n{source}\nchoose another --dir for a new network, or delete this one with `weft down --dir {} --delete`",
-        folder.display(), folder.display()
+        folder.display(), shell::argument(folder)
     )]
     Fixed {
         /// The network's folder.
@@ -89,7 +90,10 @@ pub enum LocalError {
         folder: PathBuf,
     },
     /// There is no network in the folder.
-    #[error("there is no network in {}; start one with `weft up -f MANIFEST --dir {}`", folder.display(), folder.display())]
+    #[error(
+        "there is no network in {}; start one with `weft up -f MANIFEST --dir {}`; `weft init` writes a manifest",
+        folder.display(), shell::argument(folder)
+    )]
     NoNetwork {
         /// The folder.
         folder: PathBuf,
@@ -149,7 +153,7 @@ pub enum LocalError {
     /// The next step would harm a channel.
     #[error(
         "channel {channel}: {reason}: {message}\nput the data folder of an orderer ({}) back from a backup, or delete the network with `weft down --dir {} --delete` and start a new one",
-        folder.join("ordering/nodes/NAME/data").display(), folder.display()
+        folder.join("ordering/nodes/NAME/data").display(), shell::argument(folder)
     )]
     Refused {
         /// The channel.

@@ -24,6 +24,7 @@ mod programs;
 pub mod progress;
 mod rollover;
 mod runner;
+pub mod shell;
 mod sources;
 mod starting;
 pub mod state;
