@@ -58,7 +58,7 @@ impl Project {
     pub(super) fn sample() -> Project {
         let readme = template!("README.sample.md.in").to_owned();
         let calls =
-            ["weft invoke CreateAsset asset1 blue 5 ada 300", "weft query ReadAsset asset1"];
+            ["weft invoke CreateAsset asset7 red 10 ada 700", "weft query ReadAsset asset7"];
         Project {
             files: common_files("asset", &format!("[{SAMPLE_CONTRACT}]"), "", readme),
             commands: [START].into_iter().chain(calls).chain([STOP]).map(String::from).collect(),
