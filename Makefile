@@ -40,7 +40,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # of packages asks for, so everything that tests chooses the whole workspace.
 ALL := --workspace --bins --tests
 
-.PHONY: help deps build run down test-programs test templates fixtures e2e faults sim crosscheck fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
+.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test templates fixtures e2e faults sim crosscheck fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -73,10 +73,16 @@ clean-run: ## stop that network and delete its ledgers, keys and logs
 
 # What `test`, `e2e` and `verify` share. After it the tests call cargo for no build, so that
 # `make -j3 test e2e verify` runs the three side by side.
-test-programs: deps
+test-programs: test-rust-programs test-client-programs
+
+test-tools: deps
 	@.ci/deps test
 	@.ci/deps clients
+
+test-client-programs: test-tools
 	@$(MAKE) --no-print-directory -C e2e/clients install
+
+test-rust-programs: test-tools
 	cargo build --locked $(ALL)
 	@cargo nextest list --locked --workspace --cargo-quiet --list-type binaries-only --message-format json >$(TEST_PROGRAMS)
 
@@ -90,14 +96,12 @@ test: test-programs ## everything that can be tested without a cluster; TESTS ch
 	@# The tests have no network, so Kafka is fetched first.
 	@if command -v mvn >/dev/null; then examples/kafka/brokers jars >/dev/null; fi
 ifeq ($(TESTS),)
-	@# These use one core, which leaves the other to the cluster tests in CI.
+	@# These two use one core, which leaves the other to the cluster tests in CI.
+	cargo test --locked --workspace --doc --quiet
 	$(MAKE) --no-print-directory -C e2e/clients test
 endif
 	cargo nextest run --binaries-metadata $(TEST_PROGRAMS) --test-threads $(TEST_THREADS) \
 	  --profile $(if $(shell .ci/isolate --check),isolated,shared-ports) $(TESTS)
-ifeq ($(TESTS),)
-	cargo test --locked --workspace --doc --quiet
-endif
 
 # What fails for real: processes, links, disks, clocks; floods; certificates; replays.
 FAULTS := $(patsubst e2e/tests/%.rs,%,$(wildcard e2e/tests/fault_*.rs)) flood replay
@@ -126,8 +130,9 @@ docs: ## build the manual as a searchable site, and check its links
 	@.ci/deps docs
 	python3 .ci/site $(CARGO_TARGET_DIR)/site
 
-# Beside the tests, the long checks take only the processor time that those leave.
-IDLE := nice -n 19
+# Beside the tests, the long checks get less processor time than those. Clippy and rustdoc come last:
+# they use every core, and they lock the build directory.
+BESIDE := nice -n 5
 
 verify: test-programs ## structure, formatting, lints, docs, licences, generated files, public surface, instruction counts; writes nothing
 	@.ci/deps verify
@@ -137,8 +142,6 @@ verify: test-programs ## structure, formatting, lints, docs, licences, generated
 	python3 .ci/lint
 	@$(MAKE) --no-print-directory docs
 	cargo fmt --all --check
-	$(IDLE) cargo clippy --locked --workspace --all-targets -- -D warnings
-	RUSTDOCFLAGS="-D warnings" $(IDLE) cargo doc --locked --workspace --no-deps
 	.ci/deny
 	$(BIN)/weft-operator crd --check crds
 	$(BIN)/weft-operator crd --check charts/weft-operator/files/crds
@@ -146,7 +149,9 @@ verify: test-programs ## structure, formatting, lints, docs, licences, generated
 	python3 .ci/surface/tests.py -q
 	python3 .ci/surface $(BIN)
 	packaging/check-features
-	$(IDLE) e2e/bench/instructions $(BIN)/weft-instructions
+	$(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
+	$(BESIDE) cargo clippy --locked --workspace --all-targets -- -D warnings
+	RUSTDOCFLAGS="-D warnings" $(BESIDE) cargo doc --locked --workspace --no-deps
 
 fix: ## format and regenerate
 	@.ci/deps verify
