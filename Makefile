@@ -40,7 +40,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # of packages asks for, so everything that tests chooses the whole workspace.
 ALL := --workspace --bins --tests
 
-.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test templates fixtures e2e faults sim crosscheck fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
+.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates fixtures e2e faults sim crosscheck fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -72,7 +72,7 @@ clean-run: ## stop that network and delete its ledgers, keys and logs
 	@if [ -e $(DIR)/state.json ]; then $(BIN)/weft down --dir $(DIR) --delete; else echo "no network in $(DIR)"; fi
 
 # What `test`, `e2e` and `verify` share. After it the tests call cargo for no build, so that
-# `make -j3 test e2e verify` runs the three side by side.
+# `make -j` runs them side by side.
 test-programs: test-rust-programs test-client-programs
 
 test-tools: deps
@@ -89,17 +89,20 @@ test-rust-programs: test-tools
 TEST_PROGRAMS := $(CARGO_TARGET_DIR)/test-programs.json
 # Many tests wait for networks and timers, so more of them run than there are cores.
 TEST_THREADS ?= $(shell echo $$(($$(nproc) * 3 / 2)))
-# Chooses the cluster tests alone, when `test` and `e2e` are goals of one command.
-CLUSTER_TESTS ?= $(TESTS)
 
-test: test-programs ## everything that can be tested without a cluster; TESTS chooses Rust tests by name
-	@# The tests have no network, so Kafka is fetched first.
+test: test-clients test-rust ## everything that can be tested without a cluster; TESTS chooses Rust tests by name
+
+# The tests have no network, so Kafka is fetched first.
+test-kafka: test-tools
 	@if command -v mvn >/dev/null; then examples/kafka/brokers jars >/dev/null; fi
+
+test-clients: test-programs test-kafka
 ifeq ($(TESTS),)
-	@# These two use one core, which leaves the other to the cluster tests in CI.
 	cargo test --locked --workspace --doc --quiet
 	$(MAKE) --no-print-directory -C e2e/clients test
 endif
+
+test-rust: test-programs test-kafka
 	cargo nextest run --binaries-metadata $(TEST_PROGRAMS) --test-threads $(TEST_THREADS) \
 	  --profile $(if $(shell .ci/isolate --check),isolated,shared-ports) $(TESTS)
 
@@ -124,7 +127,7 @@ fixtures: ## keep the data that the programs in FROM write as the fixtures of RE
 	e2e/fixtures/write $(RELEASE) $(FROM)
 
 e2e: test-programs ## the end-to-end tests on the cluster of KUBECONFIG, or on one that kind makes
-	@e2e/cluster $(CLUSTER_TESTS)
+	@e2e/cluster $(TESTS)
 
 docs: ## build the manual as a searchable site, and check its links
 	@.ci/deps docs
