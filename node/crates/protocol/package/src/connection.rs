@@ -81,6 +81,14 @@ impl Connection {
         }
     }
 
+    /// Whether the address has the form `host:port`.
+    #[must_use]
+    pub fn has_host_and_port(&self) -> bool {
+        self.address.rsplit_once(':').is_some_and(|(host, port)| {
+            !host.is_empty() && !host.contains(['/', ' ', '{', '$']) && port.parse::<u16>().is_ok()
+        })
+    }
+
     /// Checks that required TLS settings are complete.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 
 use crate::connection::ConnectionError;
 use crate::id::LabelError;
+use crate::template::TemplateError;
 
 /// Bytes that are not a chaincode package, or values that do not form one.
 #[derive(Debug, thiserror::Error)]
@@ -45,4 +46,10 @@ pub enum PackageError {
     /// The connection settings contradict themselves.
     #[error("failed to use connection.json")]
     Connection(#[source] ConnectionError),
+    /// A template in the connection settings cannot be filled.
+    #[error("failed to fill a template in connection.json: {0}")]
+    Template(#[source] TemplateError),
+    /// `image.json` names no image.
+    #[error("image.json must have an image's name and a digest such as sha256:HEX")]
+    Image,
 }

@@ -1,22 +1,40 @@
 //! Chaincode packages: a gzipped tar of `metadata.json` (type and label) and `code.tar.gz` (Fabric:
 //! core/chaincode/persistence/chaincode_package.go). In a package of a contract that runs as a
-//! service the code is a `connection.json` with the service's address.
+//! service the code is a `connection.json` with the service's address. In a source package it is
+//! the contract's sources below `src/`, and in a `k8s` package the name of an image. Each may have
+//! index files below `META-INF/`.
 
 mod archive;
+mod code;
 mod connection;
 mod error;
 mod id;
+mod indexes;
+mod kinds;
+pub mod output;
+mod template;
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use weft_crypto::Suite;
 
+pub use code::{CodeEntry, EntryKind};
 pub use connection::{Connection, ConnectionError, ConnectionTls};
 pub use error::PackageError;
 pub use id::{Label, LabelError, PackageId, PackageIdError};
+pub use indexes::{IndexFile, MAX_INDEX_FILE_BYTES, MAX_INDEX_FILES};
+pub use kinds::{Image, Language};
+pub use template::{TEMPLATE_VARIABLE, TemplateError};
 
 /// The type of packages of contracts that run as a service.
 pub const SERVICE_TYPE: &str = "ccaas";
+/// The type that projects older than `ccaas` give such packages.
+const EXTERNAL_TYPE: &str = "external";
+/// The type of packages that name a container image.
+const IMAGE_TYPE: &str = "k8s";
 
 /// Name of the metadata in a package.
 const METADATA: &str = "metadata.json";
@@ -24,6 +42,8 @@ const METADATA: &str = "metadata.json";
 const CODE: &str = "code.tar.gz";
 /// Name of the connection settings in the code.
 const CONNECTION: &str = "connection.json";
+/// Name of the image's description in the code.
+const IMAGE: &str = "image.json";
 /// Largest metadata or connection settings, bytes.
 const MAX_JSON_BYTES: u64 = 1024 * 1024;
 /// Largest code once the package is decompressed, bytes.
@@ -56,6 +76,8 @@ pub enum Reach {
 pub struct Package {
     id: PackageId,
     kind: String,
+    path: String,
+    metadata: Bytes,
     code: Bytes,
 }
 
@@ -75,10 +97,9 @@ impl Package {
         let missing = |file| PackageError::Missing { file, archive: WHAT };
         let code = files.remove(CODE).ok_or(missing(CODE))?;
         let metadata = files.remove(METADATA).ok_or(missing(METADATA))?;
-        let metadata: Metadata = serde_json::from_slice(&metadata)
-            .map_err(|source| PackageError::Json { file: METADATA, source })?;
-        let label = Label::new(metadata.label)?;
-        Ok(Self { id: PackageId::of(suite, &label, bytes), kind: metadata.kind, code: code.into() })
+        let Metadata { path, kind, label } = parse_json(METADATA, &metadata)?;
+        let id = PackageId::of(suite, &Label::new(label)?, bytes);
+        Ok(Self { id, kind, path, metadata: metadata.into(), code: code.into() })
     }
 
     /// Builds a package of a contract that runs as a service. Equal input gives equal bytes and so
@@ -87,18 +108,38 @@ impl Package {
     /// # Errors
     /// Fails when the archive cannot be written, which memory does not cause.
     pub fn build(label: &Label, connection: &Connection) -> Result<Bytes, PackageError> {
-        let json = |file, result: Result<Vec<u8>, _>| {
-            result.map_err(|source| PackageError::Json { file, source })
-        };
-        let connection = json(CONNECTION, serde_json::to_vec_pretty(connection))?;
-        let code = archive::write("code", &[(CONNECTION, &connection)])?;
-        let metadata = Metadata {
-            path: String::new(),
-            kind: SERVICE_TYPE.to_owned(),
-            label: label.as_str().to_owned(),
-        };
-        let metadata = json(METADATA, serde_json::to_vec(&metadata))?;
-        Ok(archive::write("the package", &[(METADATA, &metadata), (CODE, &code)])?.into())
+        Self::build_with_indexes(label, connection, &[])
+    }
+
+    /// As [`build`](Self::build), with index files. Their order does not matter.
+    ///
+    /// # Errors
+    /// Fails for a name that cannot be part of a path.
+    pub fn build_with_indexes(
+        label: &Label,
+        connection: &Connection,
+        indexes: &[IndexFile],
+    ) -> Result<Bytes, PackageError> {
+        let connection = serde_json::to_vec_pretty(connection)
+            .map_err(|source| PackageError::Json { file: CONNECTION, source })?;
+        let mut files: BTreeMap<_, _> =
+            indexes.iter().map(|index| (index.path(), index.content.clone())).collect();
+        files.insert(CONNECTION.to_owned(), connection.into());
+        assemble(label, SERVICE_TYPE, "", &files)
+    }
+
+    /// Builds a source package. `files` are named as in `code.tar.gz`, with the sources below
+    /// `src/`; `path` is the import path of a Go contract. Equal input gives equal bytes.
+    ///
+    /// # Errors
+    /// Fails for a name that is not a relative path.
+    pub fn build_source(
+        label: &Label,
+        language: Language,
+        path: &str,
+        files: &BTreeMap<String, Bytes>,
+    ) -> Result<Bytes, PackageError> {
+        assemble(label, language.kind(), path, files)
     }
 
     /// The package's id: its label and the hash of its bytes.
@@ -113,37 +154,139 @@ impl Package {
         &self.kind
     }
 
-    /// Whether its contract runs as a service. Others are started outside of the peer and register
-    /// with it.
+    /// The `path` of its metadata: the import path of a Go contract.
     #[must_use]
-    pub fn is_service(&self) -> bool {
-        self.kind.eq_ignore_ascii_case(SERVICE_TYPE)
+    pub fn path(&self) -> &str {
+        &self.path
     }
 
-    /// The direction of the connection to its contract.
+    /// Its `metadata.json` as written, for external builders.
+    #[must_use]
+    pub fn metadata(&self) -> &[u8] {
+        &self.metadata
+    }
+
+    /// Whether its contract runs as a service: the type is `ccaas` or `external`.
+    #[must_use]
+    pub fn is_service(&self) -> bool {
+        self.kind.eq_ignore_ascii_case(SERVICE_TYPE) || self.is_external()
+    }
+
+    /// Whether it has the type `external`, which means whatever its author's builder makes of it.
+    #[must_use]
+    pub fn is_external(&self) -> bool {
+        self.kind.eq_ignore_ascii_case(EXTERNAL_TYPE)
+    }
+
+    /// Whether it names a container image: the type is `k8s`.
+    #[must_use]
+    pub fn is_image(&self) -> bool {
+        self.kind.eq_ignore_ascii_case(IMAGE_TYPE)
+    }
+
+    /// The language of a source package.
+    #[must_use]
+    pub fn language(&self) -> Option<Language> {
+        Language::from_kind(&self.kind)
+    }
+
+    /// The direction of the connection to its contract, for a package without templates.
     ///
     /// # Errors
     /// Fails when `connection.json` is missing or invalid.
     pub fn reach(&self) -> Result<Reach, PackageError> {
-        const WHAT: &str = "the package's code";
+        self.reach_with("")
+    }
+
+    /// As [`reach`](Self::reach). `template_values` is the text of [`TEMPLATE_VARIABLE`].
+    ///
+    /// # Errors
+    /// Also fails for a template that cannot be filled.
+    pub fn reach_with(&self, template_values: &str) -> Result<Reach, PackageError> {
         if !self.is_service() {
             return Ok(Reach::Registers);
         }
-        let mut files = archive::read(
-            WHAT,
-            &self.code,
-            &[(CONNECTION, MAX_JSON_BYTES)],
-            archive::OtherEntries::Ignored,
-        )?;
-        let json = files
-            .remove(CONNECTION)
-            .ok_or(PackageError::Missing { file: CONNECTION, archive: WHAT })?;
-        let connection: Connection = serde_json::from_slice(&json)
+        Reach::from_json(&self.code_file(CONNECTION)?, template_values)
+    }
+
+    /// The image of a package of the type `k8s`.
+    ///
+    /// # Errors
+    /// Fails when `image.json` is missing or invalid.
+    pub fn image(&self) -> Result<Image, PackageError> {
+        let image: Image = parse_json(IMAGE, &self.code_file(IMAGE)?)?;
+        image.is_valid().then_some(image).ok_or(PackageError::Image)
+    }
+
+    /// Its index files, in the order of their paths.
+    ///
+    /// # Errors
+    /// Fails when the code cannot be read, and above [`MAX_INDEX_FILES`] or
+    /// [`MAX_INDEX_FILE_BYTES`].
+    pub fn index_files(&self) -> Result<Vec<IndexFile>, PackageError> {
+        // The builder in Fabric's manual, which made the type known, releases `metadata`.
+        let directories: &[&str] = match self.is_external() {
+            true => &[indexes::META_INF, "metadata/"],
+            false => &[indexes::META_INF],
+        };
+        indexes::read(&self.code, directories)
+    }
+
+    /// Calls `visit` for each entry of its code.
+    ///
+    /// # Errors
+    /// Fails for a path or link that leaves the package, a special file, code above the limits of
+    /// size and count, and with the first error of `visit`.
+    pub fn visit_code<E: From<PackageError>>(
+        &self,
+        visit: impl FnMut(CodeEntry<'_>) -> Result<(), E>,
+    ) -> Result<(), E> {
+        code::visit(&self.code, visit)
+    }
+
+    fn code_file(&self, file: &'static str) -> Result<Vec<u8>, PackageError> {
+        let wanted = [(file, MAX_JSON_BYTES)];
+        let mut files =
+            archive::read(code::ARCHIVE, &self.code, &wanted, archive::OtherEntries::Ignored)?;
+        files.remove(file).ok_or(PackageError::Missing { file, archive: code::ARCHIVE })
+    }
+}
+
+impl Reach {
+    /// Reads a `connection.json`. `template_values` is the text of [`TEMPLATE_VARIABLE`].
+    ///
+    /// # Errors
+    /// Fails for invalid settings, and for a template that cannot be filled.
+    pub fn from_json(json: &[u8], template_values: &str) -> Result<Self, PackageError> {
+        let mut fields = parse_json(CONNECTION, json)?;
+        template::fill_fields(&mut fields, template_values).map_err(PackageError::Template)?;
+        let connection: Connection = serde_json::from_value(fields)
             .map_err(|source| PackageError::Json { file: CONNECTION, source })?;
         connection.validate().map_err(PackageError::Connection)?;
         Ok(match connection.address.is_empty() {
-            true => Reach::Registers,
-            false => Reach::Dialled(connection),
+            true => Self::Registers,
+            false => Self::Dialled(connection),
         })
     }
+}
+
+/// Editors on Windows begin a file with a byte order mark.
+fn parse_json<T: DeserializeOwned>(file: &'static str, json: &[u8]) -> Result<T, PackageError> {
+    let json = json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json);
+    serde_json::from_slice(json).map_err(|source| PackageError::Json { file, source })
+}
+
+fn assemble(
+    label: &Label,
+    kind: &str,
+    path: &str,
+    files: &BTreeMap<String, Bytes>,
+) -> Result<Bytes, PackageError> {
+    let files: Vec<_> = files.iter().map(|(name, content)| (name.as_str(), &content[..])).collect();
+    let code = archive::write("code", &files)?;
+    let metadata =
+        Metadata { path: path.to_owned(), kind: kind.to_owned(), label: label.as_str().to_owned() };
+    let metadata = serde_json::to_vec(&metadata)
+        .map_err(|source| PackageError::Json { file: METADATA, source })?;
+    Ok(archive::write("the package", &[(METADATA, &metadata), (CODE, &code)])?.into())
 }
