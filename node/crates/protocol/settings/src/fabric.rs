@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use serde_yaml::Value;
 
 use crate::{
-    KnownPeer, OrdererSettings, PeerSettings, Problem, Settings, SettingsError, override_names,
+    ExternalBuilder, KnownPeer, OrdererSettings, PeerSettings, Problem, Settings, SettingsError,
+    builders, override_names,
 };
 
 /// Settings that Fabric has a file for.
@@ -50,8 +51,7 @@ pub fn load<T: FromFabric>(
     let names = override_names::<T>().into_iter();
     let overrides =
         names.filter_map(|(name, path)| Some((name, values.taken.get(path.as_str())?.1.clone())));
-    let known = (!values.known_peers.is_empty()).then_some(("knownPeers", &values.known_peers));
-    let yaml = serde_yaml::to_string(&BTreeMap::from_iter(known)).map_err(whole)?;
+    let yaml = values.lists().map_err(whole)?;
     match T::load(&yaml, overrides.chain(env.iter().cloned())) {
         Ok(settings) => Ok((settings, values.left.into_keys().collect())),
         Err(error) => Err(values.in_fabrics_words(error)),
@@ -72,7 +72,9 @@ fn text(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::String(text) => text.clone(),
-        Value::Sequence(items) => items.iter().map(text).collect::<Vec<_>>().join(","),
+        Value::Sequence(items) if !items.iter().any(Value::is_mapping) => {
+            items.iter().map(text).collect::<Vec<_>>().join(",")
+        }
         other => serde_yaml::to_string(other).unwrap_or_default().trim().to_owned(),
     }
 }
@@ -88,6 +90,7 @@ pub struct Values {
     absent: BTreeMap<&'static str, String>,
     /// A setting that no variable of Weft stands for.
     known_peers: Vec<KnownPeer>,
+    external_builders: Vec<ExternalBuilder>,
     problems: Vec<Problem>,
 }
 
@@ -161,6 +164,30 @@ impl Values {
                     .push(KnownPeer { address: address.to_owned(), msp_id: msp_id.clone() });
             }
         }
+    }
+
+    fn take_external_builders(&mut self) {
+        const NAME: &str = "CORE_CHAINCODE_EXTERNALBUILDERS";
+        match builders::from_fabric(&self.or(NAME, "[]")) {
+            Ok(builders) => self.external_builders = builders,
+            Err(error) => {
+                let reason = format!("must be a list of builders: {error}");
+                self.problems.push(Problem { path: NAME.to_owned(), reason });
+            }
+        }
+    }
+
+    /// The settings that have no variable, as YAML.
+    fn lists(&self) -> Result<String, serde_yaml::Error> {
+        let mut lists = BTreeMap::new();
+        if !self.known_peers.is_empty() {
+            lists.insert("knownPeers", serde_yaml::to_value(&self.known_peers)?);
+        }
+        if !self.external_builders.is_empty() {
+            let chaincode = BTreeMap::from([("externalBuilders", &self.external_builders)]);
+            lists.insert("chaincode", serde_yaml::to_value(chaincode)?);
+        }
+        serde_yaml::to_string(&lists)
     }
 
     fn take_shared(&mut self, prefix: &str) {
@@ -258,7 +285,10 @@ impl FromFabric for PeerSettings {
             values.map("CORE_PEER_ADDRESS", "externalAddress", dialable);
         }
         values.take_security("CORE_PEER", "CLIENTROOTCAS_FILES");
-        values.require("CORE_LEDGER_STATE_STATEDATABASE", "goleveldb", "there are no rich queries");
+        // Fabric takes every other name for LevelDB.
+        values.map("CORE_LEDGER_STATE_STATEDATABASE", "ledger.couchdbCompatibility", |database| {
+            database.eq_ignore_ascii_case("CouchDB").to_string()
+        });
         values.map("CORE_CHAINCODE_MODE", "chaincode.development", |mode| {
             (mode == "dev").to_string()
         });
@@ -285,7 +315,10 @@ impl FromFabric for PeerSettings {
                 ("PEER_GOSSIP_PVTDATA_PULLRETRYTHRESHOLD", "privateData.pullTimeout"),
                 ("PEER_GOSSIP_PVTDATA_PUSHACKTIMEOUT", "privateData.pushTimeout"),
                 ("PEER_GOSSIP_PVTDATA_RECONCILESLEEPINTERVAL", "privateData.reconcileInterval"),
+                ("PEER_CHAINCODEADDRESS", "chaincode.externalAddress"),
                 ("CHAINCODE_EXECUTETIMEOUT", "chaincode.executeTimeout"),
+                ("CHAINCODE_INSTALLTIMEOUT", "chaincode.installTimeout"),
+                ("CHAINCODE_STARTUPTIMEOUT", "chaincode.launchTimeout"),
                 ("LEDGER_STATE_TOTALQUERYLIMIT", "ledger.totalQueryLimit"),
                 ("LEDGER_HISTORY_ENABLEHISTORYDATABASE", "ledger.history"),
                 ("OPERATIONS_TLS_CERT_FILE", "operations.tls.cert"),
@@ -293,6 +326,7 @@ impl FromFabric for PeerSettings {
             ],
         );
         values.take_bootstrap();
+        values.take_external_builders();
         // The clients' CAs may be those of other organizations, which must not vouch for contracts.
         values.set(
             "CORE_PEER_TLS_ROOTCERT_FILE",
@@ -345,6 +379,22 @@ mod tests {
             [KnownPeer { address: "other:7051".into(), msp_id: "B".into() }]
         );
         assert!(with::<PeerSettings>(CORE, &[]).unwrap().0.tls.client_root_cas.is_empty());
+    }
+
+    #[test]
+    fn external_builders_come_from_the_file_or_the_variable() {
+        let builders = "[{name: one, path: /a, propagateEnvironment: [X]}, {Path: /opt/two}]";
+        let yaml =
+            format!("{CORE}\nchaincode: {{installTimeout: 7s, externalBuilders: {builders}}}");
+        let from_file = with::<PeerSettings>(&yaml, &[]).unwrap().0.chaincode;
+        let [one, two] = from_file.external_builders.as_slice() else { panic!("{from_file:?}") };
+        assert_eq!((&*one.name, &*one.propagate_environment[0]), ("one", "X"));
+        assert_eq!((&*two.name, &*two.path), ("two", Path::new("/opt/two")));
+        assert_eq!(from_file.install_timeout.as_secs(), 7);
+
+        let variable = [("CORE_CHAINCODE_EXTERNALBUILDERS", builders)];
+        let from_variable = with::<PeerSettings>(CORE, &variable).unwrap().0.chaincode;
+        assert_eq!(from_variable.external_builders, from_file.external_builders);
     }
 
     #[test]

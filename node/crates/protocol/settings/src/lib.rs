@@ -21,6 +21,7 @@
 //! ```
 
 mod addresses;
+mod builders;
 mod ca;
 mod deprecated;
 pub mod duration;
@@ -34,6 +35,7 @@ mod signer;
 mod validate;
 
 pub use addresses::{AddressOverride, Way};
+pub use builders::{ExternalBuilder, SandboxMode, SourceMode, SourcePackages};
 pub use ca::{Bootstrap, Ca, CaSettings, IssuingPolicy};
 pub use deprecated::{Deprecated, deprecated_in};
 pub use error::{Problem, SettingsError};

@@ -17,7 +17,8 @@ use crate::{Limits, SettingsError};
 const PREFIX: &str = "WEFT_";
 
 /// Lists of mappings have no form as one variable.
-const WITHOUT_VARIABLE: [&str; 4] = ["addressOverrides", "knownPeers", "cas", "keys"];
+const WITHOUT_VARIABLE: [&str; 5] =
+    ["addressOverrides", "externalBuilders", "knownPeers", "cas", "keys"];
 
 /// The settings of one kind of node.
 pub trait Settings: Default + Serialize + DeserializeOwned {

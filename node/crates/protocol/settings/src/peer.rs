@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::addresses::AddressOverride;
+use crate::builders::{ExternalBuilder, SourcePackages};
 use crate::shared::{Backup, Limits, Logging, Msp, Operations, Storage, Tls};
 
 /// Settings of a peer.
@@ -151,6 +152,23 @@ pub struct Chaincode {
     pub max_package_bytes: usize,
     /// Depth of calls from contract to contract. Default 16.
     pub max_call_depth: usize,
+    /// Timeout for building a package. Default 10 m.
+    #[serde(with = "crate::duration")]
+    #[schemars(with = "String")]
+    pub install_timeout: Duration,
+    /// Time for a contract that the peer has started to register; after that it is restarted.
+    /// Default 2 m.
+    #[serde(with = "crate::duration")]
+    #[schemars(with = "String")]
+    pub launch_timeout: Duration,
+    /// Packages of the types `golang`, `node` and `java`.
+    pub source: SourcePackages,
+    /// Builders that are offered each package at its install, in this order and before the peer's
+    /// own. Default none.
+    pub external_builders: Vec<ExternalBuilder>,
+    /// `host:port` at which contracts that an external builder runs reach `chaincode.listen`; the
+    /// peer's TLS certificate must name the host. Default: they get a loopback port.
+    pub external_address: String,
     /// Deprecated. Contracts that register need a certificate whatever its value, unless
     /// `chaincode.development` is on. With `true` they need one of `chaincode.clientRootCas` then, too.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -176,6 +194,11 @@ impl Default for Chaincode {
             keepalive: Duration::ZERO,
             max_package_bytes: 100 * 1024 * 1024,
             max_call_depth: 16,
+            install_timeout: Duration::from_secs(600),
+            launch_timeout: Duration::from_secs(120),
+            source: SourcePackages::default(),
+            external_builders: Vec::new(),
+            external_address: String::new(),
             require_client_cert: None,
         }
     }
@@ -344,6 +367,17 @@ pub struct LedgerOptions {
     /// Bytes of keys and values in one page that a contract asked for; the page ends there, and its
     /// bookmark says where the next one begins. Default 32 MiB.
     pub query_page_bytes: usize,
+    /// Longest text of a rich query, bytes. Default 256 KiB.
+    pub max_query_bytes: usize,
+    /// Time that one rich query may work; it fails after that. Default 20 s.
+    #[serde(with = "crate::duration")]
+    #[schemars(with = "String")]
+    pub query_timeout: Duration,
+    /// Whether contracts see their state as on a Fabric peer with CouchDB, so that the two endorse the
+    /// same bytes: JSON values are read with sorted fields and rounded numbers, and keys and top-level
+    /// fields that begin with `_` cannot be written. What is stored does not change. Rich queries work
+    /// either way. Default false.
+    pub couchdb_compatibility: bool,
     /// Deprecated, and without effect: contracts get results in batches of 100, as from Fabric's
     /// peers.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -356,6 +390,9 @@ impl Default for LedgerOptions {
             history: true,
             total_query_limit: 100_000,
             query_page_bytes: 32 * 1024 * 1024,
+            max_query_bytes: 256 * 1024,
+            query_timeout: Duration::from_secs(20),
+            couchdb_compatibility: false,
             query_page_size: None,
         }
     }

@@ -99,6 +99,8 @@ impl Settings for PeerSettings {
         check.deliver_client(self);
         check.private_data(self);
         check.positive("ledger.totalQueryLimit", self.ledger.total_query_limit);
+        check.positive("ledger.maxQueryBytes", self.ledger.max_query_bytes);
+        check.duration("ledger.queryTimeout", self.ledger.query_timeout);
         let limits = &self.peer_limits;
         check.positive("peerLimits.concurrentEndorsements", limits.concurrent_endorsements);
         check.positive("peerLimits.gatewayConcurrency", limits.gateway_concurrency);
@@ -121,6 +123,10 @@ impl Settings for PeerSettings {
     fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve(base, &mut self.chaincode.client_root_cas);
+        let source = &mut self.chaincode.source;
+        resolve(base, source.readable_paths.iter_mut().chain(&mut source.hidden_paths));
+        resolve(base, [&mut source.trusted_packages, &mut source.trusted_cache]);
+        resolve(base, self.chaincode.external_builders.iter_mut().map(|builder| &mut builder.path));
         resolve(base, [&mut self.encryption.key_file]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
     }
@@ -397,7 +403,9 @@ impl Check {
         self.positive("limits.deliverStreams", limits.deliver_streams);
         self.positive("limits.deliverBuffer", limits.deliver_buffer);
         self.duration("limits.handshakeTimeout", limits.handshake_timeout);
-        self.duration("limits.firstMessageTimeout", limits.first_message_timeout);
+        if let Some(timeout) = limits.first_message_timeout {
+            self.duration("limits.firstMessageTimeout", timeout);
+        }
         self.duration("limits.messageTimeout", limits.message_timeout);
         self.duration("limits.timeWindow", limits.time_window);
         if !limits.keepalive.interval.is_zero() {
@@ -484,6 +492,15 @@ impl Check {
         self.paths("chaincode.clientRootCas", &chaincode.client_root_cas);
         self.duration("chaincode.executeTimeout", chaincode.execute_timeout);
         self.duration("chaincode.startupTimeout", chaincode.startup_timeout);
+        self.duration("chaincode.installTimeout", chaincode.install_timeout);
+        self.duration("chaincode.launchTimeout", chaincode.launch_timeout);
+        self.optional_address("chaincode.externalAddress", &chaincode.external_address);
+        self.paths("chaincode.source.readablePaths", &chaincode.source.readable_paths);
+        self.paths("chaincode.source.hiddenPaths", &chaincode.source.hidden_paths);
+        for (index, builder) in chaincode.external_builders.iter().enumerate() {
+            self.text(&format!("chaincode.externalBuilders[{index}].name"), &builder.name);
+            self.set(&format!("chaincode.externalBuilders[{index}].path"), &builder.path);
+        }
         self.positive("chaincode.maxPackageBytes", chaincode.max_package_bytes);
         self.positive("chaincode.maxCallDepth", chaincode.max_call_depth);
         if chaincode.max_package_bytes > settings.limits.max_message_bytes {

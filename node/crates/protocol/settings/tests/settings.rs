@@ -237,7 +237,7 @@ fn variables<T: Settings>(path: &str, value: &Value) -> Vec<(String, String)> {
             };
             return fields.iter().flat_map(of_field).collect();
         }
-        _ if path == "knownPeers" => return Vec::new(),
+        _ if ["knownPeers", "chaincode.externalBuilders"].contains(&path) => return Vec::new(),
         Value::Sequence(items) => {
             items.iter().map(|item| item.as_str().unwrap()).collect::<Vec<_>>().join(",")
         }
