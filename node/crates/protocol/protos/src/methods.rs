@@ -14,12 +14,12 @@ pub enum Requests {
     Many,
 }
 
-/// The request side of a method by its path, such as `/gateway.Gateway/Endorse`; `None` if there is
-/// no such method.
+/// A method by its path, such as `/gateway.Gateway/Endorse`: a copy of the path that outlives the
+/// call, and the request side. `None` if there is no such method.
 #[must_use]
-pub fn requests(path: &str) -> Option<Requests> {
+pub fn find(path: &str) -> Option<(&'static str, Requests)> {
     static METHODS: LazyLock<HashMap<String, Requests>> = LazyLock::new(all);
-    METHODS.get(path).copied()
+    METHODS.get_key_value(path).map(|(path, requests)| (path.as_str(), *requests))
 }
 
 fn all() -> HashMap<String, Requests> {
@@ -45,6 +45,7 @@ mod tests {
 
     #[test]
     fn every_method_is_known() {
+        let requests = |path| find(path).map(|(_, requests)| requests);
         assert_eq!(requests("/gateway.Gateway/Endorse"), Some(Requests::One));
         assert_eq!(requests("/orderer.AtomicBroadcast/Broadcast"), Some(Requests::Many));
         assert_eq!(requests("/gossip.Gossip/GossipStream"), Some(Requests::Many));

@@ -182,10 +182,12 @@ pub struct Limits {
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
     pub handshake_timeout: Duration,
-    /// Time for the first message of a call to begin. Default 10 s.
-    #[serde(with = "crate::duration")]
-    #[schemars(with = "String")]
-    pub first_message_timeout: Duration,
+    /// Time for the first message of any call to begin. When unset it is 10 s, and 15 m for
+    /// Broadcast and Deliver streams, which Fabric's `peer` command opens before it endorses.
+    /// Streams that wait longer than 10 s may take a quarter of `maxCalls` and `strangerCalls`.
+    #[serde(with = "crate::duration::option")]
+    #[schemars(with = "Option<String>")]
+    pub first_message_timeout: Option<Duration>,
     /// Time for a message to arrive once it has begun. Default 60 s.
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
@@ -239,7 +241,7 @@ impl Default for Limits {
             deliver_buffer: 8,
             key_tables: 256,
             handshake_timeout: Duration::from_secs(10),
-            first_message_timeout: Duration::from_secs(10),
+            first_message_timeout: None,
             message_timeout: Duration::from_secs(60),
             shutdown_timeout: Duration::from_secs(10),
             time_window: Duration::from_secs(15 * 60),

@@ -3,7 +3,6 @@
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
-use std::time::Duration;
 
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
@@ -18,6 +17,16 @@ use super::method::Method;
 use super::refusals::reason;
 use crate::holder::Holder;
 
+/// What a call waits for until its deadline.
+enum Awaited {
+    /// The beginning of the first message.
+    FirstMessage,
+    /// The same after the first deadline, with a share of the early streams.
+    EarlyStream { _share: Share<Holder> },
+    /// The end of a message, or of a call with a single message.
+    End,
+}
+
 /// A request's body within the limits of its call.
 pub(super) struct CountedBody {
     inner: tonic::body::Body,
@@ -26,15 +35,15 @@ pub(super) struct CountedBody {
     framing: Framing,
     /// Bytes that were passed on and may still be in memory.
     held: usize,
-    /// The deadline of the awaited message, with the reason for its refusal.
-    timer: Option<(Pin<Box<Sleep>>, &'static str)>,
+    /// The next deadline; `None` between the messages of a stream.
+    timer: Option<(Pin<Box<Sleep>>, Awaited)>,
     failed: bool,
 }
 
 impl CountedBody {
     pub(super) fn new(inner: tonic::body::Body, call: Call, method: Method) -> Self {
         let first = call.budget().options.first_message;
-        let timer = Some((Box::pin(sleep(first)), reason::FIRST_MESSAGE));
+        let timer = Some((Box::pin(sleep(first)), Awaited::FirstMessage));
         Self { inner, call, method, framing: Framing::default(), held: 0, timer, failed: false }
     }
 
@@ -72,22 +81,72 @@ impl CountedBody {
         let awaits_end = self.method.requests == Requests::One;
         if self.framing.begun() > begun && (awaits_end || self.framing.unfinished() > 0) {
             let limit = self.call.budget().options.message;
-            self.timer = Some((Box::pin(sleep(limit)), reason::MESSAGE));
-        } else if self.framing.unfinished() == 0 && !awaits_end {
+            self.timer = Some((Box::pin(sleep(limit)), Awaited::End));
+        } else if self.framing.begun() > 0 && self.framing.unfinished() == 0 && !awaits_end {
             self.timer = None;
         }
         self.held += data.len();
         self.call.receive(self.held)
     }
 
-    fn late(&self, reason: &'static str) -> Status {
-        let options = &self.call.budget().options;
-        self.call.budget().refusals.count(reason, &self.call.holder());
-        let (what, limit): (_, Duration) = match reason {
-            reason::FIRST_MESSAGE => ("no message came", options.first_message),
-            _ => ("a message did not end", options.message),
+    /// The second deadline of an early stream, if its caller has a share left.
+    fn extend(&self) -> Option<(Pin<Box<Sleep>>, Awaited)> {
+        let budget = self.call.budget();
+        let total = budget.options.early_stream.filter(|_| self.method.is_opened_early())?;
+        let share = budget.early_streams.take(&self.call.holder(), 1).ok()?;
+        let rest = total.saturating_sub(budget.options.first_message);
+        Some((Box::pin(sleep(rest)), Awaited::EarlyStream { _share: share }))
+    }
+
+    /// Counts and logs the missed deadline. A client that sends on the closed stream sees only
+    /// `EOF`, so the log must name the cause.
+    fn late(&self, awaited: &Awaited) -> Status {
+        let budget = self.call.budget();
+        let caller = self.call.holder();
+        let method = self.method.path;
+        let limit = match awaited {
+            Awaited::FirstMessage => budget.options.first_message,
+            Awaited::EarlyStream { .. } => budget.options.early_stream.unwrap_or_default(),
+            Awaited::End => budget.options.message,
         };
-        Status::deadline_exceeded(format!("{what} within {} s", limit.as_secs_f64()))
+        let seconds = limit.as_secs_f64();
+        if matches!(awaited, Awaited::End) {
+            budget.refusals.count(reason::MESSAGE, &caller);
+            crate::sampled!(
+                warn,
+                "message timeout",
+                method,
+                ?caller,
+                seconds,
+                "closed a call whose message did not end in time (limits.messageTimeout)"
+            );
+            return Status::deadline_exceeded(format!("a message did not end within {seconds} s"));
+        }
+        budget.refusals.count(reason::FIRST_MESSAGE, &caller);
+        crate::sampled!(
+            warn,
+            "first message timeout",
+            method,
+            ?caller,
+            seconds,
+            "closed a call that sent no message in time (limits.firstMessageTimeout)"
+        );
+        Status::deadline_exceeded(format!("no message came within {seconds} s"))
+    }
+
+    /// Ready with the error that ends the call, once its last deadline has passed.
+    fn poll_deadline(&mut self, cx: &mut Context<'_>) -> Poll<Status> {
+        loop {
+            let Some((timer, _)) = &mut self.timer else { return Poll::Pending };
+            ready!(timer.as_mut().poll(cx));
+            let Some((_, awaited)) = self.timer.take() else { return Poll::Pending };
+            if matches!(awaited, Awaited::FirstMessage) {
+                self.timer = self.extend();
+            }
+            if self.timer.is_none() {
+                return Poll::Ready(self.late(&awaited));
+            }
+        }
     }
 
     fn poll_data(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
@@ -100,12 +159,7 @@ impl CountedBody {
                 Poll::Ready(Some(Ok(frame)))
             }
             Poll::Ready(ended) => Poll::Ready(ended),
-            Poll::Pending => {
-                let Some((timer, reason)) = &mut self.timer else { return Poll::Pending };
-                let reason = *reason;
-                ready!(timer.as_mut().poll(cx));
-                Poll::Ready(Some(Err(self.late(reason))))
-            }
+            Poll::Pending => self.poll_deadline(cx).map(|status| Some(Err(status))),
         }
     }
 }

@@ -18,9 +18,21 @@ const QUERIES: [&str; 7] = [
 const BETWEEN_NODES: [&str; 3] =
     ["/gossip.Gossip/GossipStream", "/orderer.Cluster/Step", "/orderer.ClusterNodeService/Step"];
 
+/// Streams that clients open before they have a message. Fabric's `peer` command opens Broadcast
+/// first and then waits for endorsements, which may have to start a contract.
+const OPENED_EARLY: [&str; 5] = [
+    "/orderer.AtomicBroadcast/Broadcast",
+    "/orderer.AtomicBroadcast/Deliver",
+    "/protos.Deliver/Deliver",
+    "/protos.Deliver/DeliverFiltered",
+    "/protos.Deliver/DeliverWithPrivateData",
+];
+
 /// The limits of a method's requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Method {
+    /// The method's path; empty for an unknown method.
+    pub path: &'static str,
     /// The number of messages.
     pub requests: Requests,
     /// Largest message of a known organization, bytes.
@@ -32,14 +44,19 @@ pub(super) struct Method {
 
 impl Method {
     pub(super) fn of(path: &str, options: &BudgetOptions) -> Self {
-        let Some(requests) = methods::requests(path) else {
+        let Some((path, requests)) = methods::find(path) else {
             // Unknown methods get UNIMPLEMENTED for any message.
-            return Self { requests: Requests::Many, limit: 0, stranger_limit: 0 };
+            return Self { path: "", requests: Requests::Many, limit: 0, stranger_limit: 0 };
         };
         let (query, message) = (options.max_query, options.max_message);
         let limit = if QUERIES.contains(&path) { query } else { message };
         let stranger_limit = if BETWEEN_NODES.contains(&path) { query } else { limit };
-        Self { requests, limit, stranger_limit }
+        Self { path, requests, limit, stranger_limit }
+    }
+
+    /// Whether clients open the stream before they have its first message.
+    pub(super) fn is_opened_early(&self) -> bool {
+        OPENED_EARLY.contains(&self.path)
     }
 }
 
@@ -49,8 +66,8 @@ mod tests {
 
     #[test]
     fn every_method_named_here_exists() {
-        for path in QUERIES.iter().chain(&BETWEEN_NODES) {
-            assert!(methods::requests(path).is_some(), "{path}");
+        for path in QUERIES.iter().chain(&BETWEEN_NODES).chain(&OPENED_EARLY) {
+            assert!(methods::find(path).is_some(), "{path}");
         }
     }
 }

@@ -10,6 +10,7 @@
 //! | calls | from the head of the request to the end of the response | RESOURCE_EXHAUSTED |
 //! | bytes received | from their arrival until the message is processed; the first [`ALLOWANCE`] bytes of each call are free | RESOURCE_EXHAUSTED |
 //! | bytes sent | from the encoding until they are sent | the response waits |
+//! | early streams | from the deadline of a first message until that message begins | DEADLINE_EXCEEDED |
 //! | slots of a service | by the service, once the caller is authenticated | RESOURCE_EXHAUSTED |
 //!
 //! A message must begin and end in time: see [`BudgetOptions`]. HTTP/2 windows are not counted:
@@ -42,6 +43,15 @@ pub use slots::{Full, Slot, Slots};
 /// messages are served while others at their address send long ones.
 pub const ALLOWANCE: usize = 16 * 1024;
 
+/// Time for a first message to begin, unless `limits.firstMessageTimeout` is set.
+const FIRST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The same for an early stream. It covers an endorsement that builds, starts and runs a contract
+/// within Fabric's default timeouts.
+const EARLY_STREAM_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+/// Early streams get one of this many calls, so that a flood of silent streams releases the rest at
+/// the first deadline.
+const CALLS_PER_EARLY_STREAM: usize = 4;
+
 /// Units for organizations and for unauthenticated callers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Quota {
@@ -66,6 +76,9 @@ pub struct BudgetOptions {
     pub max_query: usize,
     /// Time for the first message of a call to begin.
     pub first_message: Duration,
+    /// The longer time of a Broadcast or Deliver stream that gets a share of the early streams;
+    /// with `None` they have `first_message` too.
+    pub early_stream: Option<Duration>,
     /// Time for a message to arrive, once it has begun.
     pub message: Duration,
 }
@@ -79,7 +92,8 @@ impl From<&Limits> for BudgetOptions {
             sent: quota(limits.send_bytes, limits.stranger_send_bytes),
             max_message: limits.max_message_bytes,
             max_query: limits.max_query_bytes.min(limits.max_message_bytes),
-            first_message: limits.first_message_timeout,
+            first_message: limits.first_message_timeout.unwrap_or(FIRST_MESSAGE_TIMEOUT),
+            early_stream: limits.first_message_timeout.is_none().then_some(EARLY_STREAM_TIMEOUT),
             message: limits.message_timeout,
         }
     }
@@ -116,6 +130,7 @@ pub struct Budget(Arc<Inner>);
 struct Inner {
     options: BudgetOptions,
     calls: Pools,
+    early_streams: Pools,
     received: Pools,
     sent: Pools,
     refusals: Refusals,
@@ -125,9 +140,14 @@ impl Budget {
     /// An unused budget.
     #[must_use]
     pub fn new(options: BudgetOptions, refusals: Refusals) -> Self {
+        let early_streams = Quota {
+            organizations: options.calls.organizations / CALLS_PER_EARLY_STREAM,
+            strangers: options.calls.strangers / CALLS_PER_EARLY_STREAM,
+        };
         Self(Arc::new(Inner {
             options,
             calls: Pools::new(options.calls),
+            early_streams: Pools::new(early_streams),
             received: Pools::new(options.received),
             sent: Pools::new(options.sent),
             refusals,

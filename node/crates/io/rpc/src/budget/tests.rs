@@ -13,7 +13,8 @@ use super::method::Method;
 use super::*;
 
 const KIB: usize = 1024;
-const MANY: Method = Method { requests: Requests::Many, limit: 1 << 20, stranger_limit: 1 << 20 };
+const MANY: Method =
+    Method { path: "", requests: Requests::Many, limit: 1 << 20, stranger_limit: 1 << 20 };
 const ONE: Method = Method { requests: Requests::One, ..MANY };
 
 fn budget() -> Budget {
@@ -25,6 +26,7 @@ fn budget() -> Budget {
         max_message: 1 << 20,
         max_query: 64 * KIB,
         first_message: Duration::from_secs(10),
+        early_stream: None,
         message: Duration::from_secs(60),
     };
     Budget::new(options, Refusals::default())
@@ -135,6 +137,75 @@ async fn messages_have_to_begin_and_to_end_in_time() {
     next(&mut idle).await.unwrap();
     let hour = Duration::from_secs(3600);
     assert!(tokio::time::timeout(hour, idle.frame()).await.is_err());
+}
+
+const BROADCAST: &str = "/orderer.AtomicBroadcast/Broadcast";
+
+/// Seconds after which a call that sends nothing is closed.
+async fn silent_for(budget: &Budget, caller: Holder, path: &str) -> u64 {
+    let call = budget.enter(caller).unwrap();
+    let started = tokio::time::Instant::now();
+    let mut silent = body(&call, Method::of(path, &budget.0.options), vec![]);
+    assert_eq!(next(&mut silent).await, Err(Code::DeadlineExceeded));
+    started.elapsed().as_secs()
+}
+
+fn budget_of(limits: &Limits) -> Budget {
+    Budget::new(limits.into(), Refusals::default())
+}
+
+#[tokio::test(start_paused = true)]
+async fn streams_that_clients_open_early_wait_longer_unless_the_timeout_is_set() {
+    let unset = budget_of(&Limits::default());
+    let first_message_timeout = Some(Duration::from_secs(10));
+    let set = budget_of(&Limits { first_message_timeout, ..Limits::default() });
+    for (path, seconds) in [
+        (BROADCAST, 900),
+        ("/orderer.AtomicBroadcast/Deliver", 900),
+        ("/protos.Deliver/DeliverFiltered", 900),
+        ("/protos.Endorser/ProcessProposal", 10),
+        ("/gossip.Gossip/GossipStream", 10),
+    ] {
+        assert_eq!(silent_for(&unset, stranger(1), path).await, seconds, "{path}");
+        assert_eq!(silent_for(&set, stranger(1), path).await, 10, "{path}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_flood_of_silent_streams_keeps_only_its_share_past_the_first_deadline() {
+    let registry = prometheus::Registry::new();
+    let limits = Limits { stranger_calls: 400, ..Limits::default() };
+    let budget = Budget::new((&limits).into(), Refusals::register(&registry).unwrap());
+    let flood = (0..300).map(|_| silent_for(&budget, stranger(1), BROADCAST));
+    let others = [stranger(2), org("Org1MSP")].map(|caller| silent_for(&budget, caller, BROADCAST));
+    let others = async {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        futures::future::join_all(others).await
+    };
+    let (flood, others) = tokio::join!(futures::future::join_all(flood), others);
+    let kept = flood.iter().filter(|seconds| **seconds > 10).count();
+    assert_eq!(kept, 80, "four fifths of a quarter of the calls");
+    assert_eq!(others, [900, 900]);
+    let counted = prometheus::TextEncoder::new().encode_to_string(&registry.gather()).unwrap();
+    assert!(counted.contains(r#"{caller="stranger",reason="first_message_timeout"} 301"#));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_early_stream_releases_its_share_with_its_first_message() {
+    let budget = budget_of(&Limits::default());
+    let call = budget.enter(stranger(1)).unwrap();
+    let (sender, frames) = futures::channel::mpsc::unbounded::<Result<_, Status>>();
+    let inner = tonic::body::Body::new(StreamBody::new(frames));
+    let mut early = CountedBody::new(inner, call, Method::of(BROADCAST, &budget.0.options));
+    let held = || budget.0.early_streams.of(&stranger(1)).held_by(&stranger(1));
+    // An empty frame is no message, and does not cancel the deadline.
+    sender.unbounded_send(Ok(Frame::data(Bytes::new()))).unwrap();
+    next(&mut early).await.unwrap();
+    assert!(tokio::time::timeout(Duration::from_secs(330), early.frame()).await.is_err());
+    assert_eq!(held(), 1);
+    sender.unbounded_send(Ok(Frame::data(message(10)))).unwrap();
+    assert_eq!(next(&mut early).await, Ok(message(10)));
+    assert_eq!(held(), 0);
 }
 
 #[tokio::test]
