@@ -40,6 +40,11 @@ function only(folder) {
     return fs.readFileSync(path.join(work, folder, names[0]));
 }
 
+/**
+ * The sorted parts of a subject, with the names that the client requests by default.
+ * @param {string[]} parts
+ */
+const requested = (...parts) => ['C=US', 'ST=North Carolina', 'O=Hyperledger', ...parts].sort();
 const certificate = (home) => only(`${home}/msp/signcerts`);
 const contract = (home) => network.contract('asset', newIdentity('Org1MSP', certificate(home), only(`${home}/msp/keystore`)));
 
@@ -53,7 +58,7 @@ async function enrollments(check) {
     await check('register, enroll and reenroll with attributes; the user transacts', async () => {
         const account = await register('ada', '--id.affiliation org1.sales --id.attrs desk=north:ecert,grade=7');
         await enroll('ada', account, '--enrollment.attrs grade,other:opt');
-        assert.deepEqual(subject(certificate('ada')), ['CN=ada', 'OU=client', 'OU=org1', 'OU=sales']);
+        assert.deepEqual(subject(certificate('ada')), requested('CN=ada', 'OU=client', 'OU=org1', 'OU=sales'));
         assert.deepEqual(attributes(certificate('ada')), { grade: '7' });
         await client('ada', 'reenroll --csr.keyrequest.reusekey');
         assert.equal(attributes(certificate('ada')).desk, 'north');
@@ -77,7 +82,7 @@ async function enrollments(check) {
         await client('offline', 'gencsr --csr.cn offline');
         const body = JSON.stringify({ certificate_request: `${only('offline/msp/signcerts')}` });
         const answer = await run('curl', ['-fsS', '--cacert', ca.tlsCaCert, '-u', await register('offline'), '-d', body, `${ca.url}/enroll`]);
-        assert.deepEqual(subject(atob(JSON.parse(answer).result.Cert)), ['CN=offline', 'OU=client']);
+        assert.deepEqual(subject(atob(JSON.parse(answer).result.Cert)), requested('CN=offline', 'OU=client'));
     });
 }
 
@@ -153,7 +158,7 @@ async function testNetwork(check) {
         const options = { cwd: work, env: { ...process.env, PATH: `${program('')}:${process.env.PATH}` }, limit: 300_000 };
         await run('bash', ['-ec', 'infoln() { :; }; . "$0"; createOrg1; createOrg2; createOrderer', script], options);
         const peer = 'organizations/peerOrganizations/org2.example.com/peers/peer0.org2.example.com';
-        assert.deepEqual(subject(certificate(peer)), ['CN=peer0', 'OU=peer']);
+        assert.deepEqual(subject(certificate(peer)), requested('CN=peer0', 'OU=peer'));
         const purpose = ['-purpose', 'sslserver', '-verify_hostname', path.basename(peer)];
         await run('openssl', ['verify', ...purpose, '-CAfile', 'ca.crt', 'server.crt'], { cwd: path.join(work, peer, 'tls') });
     });

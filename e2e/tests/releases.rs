@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use weft_archive::{Backup, Index, Keys, Repository};
 use weft_client::{Connection, ConnectionSpec, Copies};
-use weft_crypto::Certificate;
+use weft_crypto::{Certificate, Csr, Name, PrivateKey};
 use weft_e2e::load::assert_all_there;
 use weft_e2e::{LocalNetwork, programs};
 use weft_model::pki::RootUse;
@@ -18,7 +18,7 @@ use weft_protos::common::Block;
 use weft_types::block::metadata::orderer_metadata;
 use weft_types::seek::Position;
 
-use crate::servers::{Caller, Holder};
+use crate::servers::{Caller, Holder, decoded};
 use crate::shell::can_run_apart;
 use crate::support::{Node, authority, eventually, nodes, orderer, spawn, user_tls};
 
@@ -273,7 +273,17 @@ async fn check_registry(fixture: &Fixture) {
             "{file}"
         );
     }
-    assert!(enroll("alice", "secret of alice").await.is_ok());
+    // Contracts know a user by the subject, so it stays as the release wrote it.
+    let before = Certificate::from_pem(&fixture.read("alice.pem")).unwrap();
+    let enrolled = enroll("alice", "secret of alice").await.unwrap();
+    assert_eq!(enrolled.certificate().subject(), before.subject());
+    let key = PrivateKey::from_pkcs8_pem(&fixture.read("alice.key")).unwrap();
+    let name = Name { organization: Some("Hyperledger".to_owned()), ..Name::common("alice") };
+    let request = json!({"certificate_request": Csr::create(&key, &name, &[]).unwrap().pem()});
+    let alice = Holder { chain: vec![before.der().to_vec()], key };
+    let renewed = caller.call(&alice, "POST /reenroll", request).await.unwrap();
+    let renewed = Certificate::from_pem(&decoded(&renewed["Cert"])).unwrap();
+    assert_eq!(renewed.subject(), before.subject());
     assert!(enroll("alice", "secret of bob").await.is_err());
     assert!(enroll("bob", "secret of bob").await.is_err());
 }

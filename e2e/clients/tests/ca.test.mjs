@@ -64,6 +64,9 @@ test('an enrolled user transacts, and a contract reads the attributes', async ()
     await commit(channel.getContract('pair'), 'Put', id, 'enrolled');
     const read = (name) => query(channel.getContract('nodejs'), 'attribute', name);
     assert.deepEqual(await Promise.all(['desk', 'grade', 'hf.EnrollmentID'].map(read)), ['农业', '', id]);
+    // As at Fabric CA, the shortest unit comes first.
+    const caller = JSON.parse(await query(channel.getContract('nodejs'), 'whoami'));
+    assert.equal(caller.id.split('::')[1], `/OU=org1/OU=sales/OU=client/CN=${id}`);
 });
 
 test('enroll takes the right secret, for its own name, as often as was registered', async () => {

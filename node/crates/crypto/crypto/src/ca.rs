@@ -19,7 +19,7 @@ use crate::{
     csr::{Csr, CsrError},
     der,
     key::{PrivateKey, PublicKey},
-    name::{Name, NameError},
+    name::NameError,
     random::{RandomError, random_bytes},
     signer::{KeyError, SignError},
     time::{Timestamp, TimestampError},
@@ -159,11 +159,24 @@ impl CertificateAuthority {
     /// # Errors
     /// As [`Self::new_intermediate`].
     pub fn issue_ca(&self, key: &PublicKey, profile: &CaProfile) -> Result<Certificate, CaError> {
+        self.issue_ca_as(&profile.name.to_der().map_err(CaError::Name)?, key, profile)
+    }
+
+    /// As [`Self::issue_ca`], with an encoded subject in place of the profile's name.
+    ///
+    /// # Errors
+    /// As [`Self::issue_ca`].
+    pub fn issue_ca_as(
+        &self,
+        subject: &[u8],
+        key: &PublicKey,
+        profile: &CaProfile,
+    ) -> Result<Certificate, CaError> {
         if self.certificate.max_path_len() == Some(0) {
             let subject = self.certificate.subject_text().to_owned();
             return Err(CaError::PathLength { subject });
         }
-        self.sign(&profile.name, profile.validity, key, Role::Ca(profile))
+        self.sign(subject, profile.validity, key, Role::Ca(profile))
     }
 
     /// A CA with an existing certificate and key, such as openssl's.
@@ -208,7 +221,20 @@ impl CertificateAuthority {
     /// # Errors
     /// [`CaError`] naming the part that cannot be written.
     pub fn issue(&self, key: &PublicKey, profile: &LeafProfile) -> Result<Certificate, CaError> {
-        self.sign(&profile.name, profile.validity, key, Role::Leaf(profile))
+        self.issue_as(&profile.name.to_der().map_err(CaError::Name)?, key, profile)
+    }
+
+    /// As [`Self::issue`], with an encoded subject in place of the profile's name.
+    ///
+    /// # Errors
+    /// As [`Self::issue`].
+    pub fn issue_as(
+        &self,
+        subject: &[u8],
+        key: &PublicKey,
+        profile: &LeafProfile,
+    ) -> Result<Certificate, CaError> {
+        self.sign(subject, profile.validity, key, Role::Leaf(profile))
     }
 
     /// A leaf certificate for a request's key. The request proves possession of the private key;
@@ -254,7 +280,7 @@ impl CertificateAuthority {
 
     fn sign(
         &self,
-        name: &Name,
+        subject: &[u8],
         validity: Validity,
         key: &PublicKey,
         role: Role<'_>,
@@ -264,11 +290,9 @@ impl CertificateAuthority {
             let not_after = validity.not_after;
             return Err(CaError::OutlivesIssuer { not_after, issuer: issuer_end });
         }
-        let subject = name.to_der().map_err(CaError::Name)?;
         let issuer = self.certificate.subject();
         let authority_key_id = self.key_identifier();
-        ToBeSigned { issuer, subject: &subject, validity, key, authority_key_id, role }
-            .sign(&self.key)
+        ToBeSigned { issuer, subject, validity, key, authority_key_id, role }.sign(&self.key)
     }
 
     /// The identifier that issued certificates name. It is taken from the CA's certificate, so that

@@ -175,6 +175,16 @@ impl Csr {
         &self.units
     }
 
+    /// The subject's values of one attribute, in order. `oid` is the content of its identifier.
+    #[must_use]
+    pub fn subject_values(&self, oid: &[u8]) -> Vec<String> {
+        let Ok((_, name)) = x509_parser::x509::X509Name::from_der(&self.subject) else {
+            return Vec::new();
+        };
+        let wanted = name.iter_attributes().filter(|one| one.attr_type().as_bytes() == oid);
+        wanted.filter_map(|one| one.as_str().ok()).map(str::to_owned).collect()
+    }
+
     /// The requested alternative names.
     #[must_use]
     pub fn sans(&self) -> &[SubjectAltName] {

@@ -13,6 +13,7 @@ mod tag {
     pub const OID: u8 = 0x06;
     pub const ENUMERATED: u8 = 0x0a;
     pub const UTF8_STRING: u8 = 0x0c;
+    pub const PRINTABLE_STRING: u8 = 0x13;
     pub const UTC_TIME: u8 = 0x17;
     pub const GENERALIZED_TIME: u8 = 0x18;
     pub const SEQUENCE: u8 = 0x30;
@@ -58,6 +59,13 @@ pub fn sequence<P: AsRef<[u8]>>(parts: impl IntoIterator<Item = P>) -> Vec<u8> {
 #[must_use]
 pub fn set_of_one(part: &[u8]) -> Vec<u8> {
     element(tag::SET, part)
+}
+
+/// SET OF already encoded members, which DER sorts by their bytes (X.690, 11.6).
+#[must_use]
+pub fn set(mut members: Vec<Vec<u8>>) -> Vec<u8> {
+    members.sort();
+    element(tag::SET, &concat(members))
 }
 
 /// Joins already encoded elements.
@@ -132,6 +140,13 @@ pub fn oid(content: &[u8]) -> Vec<u8> {
 #[must_use]
 pub fn utf8_string(text: &str) -> Vec<u8> {
     element(tag::UTF8_STRING, text.as_bytes())
+}
+
+/// PrintableString; `None` if `text` has a character outside its alphabet (X.680, 41.4).
+#[must_use]
+pub fn printable_string(text: &str) -> Option<Vec<u8>> {
+    let fits = |byte: u8| byte.is_ascii_alphanumeric() || b" '()+,-./:=?".contains(&byte);
+    text.bytes().all(fits).then(|| element(tag::PRINTABLE_STRING, text.as_bytes()))
 }
 
 /// `[number]` around already encoded content (explicit tagging, or implicit over a constructed type).

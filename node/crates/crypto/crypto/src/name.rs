@@ -51,7 +51,11 @@ impl Name {
         Self { common_name: common_name.into(), ..Self::default() }
     }
 
-    pub(crate) fn to_der(&self) -> Result<Vec<u8>, NameError> {
+    /// The name as certificates have it: each attribute in a set of its own, as a UTF8String.
+    ///
+    /// # Errors
+    /// [`NameError::Length`].
+    pub fn to_der(&self) -> Result<Vec<u8>, NameError> {
         let mut attributes = Vec::new();
         if let Some(organization) = &self.organization {
             attributes.push(attribute("O", x520(10), organization)?);

@@ -20,7 +20,7 @@ pub(crate) struct Attribute {
 pub(crate) struct Identity {
     /// The enrollment id: the common name of its certificates.
     pub id: String,
-    /// Its type, such as `client`: the first organizational unit of its certificates.
+    /// Its type, such as `client`: an organizational unit of its certificates.
     pub kind: String,
     pub affiliation: Affiliation,
     pub attributes: Vec<Attribute>,

@@ -7,7 +7,8 @@
 //! such a certificate.
 //!
 //! - Nobody grants or takes over a right that they do not hold.
-//! - A certificate's subject comes from the registry, never from the request.
+//! - A certificate's common name and organizational units come from the registry, never from the
+//!   request.
 //! - A call changes the registry whole or not at all, and is on disk before it is answered.
 
 mod affiliation;
@@ -21,6 +22,7 @@ mod registry;
 mod request;
 mod rights;
 mod secret;
+mod subject;
 
 pub use api::{Audit, Response, respond};
 pub use authority::{Authority, Issuer};

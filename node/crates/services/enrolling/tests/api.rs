@@ -120,7 +120,7 @@ fn the_subject_comes_from_the_registry() {
     weft_testkit::rerun_on_gm();
     let (ca, admin) = start(|_| {});
     let (ada, _) = ca.user(&admin, json!({"id": "ada", "affiliation": "org1.sales"})).unwrap();
-    assert_eq!(ada.subject_text(), "OU=client, OU=org1, OU=sales, CN=ada");
+    assert_eq!(ada.subject_text(), "OU=org1 + OU=sales + OU=client, CN=ada");
     assert_eq!(ada.sans(), []);
     let asking = |request: String| {
         ca.enroll("admin", "adminpw", json!({"certificate_request": request})).map(drop)
@@ -131,6 +131,9 @@ fn the_subject_comes_from_the_registry() {
         let request = csr(&PrivateKey::generate_for(kind).unwrap(), "admin");
         assert_eq!(asking(request), if fits { Ok(()) } else { Err(31) });
     }
+    let rsa = csr(&PrivateKey::generate_for(KeyAlgorithm::Rsa).unwrap(), "admin");
+    assert!(asking(rsa.clone()).is_err());
+    ca.enroll("admin", "adminpw", json!({"certificate_request": rsa, "profile": "tls"})).unwrap();
     let mut unsigned = Csr::from_pem(&csr(&key(), "admin")).unwrap().der().to_vec();
     *unsigned.last_mut().unwrap() ^= 1;
     assert_eq!(asking(Csr::from_der(&unsigned).unwrap().pem()), Err(31));

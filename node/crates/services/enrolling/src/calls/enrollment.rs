@@ -1,4 +1,5 @@
-//! `cainfo`, `enroll` and `reenroll`. A signing request gives the key, and for a node its hosts.
+//! `cainfo`, `enroll` and `reenroll`. A signing request gives the key, names such as country and
+//! organization, and for a node its hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use weft_crypto::{
-    CaError, CaProfile, Certificate, Csr, KeyAlgorithm, LeafProfile, LeafUsage, Name, PublicKey,
+    CaError, CaProfile, Certificate, Csr, KeyAlgorithm, LeafProfile, LeafUsage, PublicKey,
     SubjectAltName, Timestamp, Validity,
 };
 use weft_settings::IssuingPolicy;
@@ -19,6 +20,7 @@ use crate::identity::Identity;
 use crate::registry::Issued;
 use crate::request::number;
 use crate::rights::INTERMEDIATE_CA;
+use crate::subject;
 
 /// The version of Fabric CA whose API this is. Its Java client chooses the form of tokens by it.
 const API_VERSION: &str = "1.5.0";
@@ -63,38 +65,47 @@ pub(crate) fn issue(call: &mut Call<'_>) -> Result<Value, Refusal> {
     if request.subject_cn() != Some(&caller.id) {
         return Err(Refusal::CommonName(caller.id.clone()));
     }
-    check_room(call)?;
+    let earlier = call.registry.certificates(Some(&caller.id))?;
+    check_room(call, &earlier)?;
     let issuer = if asked.profile == "tls" { &authority.tls_issuer } else { &authority.issuer };
     let (policy, key) = (&authority.policy, request.public_key());
     let is_sm2 = |key: &PublicKey| key.algorithm() == KeyAlgorithm::Sm2;
     if is_sm2(key) && !is_sm2(issuer.ca.certificate().public_key()) {
         return Err(Refusal::IssuerNotSm2);
     }
+    if key.algorithm() == KeyAlgorithm::Rsa && asked.profile.is_empty() {
+        let advice = "an RSA key serves the profiles tls and ca only; enroll with a key of P-256";
+        return Err(Refusal::Malformed(advice.to_owned()));
+    }
     let validity =
         |lifetime| issuer.chain().fold(Validity::starting(call.now, lifetime), Validity::within);
     let leaf = LeafProfile {
-        name: subject(caller),
+        name: subject::registered_name(caller),
         sans: Vec::new(),
         usage: LeafUsage::Identity,
         validity: validity(policy.lifetime),
         attributes: attributes(caller, asked.attr_reqs.as_deref())?,
     };
+    let subject = subject::encode(&leaf.name, &request, &earlier)?;
     let certificate = match asked.profile.as_str() {
-        "" => issuer.ca.issue(key, &leaf)?,
+        "" => issuer.ca.issue_as(&subject, key, &leaf)?,
         "tls" => {
             allow(policy.tls_types.is_empty() || policy.tls_types.contains(&caller.kind), || {
                 format!("the type '{}' gets no TLS certificate (policy.tlsTypes)", caller.kind)
             })?;
             let sans = hosts(policy, caller, &asked.hosts, &request)?;
-            issuer.ca.issue(key, &LeafProfile { sans, usage: LeafUsage::Tls, ..leaf })?
+            issuer.ca.issue_as(
+                &subject,
+                key,
+                &LeafProfile { sans, usage: LeafUsage::Tls, ..leaf },
+            )?
         }
         "ca" => {
             caller.needs(INTERMEDIATE_CA)?;
             check_path_lengths(issuer)?;
             let validity = validity(policy.ca_lifetime);
-            issuer
-                .ca
-                .issue_ca(key, &CaProfile { name: leaf.name, validity, max_path_len: Some(0) })?
+            let profile = CaProfile { name: leaf.name, validity, max_path_len: Some(0) };
+            issuer.ca.issue_ca_as(&subject, key, &profile)?
         }
         other => {
             return Err(Refusal::Malformed(format!(
@@ -126,20 +137,14 @@ fn check_path_lengths(issuer: &Issuer) -> Result<(), CaError> {
 }
 
 /// One member must not fill the disk, nor the lists that revoke others. A registrar could register more.
-fn check_room(call: &Call<'_>) -> Result<(), Refusal> {
+fn check_room(call: &Call<'_>, earlier: &[Issued]) -> Result<(), Refusal> {
     let (caller, most) = (call.caller(), call.authority.policy.max_certificates);
     if caller.is_registrar().is_ok() {
         return Ok(());
     }
-    let all = call.registry.certificates(Some(&caller.id))?;
-    allow(all.iter().filter(|one| call.now.seconds() <= one.expires).count() < most, || {
+    allow(earlier.iter().filter(|one| call.now.seconds() <= one.expires).count() < most, || {
         format!("'{}' has {most} certificates (policy.maxCertificates)", caller.id)
     })
-}
-
-fn subject(identity: &Identity) -> Name {
-    let units = [identity.kind.as_str()].into_iter().chain(identity.affiliation.parts());
-    Name { units: units.map(str::to_owned).collect(), ..Name::common(&identity.id) }
 }
 
 /// The value of the extension that contracts read (fabric-ca: `lib/attrmgr`).
