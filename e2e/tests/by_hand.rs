@@ -16,6 +16,30 @@ fn from_a_root_of_openssl_to_a_transaction() {
     follow(tempfile::tempdir().unwrap().path(), "", &steps);
 }
 
+/// The same page with RSA keys for both CAs (PKCS#8) and for TLS (PKCS#1), and with Raft, whose
+/// config names a TLS certificate.
+#[test]
+fn the_same_on_rsa_cas_and_rsa_tls() {
+    if !can_run_apart() {
+        return eprintln!("skipped: a second network on the page's ports needs `unshare` and `ip`");
+    }
+    let rsa_keys = r#"key() { case $1 in
+        ca | tlsca) openssl genrsa -out "$1.key" 2048; return;;
+        *-tls) openssl genrsa -traditional -out "$1.key" 2048; return;;
+        esac;"#;
+    let raft = "OrdererType: etcdraft\n      EtcdRaft: {Consenters: [{Host: localhost, Port: 7050, \
+                ClientTLSCert: orderer-tls.pem, ServerTLSCert: orderer-tls.pem}]}";
+    let mut steps = steps("docs/learn/pki-by-hand.md", "The long way, by hand").unwrap();
+    for (old, new) in [("key() {", rsa_keys), ("OrdererType: solo", raft)] {
+        let step = steps.iter_mut().find(|step| step.command.contains(old)).unwrap();
+        step.command = step.command.replace(old, new);
+    }
+    let folder = tempfile::tempdir().unwrap();
+    follow(folder.path(), "", &steps);
+    let key = fs::read_to_string(folder.path().join("peer-tls.key")).unwrap();
+    assert!(key.starts_with("-----BEGIN RSA PRIVATE KEY-----"));
+}
+
 /// What of a service of Compose a process can do as well.
 #[derive(Deserialize)]
 struct Service {

@@ -184,7 +184,7 @@ fn elsewhere(here: Ordering, file: &Path) -> Result<Ordering, CommandError> {
             Consensus::Raft(_) => ConsensusType::Raft,
             Consensus::Bft(_) => ConsensusType::Bft,
             Consensus::ProofOfStake(_) => ConsensusType::ProofOfStake,
-            Consensus::Kafka(_) => ConsensusType::Kafka,
+            Consensus::Kafka(_) | Consensus::FormerKafka => ConsensusType::Kafka,
             Consensus::Paxos(_) => ConsensusType::Paxos,
             Consensus::ProofOfWork(_) => ConsensusType::ProofOfWork,
         },

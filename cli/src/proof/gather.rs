@@ -65,9 +65,7 @@ async fn configs(reached: &Reached) -> Result<(Block, Vec<Block>), CommandError>
     let (mut configs, mut up_to) = (Vec::new(), u64::MAX);
     while up_to > 0 {
         let any = block(up_to).await?;
-        // Older tools leave a genesis block without the orderers' metadata.
-        let is_genesis = any.header.as_ref().is_some_and(|header| header.number == 0);
-        let number = if is_genesis { 0 } else { last_config_index(&any)? };
+        let number = last_config_index(&any)?;
         if number > up_to {
             return Err(format!("block {up_to} names the later config block {number}").into());
         }

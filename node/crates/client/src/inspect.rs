@@ -22,7 +22,7 @@ use weft_protos::common::{
 };
 use weft_protos::ext::{DecodeError, decode};
 use weft_protos::peer::{ChaincodeEvent, ChaincodeInvocationSpec, ChaincodeProposalPayload};
-use weft_types::block::metadata::{self, BlockSigner, MetadataError};
+use weft_types::block::metadata::{self, BlockSigner};
 use weft_types::block::{self, BlockError};
 use weft_types::transaction::{ParsedTransaction, TransactionError};
 use weft_types::{
@@ -213,8 +213,6 @@ pub fn view(block: &Block) -> Result<BlockView, InspectError> {
         block::check(suite, block).err().iter().map(|error| report(error)).collect();
     let signed = match metadata::signatures(block) {
         Ok(signed) => Some(signed),
-        // Older tools leave a genesis block without any statement of orderers.
-        Err(MetadataError::Empty { .. }) if header.number == 0 => None,
         Err(error) => {
             problems.push(report(&error));
             None

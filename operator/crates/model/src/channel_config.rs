@@ -326,7 +326,9 @@ fn member_edits(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Edit> {
             edits.push(Edit::AnchorPeers(msp_id.clone()));
         }
     }
-    let gone = application.msp_ids().filter(|id| !desired.members.contains_key(*id));
+    // A manifest cannot name an Idemix MSP, so its absence there is no request to remove it.
+    let named = application.msp_ids().filter(|id| !bundle.msps().idemix().contains(*id));
+    let gone = named.filter(|id| !desired.members.contains_key(*id));
     edits.extend(gone.cloned().map(Edit::RemoveMember));
     edits
 }

@@ -2,15 +2,16 @@
 
 mod ecdsa;
 mod ed25519;
+mod rsa;
 pub mod sm2;
 mod vrf;
 
-use x509_parser::x509::AlgorithmIdentifier;
+use x509_parser::{asn1_rs::Tag, x509::AlgorithmIdentifier};
 
 use self::ecdsa::Curve;
 use crate::{
     der,
-    scheme::Scheme,
+    scheme::{RsaScheme, Scheme},
     signer::{KeyError, KeyPair, Verifier},
     suite::Suite,
 };
@@ -23,6 +24,8 @@ const SECP256R1: &[u8] = &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07];
 const SECP384R1: &[u8] = &[0x2b, 0x81, 0x04, 0x00, 0x22];
 /// sm2, 1.2.156.10197.1.301.
 const SM2: &[u8] = &[0x2a, 0x81, 0x1c, 0xcf, 0x55, 0x01, 0x82, 0x2d];
+/// rsaEncryption, 1.2.840.113549.1.1.1.
+const RSA_ENCRYPTION: &[u8] = &[0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01];
 
 /// A kind of key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
@@ -36,10 +39,12 @@ pub enum KeyAlgorithm {
     Ed25519,
     /// SM2 (GB/T 32918-2016).
     Sm2,
+    /// RSA of 2048 to 8192 bits (RFC 8017), for CAs and TLS only. New keys have 2048 bits.
+    Rsa,
 }
 
 impl KeyAlgorithm {
-    /// All kinds.
+    /// All kinds that sign on the ledger, which RSA does not.
     pub const ALL: [Self; 4] = [Self::P256, Self::P384, Self::Ed25519, Self::Sm2];
 
     /// The kind of the keys that are created for `suite`.
@@ -55,18 +60,20 @@ impl KeyAlgorithm {
     #[must_use]
     pub const fn suite(self) -> Suite {
         match self {
-            Self::P256 | Self::P384 | Self::Ed25519 => Suite::P256Sha256,
+            Self::P256 | Self::P384 | Self::Ed25519 | Self::Rsa => Suite::P256Sha256,
             Self::Sm2 => Suite::Sm2Sm3,
         }
     }
 
     /// How it signs on the ledger: ECDSA has SHA-256 on every curve (Fabric: msp/identities.go).
+    /// `None` for RSA.
     #[must_use]
-    pub const fn ledger_scheme(self) -> Scheme {
+    pub const fn ledger_scheme(self) -> Option<Scheme> {
         match self {
-            Self::P256 | Self::P384 => Scheme::EcdsaSha256,
-            Self::Ed25519 => Scheme::Ed25519,
-            Self::Sm2 => Scheme::Sm2Sm3,
+            Self::P256 | Self::P384 => Some(Scheme::EcdsaSha256),
+            Self::Ed25519 => Some(Scheme::Ed25519),
+            Self::Sm2 => Some(Scheme::Sm2Sm3),
+            Self::Rsa => None,
         }
     }
 
@@ -78,6 +85,7 @@ impl KeyAlgorithm {
             Self::P384 => Scheme::EcdsaSha384,
             Self::Ed25519 => Scheme::Ed25519,
             Self::Sm2 => Scheme::Sm2Sm3,
+            Self::Rsa => Scheme::Rsa(RsaScheme::Sha256),
         }
     }
 
@@ -88,17 +96,27 @@ impl KeyAlgorithm {
             Self::P384 => (EC_PUBLIC_KEY, Some(SECP384R1)),
             Self::Ed25519 => (Scheme::Ed25519.oid(), None),
             Self::Sm2 => (EC_PUBLIC_KEY, Some(SM2)),
+            Self::Rsa => (RSA_ENCRYPTION, None),
         }
     }
 
     /// DER of the AlgorithmIdentifier in a SubjectPublicKeyInfo (RFC 5480, 2.1.1; RFC 8410, 3).
     pub(crate) fn identifier(self) -> Vec<u8> {
         let (algorithm, curve) = self.oids();
+        if self == Self::Rsa {
+            return der::sequence([der::oid(algorithm), der::element(0x05, &[])]);
+        }
         der::sequence([algorithm].into_iter().chain(curve).map(der::oid))
     }
 
     /// The kind of the keys that carry this AlgorithmIdentifier.
     pub(crate) fn of(identifier: &AlgorithmIdentifier<'_>) -> Option<Self> {
+        if identifier.algorithm.as_bytes() == RSA_ENCRYPTION {
+            // The parameters must be NULL (RFC 3279, 2.3.1).
+            let parameters = identifier.parameters.as_ref()?;
+            let is_null = parameters.tag() == Tag::Null && parameters.data.is_empty();
+            return is_null.then_some(Self::Rsa);
+        }
         let curve = identifier.parameters.as_ref().map(|any| any.as_oid()).transpose().ok()?;
         let oids = (identifier.algorithm.as_bytes(), curve.as_ref().map(|oid| oid.as_bytes()));
         // Early versions of OpenSSL 3 name the curve of SM2 as the algorithm too.
@@ -112,16 +130,18 @@ impl KeyAlgorithm {
             Self::P384 => Curve::P384.generate(),
             Self::Ed25519 => ed25519::generate(),
             Self::Sm2 => sm2::generate().map(sm2::pair),
+            Self::Rsa => rsa::generate(),
         }
     }
 
-    /// Reads a PKCS#8 PrivateKeyInfo or a SEC 1 ECPrivateKey; `None` if it is not of this kind.
+    /// Reads a private key in PKCS#8, SEC 1 or PKCS#1; `None` if it is not of this kind.
     pub(crate) fn read(self, der: &[u8]) -> Option<KeyPair> {
         match self {
             Self::P256 => Curve::P256.read(der),
             Self::P384 => Curve::P384.read(der),
             Self::Ed25519 => ed25519::read(der),
             Self::Sm2 => sm2::read(der).map(sm2::pair),
+            Self::Rsa => rsa::read(der),
         }
     }
 
@@ -132,6 +152,7 @@ impl KeyAlgorithm {
             Self::P384 => Curve::P384.verifier(bits),
             Self::Ed25519 => ed25519::verifier(bits),
             Self::Sm2 => sm2::verifier(bits),
+            Self::Rsa => rsa::verifier(bits),
         }
     }
 }
@@ -143,6 +164,7 @@ impl std::fmt::Display for KeyAlgorithm {
             Self::P384 => "P-384",
             Self::Ed25519 => "Ed25519",
             Self::Sm2 => "SM2",
+            Self::Rsa => "RSA",
         })
     }
 }
@@ -157,6 +179,6 @@ pub(crate) fn canonical(scheme: Scheme, signature: &[u8]) -> Option<Vec<u8>> {
         Scheme::EcdsaSha256 | Scheme::EcdsaSha384 => {
             Curve::P256.lowered(signature).or_else(|_| Curve::P384.lowered(signature)).ok()?
         }
-        Scheme::Ed25519 | Scheme::Sm2Sm3 => None,
+        Scheme::Ed25519 | Scheme::Sm2Sm3 | Scheme::Rsa(_) => None,
     }
 }

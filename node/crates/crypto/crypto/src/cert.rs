@@ -3,6 +3,7 @@
 use std::{borrow::Cow, collections::BTreeMap, fmt, sync::Arc};
 
 use x509_parser::{
+    asn1_rs::Any,
     certificate::X509Certificate,
     extensions::{ParsedExtension, X509Extension},
     prelude::FromDer as _,
@@ -16,7 +17,7 @@ use crate::{
     key::PublicKey,
     name::SubjectAltName,
     pem::{self, PemError},
-    scheme::Scheme,
+    scheme::{RsaScheme, Scheme},
     signer::{KeyError, SignatureError},
     time::Timestamp,
     x509,
@@ -66,6 +67,12 @@ pub enum CertificateError {
         subject: String,
         /// Dotted object identifier of the algorithm.
         oid: String,
+    },
+    /// The issuer signed with SHA-1, which Fabric refuses too.
+    #[error("failed to verify certificate {subject:?}: it is signed with SHA-1; reissue it")]
+    Sha1 {
+        /// The certificate's subject.
+        subject: String,
     },
     /// The signature is invalid.
     #[error("failed to verify certificate {subject:?}")]
@@ -358,6 +365,15 @@ impl Certificate {
         self.is_self_issued() && self.verify_signature(&self.0.public_key).is_ok()
     }
 
+    /// Whether its signature is of RSA, even with a hash or padding that cannot be verified.
+    #[must_use]
+    pub fn is_signed_with_rsa(&self) -> bool {
+        match &self.0.scheme {
+            Ok(scheme) => matches!(scheme, Scheme::Rsa(_)),
+            Err(oid) => oid.starts_with("1.2.840.113549.1.1."),
+        }
+    }
+
     /// Checks that `issuer` signed this certificate: the names match byte for byte, `issuer` is a
     /// CA whose key may sign certificates, and the signature holds (in either form of s).
     ///
@@ -381,6 +397,10 @@ impl Certificate {
         let subject = || self.0.subject_text.clone();
         let unknown = |oid| CertificateError::SignatureAlgorithm { subject: subject(), oid };
         let scheme = self.0.scheme.clone().map_err(unknown)?;
+        // Many old roots sign themselves with SHA-1, and no trust rests on that signature.
+        if scheme == Scheme::Rsa(RsaScheme::Sha1) && *key != self.0.public_key {
+            return Err(CertificateError::Sha1 { subject: subject() });
+        }
         let tbs = self.0.der.get(self.0.tbs.clone()).unwrap_or_default();
         key.verify_as(scheme, tbs, &self.0.signature)
             .map_err(|source| CertificateError::Signature { subject: subject(), source })
@@ -455,8 +475,24 @@ fn tbs_range(
     let scheme = Scheme::of(&parsed.signature_algorithm).ok();
     let exact = der::sequence([tbs, algorithm, &signature]) == der
         && rest == signature
-        && scheme.is_none_or(|scheme| scheme.is_identified_by(algorithm));
+        && scheme.is_none_or(|scheme| match scheme {
+            // A scheme of RSA has several valid identifiers, and the issuer chose one.
+            Scheme::Rsa(_) => signed_algorithm(tbs) == Some(algorithm),
+            _ => scheme.is_identified_by(algorithm),
+        });
     if exact { Ok(head..end) } else { Err(malformed("not in the form that DER prescribes")) }
+}
+
+/// The encoded AlgorithmIdentifier in a TBSCertificate: after the optional version and the serial.
+fn signed_algorithm(tbs: &[u8]) -> Option<&[u8]> {
+    const VERSION_TAG: u8 = 0xa0;
+    let mut fields = tbs.get(element_head(tbs)?..)?;
+    if fields.first() == Some(&VERSION_TAG) {
+        fields = Any::from_der(fields).ok()?.0;
+    }
+    let (from_algorithm, _serial) = Any::from_der(fields).ok()?;
+    let (after_algorithm, _) = Any::from_der(from_algorithm).ok()?;
+    from_algorithm.strip_suffix(after_algorithm)
 }
 
 /// Length of an element's tag and length octets.

@@ -50,8 +50,9 @@ impl PrivateKey {
         Self { inner: Arc::new(Verified { holder, public: public.clone() }), public }
     }
 
-    /// Reads the first private key in `text`: PKCS#8 (`PRIVATE KEY`) or SEC 1 (`EC PRIVATE KEY` or
-    /// `SM2 PRIVATE KEY`, also after a block of parameters, as openssl writes it).
+    /// Reads the first private key in `text`: PKCS#8 (`PRIVATE KEY`), PKCS#1 (`RSA PRIVATE KEY`)
+    /// or SEC 1 (`EC PRIVATE KEY` or `SM2 PRIVATE KEY`, also after a block of parameters, as openssl
+    /// writes it).
     ///
     /// # Errors
     /// [`KeyError`] when there is none, it is encrypted, or it is of no known suite.
@@ -62,20 +63,22 @@ impl PrivateKey {
         match key.label.as_str() {
             _ if key.encrypted => Err(KeyError::Encrypted),
             "ENCRYPTED PRIVATE KEY" => Err(KeyError::Encrypted),
-            pem::PRIVATE_KEY | pem::EC_PRIVATE_KEY | "SM2 PRIVATE KEY" => {
+            pem::PRIVATE_KEY | pem::EC_PRIVATE_KEY | pem::RSA_PRIVATE_KEY | "SM2 PRIVATE KEY" => {
                 Self::from_der(&key.contents)
             }
             other => Err(KeyError::Private { reason: format!("{other} is not supported") }),
         }
     }
 
-    /// Reads a private key from DER: PKCS#8 PrivateKeyInfo or SEC 1 ECPrivateKey.
+    /// Reads a private key from DER: PKCS#8, SEC 1 or PKCS#1.
     ///
     /// # Errors
     /// [`KeyError::Private`] when it is of no known suite.
     pub fn from_der(der: &[u8]) -> Result<Self, KeyError> {
-        let read = KeyAlgorithm::ALL.into_iter().find_map(|one| Some((one, one.read(der)?)));
-        let reason = || "it is not one of P-256, P-384, Ed25519 or SM2".to_owned();
+        let mut kinds = KeyAlgorithm::ALL.into_iter().chain([KeyAlgorithm::Rsa]);
+        let read = kinds.find_map(|one| Some((one, one.read(der)?)));
+        let reason =
+            || "it is not one of P-256, P-384, Ed25519, SM2 or RSA of 2048 to 8192 bits".to_owned();
         let (algorithm, pair) = read.ok_or_else(|| KeyError::Private { reason: reason() })?;
         Self::new(algorithm, pair)
     }
@@ -102,7 +105,7 @@ impl PrivateKey {
     /// # Errors
     /// [`SignError`].
     pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, SignError> {
-        self.sign_as(self.algorithm().ledger_scheme(), message)
+        self.sign_as(self.algorithm().ledger_scheme().ok_or(SignError::Rsa)?, message)
     }
 
     /// Signs `message` by one of the schemes of the key's [algorithm](KeyAlgorithm).
@@ -238,7 +241,8 @@ impl PublicKey {
         signature: &[u8],
         malleability: Malleability,
     ) -> Result<(), SignatureError> {
-        self.0.verifier.verify(self.algorithm().ledger_scheme(), message, signature, malleability)
+        let scheme = self.algorithm().ledger_scheme().ok_or(SignatureError::Rsa)?;
+        self.0.verifier.verify(scheme, message, signature, malleability)
     }
 
     /// Checks a signature of the scheme that its message names, in either form.

@@ -44,7 +44,7 @@ pub use hash::{Hasher, sha256, sha256_parts, tls_certificate_hash};
 pub use key::{PrivateKey, PublicKey};
 pub use name::{Name, SubjectAltName};
 pub use random::{RandomError, random_bytes};
-pub use scheme::Scheme;
+pub use scheme::{RsaScheme, Scheme};
 pub use signer::{KeyError, SignError, SignatureError, Signer};
 pub use suite::Suite;
 pub use time::{Timestamp, TimestampError};

@@ -21,6 +21,8 @@ pub const X509_CRL: &str = "X509 CRL";
 pub const PRIVATE_KEY: &str = "PRIVATE KEY";
 /// Label of a SEC 1 (RFC 5915) elliptic curve private key.
 pub const EC_PRIVATE_KEY: &str = "EC PRIVATE KEY";
+/// Label of a PKCS#1 (RFC 8017) RSA private key.
+pub const RSA_PRIVATE_KEY: &str = "RSA PRIVATE KEY";
 /// Label of a SubjectPublicKeyInfo.
 pub const PUBLIC_KEY: &str = "PUBLIC KEY";
 
@@ -101,7 +103,8 @@ fn read_block<'a>(
     lines: &mut impl Iterator<Item = &'a str>,
 ) -> Result<Block, PemError> {
     // Room for any key: a buffer that grows leaves copies behind.
-    let mut body = Zeroizing::new(String::with_capacity(1024));
+    let capacity = if label.ends_with(PRIVATE_KEY) { 8192 } else { 1024 };
+    let mut body = Zeroizing::new(String::with_capacity(capacity));
     let mut encrypted = false;
     for line in lines {
         if marker(line, "-----END ").is_some_and(|end| end == label) {

@@ -1,10 +1,13 @@
 //! Signature algorithms, as X.509 names them.
 
+mod rsa;
+
 use std::borrow::Cow;
 
 use aws_lc_rs::digest;
 use x509_parser::x509::AlgorithmIdentifier;
 
+pub use self::rsa::RsaScheme;
 use crate::der;
 
 /// A signature algorithm with its hash. That of ECDSA says nothing about the curve.
@@ -18,11 +21,19 @@ pub enum Scheme {
     Ed25519,
     /// SM2 with SM3 and the default identifier of the signer (GB/T 35276-2017, 7.3 and 10).
     Sm2Sm3,
+    /// RSA, which signs certificates, requests and revocation lists, but nothing on the ledger.
+    Rsa(RsaScheme),
 }
 
 impl Scheme {
-    /// All schemes.
-    pub const ALL: [Self; 4] = [Self::EcdsaSha256, Self::EcdsaSha384, Self::Ed25519, Self::Sm2Sm3];
+    /// All schemes that keys sign with. The other schemes of RSA are only verified.
+    pub const ALL: [Self; 5] = [
+        Self::EcdsaSha256,
+        Self::EcdsaSha384,
+        Self::Ed25519,
+        Self::Sm2Sm3,
+        Self::Rsa(RsaScheme::Sha256),
+    ];
 
     /// Its name in its standard.
     #[must_use]
@@ -32,18 +43,19 @@ impl Scheme {
             Self::EcdsaSha384 => "ecdsa-with-SHA384",
             Self::Ed25519 => "Ed25519",
             Self::Sm2Sm3 => "SM2-with-SM3",
+            Self::Rsa(scheme) => scheme.name(),
         }
     }
 
-    /// What the key's primitive takes: the message's hash, or the message itself where the hash
-    /// takes in the key.
+    /// What the key's primitive takes: the message's hash, or the message itself where the
+    /// primitive hashes it.
     #[must_use]
     pub fn input(self, message: &[u8]) -> Cow<'_, [u8]> {
         let hash = |algorithm| digest::digest(algorithm, message).as_ref().to_vec().into();
         match self {
             Self::EcdsaSha256 => hash(&digest::SHA256),
             Self::EcdsaSha384 => hash(&digest::SHA384),
-            Self::Ed25519 | Self::Sm2Sm3 => message.into(),
+            Self::Ed25519 | Self::Sm2Sm3 | Self::Rsa(_) => message.into(),
         }
     }
 
@@ -55,13 +67,16 @@ impl Scheme {
             Self::EcdsaSha256 | Self::EcdsaSha384 | Self::Sm2Sm3 => {
                 der::sequence([r, s].map(der::unsigned_integer))
             }
-            Self::Ed25519 => raw.to_vec(),
+            Self::Ed25519 | Self::Rsa(_) => raw.to_vec(),
         }
     }
 
-    /// DER of its AlgorithmIdentifier, which has no parameters.
+    /// DER of its AlgorithmIdentifier. Only RSA has parameters.
     pub(crate) fn identifier(self) -> Vec<u8> {
-        der::sequence([der::oid(self.oid())])
+        match self {
+            Self::Rsa(scheme) => der::sequence([der::oid(self.oid()), scheme.parameters()]),
+            _ => der::sequence([der::oid(self.oid())]),
+        }
     }
 
     /// Whether `identifier` is its own or, for SM2, that with the parameter NULL, which some CAs write.
@@ -74,7 +89,7 @@ impl Scheme {
     pub(crate) fn of(identifier: &AlgorithmIdentifier<'_>) -> Result<Self, String> {
         let oid = &identifier.algorithm;
         let known = Self::ALL.into_iter().find(|scheme| scheme.oid() == oid.as_bytes());
-        known.ok_or_else(|| oid.to_id_string())
+        known.or_else(|| RsaScheme::of(identifier).map(Self::Rsa)).ok_or_else(|| oid.to_id_string())
     }
 
     pub(crate) const fn oid(self) -> &'static [u8] {
@@ -83,6 +98,7 @@ impl Scheme {
             Self::EcdsaSha384 => &[0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x03],
             Self::Ed25519 => &[0x2b, 0x65, 0x70],
             Self::Sm2Sm3 => &[0x2a, 0x81, 0x1c, 0xcf, 0x55, 0x01, 0x83, 0x75],
+            Self::Rsa(scheme) => scheme.oid(),
         }
     }
 }

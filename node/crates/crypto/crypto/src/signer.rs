@@ -113,6 +113,9 @@ pub enum SignError {
         "failed to draw a random number: that takes a key of P-256 or SM2 outside of a PKCS#11 token"
     )]
     NoRandomFunction,
+    /// The key is of RSA, and the signature is for the ledger.
+    #[error("failed to sign: RSA keys serve CAs and TLS only; sign with a key of P-256")]
+    Rsa,
 }
 
 /// A signature is invalid.
@@ -130,6 +133,9 @@ pub enum SignatureError {
          sign again, in openssl with `-sigopt distid:1234567812345678`"
     )]
     EmptyId,
+    /// The key is of RSA, and the signature is for the ledger (Fabric: bccsp/sw has no verifier).
+    #[error("failed to verify a signature: RSA keys serve CAs and TLS only; sign with P-256")]
+    Rsa,
     /// The signature is of another key or another message.
     #[error("failed to verify a signature: it does not match the key and the message")]
     Mismatch,

@@ -9,4 +9,5 @@ mod crl;
 mod gm;
 mod hash_time_der;
 mod key_tables;
+mod rsa;
 mod signing;

@@ -130,7 +130,7 @@ fn openssl_and_we_verify_each_others_signatures() {
 fn unusable_keys_are_refused_by_name() {
     let openssl = Openssl::new();
     openssl.run("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-521 -out p521.pem");
-    openssl.run("genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out rsa.pem");
+    openssl.run("genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:1024 -out rsa.pem");
     openssl.run("ecparam -name prime256v1 -genkey -noout -out plain.pem");
     openssl.run("pkcs8 -topk8 -passout pass:x -in plain.pem -out encrypted.pem");
     openssl.run("ec -aes128 -passout pass:x -in plain.pem -out legacy.pem");
@@ -143,7 +143,7 @@ fn unusable_keys_are_refused_by_name() {
     assert_eq!(private("legacy.pem"), KeyError::Encrypted);
     let public = |name| PublicKey::from_spki_pem(&openssl.read(name)).unwrap_err();
     assert_eq!(public("p521.pub"), KeyError::Algorithm { oid: "1.2.840.10045.2.1".to_owned() });
-    assert_eq!(public("rsa.pub"), KeyError::Algorithm { oid: "1.2.840.113549.1.1.1".to_owned() });
+    assert!(public("rsa.pub").to_string().ends_with("needs 2048 to 8192 bits, not 1024"));
     let missing = KeyError::Pem(PemError::Missing { label: "PRIVATE KEY" });
     assert_eq!(PrivateKey::from_pkcs8_pem("no key").unwrap_err(), missing);
 }

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use weft_crypto::{Certificate, CertificateError, pem};
 use weft_keystore::KeystoreError;
 use weft_msp::{
-    SigningIdentity,
+    SigningIdentity, SigningIdentityError,
     folder::{ConfigText, DefinitionError, FolderPems, entry, parse_config},
 };
 use weft_protos::msp::FabricMspConfig;
@@ -101,6 +101,15 @@ pub enum FolderError {
         subject: String,
         /// The files that were tried, and why each one was refused.
         skipped: Vec<(PathBuf, KeyProblem)>,
+    },
+    /// The certificate cannot sign with any key.
+    #[error("failed to use the certificate in {}", path.display())]
+    Signer {
+        /// The directory.
+        path: PathBuf,
+        /// The cause.
+        #[source]
+        source: SigningIdentityError,
     },
     /// `config.yaml` cannot be read.
     #[error("failed to read {}", path.display())]
@@ -201,7 +210,12 @@ pub fn load_signing_identity(dir: &Path, msp_id: &MspId) -> Result<SigningIdenti
         let found = weft_keystore::open(&file);
         match found.map(|key| SigningIdentity::new(msp_id.clone(), certificate.clone(), key)) {
             Ok(Ok(identity)) => return Ok(identity),
-            Ok(Err(_)) => skipped.push((file, KeyProblem::Other)),
+            Ok(Err(SigningIdentityError::KeyMismatch { .. })) => {
+                skipped.push((file, KeyProblem::Other));
+            }
+            Ok(Err(source)) => {
+                return Err(FolderError::Signer { path: dir.join(entry::SIGN_CERTS), source });
+            }
             Err(error) => skipped.push((file, KeyProblem::Unreadable(error))),
         }
     }

@@ -18,6 +18,7 @@ use crate::{
     element,
     endpoint::Endpoint,
     error::{ConfigError, FLAT_WIDTH},
+    idemix::IdemixMember,
     keys,
     orderer::{OrdererConfig, read_endpoints},
     org::{MspCollector, Organization},
@@ -73,10 +74,15 @@ impl Bundle {
                 _ => return Err(ConfigError::UnexpectedGroup { path: reader.path }),
             }
         }
+        let idemix = msps.idemix();
+        if let Some(msp_id) = idemix.first().filter(|_| !capabilities.idemix()) {
+            return Err(ConfigError::IdemixCapability { msp_id: msp_id.clone() });
+        }
         let of_level = |msp: Msp| if capabilities.ed25519() { msp } else { msp.without_ed25519() };
         let msps = msps.into_msps().map(|msp| of_suite(suite, of_level(msp)));
         let msps = MspManager::new(msps.collect::<Result<Vec<_>, _>>()?);
-        let msps = Arc::new(msps.map_err(|source| ConfigError::Msps { source })?);
+        let msps =
+            Arc::new(msps.map_err(|source| ConfigError::Msps { source })?.with_idemix(idemix));
         let tree = PolicyTree::from(group);
         let policies = PolicyManager::new(keys::CHANNEL, &tree, Arc::clone(&msps))
             .map_err(|source| ConfigError::Policies { source: Box::new(source) })?;
@@ -121,6 +127,17 @@ impl Bundle {
     #[must_use]
     pub fn msps(&self) -> &Arc<MspManager> {
         &self.0.msps
+    }
+
+    /// Checks that a peer can validate the channel's transactions as Fabric's peers do.
+    ///
+    /// # Errors
+    /// [`IdemixMember`] if the channel has an Idemix MSP.
+    pub fn check_peer_support(&self) -> Result<(), IdemixMember> {
+        match self.msps().idemix().first() {
+            Some(msp_id) => Err(IdemixMember { msp_id: msp_id.clone() }),
+            None => Ok(()),
+        }
     }
 
     /// The policies, by absolute path.

@@ -117,6 +117,13 @@ impl Capabilities {
         self.has("V3_0")
     }
 
+    /// Channel: MSPs may be of the type Idemix (V1_1 to V2_0). Fabric 3.1 has no Idemix MSP for
+    /// V3_0 (`msp/factory.go`), so no BFT channel has one.
+    #[must_use]
+    pub fn idemix(&self) -> bool {
+        !self.has("V3_0") && self.has_any(&["V1_1", "V1_3", "V1_4_2", "V1_4_3", "V2_0"])
+    }
+
     /// Orderer: the consensus type and its state may be changed (V1_4_2 and later).
     #[must_use]
     pub fn consensus_migration(&self) -> bool {

@@ -183,6 +183,10 @@ pub fn set_msp(
 
 fn msp_id_of(value: &Bytes) -> Result<String, DecodeError> {
     let config: msp::MspConfig = decode("MSP value", value.clone())?;
+    if config.r#type == crate::org::MSP_TYPE_IDEMIX {
+        let definition: msp::IdemixMspConfig = decode("MSP definition", config.config)?;
+        return Ok(definition.name);
+    }
     let definition: msp::FabricMspConfig = decode("MSP definition", config.config)?;
     Ok(definition.name)
 }

@@ -140,12 +140,29 @@ pub enum ConfigError {
         source: Box<ConsensusError>,
     },
     /// The kind of an MSP is not supported.
-    #[error("failed to accept {path}: MSP type {kind} is not X.509 (0)")]
+    #[error("failed to accept {path}: MSP type {kind} is neither X.509 (0) nor Idemix (1)")]
     MspKind {
         /// The value.
         path: String,
         /// The kind.
         kind: i32,
+    },
+    /// The definition of an Idemix MSP cannot be used.
+    #[error("failed to accept the Idemix MSP {path}: {reason}")]
+    Idemix {
+        /// The value.
+        path: String,
+        /// The broken rule.
+        reason: &'static str,
+    },
+    /// The channel's capabilities do not allow an Idemix MSP.
+    #[error(
+        "failed to accept the Idemix MSP {msp_id}: as in Fabric, it needs a channel capability \
+         from V1_1 to V2_0, and none above"
+    )]
+    IdemixCapability {
+        /// The MSP.
+        msp_id: MspId,
     },
     /// An MSP id is not valid.
     #[error("failed to accept {path}")]

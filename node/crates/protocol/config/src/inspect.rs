@@ -314,6 +314,16 @@ fn bft_consenter(value: &common::Consenter) -> Value {
 }
 
 fn msp(value: &msp::MspConfig) -> Option<Value> {
+    if value.r#type == crate::org::MSP_TYPE_IDEMIX {
+        let definition: msp::IdemixMspConfig = read(&value.config)?;
+        return Some(json!({
+            "mspId": definition.name,
+            "type": "idemix",
+            "issuerPublicKeySha256": weft_crypto::sha256(&definition.ipk).to_string(),
+            "revocationPublicKeySha256": weft_crypto::sha256(&definition.revocation_pk).to_string(),
+            "epoch": definition.epoch,
+        }));
+    }
     if value.r#type != crate::org::MSP_TYPE_X509 {
         return None;
     }

@@ -31,6 +31,7 @@ pub mod endpoint;
 mod error;
 pub mod evidence;
 pub mod genesis;
+mod idemix;
 pub mod inspect;
 pub mod keys;
 pub mod orderer;
@@ -50,6 +51,7 @@ pub use consensus::{
 };
 pub use endpoint::Endpoint;
 pub use error::ConfigError;
+pub use idemix::IdemixMember;
 pub use orderer::{BatchSize, ConsensusState, OrdererConfig, OrdererOrg};
 pub use org::Organization;
 pub use suite::NodeSuiteError;

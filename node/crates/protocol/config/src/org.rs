@@ -1,16 +1,18 @@
 //! Organizations as the configuration defines them: a group with an MSP.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use weft_msp::Msp;
 use weft_protos::{ext::decode, msp};
 use weft_types::MspId;
 
-use crate::{error::ConfigError, keys, value::GroupReader};
+use crate::{error::ConfigError, idemix, keys, value::GroupReader};
 
 /// An X.509 MSP in [`msp::MspConfig`]. Fabric: `msp/configbuilder.go`.
 pub const MSP_TYPE_X509: i32 = 0;
+/// An Idemix MSP in [`msp::MspConfig`].
+pub const MSP_TYPE_IDEMIX: i32 = 1;
 
 /// The common part of both kinds of organization.
 #[derive(Debug, Clone)]
@@ -19,8 +21,10 @@ pub struct Organization {
     pub name: String,
     /// Its MSP id. It never changes while the group exists.
     pub msp_id: MspId,
-    /// The definition of its MSP.
+    /// The definition of its MSP. For an Idemix MSP it has only the name.
     pub msp: msp::FabricMspConfig,
+    /// Whether its MSP is of the type Idemix, whose signatures Weft cannot verify.
+    pub is_idemix: bool,
 }
 
 impl Organization {
@@ -41,7 +45,8 @@ impl Organization {
 /// content. Fabric: `common/channelconfig/msp.go`.
 #[derive(Default)]
 pub(crate) struct MspCollector {
-    msps: BTreeMap<MspId, (msp::MspConfig, Msp)>,
+    /// Each definition with its X.509 MSP; `None` for Idemix.
+    msps: BTreeMap<MspId, (msp::MspConfig, Option<Msp>)>,
 }
 
 impl MspCollector {
@@ -56,37 +61,60 @@ impl MspCollector {
         let Some(config) = group.value::<msp::MspConfig>(keys::MSP)? else {
             return Err(ConfigError::MissingValue { path });
         };
-        if config.r#type != MSP_TYPE_X509 {
-            return Err(ConfigError::MspKind { path, kind: config.r#type });
-        }
-        let definition: msp::FabricMspConfig = decode("MSP definition", config.config.clone())
-            .map_err(|source| ConfigError::Decode { path: path.clone(), source })?;
+        let definition = read_definition(&config, &path)?;
         let msp_id = MspId::new(&definition.name)
             .map_err(|source| ConfigError::MspId { path: path.clone(), source })?;
-        self.add(&msp_id, config, &definition, path)?;
-        Ok(Organization { name: name.to_owned(), msp_id, msp: definition })
+        let is_idemix = config.r#type == MSP_TYPE_IDEMIX;
+        let org = Organization { name: name.to_owned(), msp_id, msp: definition, is_idemix };
+        self.add(&org, config, path)?;
+        Ok(org)
     }
 
     fn add(
         &mut self,
-        id: &MspId,
+        org: &Organization,
         config: msp::MspConfig,
-        definition: &msp::FabricMspConfig,
         path: String,
     ) -> Result<(), ConfigError> {
-        match self.msps.get(id) {
+        match self.msps.get(&org.msp_id) {
             Some((known, _)) if *known == config => Ok(()),
-            Some(_) => Err(ConfigError::MspConflict { path, msp_id: id.clone() }),
+            Some(_) => Err(ConfigError::MspConflict { path, msp_id: org.msp_id.clone() }),
             None => {
-                let msp = Msp::new(definition)
-                    .map_err(|source| ConfigError::Msp { path, source: Box::new(source) })?;
-                self.msps.insert(id.clone(), (config, msp));
+                let msp = (!org.is_idemix).then(|| Msp::new(&org.msp)).transpose();
+                let msp =
+                    msp.map_err(|source| ConfigError::Msp { path, source: Box::new(source) })?;
+                self.msps.insert(org.msp_id.clone(), (config, msp));
                 Ok(())
             }
         }
     }
 
+    /// The ids of the Idemix MSPs.
+    pub(crate) fn idemix(&self) -> BTreeSet<MspId> {
+        self.msps.iter().filter(|(_, (_, msp))| msp.is_none()).map(|(id, _)| id.clone()).collect()
+    }
+
+    /// The X.509 MSPs.
     pub(crate) fn into_msps(self) -> impl Iterator<Item = Msp> {
-        self.msps.into_values().map(|(_, msp)| msp)
+        self.msps.into_values().filter_map(|(_, msp)| msp)
+    }
+}
+
+/// The definition of an X.509 MSP, or the name alone of an Idemix MSP.
+fn read_definition(
+    config: &msp::MspConfig,
+    path: &str,
+) -> Result<msp::FabricMspConfig, ConfigError> {
+    let malformed = |source| ConfigError::Decode { path: path.to_owned(), source };
+    match config.r#type {
+        MSP_TYPE_X509 => decode("MSP definition", config.config.clone()).map_err(malformed),
+        MSP_TYPE_IDEMIX => {
+            let definition: msp::IdemixMspConfig =
+                decode("MSP definition", config.config.clone()).map_err(malformed)?;
+            idemix::check_keys(&definition)
+                .map_err(|reason| ConfigError::Idemix { path: path.to_owned(), reason })?;
+            Ok(msp::FabricMspConfig { name: definition.name, ..Default::default() })
+        }
+        kind => Err(ConfigError::MspKind { path: path.to_owned(), kind }),
     }
 }

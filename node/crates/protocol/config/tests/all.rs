@@ -9,6 +9,7 @@ mod edit;
 mod evidence;
 mod expulsion;
 mod genesis;
+mod idemix;
 mod inspect;
 mod listed;
 mod properties;

@@ -339,11 +339,11 @@ fn bft_batches_without_limits_have_those_of_the_channel() {
 #[test]
 fn consensus_types_must_be_known() {
     let error = refused(|config| {
-        let kind = orderer::ConsensusType { r#type: "kafka".into(), ..Default::default() };
+        let kind = orderer::ConsensusType { r#type: "pbft".into(), ..Default::default() };
         put(config, "Orderer", keys::CONSENSUS_TYPE, &kind);
     });
     let ConfigError::Consensus { source, .. } = error else { panic!("{error}") };
-    assert!(matches!(*source, ConsensusError::UnknownType { ref name } if name == "kafka"));
+    assert!(matches!(*source, ConsensusError::UnknownType { ref name } if name == "pbft"));
     let error = refused(|config| {
         let kind = orderer::ConsensusType { r#type: "solo".into(), state: 7, ..Default::default() };
         put(config, "Orderer", keys::CONSENSUS_TYPE, &kind);
@@ -384,10 +384,10 @@ fn msps_must_be_defined_and_agree() {
     );
 
     let error = refused(|config| {
-        let idemix = MspConfig { r#type: 1, config: Bytes::new() };
-        put(config, "Application/Org1MSP", keys::MSP, &idemix);
+        let unknown = MspConfig { r#type: 2, config: Bytes::new() };
+        put(config, "Application/Org1MSP", keys::MSP, &unknown);
     });
-    assert!(matches!(error, ConfigError::MspKind { kind: 1, .. }));
+    assert!(matches!(error, ConfigError::MspKind { kind: 2, .. }));
 
     let error = refused(|config| {
         let nameless = MspConfig { r#type: 0, config: Bytes::new() };

@@ -203,9 +203,10 @@ impl Cas {
         self.list.iter().skip(self.roots)
     }
 
-    /// The CA with exactly this certificate.
+    /// The CA with this certificate, in either form of an ECDSA signature.
     pub(crate) fn find(&self, certificate: &Certificate) -> Option<&Ca> {
-        self.list.iter().find(|ca| ca.certificate == *certificate)
+        let wanted = certificate.canonical_fingerprint();
+        self.list.iter().find(|ca| ca.certificate.canonical_fingerprint() == wanted)
     }
 
     /// Finds the issuer of `certificate`, which must not be one of the CAs itself.
@@ -335,7 +336,12 @@ fn is_host(name: &str) -> bool {
     name.strip_suffix('.').unwrap_or(name).split('.').enumerate().all(is_label)
 }
 
+/// Fabric checks a root's signature only while it rewrites signatures of ECDSA (msp/mspimpl.go,
+/// `sanitizeCert`). So a CA below a company's RSA root can be the root of an MSP.
 fn check_self_signed(root: &Certificate) -> Result<(), ChainError> {
+    if root.is_signed_with_rsa() && !is_sm2(root) {
+        return Ok(());
+    }
     root.verify_signed_by(root)
         .map_err(|source| ChainError::RootNotSelfSigned { subject: subject(root), source })
 }

@@ -159,6 +159,9 @@ pub enum IdentityError {
     /// Its key is of Ed25519, which the channel does not take (Fabric: msp/mspimplsetup.go, `setupV3`).
     #[error("a key of Ed25519 needs the channel capability V3_0")]
     KeyAlgorithm,
+    /// Its key is of RSA (Fabric: msp/mspimplvalidate.go, `validateIdentity`).
+    #[error("the certificate's key is of RSA, which serves CAs and TLS only: use a key of P-256")]
+    Rsa,
     /// Its key is not of SM2, and the channel takes no others.
     #[error("the channel uses SM2 and SM3, and the certificate's key is not of SM2")]
     NotSm2,

@@ -1,6 +1,9 @@
 //! The MSPs of a channel, and the identities under them.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use weft_crypto::{Certificate, Suite};
@@ -37,6 +40,7 @@ pub struct DuplicateMsp {
 /// All methods can be called from many threads.
 pub struct MspManager {
     msps: BTreeMap<MspId, Arc<Msp>>,
+    idemix: BTreeSet<MspId>,
     cache: IdentityCache,
     realm: Realm,
 }
@@ -54,7 +58,7 @@ impl MspManager {
     #[must_use]
     pub fn of(msp: Msp) -> Self {
         let msps = BTreeMap::from([(msp.id().clone(), Arc::new(msp))]);
-        Self { msps, cache: IdentityCache::new(DEFAULT_CAPACITY), realm: Realm::fresh() }
+        Self::with_cache(msps, DEFAULT_CAPACITY)
     }
 
     /// Manages `msps`, caching about `capacity` identities.
@@ -72,7 +76,25 @@ impl MspManager {
                 return Err(DuplicateMsp { msp_id });
             }
         }
-        Ok(Self { msps: by_id, cache: IdentityCache::new(capacity), realm: Realm::fresh() })
+        Ok(Self::with_cache(by_id, capacity))
+    }
+
+    fn with_cache(msps: BTreeMap<MspId, Arc<Msp>>, capacity: usize) -> Self {
+        let cache = IdentityCache::new(capacity);
+        Self { msps, idemix: BTreeSet::new(), cache, realm: Realm::fresh() }
+    }
+
+    /// The same beside Idemix MSPs with these ids. Their identities satisfy no policy, and are
+    /// refused with [`DeserializeError::Idemix`].
+    #[must_use]
+    pub fn with_idemix(self, idemix: BTreeSet<MspId>) -> Self {
+        Self { idemix, ..self }
+    }
+
+    /// The ids of the Idemix MSPs.
+    #[must_use]
+    pub fn idemix(&self) -> &BTreeSet<MspId> {
+        &self.idemix
     }
 
     /// The MSP with the id `msp_id`.
@@ -81,7 +103,7 @@ impl MspManager {
         self.msps.get(msp_id)
     }
 
-    /// All MSPs, by id.
+    /// All X.509 MSPs, by id.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Msp>> {
         self.msps.values()
     }
@@ -139,6 +161,9 @@ impl MspManager {
         let serialized = Bytes::copy_from_slice(serialized);
         let decoded: SerializedIdentity =
             decode("serialized identity", serialized.clone()).map_err(DeserializeError::Decode)?;
+        if let Some(msp_id) = self.idemix.get(decoded.mspid.as_str()) {
+            return Err(DeserializeError::Idemix { msp_id: msp_id.clone() });
+        }
         let msp = self
             .get(&decoded.mspid)
             .ok_or(DeserializeError::UnknownMsp { msp_id: decoded.mspid })?;

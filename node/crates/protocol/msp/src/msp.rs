@@ -176,6 +176,12 @@ pub enum DeserializeError {
         /// The id that it names.
         msp_id: String,
     },
+    /// Its MSP is of the type Idemix.
+    #[error("failed to read an identity: {msp_id} is an Idemix MSP, which Weft cannot verify")]
+    Idemix {
+        /// The MSP.
+        msp_id: MspId,
+    },
     /// It names another MSP than the one that reads it.
     #[error("failed to read an identity: it is of MSP {found:?} and not of {expected}")]
     OtherMsp {
@@ -437,8 +443,12 @@ impl Msp {
         if certificate.is_ca() {
             return Err(IdentityError::IsAuthority);
         }
-        if !self.takes_ed25519 && certificate.public_key().algorithm() == KeyAlgorithm::Ed25519 {
-            return Err(IdentityError::KeyAlgorithm);
+        match certificate.public_key().algorithm() {
+            KeyAlgorithm::Ed25519 if !self.takes_ed25519 => {
+                return Err(IdentityError::KeyAlgorithm);
+            }
+            KeyAlgorithm::Rsa => return Err(IdentityError::Rsa),
+            _ => {}
         }
         if self.only_sm2 && !is_sm2(certificate) {
             return Err(IdentityError::NotSm2);

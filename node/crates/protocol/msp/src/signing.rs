@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_crypto::{Certificate, Digest, PrivateKey, Suite};
+use weft_crypto::{Certificate, Digest, KeyAlgorithm, PrivateKey, Suite};
 use weft_protos::msp::SerializedIdentity;
 use weft_types::{MspId, SignError, Signer};
 
@@ -16,6 +16,15 @@ pub enum SigningIdentityError {
         "failed to make a signing identity: the private key does not belong to the certificate of {subject:?}"
     )]
     KeyMismatch {
+        /// The certificate's subject.
+        subject: String,
+    },
+    /// The certificate's key is of RSA, which signs nothing on the ledger.
+    #[error(
+        "failed to make a signing identity: {subject:?} has an RSA key, which serves CAs and TLS \
+         only; issue the certificate for a key of P-256"
+    )]
+    Rsa {
         /// The certificate's subject.
         subject: String,
     },
@@ -34,12 +43,16 @@ impl SigningIdentity {
     /// Puts the parts together.
     ///
     /// # Errors
-    /// [`SigningIdentityError::KeyMismatch`] when the key is not the certificate's.
+    /// [`SigningIdentityError`] when the key is of RSA, or is not the certificate's.
     pub fn new(
         msp_id: MspId,
         certificate: Certificate,
         key: PrivateKey,
     ) -> Result<Self, SigningIdentityError> {
+        if certificate.public_key().algorithm() == KeyAlgorithm::Rsa {
+            let subject = certificate.subject_text().to_owned();
+            return Err(SigningIdentityError::Rsa { subject });
+        }
         if key.public_key() != certificate.public_key() {
             let subject = certificate.subject_text().to_owned();
             return Err(SigningIdentityError::KeyMismatch { subject });

@@ -352,3 +352,59 @@ fn a_root_with_name_constraints_revokes_an_intermediate_ca() {
     config.revocation_list.push(root.issue_crl(&[revoked], 1, now(), now()).unwrap().pem().into());
     assert!(matches!(Msp::new(&config), Err(MspError::AuthorityRevoked { .. })));
 }
+
+/// A company's RSA root that signs itself with SHA-1, and an RSA CA below it that signs with PSS.
+#[test]
+fn rsa_cas_certify_identities_of_ecdsa() {
+    let openssl = Openssl::new();
+    let rsa = "req -x509 -newkey rsa:2048 -nodes";
+    openssl.run(&format!("{rsa} -keyout ca.key -subj /CN=root -sha1 -out ca.pem"));
+    openssl.run(&format!(
+        "{rsa} -keyout below.key -subj /CN=below -CA ca.pem -CAkey ca.key -out below.pem \
+         -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:32"
+    ));
+    openssl.copy("ca.pem", "msp/cacerts/ca.pem");
+    openssl.copy("below.pem", "msp/intermediatecerts/below.pem");
+    openssl.put("msp/config.yaml", ROLES);
+    openssl.leaf("below", "ada", "/OU=client/CN=ada", "keyUsage=digitalSignature");
+    openssl.sign_as("ada");
+    let id = MspId::new("OrgMSP").unwrap();
+    let (mut config, ada) = weft_msp_folder::load(&openssl.msp(), &id).unwrap();
+    let text = |name: &str| fs::read_to_string(openssl.path(name)).unwrap();
+    let der = |name: &str| Certificate::from_pem(&text(name)).unwrap().der().to_vec();
+    let read = |config: &FabricMspConfig| {
+        Msp::new(config).unwrap().deserialize_identity(&ada.serialized_identity()).unwrap()
+    };
+    let member = read(&config);
+    member.validate(now()).unwrap();
+    assert_eq!(*member.id(), weft_crypto::sha256(&der("ada.pem")));
+    let certifiers = weft_crypto::sha256_parts([der("below.pem"), der("ca.pem")]);
+    assert_eq!(*member.certifiers_identifier(), certifiers);
+
+    // The CA below the company's root may be the MSP's root.
+    let root_certs = config.intermediate_certs.clone();
+    let anchored = FabricMspConfig { root_certs, intermediate_certs: Vec::new(), ..config.clone() };
+    read(&anchored).validate(now()).unwrap();
+
+    let below = CertificateAuthority::from_pem(&text("below.pem"), &text("below.key")).unwrap();
+    let serial = ada.certificate().serial().to_vec();
+    let revoked = RevokedCertificate { serial, revoked_at: now(), reason: None };
+    config.revocation_list.push(below.issue_crl(&[revoked], 1, now(), now()).unwrap().pem().into());
+    assert!(matches!(read(&config).validate(now()), Err(IdentityError::Revoked { .. })));
+
+    // An RSA key is no identity, neither the node's own nor another's.
+    openssl.copy("ca.key", "bob.key");
+    openssl.run(
+        "req -x509 -key bob.key -subj /OU=client/CN=bob -CA below.pem -CAkey below.key \
+         -addext basicConstraints=CA:false -out bob.pem",
+    );
+    openssl.sign_as("bob");
+    let refusal = weft_base::report(&weft_msp_folder::load(&openssl.msp(), &id).unwrap_err());
+    assert!(refusal.contains("has an RSA key, which serves CAs and TLS only"), "{refusal}");
+    let bob = weft_protos::msp::SerializedIdentity {
+        mspid: id.to_string(),
+        id_bytes: text("bob.pem").into(),
+    };
+    let bob = Msp::new(&config).unwrap().deserialize_identity(&prost::Message::encode_to_vec(&bob));
+    assert_eq!(bob.unwrap().validate(now()), Err(IdentityError::Rsa));
+}

@@ -268,6 +268,14 @@ fn a_genesis_block_says_its_last_config_without_a_signature() {
 }
 
 #[test]
+fn a_genesis_block_of_a_system_channel_has_empty_metadata() {
+    let mut genesis = block::new(SUITE, 0, Bytes::new(), vec![config_transaction()]);
+    assert_eq!(metadata::orderer_metadata(&genesis).unwrap(), OrdererMetadata::default());
+    genesis.metadata = None;
+    assert!(metadata::signatures(&genesis).unwrap().signatures.is_empty());
+}
+
+#[test]
 fn metadata_that_cannot_be_read_is_an_error() {
     let mut block = block::new(SUITE, 1, Bytes::new(), vec![envelope(b"a", b"s")]);
     assert!(matches!(metadata::last_config(&block), Err(MetadataError::Empty { .. })));

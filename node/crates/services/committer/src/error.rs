@@ -110,6 +110,14 @@ pub enum JoinError {
         /// The channel.
         channel: ChannelId,
     },
+    /// The channel has an Idemix MSP.
+    #[error("failed to join channel {channel}")]
+    Idemix {
+        /// The channel.
+        channel: ChannelId,
+        /// The MSP.
+        source: weft_config::IdemixMember,
+    },
     /// The channel does not take this peer's kind of key.
     #[error("failed to join a channel")]
     Suite(#[source] weft_config::NodeSuiteError),

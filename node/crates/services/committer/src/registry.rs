@@ -421,7 +421,7 @@ impl Channels {
             let Some(fault) = stop.run_until_cancelled(faulted).await else { return };
             stop.cancel();
             if let Some(channels) = channels.upgrade() {
-                channels.fail(&run, Left::Ledger, &*fault, Cure::Retry);
+                channels.fail(&run, Left::Ledger, &*fault, fault.cure);
             }
         });
         Some(channel)
@@ -491,6 +491,9 @@ fn check_genesis(genesis: &Block) -> Result<Bundle, JoinError> {
     if bundle.application().is_none() {
         return Err(JoinError::NoApplication { channel: bundle.channel_id().clone() });
     }
+    bundle
+        .check_peer_support()
+        .map_err(|source| JoinError::Idemix { channel: bundle.channel_id().clone(), source })?;
     Ok(bundle)
 }
 

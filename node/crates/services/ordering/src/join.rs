@@ -140,3 +140,91 @@ fn keep(store: &ChainStore, join_block: Option<Block>) -> Result<(), OpenError> 
         Some(block) => store.append(block, Durability::Synced).map(drop).map_err(OpenError::Store),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use bytes::Bytes;
+    use prost::Message;
+    use weft_config::capabilities::Scope;
+    use weft_config::{edit, keys};
+    use weft_ledger::kv::memory::MemoryKv;
+    use weft_protos::common::{Config, ConfigGroup, ConfigValue, Consortium, OrdererAddresses};
+    use weft_protos::orderer::{ConsensusType, KafkaBrokers};
+    use weft_testkit::{Network, tx};
+    use weft_types::Signer;
+
+    use super::*;
+    use crate::chain::Stored;
+    use crate::proposal;
+    use crate::pull::{ChainEnd, Pull};
+
+    fn put(group: &mut ConfigGroup, key: &str, value: &impl Message) {
+        let value = value.encode_to_vec().into();
+        let mod_policy = keys::ADMINS.to_owned();
+        group.values.insert(key.to_owned(), ConfigValue { version: 0, value, mod_policy });
+    }
+
+    /// A Raft config as Fabric 1.4.2 wrote it.
+    fn old_config(network: &Network) -> Config {
+        let mut config = network.config("supply");
+        for scope in [Scope::Channel, Scope::Orderer, Scope::Application] {
+            edit::set_capabilities(&mut config, scope, &["V1_4_2".to_owned()].into()).unwrap();
+        }
+        let root = config.channel_group.as_mut().unwrap();
+        put(root, keys::CONSORTIUM, &Consortium { name: "SampleConsortium".to_owned() });
+        let addresses = vec!["orderer.example.com:7050".to_owned()];
+        put(root, keys::ORDERER_ADDRESSES, &OrdererAddresses { addresses });
+        config
+    }
+
+    fn genesis(network: &Network, config: Config) -> Block {
+        let channel = ChannelId::new("supply").unwrap();
+        tx::system_channel_genesis(&channel, config, &network.orderers[0].identity)
+    }
+
+    #[test]
+    fn an_orderer_starts_from_block_0_of_a_system_channel() {
+        let network = Network::new(1, 1);
+        let genesis = genesis(&network, old_config(&network));
+        let bundle = check(&genesis).unwrap();
+        let store = ChainStore::open(Arc::new(MemoryKv::new())).unwrap();
+        keep(&store, Some(genesis.clone())).unwrap();
+        assert_eq!(Stored::read(&store).unwrap().first_bundle().unwrap().sequence(), 1);
+        assert!(proposal::decided(bundle.suite(), &genesis, 0).unwrap().signatures.is_empty());
+    }
+
+    #[test]
+    fn an_orderer_follows_a_channel_through_its_time_on_kafka() {
+        let network = Network::new(1, 1);
+        let mut config = old_config(&network);
+        let orderer = config.channel_group.as_mut().unwrap().groups.get_mut(keys::ORDERER).unwrap();
+        let raft = orderer.values[keys::CONSENSUS_TYPE].clone();
+        let kafka = ConsensusType { r#type: "kafka".to_owned(), ..ConsensusType::default() };
+        put(orderer, keys::CONSENSUS_TYPE, &kafka);
+        put(orderer, keys::KAFKA_BROKERS, &KafkaBrokers { brokers: vec!["kafka:9092".to_owned()] });
+        let genesis = genesis(&network, config);
+        assert!(matches!(check(&genesis), Err(JoinError::Consensus(_))));
+
+        let first = config_block::bundle_from_block(&genesis).unwrap();
+        let mut config = first.config().clone();
+        let orderer = config.channel_group.as_mut().unwrap().groups.get_mut(keys::ORDERER).unwrap();
+        orderer.values.insert(keys::CONSENSUS_TYPE.to_owned(), raft);
+        let update =
+            tx::config_update(&first, &config, &[&network.orderer_org.admin as &dyn Signer]);
+        let (migration, _) =
+            tx::config_block(&first, &genesis, &update, &network.orderers[0].identity);
+        let joined = check(&migration).unwrap();
+
+        let from = ChainEnd { height: 0, last_hash: Bytes::new(), bundle: None };
+        let mut pull = Pull::new(joined.channel_id().clone(), String::new(), from, None, joined);
+        let store = ChainStore::open(Arc::new(MemoryKv::new())).unwrap();
+        keep(&store, Some(migration.clone())).unwrap();
+        for block in [genesis, migration] {
+            store.append(pull.take(block).unwrap().block, Durability::Synced).unwrap();
+            // The orderer may restart after any block.
+            Stored::read(&store).unwrap();
+        }
+    }
+}

@@ -4,18 +4,23 @@
 //! Filters, in order: the envelope is not empty; its size is at most AbsoluteMaxBytes; its
 //! creator's certificate has not expired; it is for this channel, and of its suite; its signature
 //! satisfies `/Channel/Writers`, in maintenance `/Channel/Orderer/Writers`.
+//!
+//! Weft cannot verify an Idemix signature, so it admits no envelope with one. Such envelopes still
+//! reach blocks through Fabric's orderers, as Raft consenters trust each other's validation. BFT
+//! consenters do not, but a BFT channel cannot have an Idemix MSP.
 
 use bytes::Bytes;
 use prost::Message as _;
 use weft_config::transition::{self, TransitionError};
 use weft_config::update::{self, UpdateError};
 use weft_config::{Bundle, ConsensusState, OrdererConfig};
-use weft_msp::ValidAt;
 use weft_msp::policy::{PolicyError, SignedData};
+use weft_msp::{DeserializeError, ValidAt};
 use weft_protos::common::{ConfigEnvelope, Envelope, HeaderType, Status};
 use weft_protos::ext::{DecodeError, decode};
 use weft_types::{
-    ChannelId, EnvelopeError, Nonce, ParsedEnvelope, SignError, Signer, SuiteError, Timestamp,
+    ChannelId, EnvelopeError, MspId, Nonce, ParsedEnvelope, SignError, Signer, SuiteError,
+    Timestamp,
 };
 
 use crate::protocol::{self, ProtocolError};
@@ -89,6 +94,15 @@ pub enum Rejection {
     /// The creator may not write, or the signature does not hold.
     #[error("implicit policy evaluation failed: permission denied: {0}")]
     Forbidden(#[source] PolicyError),
+    /// The creator is of an Idemix MSP.
+    #[error(
+        "failed to verify the message's creator: {msp_id} is an Idemix MSP, which Weft's orderer \
+         does not support; send the message to a Fabric orderer of this channel"
+    )]
+    Idemix {
+        /// The MSP.
+        msp_id: MspId,
+    },
     /// The config update was refused.
     #[error("error applying config update to existing channel: {}", weft_base::report(.0))]
     Update(#[source] Box<UpdateError>),
@@ -117,6 +131,8 @@ impl Rejection {
         match self {
             Self::Forbidden(_) => Status::Forbidden,
             Self::Maintenance | Self::OutOfService { .. } => Status::ServiceUnavailable,
+            // Fabric's gateway tries the next orderer unless the status is from 400 to 499.
+            Self::Idemix { .. } => Status::NotImplemented,
             Self::Sign(_) => Status::InternalServerError,
             _ => Status::BadRequest,
         }
@@ -323,6 +339,7 @@ impl<'a> Processor<'a> {
     }
 
     fn evaluate(&self, path: &str, envelope: &ParsedEnvelope) -> Result<(), Rejection> {
+        self.refuse_idemix(envelope)?;
         let signed = SignedData {
             data: envelope.payload_bytes.clone(),
             identity: envelope.header().creator().clone(),
@@ -330,6 +347,17 @@ impl<'a> Processor<'a> {
         };
         let policy = self.bundle.policies().get(path).map_err(Rejection::Forbidden)?;
         policy.evaluate(&[signed], self.at).map_err(Rejection::Forbidden)
+    }
+
+    fn refuse_idemix(&self, envelope: &ParsedEnvelope) -> Result<(), Rejection> {
+        let msps = self.bundle.msps();
+        if msps.idemix().is_empty() {
+            return Ok(());
+        }
+        match msps.deserialize_identity(envelope.header().creator()) {
+            Err(DeserializeError::Idemix { msp_id }) => Err(Rejection::Idemix { msp_id }),
+            _ => Ok(()),
+        }
     }
 
     fn check_consenters(&self, next: &Bundle) -> Result<(), Rejection> {

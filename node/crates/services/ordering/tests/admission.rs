@@ -12,7 +12,7 @@ use weft_protos::common::{Config, Envelope, HeaderType, Status};
 use weft_testkit::clock::{EXPIRED, NOW};
 use weft_testkit::network::Network;
 use weft_testkit::org::Org;
-use weft_testkit::tx;
+use weft_testkit::{idemix, tx};
 use weft_types::envelope::EnvelopeSpec;
 use weft_types::{ChannelId, ParsedEnvelope, Signer};
 
@@ -325,4 +325,20 @@ fn a_gm_channel_says_what_a_client_must_use() {
     }
     // Where no sentence comes first, the MSP refuses.
     assert!(matches!(processor.of_consenters().normal(&fabric), Err(Rejection::Forbidden(_))));
+}
+
+#[test]
+fn an_idemix_member_is_sent_to_another_orderer() {
+    let network = Network::new(1, 1);
+    let plain = network.bundle("supply");
+    let config = changed(&plain, |config| idemix::add(config, &idemix::definition()));
+    let bundle = Bundle::new(plain.channel_id().clone(), config).unwrap();
+    let processor = Processor::new(&bundle, NOW);
+    processor.normal(&transaction(&network.org(1).client)).unwrap();
+
+    let anonymous = transaction(&idemix::Member);
+    let refusal = processor.normal(&anonymous).unwrap_err();
+    assert_eq!(refusal.status(), Status::NotImplemented);
+    assert!(refusal.to_string().contains("IdemixMSP is an Idemix MSP"), "{refusal}");
+    assert!(matches!(processor.reader(&anonymous), Err(Rejection::Idemix { .. })));
 }

@@ -5,6 +5,7 @@
 //! - [`Network`]: organizations and orderers with a channel profile, genesis block and bundle;
 //! - [`tx`]: signed proposals, transactions, configuration updates and blocks;
 //! - [`draft`]: transactions that can be spoilt in one place before they are signed;
+//! - [`idemix`]: an Idemix MSP and a member, as far as Weft reads them;
 //! - [`definition()`]: chaincode definitions, and how they lie in the state;
 //! - [`suite()`]: P-256 or GM, for all of the above; [`rerun_on_gm`] for tests that always run on GM;
 //! - [`seeds`]: campaigns of simulations;
@@ -19,6 +20,7 @@
 pub mod clock;
 pub mod definition;
 pub mod draft;
+pub mod idemix;
 pub mod network;
 pub mod org;
 mod ports;

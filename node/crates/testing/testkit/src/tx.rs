@@ -5,7 +5,7 @@ use prost::Message;
 use weft_config::{Bundle, update};
 use weft_crypto::random_bytes;
 use weft_protos::{
-    common::{Block, Config, ConfigUpdateEnvelope, Envelope},
+    common::{Block, Config, ConfigEnvelope, ConfigUpdateEnvelope, Envelope},
     peer::{ChaincodeId, Response},
 };
 use weft_types::{
@@ -103,6 +103,19 @@ pub fn signed_update(channel: &ChannelId, encoded: Bytes, signers: &[&dyn Signer
     let signed = ConfigUpdateEnvelope { config_update: encoded, signatures };
     update::update_envelope(channel, signed, submitter, NOW, nonce())
         .expect("an envelope can be signed")
+}
+
+/// Block 0 as a system channel creates it: `orderer` signs the envelope, the config has sequence 1
+/// and a last update, and the metadata slots are empty.
+#[must_use]
+pub fn system_channel_genesis(channel: &ChannelId, config: Config, orderer: &dyn Signer) -> Block {
+    let content = ConfigEnvelope {
+        config: Some(Config { sequence: 1, ..config }),
+        last_update: Some(signed_update(channel, Bytes::new(), &[orderer])),
+    };
+    let envelope = update::config_envelope(channel, &content, orderer, NOW, nonce())
+        .expect("an envelope can be signed");
+    block::new(crate::suite(), 0, Bytes::new(), vec![envelope.encode_to_vec().into()])
 }
 
 /// A block after `previous` with these envelopes, signed by `orderer`. Consensus metadata is empty.

@@ -24,11 +24,10 @@ use crate::network::crypto_of;
 const ROOT_ISSUES: &str = "cacerts/ca.pem";
 const INTERMEDIATE_ISSUES: &str = "intermediatecerts/ca.pem";
 
-/// Identifiers of keys that no suite has, as they stand in certificates (RFC 5480, 8017).
-const OTHER_KEYS: [(&[u8], &str); 3] = [
+/// Identifiers of keys that no suite has, as they stand in certificates (RFC 5480).
+const OTHER_KEYS: [(&[u8], &str); 2] = [
     (&[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x23], "ECDSA on P-521"),
     (&[0x06, 0x05, 0x2b, 0x81, 0x04, 0x00, 0x0a], "ECDSA on secp256k1"),
-    (&[0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01], "RSA"),
 ];
 
 /// Why a CA cannot be used.
@@ -42,7 +41,7 @@ pub enum CaFault {
     Certificates(#[source] CertificateError),
     /// A key is not on the curve that nodes use.
     #[error(
-        "its certificates must have keys of P-256, P-384, Ed25519 or SM2: certificate {index} has {found}"
+        "its certificates must have keys of P-256, P-384, Ed25519, RSA or SM2: certificate {index} has {found}"
     )]
     Algorithm {
         /// Which certificate, from 1.

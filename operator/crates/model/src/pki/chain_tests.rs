@@ -136,13 +136,26 @@ fn a_key_of_another_algorithm_is_named() {
     for (algorithm, expected) in [
         ("EC -pkeyopt ec_paramgen_curve:P-521", "certificate 1 has ECDSA on P-521"),
         ("EC -pkeyopt ec_paramgen_curve:secp256k1", "certificate 1 has ECDSA on secp256k1"),
-        ("RSA", "certificate 1 has RSA"),
+        ("RSA -pkeyopt rsa_keygen_bits:1024", "an RSA key needs 2048 to 8192 bits, not 1024"),
     ] {
         openssl.key("root", algorithm);
         openssl.certify("root", None, CA);
         openssl.refused(&["root"], expected);
     }
+    openssl.key("root", "EC -pkeyopt ec_paramgen_curve:P-521");
+    openssl.certify("root", None, CA);
     openssl.key("ca", P256);
     openssl.certify("ca", Some("root"), CA);
-    openssl.refused(&["ca", "root"], "certificate 2 has RSA");
+    openssl.refused(&["ca", "root"], "certificate 2 has ECDSA on P-521");
+}
+
+#[test]
+fn an_rsa_ca_issues_or_stands_above_the_issuer() {
+    let openssl = Openssl::new();
+    openssl.key("root", "RSA");
+    openssl.certify("root", None, CA);
+    openssl.validate(&["root"]).unwrap();
+    openssl.key("ca", P256);
+    openssl.certify("ca", Some("root"), CA);
+    openssl.validate(&["ca", "root"]).unwrap();
 }

@@ -172,7 +172,9 @@ impl Verifier for Public {
             Scheme::EcdsaSha384 => {
                 UnparsedPublicKey::new(self.sha384, &self.point).verify(message, signature)
             }
-            Scheme::Ed25519 | Scheme::Sm2Sm3 => return Err(SignatureError::Mismatch),
+            Scheme::Ed25519 | Scheme::Sm2Sm3 | Scheme::Rsa(_) => {
+                return Err(SignatureError::Mismatch);
+            }
         };
         verified.map_err(|_| SignatureError::Mismatch)
     }

@@ -142,6 +142,7 @@ impl<'a> SubjectKey<'a> {
             KeyAlgorithm::P256 => &rcgen::PKCS_ECDSA_P256_SHA256,
             KeyAlgorithm::P384 => &rcgen::PKCS_ECDSA_P384_SHA384,
             KeyAlgorithm::Ed25519 => &rcgen::PKCS_ED25519,
+            KeyAlgorithm::Rsa => &rcgen::PKCS_RSA_SHA256,
             KeyAlgorithm::Sm2 => return None,
         };
         let subject_key = Self { bits: key.bits(), algorithm };

@@ -21,7 +21,7 @@ pub struct TlsIdentity {
 }
 
 impl TlsIdentity {
-    /// Reads a chain (leaf first) and its key (PKCS#8, or SEC1 as `openssl ecparam` makes)
+    /// Reads a chain (leaf first) and its key (PKCS#8, PKCS#1 or SEC 1)
     /// from PEM text. `origin` names the certificate in errors.
     ///
     /// # Errors

@@ -87,7 +87,7 @@ impl Verifiers {
     }
 }
 
-/// TLS also takes keys and hashes that the ledger does not, such as RSA and SHA-512, so its algorithms
+/// TLS also takes keys and hashes that the ledger does not, such as P-521, so its algorithms
 /// verify that `ca` signed the certificate. An unreadable one is known by issuer and number alone.
 fn revokes((ca, list): &(Certificate, Crl), certificate: &CertificateDer<'_>) -> bool {
     let is_listed = EndEntityCert::try_from(certificate).is_ok_and(|one| {

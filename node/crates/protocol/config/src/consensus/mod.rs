@@ -31,6 +31,8 @@ pub const BFT: &str = "BFT";
 pub const PROOF_OF_STAKE: &str = "ProofOfStake";
 /// Type of a channel ordered by a Kafka topic; not Fabric's former type `kafka`.
 pub const KAFKA: &str = "Kafka";
+/// Fabric's former type, which is still in the history of channels that migrated to Raft.
+pub const FORMER_KAFKA: &str = "kafka";
 /// Type of a channel ordered by Multi-Paxos, for learning and comparing; not a type of Fabric.
 pub const PAXOS: &str = "Paxos";
 /// Type of a channel ordered by proof of work, for learning and comparing; not a type of Fabric.
@@ -55,6 +57,8 @@ pub enum Consensus {
     Paxos(PaxosConfig),
     /// Proof of work.
     ProofOfWork(WorkConfig),
+    /// Fabric's former type `kafka`. Nodes verify its blocks, but no orderer runs it.
+    FormerKafka,
 }
 
 impl Consensus {
@@ -66,6 +70,7 @@ impl Consensus {
     pub fn read(name: &str, metadata: &Bytes, batch: (u32, u32)) -> Result<Self, ConsensusError> {
         match name {
             SOLO => Ok(Self::Solo),
+            FORMER_KAFKA => Ok(Self::FormerKafka),
             RAFT => RaftConfig::read(&message(RAFT, metadata)?).map(Self::Raft),
             BFT => BftOptions::read(&message(BFT, metadata)?, batch).map(Self::Bft),
             PROOF_OF_STAKE => StakeConfig::read(&message(PROOF_OF_STAKE, metadata)?, batch)
@@ -91,7 +96,7 @@ impl Consensus {
     #[must_use]
     pub fn metadata(&self) -> Bytes {
         let encoded = match self {
-            Self::Solo => Vec::new(),
+            Self::Solo | Self::FormerKafka => Vec::new(),
             Self::Raft(config) => config.to_metadata().encode_to_vec(),
             Self::Bft(options) => options.to_message().encode_to_vec(),
             Self::ProofOfStake(config) => config.to_message().encode_to_vec(),
@@ -115,6 +120,7 @@ impl Consensus {
             Self::Kafka(_) => KAFKA,
             Self::Paxos(_) => PAXOS,
             Self::ProofOfWork(_) => PROOF_OF_WORK,
+            Self::FormerKafka => FORMER_KAFKA,
         }
     }
 
@@ -127,7 +133,7 @@ impl Consensus {
             | Self::Kafka(KafkaConfig { consenters, .. })
             | Self::Paxos(PaxosConfig { consenters, .. })
             | Self::ProofOfWork(WorkConfig { consenters, .. }) => Some(consenters),
-            Self::Solo | Self::Bft(_) | Self::ProofOfStake(_) => None,
+            Self::Solo | Self::Bft(_) | Self::ProofOfStake(_) | Self::FormerKafka => None,
         }
     }
 

@@ -70,12 +70,18 @@ pub fn set_slot(block: &mut Block, index: BlockMetadataIndex, bytes: Bytes) {
 
 /// A slot decoded as `Metadata`.
 ///
+/// The slot SIGNATURES of block 0 may be empty, and then reads as a statement without signatures.
+/// A system channel creates channels with such a block (Fabric 2: `newChain` in
+/// orderer/common/multichannel/registrar.go).
+///
 /// # Errors
 /// [`MetadataError::Empty`] or [`MetadataError::Decode`].
 pub fn get(block: &Block, index: BlockMetadataIndex) -> Result<Metadata, MetadataError> {
     let name = index.as_str_name();
     let bytes = slot(block, index);
-    if bytes.is_empty() {
+    let is_genesis = block.header.as_ref().is_some_and(|header| header.number == 0);
+    let may_be_empty = is_genesis && index == BlockMetadataIndex::Signatures;
+    if bytes.is_empty() && !may_be_empty {
         return Err(MetadataError::Empty { slot: name });
     }
     decode("metadata", bytes).map_err(|source| MetadataError::Decode { slot: name, source })

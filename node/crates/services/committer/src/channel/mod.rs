@@ -13,6 +13,7 @@ use arc_swap::ArcSwap;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::watch;
 use weft_blocking::{blocking, reading};
+use weft_channels::Cure;
 use weft_config::Bundle;
 use weft_ledger::{BlockStoreError, Ledger};
 use weft_protos::common::Block;
@@ -65,6 +66,8 @@ pub struct Fault {
     pub block: BlockNumber,
     /// The error with its causes.
     pub reason: String,
+    /// Whether opening the channel again can help.
+    pub cure: Cure,
 }
 
 /// The status of a transaction is not available.
@@ -289,7 +292,12 @@ impl Channel {
 
     /// Stops the channel, until it is opened again. The first reason counts.
     pub(crate) fn stop(&self, block: BlockNumber, reason: String) {
-        let fault = Fault { channel: self.id.clone(), block, reason };
+        self.stop_with(block, reason, Cure::Retry);
+    }
+
+    /// As [`Self::stop`]; `cure` decides whether the peer opens the channel again by itself.
+    pub(crate) fn stop_with(&self, block: BlockNumber, reason: String, cure: Cure) {
+        let fault = Fault { channel: self.id.clone(), block, reason, cure };
         tracing::error!(channel = %self.id, block, reason = %fault.reason, "channel stopped");
         self.fault.send_if_modified(|first| {
             let new = first.is_none();

@@ -8,10 +8,13 @@ use std::time::Instant;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 use weft_base::report;
+use weft_channels::Cure;
 use weft_ledger::kv::KvError;
 use weft_types::block;
 use weft_validation::transaction;
-use weft_validation::{Before, CheckedBlock, ValidateError, Validator, VerifiedBlock};
+use weft_validation::{
+    Before, CheckedBlock, ConfigVerdict, ValidateError, Validator, VerifiedBlock,
+};
 
 use super::in_flight::{InFlight, Known};
 use super::pool::Pool;
@@ -159,6 +162,12 @@ impl Validating<'_> {
     fn run(mut self, blocks: &Receiver<Verified>, next: &SyncSender<Ready>) {
         while let Ok(block) = blocks.recv() {
             let number = block.received.block.number;
+            // Before the block is written, so that the peer stops here again after a restart.
+            if let Some(ConfigVerdict::Next(config)) = &block.received.block.config
+                && let Err(unsupported) = config.check_peer_support()
+            {
+                return self.channel.stop_with(number, report(&unsupported), Cure::Repair);
+            }
             match self.validate(block) {
                 Ok(ready) => {
                     if next.send(ready).is_err() {

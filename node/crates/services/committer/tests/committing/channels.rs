@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use weft_channels::memory::MemoryStores;
-use weft_channels::{Created, Opened, Removal, State, Stores};
+use weft_channels::{Created, Cure, Opened, Removal, State, Stores};
 use weft_committer::{JoinError, StatusError};
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Kv, KvError};
 use weft_protos::common::Block;
 use weft_testkit::draft::CHANNEL;
+use weft_testkit::{idemix, tx};
 use weft_types::{ChannelId, ValidationCode};
 
 use crate::store::FailingKv;
@@ -174,4 +175,34 @@ async fn waiting_calls_end_at_shutdown() {
     channels.shutdown().await;
     let ended = tokio::time::timeout(SOON, waiting).await.unwrap().unwrap();
     assert!(ended.is_err());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_refuses_a_channel_with_an_idemix_msp() {
+    let world = World::new(1).await;
+    let mut config = world.bundle.config().clone();
+    idemix::add(&mut config, &idemix::definition());
+    let orderer = &world.network.orderers[0].identity;
+    let genesis = tx::system_channel_genesis(world.bundle.channel_id(), config, orderer);
+    let channels = world.channels();
+    let refusal = weft_base::report(&channels.join(genesis).await.unwrap_err());
+    assert!(refusal.contains("IdemixMSP is an Idemix MSP"), "{refusal}");
+    assert!(channels.names().is_empty());
+    channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_config_that_adds_an_idemix_msp_stops_the_channel() {
+    let mut world = World::new(1).await;
+    let (channels, channel) = world.joined().await;
+    world.order_many(1);
+    reaches(&channel, 2).await;
+    let block = world.configure(|config| idemix::add(config, &idemix::definition()));
+    world.send(&block);
+    world.order_many(1);
+    let fault = tokio::time::timeout(SOON, channel.faulted()).await.unwrap();
+    assert_eq!((fault.block, fault.cure), (2, Cure::Repair));
+    assert!(fault.reason.contains("IdemixMSP is an Idemix MSP"), "{fault}");
+    assert_eq!(channel.height(), 2);
+    channels.shutdown().await;
 }

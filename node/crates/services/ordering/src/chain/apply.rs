@@ -119,7 +119,11 @@ impl Core {
             (true, Some(bundle)) => {
                 let next = config_block::next_bundle(bundle, &assembled.block, ValidAt::Issuance);
                 let number = proposed.number;
-                Some(next.map_err(|error| ChainError::Block { number, what: error.to_string() })?)
+                let refused = |error: config_block::BlockError| ChainError::Block {
+                    number,
+                    what: weft_base::report(&error),
+                };
+                Some(next.map_err(refused)?)
             }
             _ => None,
         };

@@ -57,7 +57,9 @@ impl Stored {
         let equivocations = store.equivocations().map_err(ChainError::Store)?;
         let tip = store.tip();
         let stored = Self { bundle, join_block, joined, tip, newest, metadata, equivocations };
-        if let (true, Some(bundle)) = (stored.tip.height > 0, &stored.bundle) {
+        // On the way to its join block a chain may pass a type that no orderer runs any more.
+        let is_current = stored.tip.height > 0 && stored.joined.is_none();
+        if let (true, Some(bundle)) = (is_current, &stored.bundle) {
             consenters::identities(bundle).map_err(ChainError::Protocol)?;
         }
         Ok(stored)
