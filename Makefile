@@ -40,7 +40,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # of packages asks for, so everything that tests chooses the whole workspace.
 ALL := --workspace --bins --tests
 
-.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates fixtures e2e faults sim crosscheck fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
+.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates fixtures e2e faults sim crosscheck queries fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -190,6 +190,9 @@ crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other imp
 	WEFT_CASES=$(CASES) cargo test --locked -p weft-crypto --test crypto key_tables::
 	cargo build --locked $(ALL)
 	WEFT_CASES=$(CASES) $(MAKE) --no-print-directory -C e2e/clients gm-campaign
+
+queries: test-tools ## compare CASES (1000000) rich queries with a real CouchDB; needs micromamba
+	CI=true WEFT_CASES=$(CASES) cargo test --locked --workspace --test couchdb -- --include-ignored --nocapture
 
 # Instrumented code is built apart from all other.
 fuzz fuzz-cmin: export CARGO_TARGET_DIR := $(HOME)/.cache/weft/fuzz-target

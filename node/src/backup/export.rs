@@ -3,6 +3,7 @@
 use std::{fs, io};
 
 use anyhow::Context;
+use weft_ledger::kv::column::DERIVED_COLUMNS;
 use weft_ledger::kv::{Column, Direction, Entries, KeyRange, Kv, KvRead};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{self, End, Entry, Store};
@@ -26,7 +27,7 @@ pub fn export(shelf: &Shelf, send: &impl Fn(Kind) -> anyhow::Result<()>) -> anyh
             read => read.with_context(|| format!("failed to read the data key of {name}"))?,
         };
         send(Kind::Store(Store { name: name.clone(), data_key: data_key.into() }))?;
-        for column in shelf.columns {
+        for column in shelf.columns.iter().filter(|column| !DERIVED_COLUMNS.contains(column)) {
             entries(&*snapshot, *column, send).with_context(|| format!("failed to copy {name}"))?;
         }
     }

@@ -2,12 +2,12 @@
 
 use weft_ledger::kv::Column;
 use weft_ledger::kv::column::{
-    BLOCK_HASHES, BLOCKS, CHAIN, EXPIRY, PRIVATE_DATA, PRIVATE_STATE, TRANSACTIONS, TRANSIENT,
-    TREES,
+    BLOCK_HASHES, BLOCKS, CHAIN, EXPIRY, INDEXES, PRIVATE_DATA, PRIVATE_INDEX_ENTRIES,
+    PRIVATE_STATE, TRANSACTIONS, TRANSIENT, TREES,
 };
 
-/// What is encrypted in a peer's store. It is fixed when the store is created: a change of the
-/// columns of a scope needs a new version of the header.
+/// What is encrypted in a peer's store. It is fixed when the store is created: a change for a
+/// column that a release has written needs a new version of the header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// Private values and the names of their keys, committed or transient.
@@ -25,10 +25,12 @@ pub(crate) enum Protection {
     KeysAndValues,
 }
 
-/// Keys with the names of private keys, or with hashes of values that may never reach a block.
-const PRIVATE_KEYS: [Column; 3] = [PRIVATE_STATE.raw(), EXPIRY.raw(), TRANSIENT];
+/// Keys with the names or values of private keys, or with hashes of values that may never reach a block.
+const PRIVATE_KEYS: [Column; 4] =
+    [PRIVATE_STATE.raw(), PRIVATE_INDEX_ENTRIES, EXPIRY.raw(), TRANSIENT];
 /// With [`CHAIN`] among them, a ledger that is opened without its key fails at the first read.
-const PRIVATE_VALUES: [Column; 2] = [PRIVATE_DATA.raw(), CHAIN];
+/// The record of an index that is being built names a key.
+const PRIVATE_VALUES: [Column; 3] = [PRIVATE_DATA.raw(), CHAIN, INDEXES.raw()];
 /// Keys that no contract chooses.
 const NEUTRAL_KEYS: [Column; 5] =
     [CHAIN, BLOCKS.raw(), BLOCK_HASHES.raw(), TRANSACTIONS.raw(), TREES.raw()];

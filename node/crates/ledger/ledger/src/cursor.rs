@@ -1,11 +1,13 @@
 //! Range queries of a simulation, read step by step and recorded in the read-write set.
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use weft_crypto::Suite;
 use weft_protos::kvrwset::range_query_info::ReadsInfo;
 use weft_protos::kvrwset::{KvRead, QueryReads, RangeQueryInfo};
 use weft_protos::queryresult::Kv;
+use weft_query::Dialect;
 
 use crate::rwset::{RangeReads, RangeResults};
 use crate::state::overlay::successor;
@@ -41,13 +43,26 @@ pub struct QueryLimits {
     /// Bytes of keys and values after which a page ends, whatever its size; its bookmark says where
     /// the next one starts.
     pub page_bytes: usize,
+    /// Limits of the text of a rich query.
+    pub rich: weft_query::Limits,
+    /// Time that one rich query may work. Callers measure it.
+    pub rich_time: Duration,
+    /// Whether contracts see their state as they would on CouchDB.
+    pub dialect: Dialect,
 }
 
 impl Default for QueryLimits {
     /// 100,000 entries for each query (Fabric's default), as many queries for each transaction (Fabric
-    /// has no limit), pages of 32 MiB.
+    /// has no limit), pages of 32 MiB, 20 s for a rich query.
     fn default() -> Self {
-        Self { entries: 100_000, cursors: 100_000, page_bytes: 32 * 1024 * 1024 }
+        Self {
+            entries: 100_000,
+            cursors: 100_000,
+            page_bytes: 32 * 1024 * 1024,
+            rich: weft_query::Limits::default(),
+            rich_time: Duration::from_secs(20),
+            dialect: Dialect::Weft,
+        }
     }
 }
 

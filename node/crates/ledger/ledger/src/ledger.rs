@@ -15,6 +15,7 @@ use weft_types::{BlockNumber, ChannelId, TxFilter};
 
 use crate::block_store::{BlockAppend, BlockStore, BlockStoreError, Tip};
 use crate::history::HistoryQuery;
+use crate::indexes::Indexes;
 use crate::kv::column::{BlockTree, PRIVATE_DATA, SAVEPOINT, Savepoint, TREES, WritesKey};
 use crate::kv::{Batch, Durability, Kv, KvError};
 use crate::simulator::{QueryLimits, Simulator};
@@ -124,6 +125,7 @@ pub struct Ledger {
     kv: Arc<dyn Kv>,
     blocks: Arc<BlockStore>,
     hashes: Mutex<Hashes>,
+    indexes: Indexes,
     limits: QueryLimits,
 }
 
@@ -151,7 +153,10 @@ impl Ledger {
         let savepoint = check_savepoint(&channel, &chain, stored)?;
         let trees = trees::complete(&chain).map_err(blocks("index the blocks' trees"))?;
         let hashes = Mutex::new(Hashes { commit: savepoint.commit_hash, trees });
-        Ok(Self { channel, kv, blocks: Arc::new(chain), hashes, limits: QueryLimits::default() })
+        let indexes = Indexes::open(Arc::clone(&kv), chain.height())
+            .map_err(|source| LedgerError::Store { step: "open the indexes", source })?;
+        let limits = QueryLimits::default();
+        Ok(Self { channel, kv, blocks: Arc::new(chain), hashes, indexes, limits })
     }
 
     /// Sets the limits of simulations' queries.
@@ -159,6 +164,16 @@ impl Ledger {
     pub fn with_query_limits(mut self, limits: QueryLimits) -> Self {
         self.limits = limits;
         self
+    }
+
+    /// The limits of simulations' queries.
+    pub fn query_limits(&self) -> &QueryLimits {
+        &self.limits
+    }
+
+    /// The indexes of rich queries.
+    pub fn indexes(&self) -> &Indexes {
+        &self.indexes
     }
 
     /// The channel.
@@ -314,6 +329,9 @@ impl Ledger {
         updates.write_to(&mut batch);
         history.iter().for_each(|write| write.write_to(&mut batch));
         batch.extend(extra);
+        let indexed = self.indexes.prepare(&mut batch, Some(number.saturating_add(1)));
+        let indexed =
+            indexed.map_err(|source| LedgerError::Store { step: "index a block", source })?;
         let encoded = Bytes::from(block.encode_to_vec());
         let append = BlockAppend::new(&block)
             .encoded(encoded.clone())
@@ -322,8 +340,21 @@ impl Ledger {
             .durability(durability);
         let tip = self.blocks.append(append).map_err(blocks("commit a block"))?;
         debug_assert_eq!(tip.height, number + 1, "chain and savepoint have one height");
+        indexed.written();
         *previous = hashes;
         Ok(Committed { block, encoded, tip, commit_hash })
+    }
+
+    /// Writes private data that arrives after its block, with the index entries that follow from it.
+    /// It is on disk with the next synced block.
+    ///
+    /// # Errors
+    /// Fails when the store cannot be read or written.
+    pub fn write_late(&self, mut batch: Batch) -> Result<(), KvError> {
+        let indexed = self.indexes.prepare(&mut batch, None)?;
+        self.kv.write(batch, Durability::Buffered)?;
+        indexed.written();
+        Ok(())
     }
 
     fn savepoint(&self, number: BlockNumber, commit_hash: &Bytes) -> Batch {

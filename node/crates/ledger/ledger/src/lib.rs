@@ -8,6 +8,7 @@
 //! - [`simulator`]: executes a transaction's reads and writes and records them as a [`rwset`];
 //! - [`mvcc`]: decides which transactions of a block are valid, and computes their [`updates`];
 //! - [`private`]: private writes, missing private data and expiry;
+//! - [`indexes`]: the indexes of rich queries, which a [`StateSearch`] reads;
 //! - [`history`]: the modifications of a key;
 //! - [`merkle`]: the tree over a block's transactions and their codes, for proofs;
 //! - [`ledger`]: a peer's ledger of one channel, all of the above in one store.
@@ -28,12 +29,14 @@
 pub mod block_store;
 mod cursor;
 pub mod history;
+pub mod indexes;
 pub mod kv;
 pub mod ledger;
 pub mod merkle;
 pub mod mvcc;
 pub mod private;
 pub mod rwset;
+mod search;
 pub mod simulator;
 pub mod state;
 mod trees;
@@ -43,6 +46,7 @@ mod version;
 pub use block_store::{BlockAppend, BlockStore, BlockStoreError, Tip, TransactionLocation};
 pub use cursor::CursorId;
 pub use ledger::{CommitInput, Committed, Ledger, LedgerError};
+pub use search::{SearchError, StateSearch};
 pub use simulator::{SimulationError, SimulationResults, Simulator};
 pub use updates::UpdateBatch;
 pub use version::Version;

@@ -11,9 +11,12 @@ use prost::Message as _;
 use weft_protos::ext::DecodeError;
 use weft_protos::queryresult;
 use weft_protos::rwset::{TxPvtReadWriteSet, TxReadWriteSet};
+use weft_query::{Page, Row};
 
 use crate::cursor::{Cursor, CursorId};
+use crate::indexes::Keyspace;
 use crate::rwset::{BuiltRwSet, RwSetBuilder};
+use crate::search::{SearchError, StateSearch};
 use crate::state::metadata::{self, Metadata};
 use crate::state::{KvState, StateEntry, StateError, StateReader};
 
@@ -47,6 +50,9 @@ pub enum SimulationError {
         /// The query.
         query: &'static str,
     },
+    /// A rich query has no answer.
+    #[error(transparent)]
+    Search(SearchError),
     /// The cursor was never opened or is closed.
     #[error("failed to continue a query: there is no open cursor {id}")]
     NoCursor {
@@ -276,6 +282,44 @@ impl Simulator {
         self.cursor(cursor)?.release();
         self.open.remove(&cursor);
         Ok(())
+    }
+
+    /// Opens a rich query, for one `page` or for all results. Pages and private keys exclude writes.
+    ///
+    /// # Errors
+    /// Fails for a query that is refused, and after a write where the query excludes writes.
+    pub fn open_search(
+        &mut self,
+        keyspace: Keyspace,
+        query: &str,
+        page: Option<&Page>,
+    ) -> Result<StateSearch, SimulationError> {
+        match (&keyspace.collection, page) {
+            (Some(_), _) => self.before_read_only(PRIVATE_QUERY)?,
+            (None, Some(_)) => self.before_read_only(PAGED_QUERY)?,
+            (None, None) => {}
+        }
+        let page = page.cloned().unwrap_or_default();
+        StateSearch::open(self.state.clone(), keyspace, query, &page, &self.limits)
+            .map_err(SimulationError::Search)
+    }
+
+    /// The next result of a rich query. A public key is recorded as read. No range is, so a key that
+    /// comes to match before the commit goes unnoticed, as in Fabric.
+    ///
+    /// # Errors
+    /// As [`StateSearch::next`].
+    pub fn next_found(
+        &mut self,
+        search: &mut StateSearch,
+        is_late: &dyn Fn() -> bool,
+    ) -> Result<Option<Row<crate::Version>>, SimulationError> {
+        let found = search.next(is_late).map_err(SimulationError::Search)?;
+        let Keyspace { namespace, collection } = search.keyspace();
+        if let (Some(row), None) = (&found, collection) {
+            self.builder.read(namespace, &row.key, Some(row.version));
+        }
+        Ok(found)
     }
 
     /// A private key's value.

@@ -6,6 +6,7 @@ mod common;
 mod block_store;
 mod columns;
 mod golden;
+mod indexes;
 mod ledger;
 mod memory;
 mod model;

@@ -23,7 +23,7 @@ use weft_types::TxFilter;
 const LIVES: u64 = 2;
 
 /// Simulates and commits one block; `has_values` says whether the peer has the private writes.
-fn commit(ledger: &Ledger, has_values: bool, runs: &[&dyn Fn(&mut Simulator)]) {
+pub fn commit(ledger: &Ledger, has_values: bool, runs: &[&dyn Fn(&mut Simulator)]) {
     let simulate = |run: &&dyn Fn(&mut Simulator)| {
         let mut simulator = ledger.simulator();
         run(&mut simulator);

@@ -340,7 +340,7 @@ fn store(channel: &Channel, asked: &[Wanted], sent: Vec<Found>) -> Result<u64, R
             .writes(key, writes, set, wanted.collection.block_to_live)
             .map_err(ReconcileError::Merge)?;
         let batch = batch.finish().map_err(ReconcileError::Merge)?;
-        ledger.kv().write(batch, Durability::Buffered).map_err(ReconcileError::Store)?;
+        ledger.write_late(batch).map_err(ReconcileError::Store)?;
         stored += 1;
     }
     Ok(stored)

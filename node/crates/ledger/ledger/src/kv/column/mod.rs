@@ -15,6 +15,7 @@
 //! `docs/reference/formats.md` has the other steps.
 
 mod chain;
+mod indexes;
 mod parts;
 mod private;
 mod state;
@@ -28,6 +29,7 @@ use weft_types::BlockNumber;
 use crate::Version;
 
 pub use chain::{BlockTree, HistoryKey, Savepoint, Tip, TransactionLocation};
+pub use indexes::{IndexKey, IndexRecord};
 pub use parts::{KeyError, place_of};
 pub use private::{Ending, Expiry, WritesKey, ends_with};
 pub use state::{HashKey, PrivateKey, StateKey, VersionedValue};
@@ -189,6 +191,23 @@ pub const EXPIRY: Column<Expiry<'_>, ()> = Column::new("expiry");
 /// Which transactions wrote a key.
 pub const HISTORY: Column<HistoryKey<'_>, ()> = Column::new("history");
 
+/// The indexes of rich queries, and [`INDEXED_HEIGHT`].
+pub const INDEXES: Column<IndexKey<'_>, IndexRecord> = Column::new("indexes");
+
+/// The height up to which the indexes follow the state. It falls behind when a release that does not
+/// know indexes writes blocks.
+pub const INDEXED_HEIGHT: Record<BlockNumber> = Record::new(INDEXES.raw(), "\0height");
+
+/// The entries of indexes of public state: the number of the index (u32), then the entry. They have
+/// no value.
+pub const INDEX_ENTRIES: Column = Column::new("index_entries");
+
+/// The entries of indexes of private state, as [`INDEX_ENTRIES`].
+pub const PRIVATE_INDEX_ENTRIES: Column = Column::new("private_index_entries");
+
+/// The columns that a peer fills again from its packages and its state.
+pub const DERIVED_COLUMNS: &[Column] = &[INDEXES.raw(), INDEX_ENTRIES, PRIVATE_INDEX_ENTRIES];
+
 /// Private writes of endorsed transactions that are not committed yet. The form is the peer's.
 pub const TRANSIENT: Column = Column::new("transient");
 
@@ -214,6 +233,9 @@ pub const PEER_COLUMNS: &[Column] = &[
     HISTORY.raw(),
     TRANSIENT,
     TREES.raw(),
+    INDEXES.raw(),
+    INDEX_ENTRIES,
+    PRIVATE_INDEX_ENTRIES,
 ];
 
 /// Every column of an orderer's chain.

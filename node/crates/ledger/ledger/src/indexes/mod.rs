@@ -1,0 +1,166 @@
+//! The indexes of rich queries. [`weft_query`] says what their entries are; this module stores them.
+//!
+//! Invariants:
+//! - An index has exactly the entries of the keys that it covers. They change in the same write as
+//!   the keys, so expiry and purges remove them too.
+//! - A new index covers a growing prefix of the keys, recorded with each step of its build. Queries
+//!   use it once it covers all.
+//! - Indexes are derived from the state, and a backup leaves them out. After a release that does
+//!   not know them has written blocks, they are built again.
+
+mod build;
+mod catalog;
+mod keyspace;
+mod update;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::{Mutex, MutexGuard, RwLock};
+use weft_query::IndexDefinition;
+use weft_types::BlockNumber;
+
+use self::catalog::Catalog;
+pub(crate) use self::catalog::{Index, indexes_of};
+pub use self::keyspace::Keyspace;
+use crate::kv::{Batch, Durability, Kv, KvError};
+
+/// An index, for people.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IndexStatus {
+    /// The keys that it indexes.
+    pub keyspace: Keyspace,
+    /// What it indexes.
+    pub definition: IndexDefinition,
+    /// The number of its entries.
+    pub entries: u64,
+    /// The bytes of its entries, before compression.
+    pub bytes: u64,
+    /// While it is built, the number of keys read so far.
+    pub keys_read: Option<u64>,
+}
+
+/// The indexes of a ledger.
+pub struct Indexes {
+    kv: Arc<dyn Kv>,
+    /// Locked from the reading of the state that entries depend on until they are written.
+    catalog: Mutex<Catalog>,
+    /// For each namespace, the package whose indexes were defined last since the ledger was opened.
+    packages: RwLock<HashMap<String, String>>,
+}
+
+/// A write in preparation. No other can change the state or an index until it is dropped.
+pub(crate) struct IndexedWrite<'a> {
+    catalog: MutexGuard<'a, Catalog>,
+    changed: Vec<Index>,
+    height: BlockNumber,
+}
+
+impl IndexedWrite<'_> {
+    /// Reports that the batch is written.
+    pub(crate) fn written(mut self) {
+        self.catalog.height = self.height;
+        self.changed.drain(..).for_each(|index| self.catalog.set(index));
+    }
+}
+
+impl Indexes {
+    /// The indexes of a store that has `height` blocks.
+    pub(crate) fn open(kv: Arc<dyn Kv>, height: BlockNumber) -> Result<Self, KvError> {
+        let (catalog, repairs) = Catalog::load(&*kv, height)?;
+        if !repairs.is_empty() {
+            kv.write(repairs, Durability::Buffered)?;
+        }
+        Ok(Self { kv, catalog: Mutex::new(catalog), packages: RwLock::default() })
+    }
+
+    /// Whether [`define`](Self::define) was last called with this package for a namespace.
+    pub fn are_of_package(&self, namespace: &str, package_id: &str) -> bool {
+        self.packages.read().get(namespace).is_some_and(|last| last == package_id)
+    }
+
+    /// Adds the indexes of a chaincode's package, each for a collection or for the public state. An
+    /// index replaces an earlier one of its name, and as in Fabric all others stay. New indexes need
+    /// [`build_step`](Self::build_step).
+    ///
+    /// # Errors
+    /// Fails when the store cannot be written.
+    pub fn define(
+        &self,
+        namespace: &str,
+        package_id: &str,
+        definitions: &[(Option<String>, IndexDefinition)],
+    ) -> Result<(), KvError> {
+        let mut catalog = self.catalog.lock();
+        let mut next = catalog.clone();
+        let mut batch = Batch::new();
+        for (position, (collection, definition)) in definitions.iter().enumerate() {
+            let is_replaced = definitions[position + 1..]
+                .iter()
+                .any(|(other, later)| other == collection && later.has_name_of(definition));
+            if !is_replaced {
+                let keyspace = Keyspace::new(namespace, collection.as_deref());
+                next.define(&keyspace, definition, &mut batch);
+            }
+        }
+        if !batch.is_empty() {
+            self.kv.write(batch, Durability::Buffered)?;
+        }
+        *catalog = next;
+        self.packages.write().insert(namespace.to_owned(), package_id.to_owned());
+        Ok(())
+    }
+
+    /// Takes one short step in building a new index, or in removing a replaced one, while blocks
+    /// wait. Returns `false` if there was nothing to do.
+    ///
+    /// # Errors
+    /// Fails when the store cannot be read or written.
+    pub fn build_step(&self) -> Result<bool, KvError> {
+        let mut catalog = self.catalog.lock();
+        let has_worked = build::step(&*self.kv, &mut catalog);
+        // A block that waits goes before the next step.
+        MutexGuard::unlock_fair(catalog);
+        has_worked
+    }
+
+    /// Whether [`build_step`](Self::build_step) may have work. It never waits: during a write
+    /// the answer is `true`.
+    pub fn are_unfinished(&self) -> bool {
+        self.catalog.try_lock().is_none_or(|catalog| catalog.indexes().any(Index::is_unfinished))
+    }
+
+    /// All indexes, by chaincode and collection, in the order in which they were defined.
+    pub fn list(&self) -> Vec<IndexStatus> {
+        let catalog = self.catalog.lock();
+        let statuses = catalog.indexes().filter_map(|index| {
+            let record = &index.record;
+            Some(IndexStatus {
+                keyspace: index.keyspace(),
+                definition: index.definition()?.clone(),
+                entries: record.entries,
+                bytes: record.bytes,
+                keys_read: record.unbuilt_from.as_ref().map(|_| record.keys_read),
+            })
+        });
+        let mut statuses: Vec<IndexStatus> = statuses.collect();
+        statuses.sort_by(|one, other| one.keyspace.cmp(&other.keyspace));
+        statuses
+    }
+
+    /// Adds to a batch the entries that follow from its changes of the state. With a block, the
+    /// batch makes the ledger `new_height` high.
+    pub(crate) fn prepare(
+        &self,
+        batch: &mut Batch,
+        new_height: Option<BlockNumber>,
+    ) -> Result<IndexedWrite<'_>, KvError> {
+        let catalog = self.catalog.lock();
+        let height = new_height.unwrap_or(catalog.height);
+        let changed = update::add_entries(&*self.kv, &catalog, batch)?;
+        if catalog.indexes().next().is_some() {
+            catalog::record_height(batch, height);
+        }
+        Ok(IndexedWrite { catalog, changed, height })
+    }
+}
