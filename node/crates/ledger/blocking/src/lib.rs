@@ -24,7 +24,7 @@
 use std::cell::Cell;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Most pieces of work at once, in the process: enough to keep a disk busy. More would only add
 /// threads, each with its own stack and share of the heap: 64 cost a peer under load 10 MiB more. It
@@ -33,6 +33,23 @@ use tokio::sync::Semaphore;
 pub const MAX_AT_ONCE: usize = 16;
 
 static PERMITS: Semaphore = Semaphore::const_new(MAX_AT_ONCE);
+
+/// Most pieces of long work at once, so that they leave most permits to short work.
+const MAX_LONG_AT_ONCE: usize = MAX_AT_ONCE / 4;
+
+static LONG_PERMITS: Semaphore = Semaphore::const_new(MAX_LONG_AT_ONCE);
+
+/// The right to run work that may take seconds, such as a rich query. It ends when it is dropped.
+#[derive(Debug)]
+pub struct LongTurn {
+    _permit: Option<SemaphorePermit<'static>>,
+}
+
+/// Waits for a turn for long work. The work itself belongs in [`blocking`] or [`wait`].
+pub async fn long_turn() -> LongTurn {
+    // The semaphore is never closed.
+    LongTurn { _permit: LONG_PERMITS.acquire().await.ok() }
+}
 
 /// A value whose use may block, such as a ledger or a simulation.
 ///

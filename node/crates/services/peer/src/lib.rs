@@ -11,5 +11,6 @@ pub mod discovery;
 pub mod endorser;
 pub mod gateway;
 pub mod gossip;
+mod indexer;
 pub mod peer;
 pub mod syscc;

@@ -1,18 +1,23 @@
 //! [`StateAccess`] over the ledger: one transaction's simulation.
 
+mod couchdb;
 mod private;
 mod private_range;
+mod rich;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_ledger::history::HistoryQuery;
+use weft_ledger::indexes::Keyspace;
 use weft_ledger::{CursorId, Ledger, SimulationError, SimulationResults, Simulator};
 use weft_protos::queryresult::Kv;
+use weft_query::Page;
 
 use self::private_range::PrivateRange;
-use crate::state::{QueryId, QueryResult, StateAccess, StateError};
+use self::rich::OpenSearch;
+use crate::state::{QueryId, QueryResult, RichQuery, StateAccess, StateError};
 
 /// A transaction's simulation on a channel's ledger.
 pub struct LedgerState {
@@ -36,6 +41,7 @@ enum Query {
     },
     History(Box<HistoryQuery>),
     Private(Box<PrivateRange>),
+    Rich(Box<OpenSearch>),
 }
 
 impl LedgerState {
@@ -89,14 +95,27 @@ impl LedgerState {
                 refused(&self.tx_id, why)
             }
             SimulationError::TooManyCursors { .. } => StateError::Refused(error.to_string()),
+            SimulationError::Search(error) => rich::failed(error, self.ledger.query_limits()),
             error => StateError::Store { step, source: error.into() },
+        }
+    }
+
+    /// As [`failed`](Self::failed), for the opening of a query of private keys.
+    fn private_query_failed(&self, error: SimulationError) -> StateError {
+        match error {
+            SimulationError::Written { .. } => refused(
+                &self.tx_id,
+                "Queries on pvt data is supported only in a read-only transaction",
+            ),
+            error => self.failed("open a query of private keys")(error),
         }
     }
 }
 
 impl StateAccess for LedgerState {
     fn get_state(&mut self, namespace: &str, key: &str) -> Result<Option<Bytes>, StateError> {
-        self.simulator.get_state(namespace, key).map_err(self.failed("read a key"))
+        let value = self.simulator.get_state(namespace, key).map_err(self.failed("read a key"))?;
+        Ok(value.map(|value| self.as_read(value)))
     }
 
     fn get_states(
@@ -104,14 +123,18 @@ impl StateAccess for LedgerState {
         namespace: &str,
         keys: &[&str],
     ) -> Result<Vec<Option<Bytes>>, StateError> {
-        self.simulator.get_states(namespace, keys).map_err(self.failed("read keys"))
+        let values =
+            self.simulator.get_states(namespace, keys).map_err(self.failed("read keys"))?;
+        Ok(values.into_iter().map(|value| value.map(|value| self.as_read(value))).collect())
     }
 
     fn put_state(&mut self, namespace: &str, key: &str, value: Bytes) -> Result<(), StateError> {
+        self.check_write(key, &value)?;
         self.simulator.put_state(namespace, key, value).map_err(self.failed("write a key"))
     }
 
     fn delete_state(&mut self, namespace: &str, key: &str) -> Result<(), StateError> {
+        self.check_write(key, &[])?;
         self.simulator.delete_state(namespace, key).map_err(self.failed("delete a key"))
     }
 
@@ -131,6 +154,7 @@ impl StateAccess for LedgerState {
         key: &str,
         entries: BTreeMap<String, Bytes>,
     ) -> Result<(), StateError> {
+        self.check_write(key, &[])?;
         self.simulator
             .put_state_metadata(namespace, key, &entries)
             .map_err(self.failed("write a key's metadata"))
@@ -162,7 +186,29 @@ impl StateAccess for LedgerState {
             .open_page(namespace, start, end, size)
             .map_err(self.failed("open a page"))?;
         let page = self.simulator.next_batch(cursor, size).map_err(self.failed("read a page"))?;
-        Ok(self.keep(Query::Page { entries: page.entries.into(), bookmark: page.bookmark }))
+        let entries = page.entries.into_iter().map(|entry| self.entry_as_read(entry)).collect();
+        let bookmark = self.range_bookmark(page.bookmark, end);
+        Ok(self.keep(Query::Page { entries, bookmark }))
+    }
+
+    fn open_rich_query(
+        &mut self,
+        namespace: &str,
+        collection: Option<&str>,
+        query: &str,
+        page: Option<&Page>,
+    ) -> Result<RichQuery, StateError> {
+        let keyspace = Keyspace::new(namespace, collection);
+        let search = self.simulator.open_search(keyspace, query, page);
+        let search = search.map_err(|error| match collection {
+            Some(_) => self.private_query_failed(error),
+            None => self.failed("open a rich query")(error),
+        })?;
+        self.private_queried |= collection.is_some();
+        let scans = search.search().scans();
+        let advice = if scans { search.search().advice() } else { None };
+        let search = OpenSearch::new(search, page.is_some(), *self.ledger.query_limits());
+        Ok(RichQuery { id: self.keep(Query::Rich(Box::new(search))), scans, advice })
     }
 
     fn open_history(&mut self, namespace: &str, key: &str) -> Result<QueryId, StateError> {
@@ -178,10 +224,14 @@ impl StateAccess for LedgerState {
             None => Err(not_open()),
             Some(Query::Range(cursor)) => {
                 let next = self.simulator.next(*cursor).map_err(self.failed("continue a query"))?;
-                Ok(next.map(QueryResult::State))
+                Ok(next.map(|entry| QueryResult::State(self.entry_as_read(entry))))
             }
             Some(Query::Private(range)) => {
-                Ok(range.next(&mut self.simulator)?.map(QueryResult::State))
+                let next = range.next(&mut self.simulator)?;
+                Ok(next.map(|entry| QueryResult::State(self.entry_as_read(entry))))
+            }
+            Some(Query::Rich(search)) => {
+                Ok(search.next(&mut self.simulator)?.map(QueryResult::State))
             }
             Some(Query::Page { entries, .. }) => Ok(entries.pop_front().map(QueryResult::State)),
             Some(Query::History(history)) => {
@@ -197,6 +247,7 @@ impl StateAccess for LedgerState {
     fn bookmark(&mut self, query: QueryId) -> Result<String, StateError> {
         match self.queries.remove(&query) {
             Some(Query::Page { bookmark, .. }) => Ok(bookmark),
+            Some(Query::Rich(search)) => Ok(search.bookmark()),
             _ => Err(not_open()),
         }
     }

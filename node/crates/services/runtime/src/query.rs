@@ -51,6 +51,11 @@ impl Query {
         Self { id, paged, sent: 0, held: None }
     }
 
+    /// The number of results that were sent.
+    pub(super) fn sent(&self) -> usize {
+        self.sent
+    }
+
     /// Reads the next portion.
     pub(super) fn portion(
         &mut self,

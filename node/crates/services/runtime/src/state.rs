@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use weft_ledger::Simulator;
 use weft_protos::queryresult::{KeyModification, Kv};
+use weft_query::Page;
 
 use weft_blocking::Blocking;
 
@@ -22,6 +23,17 @@ pub enum QueryResult {
     State(Kv),
     /// One modification of a key.
     History(KeyModification),
+}
+
+/// An open rich query.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RichQuery {
+    /// Its id.
+    pub id: QueryId,
+    /// Whether it reads every key.
+    pub scans: bool,
+    /// If it does, an index file that would spare that.
+    pub advice: Option<String>,
 }
 
 /// A request failed. The text reaches the contract and the client.
@@ -219,6 +231,23 @@ pub trait StateAccess: PrivateAccess {
         end: &str,
         page_size: usize,
     ) -> Result<QueryId, StateError>;
+
+    /// Opens a rich query over the public keys, or over those of a `collection`; for one `page`, or for
+    /// all results.
+    ///
+    /// # Errors
+    /// Fails for a query that is refused, and as [`open_page`](Self::open_page) for a page or a
+    /// collection.
+    fn open_rich_query(
+        &mut self,
+        _namespace: &str,
+        _collection: Option<&str>,
+        _query: &str,
+        _page: Option<&Page>,
+    ) -> Result<RichQuery, StateError> {
+        let text = "ExecuteQuery not supported for the peer's key/value state database";
+        Err(StateError::Unsupported(text.to_owned()))
+    }
 
     /// Opens a query over the modifications of a key, the newest first.
     ///

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use prost::Message;
 use tokio::time::Instant;
-use weft_blocking::blocking;
+use weft_blocking::{blocking, long_turn, wait};
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{self, ChaincodeInput, ChaincodeMessage, SignedProposal};
 
@@ -212,9 +212,16 @@ impl<'a> Transaction<'a> {
         }
         let Self { shared, host, state, channel, namespace, init, memory, .. } = self;
         let (config, host, init) = (&shared.config, *host, *init);
+        let metrics = shared.metrics.as_ref().map(|metrics| &metrics.queries);
+        let may_take_long = memory.may_take_long(kind);
         let serve = |state: &mut (dyn StateAccess + 'static)| {
-            Requests { config, host, state, channel, namespace, init, memory }.serve(kind, payload)
+            Requests { config, metrics, host, state, channel, namespace, init, memory }
+                .serve(kind, payload)
         };
+        if may_take_long {
+            let _turn = long_turn().await;
+            return state.run_mut(|state| wait(|| serve(state))).await;
+        }
         state.run_mut(serve).await
     }
 

@@ -315,7 +315,14 @@ impl Endorser {
         let mut state = Blocking::new(state);
         let mut host = ProposalHost::new(&self.parts, admitted);
         let endorsable = state.run_mut(|state| host.look_up_first(state)).await;
-        let endorsable = endorsable.map_err(undefined)?;
+        let mut endorsable = endorsable.map_err(undefined)?;
+        if self.prepares_indexes(admitted, &endorsable.package_id).await {
+            // The first snapshot is older than the indexes.
+            let newer = reading(|| self.state(admitted)).await;
+            state = Blocking::new(newer.ok_or_else(|| undefined(ResolveError::NoChannel))?);
+            let found = state.run_mut(|state| host.look_up_first(state)).await;
+            endorsable = found.map_err(undefined)?;
+        }
         let call = Call {
             channel_id: admitted.channel_id().to_owned(),
             tx_id: admitted.proposal.tx_id.to_string(),
@@ -329,6 +336,18 @@ impl Endorser {
         let version = endorsable.version.clone();
         let run = state.finish(|state| concluded(admitted, outcome, version, state)).await;
         run.map_err(|error| *error)
+    }
+
+    /// Defines the indexes of the proposal's package if that is still to do, and says whether it was.
+    async fn prepares_indexes(&self, admitted: &Admitted, package_id: &str) -> bool {
+        let chaincode = &admitted.proposal.chaincode;
+        let Some(channel) = &admitted.channel else { return false };
+        if channel.ledger().indexes().are_of_package(chaincode, package_id) {
+            return false;
+        }
+        blocking(|| crate::indexer::prepare(&self.parts.runtime, channel, chaincode, package_id))
+            .await;
+        true
     }
 
     fn state(&self, admitted: &Admitted) -> Option<LedgerState> {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use weft_ledger::SimulationError;
 
 use super::private_range::{PrivateRange, hash_version, not_available};
-use super::{LedgerState, Query, refused};
+use super::{LedgerState, Query};
 use crate::state::{PrivateAccess, QueryId, StateError};
 
 impl PrivateAccess for LedgerState {
@@ -20,7 +20,10 @@ impl PrivateAccess for LedgerState {
             Err(SimulationError::PrivateMissing { .. }) => {
                 Err(self.missing(namespace, collection, key))
             }
-            found => found.map_err(self.failed("read a private key")),
+            found => {
+                let value = found.map_err(self.failed("read a private key"))?;
+                Ok(value.map(|value| self.as_read(value)))
+            }
         }
     }
 
@@ -41,6 +44,7 @@ impl PrivateAccess for LedgerState {
         key: &str,
         value: Bytes,
     ) -> Result<(), StateError> {
+        self.check_write(key, &value)?;
         let done = self.simulator.put_private(namespace, collection, key, value);
         done.map_err(self.failed("write a private key"))
     }
@@ -51,6 +55,7 @@ impl PrivateAccess for LedgerState {
         collection: &str,
         key: &str,
     ) -> Result<(), StateError> {
+        self.check_write(key, &[])?;
         let done = self.simulator.put_private(namespace, collection, key, Bytes::new());
         done.map_err(self.failed("delete a private key"))
     }
@@ -94,13 +99,7 @@ impl PrivateAccess for LedgerState {
         end: &str,
     ) -> Result<QueryId, StateError> {
         let range = PrivateRange::open(&mut self.simulator, namespace, collection, (start, end));
-        let range = range.map_err(|error| match error {
-            SimulationError::Written { .. } => refused(
-                &self.tx_id,
-                "Queries on pvt data is supported only in a read-only transaction",
-            ),
-            error => self.failed("open a query of private keys")(error),
-        })?;
+        let range = range.map_err(|error| self.private_query_failed(error))?;
         self.private_queried = true;
         Ok(self.keep(Query::Private(Box::new(range))))
     }

@@ -3,6 +3,7 @@
 
 mod error;
 mod private;
+mod rich;
 
 use std::collections::BTreeMap;
 
@@ -21,13 +22,11 @@ use crate::config::RuntimeConfig;
 use crate::error::ExecuteError;
 use crate::host::{CollectionAccess, Host};
 use crate::query::{Query, QueryLimits};
+use crate::query_metrics::QueryMetrics;
 use crate::state::{QueryId, StateAccess, StateError};
 
 /// Most queries that one transaction may have open.
 const MAX_QUERIES: usize = 1000;
-
-const NO_RICH_QUERIES: RequestError =
-    RequestError::Refused("ExecuteQuery not supported for the peer's key/value state database");
 
 /// The memory of a call between its requests.
 #[derive(Debug, Default)]
@@ -37,9 +36,16 @@ pub(super) struct CallMemory {
     collections: BTreeMap<String, CollectionAccess>,
     queries: BTreeMap<String, Query>,
     last_query: u64,
+    /// Whether the call has opened a rich query.
+    has_searched: bool,
 }
 
 impl CallMemory {
+    /// Whether a request of this kind may work on a rich query, which can take seconds.
+    pub(super) fn may_take_long(&self, kind: Type) -> bool {
+        kind == Type::GetQueryResult || kind == Type::QueryStateNext && self.has_searched
+    }
+
     /// Closes the queries that are still open.
     pub(super) fn close(&mut self, state: &mut dyn StateAccess) {
         for query in std::mem::take(&mut self.queries).into_values() {
@@ -51,6 +57,7 @@ impl CallMemory {
 /// The requests of one call, with the state that they use.
 pub(super) struct Requests<'s> {
     pub(super) config: &'s RuntimeConfig,
+    pub(super) metrics: Option<&'s QueryMetrics>,
     pub(super) host: &'s dyn Host,
     pub(super) state: &'s mut dyn StateAccess,
     pub(super) channel: &'s str,
@@ -233,13 +240,6 @@ impl Requests<'_> {
         self.open(query, true, if limit == 0 { usize::MAX } else { limit })
     }
 
-    fn rich_query(&mut self, query: &peer::GetQueryResult) -> Answer {
-        if !query.collection.is_empty() {
-            self.may_read(&query.collection)?;
-        }
-        Err(NO_RICH_QUERIES)
-    }
-
     fn history(&mut self, get: &peer::GetHistoryForKey) -> Answer {
         let query = self.state.open_history(self.namespace, &get.key);
         self.open(query, false, usize::MAX)
@@ -281,6 +281,11 @@ impl Requests<'_> {
         };
         let response = encoded(&QueryResponse { id: name.clone(), ..portion.response });
         if portion.done {
+            // A page that ends at the limit has a bookmark, so nothing is cut off.
+            let is_truncated = !query.paged && query.sent() >= config.total_query_limit;
+            if let Some(metrics) = self.metrics.filter(|_| is_truncated) {
+                metrics.truncated(self.channel, self.namespace);
+            }
             self.state.close(query.id);
         } else {
             self.memory.queries.insert(name, query);

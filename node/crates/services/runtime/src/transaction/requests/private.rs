@@ -55,15 +55,26 @@ impl Requests<'_> {
         done.map_err(RequestError::State)
     }
 
-    pub(super) fn private_range(&mut self, get: &GetStateByRange, page: &QueryMetadata) -> Answer {
-        let access = self.may_read(&get.collection)?;
+    /// Checks that the creator may read a collection, that this peer holds it, and that no page is
+    /// asked for.
+    pub(super) fn may_query(
+        &mut self,
+        collection: &str,
+        page: &QueryMetadata,
+    ) -> Result<(), RequestError> {
+        let access = self.may_read(collection)?;
         if page.page_size != 0 || !page.bookmark.is_empty() {
             return Err(RequestError::Private(PrivateError::Paged));
         }
         if !access.held {
-            let (chaincode, collection) = self.named(&get.collection);
+            let (chaincode, collection) = self.named(collection);
             return Err(RequestError::Private(PrivateError::NotHeld { chaincode, collection }));
         }
+        Ok(())
+    }
+
+    pub(super) fn private_range(&mut self, get: &GetStateByRange, page: &QueryMetadata) -> Answer {
+        self.may_query(&get.collection, page)?;
         let (start, end) = (&get.start_key, &get.end_key);
         let query = self.state.open_private_range(self.namespace, &get.collection, start, end);
         self.open(query, false, usize::MAX)
