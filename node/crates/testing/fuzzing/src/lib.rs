@@ -32,6 +32,7 @@ mod messages;
 mod participation;
 pub mod parts;
 pub mod peer;
+mod query;
 
 /// A target: its name and function.
 pub type Target = (&'static str, fn(&[u8]));
@@ -59,6 +60,7 @@ pub const TARGETS: &[Target] = &[
     ("package", messages::package),
     ("participation", participation::participation),
     ("proposal", messages::proposal),
+    ("query", query::query),
 ];
 
 /// Memory that an input may take beside what there is before it, bytes: amplification is a finding.
