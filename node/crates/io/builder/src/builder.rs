@@ -1,0 +1,238 @@
+//! A peer's builds: which builder takes a package, where the result is kept, and how it starts.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
+use weft_package::{Language, Package, PackageId, TEMPLATE_VARIABLE};
+use weft_settings::{PeerSettings, SourceMode};
+
+use crate::built::{Built, WORK, absolute, check_address};
+use crate::config::{Config, Confinement};
+use crate::error::{BuildError, failed};
+use crate::external::{External, Unpacked};
+use crate::files;
+use crate::process::{Echo, Process};
+use crate::registration::{Registration, pass_registration};
+use crate::steps::Steps;
+use crate::toolchain::{self, Job, Toolchain, Workspace, own_variables};
+
+/// Below the data directory: a directory for each built package.
+const BUILDS: &str = "builds";
+/// Below the data directory: the output of contracts.
+const LOGS: &str = "contract-logs";
+/// In a package's directory: the package as external builders read it.
+const UNPACKED: &str = "unpacked";
+/// In a package's directory: the certificates and temporary files of its running contract.
+const RUN: &str = "run";
+
+/// The file with the output of a contract that the peer with this data directory runs.
+#[must_use]
+pub fn log_file(data_dir: &Path, id: &PackageId) -> PathBuf {
+    data_dir.join(LOGS).join(format!("{}.log", file_stem(id)))
+}
+
+fn file_stem(id: &PackageId) -> String {
+    format!("{}.{}", id.label(), id.hash())
+}
+
+/// Builds the packages of one peer and starts their contracts. The caller must not build or start
+/// one package twice at the same time.
+pub struct Builder {
+    data_dir: PathBuf,
+    config: Config,
+    cancelled: AtomicBool,
+}
+
+impl Builder {
+    /// The builder of a peer with this process's environment. Removes what interrupted builds left.
+    ///
+    /// # Errors
+    /// Fails when the data directory has no absolute path.
+    pub fn open(settings: &PeerSettings) -> Result<Self, BuildError> {
+        Self::with_variables(settings, own_variables())
+    }
+
+    /// As [`open`](Self::open), with another environment.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open).
+    pub fn with_variables(
+        settings: &PeerSettings,
+        variables: impl IntoIterator<Item = (String, String)>,
+    ) -> Result<Self, BuildError> {
+        let data_dir = absolute(&settings.data_dir)?;
+        for dir in files::entries(&data_dir.join(BUILDS)) {
+            tidy(&dir, &[WORK, UNPACKED, RUN]);
+        }
+        let config = Config::new(settings, variables.into_iter().collect());
+        Ok(Self { data_dir, config, cancelled: AtomicBool::new(false) })
+    }
+
+    /// The values for templates in `connection.json`.
+    #[must_use]
+    pub fn template_values(&self) -> &str {
+        self.config.variables.get(TEMPLATE_VARIABLE).map_or("", String::as_str)
+    }
+
+    /// Whether the peer only stores source and `k8s` packages, and leaves them to pods.
+    #[must_use]
+    pub fn only_stores(&self) -> bool {
+        self.config.source.mode == SourceMode::Store
+    }
+
+    /// The finished build of a package, if the settings still allow its builder.
+    ///
+    /// # Errors
+    /// Fails when its directory cannot be read.
+    pub fn built(&self, id: &PackageId) -> Result<Option<Built>, BuildError> {
+        let is_allowed = |built: &Built| match built.external_builder() {
+            Some(name) => self.external(name).is_some(),
+            None => self.config.source.mode == SourceMode::Build,
+        };
+        Ok(Built::open(&self.dir_of(id))?.filter(is_allowed))
+    }
+
+    /// Builds a package, unless it is built already. `None` means that it is valid and needs no
+    /// build: its contract is a service, or someone else starts it.
+    ///
+    /// # Errors
+    /// Fails for a package whose contract could never run here, and when its build fails.
+    pub fn build(&self, package: &Package) -> Result<Option<Built>, BuildError> {
+        if let Some(built) = self.built(package.id())? {
+            return Ok(Some(built));
+        }
+        package.index_files()?;
+        let dir = self.dir_of(package.id());
+        let built = self.build_in(package, &dir);
+        tidy(&dir, &[UNPACKED]);
+        built
+    }
+
+    /// Starts the contract of a build that released no address.
+    ///
+    /// # Errors
+    /// Fails when its runtime or the sandbox is missing.
+    pub fn start(&self, built: &Built, registration: &Registration) -> Result<Process, BuildError> {
+        let id = &registration.package_id;
+        let run = self.dir_of(id).join(RUN);
+        files::remove_tree(&run)?;
+        files::create_dir(&run)?;
+        files::create_dir(&self.data_dir.join(LOGS))?;
+        let echo = Echo::LogFile(log_file(&self.data_dir, id));
+
+        let Some(language) = built.language() else {
+            let name = built.external_builder().unwrap_or_default();
+            let missing = || BuildError::Unusable(format!("the builder {name} is not configured"));
+            let external = self.external(name).ok_or_else(missing)?;
+            return Process::spawn(&external.run_command(built, &run, registration)?, None, echo);
+        };
+        let Confinement { variables, sandbox } =
+            self.config.confine(id, language, &[], vec![built.output(), run.clone()])?;
+        let mut command = built.command_in(&variables, &registration.peer_address, &run)?;
+        command.envs(&variables);
+        pass_registration(&mut command, registration, &run)?;
+        Process::spawn(&command, sandbox.as_ref(), echo)
+    }
+
+    /// Removes the key and the temporary files of a contract that has exited.
+    pub fn clean_up(&self, id: &PackageId) {
+        tidy(&self.dir_of(id), &[RUN]);
+    }
+
+    /// Ends all builds, also later ones.
+    pub fn cancel(&self) {
+        self.cancelled.store(true, Ordering::Relaxed);
+    }
+
+    fn build_in(&self, package: &Package, dir: &Path) -> Result<Option<Built>, BuildError> {
+        let steps = Steps::new(self.config.timeout, &self.cancelled, Echo::Nowhere);
+        if let Some(built) = self.build_externally(package, dir, &steps)? {
+            return Ok(Some(built));
+        }
+        match (package.language(), self.config.source.mode) {
+            (Some(_), SourceMode::Refuse) => Err(BuildError::Refused),
+            (Some(_), SourceMode::Store) => package.visit_code(|_| Ok(())).map(|()| None),
+            (Some(language), _) => self.build_source(package, language, dir, &steps).map(Some),
+            (None, SourceMode::Store) if package.is_image() => Ok(package.image().map(|_| None)?),
+            (None, _) if package.is_service() => {
+                check_address(&package.reach_with(self.template_values())?).map(|()| None)
+            }
+            (None, _) => Err(BuildError::Kind(package.kind().chars().take(100).collect())),
+        }
+    }
+
+    fn build_externally(
+        &self,
+        package: &Package,
+        dir: &Path,
+        steps: &Steps<'_>,
+    ) -> Result<Option<Built>, BuildError> {
+        let externals: Vec<_> = self.config.externals.iter().filter(|e| e.is_installed()).collect();
+        if externals.is_empty() {
+            return Ok(None);
+        }
+        files::remove_tree(&dir.join(UNPACKED))?;
+        let unpacked = Unpacked::create(package, &dir.join(UNPACKED))?;
+        for external in externals {
+            if external.detect(&unpacked, steps)? {
+                return Built::create(dir, |work| external.build(&unpacked, work, steps)).map(Some);
+            }
+        }
+        Ok(None)
+    }
+
+    fn build_source(
+        &self,
+        package: &Package,
+        language: Language,
+        dir: &Path,
+        steps: &Steps<'_>,
+    ) -> Result<Built, BuildError> {
+        let id = package.id();
+        tracing::info!(package_id = %id, %language, "building a chaincode package");
+        let cache = self.config.cache_of(id).map(|cache| cache.join(language.kind()));
+        Built::create(dir, |work| {
+            let workspace = Workspace::create(package, work, cache.as_deref())?;
+            let propagated = &self.config.source.propagate_environment;
+            let Confinement { variables, sandbox } =
+                self.config.confine(id, language, propagated, workspace.directories())?;
+            let _lock = cache.as_deref().map(|cache| lock(cache, steps)).transpose()?;
+            let toolchain = Toolchain { language, variables: &variables };
+            let job = Job { toolchain, workspace: &workspace, sandbox: sandbox.as_ref(), steps };
+            toolchain::build(&job, package)
+        })
+    }
+
+    fn external(&self, name: &str) -> Option<&External> {
+        self.config.externals.iter().find(|external| external.name() == name)
+    }
+
+    fn dir_of(&self, id: &PackageId) -> PathBuf {
+        self.data_dir.join(BUILDS).join(file_stem(id))
+    }
+}
+
+/// Removes directories from a package's, and that too if it is then empty.
+fn tidy(dir: &Path, names: &[&str]) {
+    for name in names {
+        if let Err(error) = files::remove_tree(&dir.join(name)) {
+            tracing::warn!(%error, "failed to remove a package's temporary files");
+        }
+    }
+    let _ = fs::remove_dir(dir);
+}
+
+/// Waits for the sole use of a cache, which other peers may share: Maven's is not safe otherwise.
+fn lock(cache: &Path, steps: &Steps<'_>) -> Result<File, BuildError> {
+    let file = File::open(cache).map_err(failed("open", cache))?;
+    loop {
+        match flock(&file, FlockOperation::NonBlockingLockExclusive) {
+            Ok(()) => return Ok(file),
+            Err(Errno::WOULDBLOCK) => steps.pause("nothing, as another build had the cache")?,
+            Err(error) => return Err(failed("lock", cache)(error.into())),
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! Packs, builds and starts contracts.
+//!
+//! Owned here: source directories as packages ([`pack`]), builds with the machine's toolchains or
+//! with external builders, their cache, the sandbox, and the processes of builds and contracts.
+//! Left to others: the format of packages (`weft-package`), and when a contract runs and how it
+//! registers (`weft-runtime`). Every function blocks.
+//!
+//! # Invariants
+//!
+//! - A build's directory has its final name only when the build is complete and on disk.
+//! - Unpacking writes nothing outside of its directory, and the files that a build leaves are never
+//!   followed out of it.
+//! - No process outlives its [`Process`], or the program that started it.
+//! - Only packages that the settings name as trusted share a cache.
+
+mod builder;
+mod built;
+mod config;
+mod error;
+mod external;
+mod files;
+mod pack;
+mod process;
+mod registration;
+mod sandbox;
+mod start;
+mod steps;
+mod toolchain;
+
+pub use builder::{Builder, log_file};
+pub use built::{Built, build_unconfined};
+pub use error::BuildError;
+pub use pack::{Packed, detect_language, pack, source_files};
+pub use process::Process;
+pub use registration::Registration;

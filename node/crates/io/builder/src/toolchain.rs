@@ -1,0 +1,26 @@
+//! Builds with the machine's toolchains, as Fabric's images build (Fabric:
+//! core/chaincode/platforms).
+
+mod go;
+mod java;
+mod job;
+mod node;
+mod programs;
+
+use weft_package::{Language, Package};
+
+use crate::error::BuildError;
+use crate::start::Start;
+
+pub(crate) use job::{Job, Workspace};
+pub(crate) use node::NodeProject;
+pub(crate) use programs::{Toolchain, Variables, own_variables};
+
+/// Fills the job's output directory, and returns how the result starts.
+pub(crate) fn build(job: &Job<'_>, package: &Package) -> Result<Start, BuildError> {
+    match job.toolchain.language {
+        Language::Go => go::build(job, package.path()),
+        Language::Node => node::build(job),
+        Language::Java => java::build(job),
+    }
+}

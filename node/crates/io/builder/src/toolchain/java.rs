@@ -1,0 +1,112 @@
+//! Builds a package of the type `java`.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::job::{Job, unusable};
+use crate::error::{BuildError, failed};
+use crate::files::{self, entries, has_extension, is_real_file};
+use crate::start::{JAVA_JAR, Start};
+
+pub(super) fn build(job: &Job<'_>) -> Result<Start, BuildError> {
+    job.toolchain.find("java")?;
+    let source = &job.workspace.source;
+    for dir in [source.clone(), source.join("src")] {
+        if dir.join("build.gradle").is_file() || dir.join("build.gradle.kts").is_file() {
+            let gradle = wrapper(&dir, "gradlew", "gradle/wrapper/gradle-wrapper.jar")?;
+            let gradle = gradle.map_or_else(|| job.toolchain.find("gradle"), Ok)?;
+            let arguments = ["shadowJar", "-x", "test", "--no-daemon", "--console=plain"];
+            job.run(command(job, &gradle, &dir).args(arguments))?;
+            return take_fat_jar(job, &dir.join("build/libs"))?
+                .ok_or_else(|| unusable("the build did not create build/libs/chaincode.jar"));
+        }
+        if dir.join("pom.xml").is_file() {
+            let maven = wrapper(&dir, "mvnw", ".mvn/wrapper/maven-wrapper.properties")?;
+            let maven = maven.map_or_else(|| job.toolchain.find("mvn"), Ok)?;
+            let arguments = ["package", "--batch-mode", "--quiet", "-Dmaven.test.skip=true"];
+            job.run(command(job, &maven, &dir).args(arguments))?;
+            return take_maven_result(job, &dir.join("target"));
+        }
+    }
+    let jars = jars_among(files::files_below(source));
+    if jars.is_empty() {
+        return Err(unusable("the package has no build.gradle, no pom.xml and no jars"));
+    }
+    take_class_path(job, jars)
+}
+
+/// The project's own script that downloads its build tool, if the script is complete.
+fn wrapper(dir: &Path, script: &str, needs: &str) -> Result<Option<PathBuf>, BuildError> {
+    let script = dir.join(script);
+    if !is_real_file(&script) || !dir.join(needs).is_file() {
+        return Ok(None);
+    }
+    // Fabric's CLI packs no file as executable.
+    let executable = Permissions::from_mode(0o700);
+    fs::set_permissions(&script, executable).map_err(failed("change the mode of", &script))?;
+    Ok(Some(script))
+}
+
+fn command(job: &Job<'_>, program: &Path, dir: &Path) -> Command {
+    let home = &job.workspace.home;
+    let given = job.toolchain.variables.get("JAVA_TOOL_OPTIONS").map_or("", String::as_str);
+    // Java ignores HOME and TMPDIR, and keeps its performance data in /tmp.
+    let options = format!(
+        "{given} -Duser.home=\"{}\" -Djava.io.tmpdir=\"{}\" -XX:-UsePerfData",
+        home.display(),
+        job.workspace.temporary.display()
+    );
+    let mut command = job.command(program, dir);
+    command.env("JAVA_TOOL_OPTIONS", options).env("GRADLE_USER_HOME", home.join("gradle"));
+    // Maven's images set it to a directory, which the wrapper would pass on as an argument.
+    command.env_remove("MAVEN_CONFIG");
+    command
+}
+
+fn take_maven_result(job: &Job<'_>, target: &Path) -> Result<Start, BuildError> {
+    if let Some(start) = take_fat_jar(job, target)? {
+        return Ok(start);
+    }
+    let dependencies = jars_among(entries(&target.join("dependency")));
+    if dependencies.is_empty() {
+        let reason = "the build created neither target/chaincode.jar nor target/dependency/*.jar";
+        return Err(unusable(reason));
+    }
+    take_class_path(job, [jars_among(entries(target)), dependencies].concat())
+}
+
+fn take_fat_jar(job: &Job<'_>, dir: &Path) -> Result<Option<Start>, BuildError> {
+    let jar = dir.join(JAVA_JAR);
+    if !is_real_file(&jar) {
+        return Ok(None);
+    }
+    take(job, &jar, JAVA_JAR)?;
+    Ok(Some(Start::JavaJar))
+}
+
+/// The numbers keep the order, and jars of the same name apart.
+fn take_class_path(job: &Job<'_>, jars: Vec<PathBuf>) -> Result<Start, BuildError> {
+    for (position, jar) in jars.iter().enumerate() {
+        let name = jar.file_name().unwrap_or_default().to_string_lossy().replace(':', "_");
+        take(job, jar, &format!("{position:04}-{name}"))?;
+    }
+    Ok(Start::JavaClassPath)
+}
+
+/// Moves a jar to the output. The build may have replaced its directory by a link to anywhere.
+fn take(job: &Job<'_>, jar: &Path, name: &str) -> Result<(), BuildError> {
+    let source = &job.workspace.source;
+    let source = source.canonicalize().map_err(failed("resolve", source))?;
+    let jar = jar.canonicalize().map_err(failed("resolve", jar))?;
+    if !jar.starts_with(source) {
+        return Err(unusable("the build's jars are outside of the package"));
+    }
+    files::rename(&jar, &job.workspace.output.join(name))
+}
+
+fn jars_among(mut paths: Vec<PathBuf>) -> Vec<PathBuf> {
+    paths.retain(|path| has_extension(path, "jar") && is_real_file(path));
+    paths
+}

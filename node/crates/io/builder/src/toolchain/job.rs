@@ -1,0 +1,72 @@
+//! The directories and commands of one build, whatever its language.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use weft_package::Package;
+
+use super::programs::Toolchain;
+use crate::error::BuildError;
+use crate::files;
+use crate::sandbox::Sandbox;
+use crate::start::OUTPUT;
+use crate::steps::Steps;
+
+/// The directories of one build. The build can write in each, but cannot replace one.
+pub(crate) struct Workspace {
+    /// The package's code.
+    pub(crate) source: PathBuf,
+    /// The result.
+    pub(crate) output: PathBuf,
+    /// `HOME`, below which toolchains keep their caches.
+    pub(crate) home: PathBuf,
+    pub(crate) temporary: PathBuf,
+}
+
+impl Workspace {
+    /// Unpacks a package in `work`. `cache` is a home directory that outlives the build.
+    pub(crate) fn create(
+        package: &Package,
+        work: &Path,
+        cache: Option<&Path>,
+    ) -> Result<Self, BuildError> {
+        let workspace = Self {
+            source: work.join("source"),
+            output: work.join(OUTPUT),
+            home: cache.map_or_else(|| work.join("home"), Path::to_owned),
+            temporary: work.join("tmp"),
+        };
+        workspace.directories().iter().try_for_each(|dir| files::create_dir(dir))?;
+        files::unpack(package, &workspace.source)?;
+        Ok(workspace)
+    }
+
+    pub(crate) fn directories(&self) -> Vec<PathBuf> {
+        [&self.source, &self.output, &self.home, &self.temporary].map(PathBuf::clone).to_vec()
+    }
+}
+
+/// One build of a source package.
+pub(crate) struct Job<'a> {
+    pub(crate) toolchain: Toolchain<'a>,
+    pub(crate) workspace: &'a Workspace,
+    pub(crate) sandbox: Option<&'a Sandbox>,
+    pub(crate) steps: &'a Steps<'a>,
+}
+
+impl Job<'_> {
+    pub(super) fn command(&self, program: &Path, dir: &Path) -> Command {
+        let mut command = Command::new(program);
+        command.current_dir(dir).envs(self.toolchain.variables);
+        command.env("HOME", &self.workspace.home).env("TMPDIR", &self.workspace.temporary);
+        command
+    }
+
+    pub(super) fn run(&self, command: &Command) -> Result<(), BuildError> {
+        self.steps.run(command, self.sandbox)
+    }
+}
+
+pub(super) fn unusable(reason: &str) -> BuildError {
+    BuildError::Unusable(reason.to_owned())
+}

@@ -1,0 +1,9 @@
+//! The crate's tests, as one program: every program is compiled and linked apart.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+mod external;
+mod packing;
+#[cfg(target_os = "linux")]
+mod sandbox;
+mod source;
+mod support;
