@@ -7,6 +7,7 @@
 mod args;
 mod backup;
 mod ca;
+mod contract;
 mod encryption;
 mod identity;
 mod orderer;
@@ -41,6 +42,9 @@ enum Command {
     Ca(NodeArgs),
     /// Keep keys, and sign with them for nodes and users on other machines.
     Signer(NodeArgs),
+    /// The steps of a pod that builds and runs a source package. The operator calls them.
+    #[command(subcommand, hide = true)]
+    Contract(contract::Step),
 }
 
 fn main() -> ExitCode {
@@ -62,6 +66,7 @@ fn start(command: Command) -> anyhow::Result<()> {
             Command::Peer(args) => peer::run(args).await,
             Command::Ca(args) => ca::run(args).await,
             Command::Signer(args) => signer::run(args).await,
+            Command::Contract(step) => contract::run(step).await,
         }
     })
 }

@@ -117,6 +117,16 @@ mod wire {
         package!("weft.backup");
     }
 
+    /// Queries of a peer's state and indexes (package `weft.inspection`).
+    pub mod inspection {
+        package!("weft.inspection");
+    }
+
+    /// Packages that pods fetch from a peer (package `weft.packages`).
+    pub mod packages {
+        package!("weft.packages");
+    }
+
     /// A remote signer (package `weft.signer`).
     pub mod signer {
         package!("weft.signer");
@@ -131,6 +141,6 @@ mod wire {
 pub use wire::orderer::{evidence, listed, smartbft, stake};
 pub use wire::protos as peer;
 pub use wire::{
-    backup, common, discovery, etcdraft, gateway, gossip, kvrwset, lifecycle, msp, orderer,
-    queryresult, rwset, signer, transientstore,
+    backup, common, discovery, etcdraft, gateway, gossip, inspection, kvrwset, lifecycle, msp,
+    orderer, packages, queryresult, rwset, signer, transientstore,
 };

@@ -15,6 +15,9 @@ use super::{SystemCall, SystemChaincodes, error, success};
 const BY_CONTRACTS: [&str; 3] =
     ["QueryChaincodeDefinition", "QueryChaincodeDefinitions", "CheckCommitReadiness"];
 
+/// Weft's own list of packages. It shares the ACL of Fabric's list.
+const QUERY_STORED: &str = "QueryStoredPackages";
+
 /// A call that failed.
 enum Refused {
     /// The arguments cannot be decoded.
@@ -95,7 +98,13 @@ impl SystemChaincodes {
             }
         }
         check_capability(call)?;
-        self.check(call, call.channel).map_err(|denied| {
+        let allowed = match &*call.function() {
+            QUERY_STORED => {
+                self.check_resource(call, "_lifecycle/QueryInstalledChaincodes", call.channel)
+            }
+            _ => self.check(call, call.channel),
+        };
+        allowed.map_err(|denied| {
             format!("Failed to authorize invocation due to failed ACL check: {denied}")
         })
     }
@@ -106,6 +115,7 @@ impl SystemChaincodes {
             "InstallChaincode" => encode(installed.install(args(call)?).await),
             "QueryInstalledChaincode" => encode(installed.query(args(call)?).await),
             "QueryInstalledChaincodes" => Ok(installed.query_all().await.encode_to_vec()),
+            QUERY_STORED => Ok(installed.query_stored().await.encode_to_vec()),
             "GetInstalledChaincodePackage" => encode(installed.package(args(call)?).await),
             _ => Err(Refused::Unknown),
         }

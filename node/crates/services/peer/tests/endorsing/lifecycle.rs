@@ -124,6 +124,14 @@ async fn a_definition_is_approved_and_committed() {
     let [found] = installed.installed_chaincodes.as_slice() else { panic!("{installed:?}") };
     assert_eq!((found.label.as_str(), &found.package_id), ("asset", &package));
     assert_eq!(found.references[CHANNEL].chaincodes[0].name, "asset");
+
+    let query: &[&[u8]] = &[b"QueryStoredPackages", b""];
+    let stored = one.call_local(world.admin(1), "_lifecycle", query).await;
+    let stored = weft_protos::packages::QueryStoredPackagesResult::decode(stored.payload).unwrap();
+    let [found] = stored.packages.as_slice() else { panic!("{stored:?}") };
+    assert_eq!((&found.package_id, found.definitions[0].name.as_str()), (&package, "asset"));
+    let refused = one.call_local(world.client(1), "_lifecycle", query).await;
+    assert!(refused.message.contains("failed ACL check"), "{}", refused.message);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -305,8 +313,7 @@ async fn collections_that_break_a_rule_are_refused() {
     }
 }
 
-/// A package of a contract in Go, as `peer lifecycle chaincode package --lang golang` makes it: the type
-/// `golang`, the label `asset_1`.
+/// A package of the type `golang` with the label `asset_1`, whose code is no archive.
 const GOLANG: &str = "1f8b0800000000000203edd3bf0a02310c06f03e8a64969293d6822f23d12b15a9d7c346f00fbebbd1457471\
      ba1bbcfc962fc992e93b44a69698ecbe96ce0c03c5d2b9578aef44f4fe3d3fef0dba059a199a119c2ad351de\
      9b69ba414fbc8315c01cf8d2479952c9d425d9336d629603d51a79ddc0dda87fb32d6db4d2009bae83fdf8d9\
@@ -321,7 +328,7 @@ async fn a_package_that_nothing_can_run_is_refused() {
     let call: [&[u8]; 2] = [b"InstallChaincode", &args];
     let refused = one.call_local(world.admin(1), "_lifecycle", &call).await;
     assert_eq!(refused.status, 500);
-    let text = "could not build chaincode: the package has the type 'golang', and this peer builds no contracts. Run the contract as a service";
+    let text = "could not build chaincode: failed to read the package's code";
     assert!(refused.message.contains(text), "{}", refused.message);
     assert!(one.sources.installed().is_empty());
 }

@@ -82,7 +82,7 @@ async fn development_takes_name_and_version() {
     assert_eq!(peer.ask(&mut MemoryState::default(), &["Get", "a"]).await.unwrap(), "none");
 }
 
-async fn connect(
+pub async fn connect(
     address: SocketAddr,
     shown: Option<Shown>,
 ) -> Result<Channel, tonic::transport::Error> {

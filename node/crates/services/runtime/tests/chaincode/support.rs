@@ -95,7 +95,8 @@ impl Peer {
         let security = Security::tls(&pki::server(), auth);
         let server = GrpcServer::bind(address, options, security, None).await.unwrap();
         let address = server.local_addr();
-        let routes = Routes::new(ChaincodeSupport::new(&self.runtime).into_server());
+        let routes = Routes::new(ChaincodeSupport::new(&self.runtime).into_server())
+            .add_service(weft_runtime::PackageService::server(&self.runtime));
         let serving = async move { server.serve(routes, std::future::pending()).await.unwrap() };
         (address, tokio::spawn(serving))
     }

@@ -1,0 +1,134 @@
+//! Packages that the peer only stores, while pods in its cluster build and run them: their list for
+//! the operator, and the service `weft.packages.Packages` from which the pods fetch them.
+//!
+//! A client may read only the package that its certificate names, also in development mode.
+
+use std::io::{Read, Seek, SeekFrom};
+use std::time::UNIX_EPOCH;
+
+use tonic::{Request, Response, Status};
+use weft_blocking::blocking;
+use weft_protos::packages::packages_server::{Packages, PackagesServer};
+use weft_protos::packages::{
+    GetStatusRequest, GetStatusResponse, ReadRequest, ReadResponse, StoredPackage,
+};
+use weft_rpc::listen::PeerInfo;
+
+use crate::admission::Holder;
+use crate::package::{PackageId, StoreError};
+use crate::runtime::Runtime;
+use crate::shared::PodType;
+
+/// Largest part of a package in one answer, bytes.
+const PART_BYTES: u64 = 1024 * 1024;
+
+/// The service from which pods fetch their packages.
+#[derive(Clone)]
+pub struct PackageService {
+    runtime: Runtime,
+}
+
+impl PackageService {
+    /// The service of a runtime, for a gRPC server.
+    #[must_use]
+    pub fn server(runtime: &Runtime) -> PackagesServer<Self> {
+        PackagesServer::new(Self { runtime: runtime.clone() })
+    }
+
+    fn read_part(&self, id: &PackageId, offset: u64) -> Result<Vec<u8>, Status> {
+        let unreadable = |error: &dyn std::error::Error| {
+            tracing::error!(package_id = %id, error = weft_base::report(error), "failed to read a package");
+            Status::internal("failed to read the package")
+        };
+        let mut file = self.runtime.packages().file(id).map_err(|error| match error {
+            StoreError::NotFound(_) => Status::not_found(error.to_string()),
+            error => unreadable(&error),
+        })?;
+        let size = file.metadata().map_err(|error| unreadable(&error))?.len();
+        file.seek(SeekFrom::Start(offset.min(size))).map_err(|error| unreadable(&error))?;
+        let mut part = Vec::new();
+        file.take(PART_BYTES).read_to_end(&mut part).map_err(|error| unreadable(&error))?;
+        Ok(part)
+    }
+}
+
+#[tonic::async_trait]
+impl Packages for PackageService {
+    async fn read(&self, request: Request<ReadRequest>) -> Result<Response<ReadResponse>, Status> {
+        let id = authorize(&request, &request.get_ref().package_id)?;
+        let offset = request.get_ref().offset;
+        let data = blocking(|| self.read_part(&id, offset)).await?;
+        Ok(Response::new(ReadResponse { data: data.into() }))
+    }
+
+    async fn get_status(
+        &self,
+        request: Request<GetStatusRequest>,
+    ) -> Result<Response<GetStatusResponse>, Status> {
+        let id = authorize(&request, &request.get_ref().package_id)?;
+        let connected = self.runtime.is_connected(&id.to_string());
+        Ok(Response::new(GetStatusResponse { connected }))
+    }
+}
+
+/// The requested package, if the client's certificate names it. The answer does not depend on what
+/// is installed.
+fn authorize<T>(request: &Request<T>, package_id: &str) -> Result<PackageId, Status> {
+    let id = package_id.parse::<PackageId>();
+    let id = id.map_err(|error| Status::invalid_argument(error.to_string()))?;
+    let shown = PeerInfo::of(request).map(|info| info.certificates.clone()).unwrap_or_default();
+    match Holder::of(&id, &shown) {
+        Ok(_) => Ok(id),
+        Err(_) => Err(Status::permission_denied(format!(
+            "the TLS client certificate must name {} and no other package",
+            id.certificate_name()
+        ))),
+    }
+}
+
+impl Runtime {
+    /// Describes an installed package, without its definitions. Blocks on the disk.
+    ///
+    /// # Errors
+    /// Fails when the package is not installed or cannot be read.
+    pub fn stored_package(&self, id: &PackageId) -> Result<StoredPackage, StoreError> {
+        let metadata = self.packages().file(id)?.metadata().ok();
+        let installed = metadata.as_ref().and_then(|file| file.modified().ok());
+        let installed = installed.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+        let PodType { kind, image } = self.pod_type(id)?;
+        let package_id = id.to_string();
+        Ok(StoredPackage {
+            connected: self.is_connected(&package_id),
+            package_id,
+            pod_type: kind,
+            image,
+            installed_at_ms: installed.map_or(0, |age| age.as_millis().try_into().unwrap_or(0)),
+            size: metadata.map_or(0, |file| file.len()),
+            definitions: Vec::new(),
+        })
+    }
+
+    fn pod_type(&self, id: &PackageId) -> Result<PodType, StoreError> {
+        let shared = self.shared();
+        let runs_here = shared
+            .launcher
+            .as_ref()
+            .is_some_and(|launcher| !launcher.builder.only_stores() || launcher.is_built(id));
+        if runs_here {
+            return Ok(PodType::default());
+        }
+        if let Some(known) = shared.pod_types.lock().get(id) {
+            return Ok(known.clone());
+        }
+        let package = shared.packages.package(id)?;
+        let mut found = PodType::default();
+        if package.is_image() {
+            found.image = package.image().map_err(StoreError::Package)?.to_string();
+        }
+        if package.is_image() || package.language().is_some() {
+            found.kind = package.kind().to_ascii_lowercase();
+        }
+        shared.pod_types.lock().insert(id.clone(), found.clone());
+        Ok(found)
+    }
+}

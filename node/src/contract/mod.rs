@@ -1,0 +1,112 @@
+//! `weft-node contract`: the steps of the pod that runs a source package for a peer in a cluster.
+//! The operator writes their arguments (`operator/crates/objects/src/resources/package.rs`).
+//!
+//! [`fetch`] runs in the node's image. The build and [`run`] run in a toolchain image, from the
+//! copy of this program that [`launcher`] makes.
+
+mod fetch;
+mod launcher;
+mod peer;
+mod run;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use clap::{Args, Subcommand};
+use weft_crypto::Suite;
+use weft_package::Package;
+
+use peer::PeerArgs;
+
+/// Name of the package's file in the directory that `fetch` fills.
+const PACKAGE_FILE: &str = "package.tar.gz";
+/// Longest time for a build, with its downloads.
+const BUILD_TIME: Duration = Duration::from_secs(30 * 60);
+
+/// The steps of a contract's pod.
+#[derive(Subcommand)]
+pub enum Step {
+    /// Fetch the package from the peer, and copy this program beside it.
+    Fetch {
+        #[command(flatten)]
+        peer: PeerArgs,
+        /// The directory for both.
+        #[arg(long, value_name = "DIR")]
+        into: PathBuf,
+    },
+    /// Build the fetched package with the toolchain on the path.
+    Build(BuildArgs),
+    /// Run the built contract, and start it again when it loses its peer.
+    Run {
+        #[command(flatten)]
+        peer: PeerArgs,
+        /// The directory of the build.
+        #[arg(long, value_name = "DIR")]
+        dir: PathBuf,
+        /// The port that is open while the peer has a process for the package.
+        #[arg(long, value_name = "PORT")]
+        ready_port: u16,
+    },
+}
+
+/// Arguments of `contract build`.
+#[derive(Args)]
+pub struct BuildArgs {
+    /// The directory that `fetch` filled.
+    #[arg(long, value_name = "DIR")]
+    fetched: PathBuf,
+    /// The directory of the build.
+    #[arg(long, value_name = "DIR")]
+    dir: PathBuf,
+    /// The file that gets the error of a failed build.
+    #[arg(long, value_name = "FILE")]
+    message_file: PathBuf,
+}
+
+/// Takes one step.
+pub async fn run(step: Step) -> anyhow::Result<()> {
+    match step {
+        Step::Fetch { peer, into } => {
+            unless_stopped(fetch::fetch(&peer, &into.join(PACKAGE_FILE))).await?;
+            launcher::copy(&into)
+        }
+        Step::Build(args) => {
+            // A thread of its own, because the runtime would wait for a blocking task at the exit.
+            let (done, result) = tokio::sync::oneshot::channel();
+            std::thread::spawn(move || done.send(build_and_report(&args)));
+            unless_stopped(async { result.await.context("the build was aborted")? }).await
+        }
+        Step::Run { peer, dir, ready_port } => run::run(&peer, &dir, ready_port).await,
+    }
+}
+
+/// Ends a step on a signal, so that a pod that is deleted does not wait for its build.
+async fn unless_stopped(step: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
+    let mut signals = crate::shutdown::Signals::listen()?;
+    tokio::select! {
+        result = step => result,
+        signal = signals.requested() => anyhow::bail!("stopped by {signal}"),
+    }
+}
+
+fn build_and_report(args: &BuildArgs) -> anyhow::Result<()> {
+    let built = build(&args.fetched.join(PACKAGE_FILE), &args.dir);
+    if let Err(error) = &built {
+        // The kubelet falls back to the end of the log, which has the error too.
+        let _ = fs::write(&args.message_file, error.to_string());
+    }
+    built
+}
+
+fn build(file: &Path, dir: &Path) -> anyhow::Result<()> {
+    let bytes = fs::read(file).with_context(|| format!("failed to read {}", file.display()))?;
+    // The suite decides only the package's id, which `fetch` has checked.
+    let package = Package::parse(Suite::P256Sha256, &bytes)?;
+    drop(bytes);
+    // The error's text already has its causes.
+    weft_builder::build_unconfined(&package, dir, BUILD_TIME)
+        .map_err(|error| anyhow::anyhow!("{error}"))?;
+    Ok(())
+}
