@@ -392,6 +392,12 @@ spec:
                   fieldPath: metadata.name
             - name: WEFT_NODE_IMAGE
               value: "weft-node:0.1.0"
+            - name: WEFT_GO_IMAGE
+              value: "golang:1.26"
+            - name: WEFT_NODEJS_IMAGE
+              value: "node:22"
+            - name: WEFT_JAVA_IMAGE
+              value: "maven:3-eclipse-temurin-17"
             - name: WEFT_LISTEN
               value: 0.0.0.0:8080
             - name: WEFT_LEADER_ELECT

@@ -16,6 +16,10 @@ nodeImage:
   repository: weft-node
   tag: ""
   digest: ""
+toolchainImages:
+  go: golang:1.26
+  node: node:22
+  java: maven:3-eclipse-temurin-17
 imagePullSecrets: []
 
 crds:

@@ -37,6 +37,9 @@ pub mod field {
     pub const ROLE: &str = "role";
 }
 
+/// The `kind` of the reconciles that poll peers for their packages.
+pub const PACKAGES: &str = "Packages";
+
 /// The certificates of an identity, and those of CAs.
 const CERTIFICATES: [&str; 9] = [
     "signing",

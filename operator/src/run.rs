@@ -12,6 +12,7 @@ use tokio::sync::watch::{Receiver, Sender};
 use tokio::task::JoinSet;
 use tower::limit::RateLimitLayer;
 use weft_converge::Connections;
+use weft_objects::packages::Toolchains;
 use weft_ops::health::Health;
 use weft_ops::logging::{self, LogHandle, LoggingError};
 use weft_ops::metrics::{self as ops_metrics, BuildInfo};
@@ -41,6 +42,15 @@ pub struct RunArgs {
     /// Image of nodes whose spec names none.
     #[arg(long, env = "WEFT_NODE_IMAGE", default_value = concat!("weft-node:", env!("CARGO_PKG_VERSION")))]
     pub node_image: String,
+    /// Image in which source packages in Go are built and run.
+    #[arg(long, env = "WEFT_GO_IMAGE", default_value = "golang:1.26")]
+    pub go_image: String,
+    /// Image in which source packages for Node.js are built and run.
+    #[arg(long, env = "WEFT_NODEJS_IMAGE", default_value = "node:22")]
+    pub nodejs_image: String,
+    /// Image in which source packages in Java are built and run.
+    #[arg(long, env = "WEFT_JAVA_IMAGE", default_value = "maven:3-eclipse-temurin-17")]
+    pub java_image: String,
     /// Folder of the backups whose destination is a volume.
     #[arg(long, env = "WEFT_BACKUP_DIR")]
     pub backup_dir: Option<PathBuf>,
@@ -259,6 +269,11 @@ async fn reconcile(
         events: Events::new(client.clone(), args.identity.clone()),
         connections: Connections::default(),
         node_image: args.node_image.clone(),
+        toolchains: Toolchains {
+            go: args.go_image.clone(),
+            node: args.nodejs_image.clone(),
+            java: args.java_image.clone(),
+        },
         backup_dir: args.backup_dir.clone(),
         transfers: Arc::new(Semaphore::new(TRANSFERS)),
     });
@@ -290,6 +305,7 @@ struct Shared {
     events: Events,
     connections: Connections,
     node_image: String,
+    toolchains: Toolchains,
     backup_dir: Option<PathBuf>,
     transfers: Arc<Semaphore>,
 }
@@ -310,6 +326,7 @@ async fn in_scope(
         metrics: metrics.clone(),
         connections: shared.connections.clone(),
         node_image: shared.node_image.clone(),
+        toolchains: shared.toolchains.clone(),
         backup_dir: shared.backup_dir.clone(),
         transfers: shared.transfers.clone(),
     };

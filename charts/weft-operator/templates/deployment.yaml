@@ -72,6 +72,14 @@ spec:
                   fieldPath: metadata.name
             - name: WEFT_NODE_IMAGE
               value: {{ include "weft-operator.image" (list .Values.nodeImage .Chart.AppVersion) | quote }}
+            {{- with .Values.toolchainImages }}
+            - name: WEFT_GO_IMAGE
+              value: {{ .go | quote }}
+            - name: WEFT_NODEJS_IMAGE
+              value: {{ .node | quote }}
+            - name: WEFT_JAVA_IMAGE
+              value: {{ .java | quote }}
+            {{- end }}
             - name: WEFT_LISTEN
               value: 0.0.0.0:8080
             - name: WEFT_LEADER_ELECT

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube::{Resource, ResourceExt};
 use tokio::sync::Semaphore;
 use weft_converge::Connections;
+use weft_objects::packages::Toolchains;
 use weft_rpc::clock;
 use weft_types::Timestamp;
 
@@ -29,6 +30,8 @@ pub struct Context {
     pub connections: Connections,
     /// Image of nodes whose spec names none.
     pub node_image: String,
+    /// The images in which source packages are built and run.
+    pub toolchains: Toolchains,
     /// The volume for backups.
     pub backup_dir: Option<PathBuf>,
     /// A permit for each ledger that may be on its way: each takes some 30 MiB.

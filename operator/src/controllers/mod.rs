@@ -13,6 +13,7 @@
 //! | [`network`] | the ordering service; the state of the whole network |
 //! | [`channel`] | genesis block, joins, config |
 //! | [`chaincode`] | programs, packages, approvals, definitions |
+//! | [`packages`] | the pods of source and `k8s` packages |
 //! | [`update`] | signatures of a config update |
 //! | [`backup`] | backups, their schedules, restores |
 
@@ -27,7 +28,9 @@ pub mod group;
 pub mod msps;
 pub mod network;
 pub mod organization;
+pub mod packages;
 pub mod pods;
+mod programs;
 pub mod refusal;
 pub mod report;
 mod rollover;
@@ -55,6 +58,8 @@ use report::Managed;
 use tokio::sync::mpsc;
 use watch::Requests;
 
+use crate::metrics::PACKAGES;
+
 /// Objects of a kind that are reconciled at the same time.
 const CONCURRENCY: u16 = 8;
 /// How long a change waits for others of the same object: one `apply` changes many at once.
@@ -80,6 +85,11 @@ pub async fn run(context: Context, requests: Requests, stop: impl Future<Output 
             Box::pin(async move { chaincode::reconcile(&c, &o).await })
         }),
     );
+    // Under its own name: its polls would hide the failures of organizations in the metrics.
+    let packages =
+        control_as(PACKAGES, &context, &stores.organizations, requests.packages, &ended, |c, o| {
+            Box::pin(async move { Ok(packages::reconcile(&c, &o).await) })
+        });
     // A transfer is not waited for: it begins again with the next process.
     let transfers = futures::future::join4(
         control(&context, &stores.updates, requests.updates, &ended, |c, o| {
@@ -102,11 +112,13 @@ pub async fn run(context: Context, requests: Requests, stop: impl Future<Output 
         }
         let _ = ending.send(true);
     };
-    futures::future::join(controllers, signal).await;
+    futures::future::join3(controllers, packages, signal).await;
 }
 
 /// A controller of one kind.
 struct Control<K: Managed> {
+    /// Its name in metrics.
+    name: &'static str,
     context: Context,
     store: Store<K>,
     reconcile: Reconcile<K>,
@@ -121,9 +133,20 @@ async fn control<K: Managed>(
     ended: &tokio::sync::watch::Receiver<bool>,
     reconcile: Reconcile<K>,
 ) {
+    control_as(K::KIND, context, store, requests, ended, reconcile).await;
+}
+
+async fn control_as<K: Managed>(
+    name: &'static str,
+    context: &Context,
+    store: &Store<K>,
+    requests: mpsc::Receiver<ObjectRef<K>>,
+    ended: &tokio::sync::watch::Receiver<bool>,
+    reconcile: Reconcile<K>,
+) {
     let (context, objects) = (context.clone(), store.clone());
     let failures = Mutex::default();
-    let control = Arc::new(Control { context, store: objects, reconcile, failures });
+    let control = Arc::new(Control { name, context, store: objects, reconcile, failures });
     let mut ended = ended.clone();
     Controller::for_shared_stream(futures::stream::pending(), store.clone())
         .with_config(Config::default().debounce(DEBOUNCE).concurrency(CONCURRENCY))
@@ -146,7 +169,7 @@ fn stream_of<K: Managed>(
 }
 
 async fn step<K: Managed>(object: Arc<K>, control: Arc<Control<K>>) -> Result<Action, Failed> {
-    let timer = control.context.metrics.reconcile(K::KIND);
+    let timer = control.context.metrics.reconcile(control.name);
     let key = ObjectRef::from_obj(object.as_ref());
     let failures = control.failures.lock().get(&key).copied().unwrap_or_default();
     match attempt(&control.context, &object, control.reconcile, failures).await {

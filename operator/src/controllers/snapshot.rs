@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use kube::core::object::HasSpec;
 use kube::{Resource, ResourceExt};
-use weft_api::{Address, Chaincode, LedgerNetwork, RestoreFrom};
+use weft_api::{Address, Chaincode, LedgerNetwork, PodOptions, RestoreFrom};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::{self as model, Network, ObjectId, Problem, Remedy};
 use weft_objects::conditions::Finding;
@@ -124,6 +124,11 @@ impl Snapshot {
 
     fn restore_from(&self) -> Option<&RestoreFrom> {
         self.object.as_ref()?.spec.restore_from.as_ref()
+    }
+
+    /// The options that the network gives to all its pods.
+    pub fn pod_options(&self) -> Option<&PodOptions> {
+        self.object.as_ref()?.spec.node.pod.as_ref()
     }
 
     /// Where nodes are dialled, if not where they announce.

@@ -34,6 +34,8 @@ pub enum Target {
     Schedule(String),
     /// The restore of a `LedgerNetwork`.
     Restore(String),
+    /// The pods of an `Organization`'s packages.
+    Packages(String),
 }
 
 /// The last state of those parts of each object that matter to others, so that other changes (a
@@ -126,7 +128,7 @@ pub fn of_schedule(schedule: &ScheduledLedgerBackup, _: &Stores, seen: &mut Seen
 fn members(stores: &Stores, namespace: &str, network: &str) -> Vec<Target> {
     select(&stores.organizations, namespace, |one| one.spec.network_ref == network)
         .iter()
-        .map(|one| Target::Organization(one.name_any()))
+        .flat_map(|one| [Target::Organization(one.name_any()), Target::Packages(one.name_any())])
         .collect()
 }
 
@@ -152,7 +154,7 @@ pub fn of_organization(
     let namespace = organization.namespace().unwrap_or_default();
     let mut targets = Vec::new();
     if own {
-        targets.push(Target::Organization(name.clone()));
+        targets.extend([Target::Organization(name.clone()), Target::Packages(name.clone())]);
     }
     if others {
         targets.push(Target::Network(organization.spec.network_ref.clone()));
@@ -218,6 +220,17 @@ pub fn of_part<K: Resource>(part: &K, stores: &Stores) -> Vec<Target> {
         let organization = label_of(part, label::ORGANIZATION);
         return organization.map(|one| Target::Organization(one.to_owned())).into_iter().collect();
     }
+    if label_of(part, label::PACKAGE).is_some() {
+        // The organization issues the package's certificate.
+        let target =
+            |name, kind: fn(String) -> Target| Some(kind(label_of(part, name)?.to_owned()));
+        let targets = [
+            target(label::ORGANIZATION, Target::Packages),
+            target(label::ORGANIZATION, Target::Organization),
+            target(label::CHAINCODE, Target::Chaincode),
+        ];
+        return targets.into_iter().flatten().collect();
+    }
     if let Some(chaincode) = label_of(part, label::CHAINCODE) {
         return vec![Target::Chaincode(chaincode.to_owned())];
     }
@@ -231,6 +244,7 @@ pub fn of_part<K: Resource>(part: &K, stores: &Stores) -> Vec<Target> {
     if let Some(organization) = label_of(part, label::ORGANIZATION) {
         let mut targets = vec![Target::Organization(organization.to_owned())];
         if is_node {
+            targets.push(Target::Packages(organization.to_owned()));
             targets.extend(channels_with(stores, &namespace, organization));
         }
         return targets;

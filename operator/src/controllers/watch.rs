@@ -76,6 +76,7 @@ queues! {
     Backup LedgerBackup backups,
     Schedule ScheduledLedgerBackup schedules,
     Restore LedgerNetwork restores,
+    Packages Organization packages,
 }
 
 /// Makes the caches, the watches that fill them, and the resulting requests.

@@ -11,5 +11,6 @@ mod kafka;
 mod lifecycle;
 pub mod newer;
 pub mod operator;
+mod packages;
 mod refusals;
 pub mod runs;

@@ -13,6 +13,7 @@ use tokio::task::JoinHandle;
 use weft_apiserver::{ApiServer, Call};
 use weft_converge::Connections;
 use weft_objects::names::{MANAGER, label};
+use weft_objects::packages::Toolchains;
 
 use crate::apply::Applier;
 use crate::controllers::context::Context;
@@ -55,6 +56,11 @@ pub fn context(server: &ApiServer, registry: &Registry) -> (Context, Requests, w
         metrics,
         connections: Connections::default(),
         node_image: "weft-node:0.1.0".to_owned(),
+        toolchains: Toolchains {
+            go: "golang:1".to_owned(),
+            node: "node:22".to_owned(),
+            java: "maven:3".to_owned(),
+        },
         backup_dir: None,
         transfers: tokio::sync::Semaphore::new(1).into(),
     };
@@ -211,6 +217,7 @@ async fn drain(mut requests: Requests) {
             Some(_) = requests.backups.recv() => {}
             Some(_) = requests.schedules.recv() => {}
             Some(_) = requests.restores.recv() => {}
+            Some(_) = requests.packages.recv() => {}
             else => return,
         }
     }

@@ -4,8 +4,8 @@
 //! [`weft_plan`] decides, this crate executes.
 //! Everything is level-triggered. A function reads the present state, does as much of the rest as
 //! is possible now, and reports what it waits for; the next call continues. No call to a node takes
-//! longer than [`CALL`], several nodes are asked at once, and a node that hangs delays only what
-//! needs that very node.
+//! longer than [`CALL`], unless it waits for a block or installs a package. Several nodes are asked
+//! at once, and a node that hangs delays only what needs that very node.
 //!
 //! | Module | Owns |
 //! | --- | --- |
@@ -13,6 +13,7 @@
 //! | [`observe`] | the reported state of nodes: health, channels, heights, leader, certificate |
 //! | [`channel`] | a channel's genesis, joins and config |
 //! | [`chaincode`] | a chaincode's package, approvals and definition |
+//! | [`packages`] | the packages that peers have, and copies between peers |
 //! | [`update`] | a config update that several owners sign |
 //! | [`copies`] | ledgers as streams, out of nodes |
 //! | [`rollover`] | whether channels and nodes have followed a change of CAs |
@@ -29,6 +30,7 @@ mod endorsers;
 mod error;
 pub mod init;
 pub mod observe;
+pub mod packages;
 pub mod revoked;
 pub mod rollover;
 mod served;

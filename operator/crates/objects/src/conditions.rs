@@ -20,6 +20,8 @@ pub mod kind {
     pub const CONFIG: &str = "ConfigInSync";
     /// A chaincode's program runs.
     pub const PROGRAM: &str = "ProgramReady";
+    /// The pods of an organization's packages that have no `Chaincode` run. Only while there are any.
+    pub const PACKAGES: &str = "PackagesReady";
     /// A chaincode's definition on the ledger is what the spec says.
     pub const COMMITTED: &str = "Committed";
     /// The Gateway that the spec names leads to the nodes. Only where it names one.

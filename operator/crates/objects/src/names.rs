@@ -13,6 +13,7 @@
 //! | group | MSP without keys (ConfigMap) | `NAME-msp` |
 //! | group | identity of a user (Secret) | `NAME-user-USER` |
 //! | group | certificate of a contract that registers (Secret) | `NAME-contract-CHAINCODE` |
+//! | group | certificate of a package that runs in pods (Secret) | `NAME-package-HASH` |
 //! | node | Service, StatefulSet, settings (ConfigMap), volume (claim) | `NODE` |
 //! | node | identity (Secret) | `NODE-identity` |
 //! | node | Service for callers from outside | `NODE-access` |
@@ -23,6 +24,7 @@
 //! | channel | deprecated copy of its pending `ChannelUpdate` (ConfigMap) | `CHANNEL-update` |
 //! | chaincode, organization | Deployment and Service of its program | `CHAINCODE-ORG-HASH` |
 //! | chaincode | Deployment and Service of a program that all share | `CHAINCODE-HASH` |
+//! | package, peer | Deployment and NetworkPolicy of its pod | `LABEL-PEER-HASH` |
 //!
 //! A *group* has CAs and nodes. It is an `Organization`, with the NAME `org1` (a name with dots has
 //! dashes and a hash here, [`without_dots`]), or the ordering
@@ -31,6 +33,7 @@
 
 use weft_crypto::Suite;
 use weft_model::pki::RootUse;
+use weft_package::PackageId;
 
 /// Field manager of every write, and value of `app.kubernetes.io/managed-by`.
 pub const MANAGER: &str = "weft-operator";
@@ -70,6 +73,10 @@ pub mod label {
     pub const USER: &str = "weft.dev/user";
     /// Name of the Deployment and Service of one program of a `Chaincode`.
     pub const PROGRAM: &str = "weft.dev/program";
+    /// On the objects of a package that runs in pods: [its short hash](super::package_hash).
+    pub const PACKAGE: &str = "weft.dev/package";
+    /// On the same: name of the peer that they serve.
+    pub const PEER: &str = "weft.dev/peer";
     /// Given by users: `"true"` on a pod of any namespace lets it call the orderers.
     pub const CLIENT: &str = "weft.dev/client";
     /// Given by users: `"true"` on a namespace lets its pods read the nodes' metrics.
@@ -102,6 +109,8 @@ pub mod annotation {
     pub const CA_SECRETS: &str = "weft.dev/ca-secrets";
     /// On a ConfigMap with an MSP: the record of the roll-over that it follows from.
     pub const ROLLOVER: &str = "weft.dev/rollover";
+    /// On the Deployment of a package: the package's id.
+    pub const PACKAGE_ID: &str = "weft.dev/package-id";
     /// On a claim: the restore that fills it. Its node does not start without ledgers.
     pub const RESTORED_BY: &str = "weft.dev/restored-by";
     /// On a `LedgerBackup`: `"true"` deletes the backup at its destination.
@@ -165,6 +174,8 @@ pub mod port {
     pub const BACKUP: u16 = 7055;
     /// Where a contract's program listens.
     pub const CHAINCODE: u16 = 9999;
+    /// Open in the pod of a source package while the peer has a process for that package.
+    pub const CHAINCODE_READY: u16 = 7059;
     /// The operator's own metrics and health.
     pub const OPERATOR_OPERATIONS: u16 = 8080;
 
@@ -339,6 +350,16 @@ impl Group {
     pub fn contract(&self, chaincode: &str) -> String {
         format!("{}-contract-{chaincode}", self.name())
     }
+
+    /// The Secret with which the pods of a package fetch it and register.
+    pub fn package(&self, id: &PackageId) -> String {
+        format!("{}-package-{}", self.name(), package_hash(id))
+    }
+}
+
+/// The first 32 digits of a package's hash: its id is too long for a label.
+pub fn package_hash(id: &PackageId) -> String {
+    id.hash().to_string().chars().take(32).collect()
 }
 
 /// Names of Services are RFC 1035 labels, which have no dots. `org1.example.com` becomes

@@ -10,6 +10,8 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use weft_types::Timestamp;
 
+use crate::resources::package::BUILD;
+
 /// Seconds for which a pod may wait before that is worth a word: volumes are bound and mounted, and
 /// images pulled, in that time.
 pub const PATIENCE: i64 = 15;
@@ -32,15 +34,43 @@ pub fn of_pod(pod: &Pod, now: Timestamp) -> Option<Trouble> {
     }
     let status = pod.status.as_ref()?;
     let containers = status.container_statuses.iter().flatten();
+    let steps = status.init_container_statuses.iter().flatten();
     let reason = evicted(status)
         .or_else(|| unscheduled(status, now))
+        .or_else(|| steps.clone().filter(|one| !has_succeeded(one)).find_map(of_container))
         .or_else(|| containers.clone().filter(|one| !one.ready).find_map(of_container));
     if let Some(text) = reason {
         return Some(Trouble::Explained(text));
     }
     let begun = containers.clone().any(|one| one.started == Some(true) || is_running(one));
+    let begun = begun || steps.clone().any(|one| is_running(one) || has_succeeded(one));
     let waits = !begun && is_older_than(pod.metadata.creation_timestamp.as_ref(), now);
     waits.then_some(Trouble::Unexplained)
+}
+
+/// The compiler's message, if the last build in the pod of a source package failed. The kubelet
+/// repeats the build, and the message stays until one succeeds.
+pub fn failed_build(pod: &Pod) -> Option<String> {
+    let status = pod.status.as_ref().filter(|_| pod.metadata.deletion_timestamp.is_none())?;
+    let mut steps = status.init_container_statuses.iter().flatten();
+    let build = steps.find(|one| one.name == BUILD && !has_succeeded(one))?;
+    let ended = last_end(build).filter(|ended| ended.exit_code != 0)?;
+    let message = ended.message.as_deref().unwrap_or_default().trim();
+    if ended.reason.as_deref() != Some("Error") || message.is_empty() {
+        return Some(format!("failed to build: {}", end(ended)));
+    }
+    // The package's own scripts can write the message, and terminals show it.
+    Some(message.chars().filter(|c| !c.is_control() || matches!(c, '\n' | '\t')).collect())
+}
+
+fn has_succeeded(container: &ContainerStatus) -> bool {
+    let ended = container.state.as_ref().and_then(|state| state.terminated.as_ref());
+    ended.is_some_and(|ended| ended.exit_code == 0)
+}
+
+fn last_end(container: &ContainerStatus) -> Option<&ContainerStateTerminated> {
+    let mut states = container.state.iter().chain(&container.last_state);
+    states.find_map(|state| state.terminated.as_ref())
 }
 
 /// Whether a moment is longer ago than [`PATIENCE`].
@@ -68,11 +98,8 @@ fn unscheduled(status: &PodStatus, now: Timestamp) -> Option<String> {
 }
 
 fn of_container(container: &ContainerStatus) -> Option<String> {
-    let (state, last) = (container.state.as_ref(), container.last_state.as_ref());
-    let ended = state.and_then(|state| state.terminated.as_ref());
-    let ended = ended.or_else(|| last.and_then(|state| state.terminated.as_ref()));
-    let waiting = state.and_then(|state| state.waiting.as_ref());
-    match (waiting.and_then(refused), ended) {
+    let waiting = container.state.as_ref().and_then(|state| state.waiting.as_ref());
+    match (waiting.and_then(refused), last_end(container)) {
         (Some(refused), _) => Some(refused),
         (None, Some(ended)) => Some(end(ended)),
         (None, None) => None,

@@ -100,3 +100,46 @@ fn the_line_that_says_what_is_wrong_is_found_before_a_stack() {
     );
     assert_eq!(last_words("\n"), None);
 }
+
+/// A pod of a source package whose fetch has succeeded.
+fn building(build: Value) -> Pod {
+    let step = |name: &str, fields: Value| {
+        let mut step = container(fields)["containerStatuses"][0].clone();
+        step["name"] = name.into();
+        step
+    };
+    let fetch = step("fetch", json!({ "state": { "terminated": { "exitCode": 0 } } }));
+    let mut status = container(json!({ "state": { "waiting": { "reason": "PodInitializing" } } }));
+    status["initContainerStatuses"] = json!([fetch, step(BUILD, build)]);
+    pod(600, status)
+}
+
+#[test]
+fn a_long_build_is_no_trouble() {
+    let running = building(json!({ "state": { "running": {} } }));
+    assert_eq!(of_pod(&running, Timestamp::from_seconds(NOW)), None);
+    assert_eq!(failed_build(&running), None);
+}
+
+#[test]
+fn a_failed_build_is_quoted_until_one_succeeds() {
+    let message = "failed to build\n\u{1b}main.go:3:2: undefined: x\n";
+    let failed = json!({ "terminated": { "exitCode": 1, "reason": "Error", "message": message } });
+    let quoted = Some("failed to build\nmain.go:3:2: undefined: x".to_owned());
+    assert_eq!(failed_build(&building(json!({ "state": failed }))), quoted);
+    let repeated = json!({ "state": { "running": {} }, "lastState": failed });
+    assert_eq!(failed_build(&building(repeated)), quoted);
+    let succeeded = json!({ "state": { "terminated": { "exitCode": 0 } }, "lastState": failed });
+    assert_eq!(failed_build(&building(succeeded)), None);
+    let killed = json!({ "state": { "terminated": { "exitCode": 137, "reason": "OOMKilled" } } });
+    assert_eq!(failed_build(&building(killed)).unwrap(), "failed to build: OOMKilled");
+}
+
+#[test]
+fn a_missing_toolchain_image_is_no_failed_build() {
+    let waiting = json!({ "reason": "ErrImagePull", "message": "node:22 not found" });
+    let pod = building(json!({ "state": { "waiting": waiting } }));
+    let expected = Trouble::Explained("ImagePullBackOff: node:22 not found".to_owned());
+    assert_eq!(of_pod(&pod, Timestamp::from_seconds(NOW)), Some(expected));
+    assert_eq!(failed_build(&pod), None);
+}

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::apps::v1::{Deployment, DeploymentCondition};
-use k8s_openapi::api::core::v1::{Pod, Service};
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Resource, ResourceExt};
 use weft_converge::chaincode::{self as ledger, ChaincodeInput, ChaincodeOutcome, ChaincodeState};
@@ -20,12 +20,12 @@ use weft_plan::chaincode::Packages;
 use weft_types::MspId;
 
 use super::plan::{Planned, ProgramObjects};
+use super::stored;
 use super::validate::Subject;
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
-use crate::controllers::pods::{self, Workload};
-use crate::controllers::stores::{find, select};
+use crate::controllers::programs::{self, Program};
 
 /// What was found and done.
 pub(super) struct Applied {
@@ -37,17 +37,6 @@ pub(super) struct Applied {
     pub first_package: Option<String>,
     /// The definition on the ledger, or the condition that says what it waits for.
     pub ledger: Result<ChaincodeOutcome, Finding>,
-}
-
-/// A program that runs in the cluster.
-#[derive(Clone, Debug)]
-pub(super) struct Program {
-    /// Name of its objects.
-    pub name: String,
-    /// Whether a pod of it serves.
-    pub serves: bool,
-    /// Why one does not, where that is known.
-    pub trouble: Option<String>,
 }
 
 /// Applies what is possible now.
@@ -63,8 +52,15 @@ pub(super) async fn apply(
     for objects in &planned.programs {
         programs.push(run(context, subject, objects).await?);
     }
+    let mut undistributed = None;
+    if let Some(id) = planned.stored.as_ref().filter(|_| !subject.snapshot.is_hibernated()) {
+        match stored::distribute(context, subject, id).await {
+            Ok(found) => programs = found,
+            Err(finding) => undistributed = Some(finding),
+        }
+    }
     let members = msp_ids(subject);
-    let ledger = match hindrance(subject, &programs) {
+    let ledger = match undistributed.or_else(|| hindrance(subject, &programs)) {
         Some(finding) => Err(finding),
         None => converge(context, subject, &planned.packages, &members).await,
     };
@@ -93,53 +89,7 @@ async fn run(
     context.write(&objects.policy).await?;
     context.write(&objects.deployment).await?;
     let name = objects.deployment.name_any();
-    let live = find(&context.stores.deployments, &subject.snapshot.namespace, &name);
-    let is_whole = live.as_deref().is_some_and(is_whole) || subject.snapshot.is_hibernated();
-    let trouble = match is_whole {
-        true => None,
-        false => trouble(context, subject, &name, live.as_deref()).await,
-    };
-    Ok(Program { serves: live.as_deref().is_some_and(serves), name, trouble })
-}
-
-async fn trouble(
-    context: &Context,
-    subject: &Subject<'_>,
-    name: &str,
-    live: Option<&Deployment>,
-) -> Option<String> {
-    let namespace = &subject.snapshot.namespace;
-    let status = live.and_then(|live| live.status.as_ref());
-    let refused = status.and_then(|status| {
-        let conditions = status.conditions.iter().flatten();
-        let is = |word: &Option<String>, expected| word.as_deref() == Some(expected);
-        let failed = |one: &&DeploymentCondition| {
-            is(&one.type_, "ReplicaFailure") && is(&one.status, "True")
-        };
-        conditions.filter(failed).find_map(|one| one.message.clone())
-    });
-    let program = |pod: &Pod| label_of(pod, label::PROGRAM) == Some(name);
-    let workload = Workload {
-        namespace,
-        maker: name,
-        since: live.and_then(|live| live.metadata.creation_timestamp.clone()),
-        refused,
-        pods: select(&context.stores.pods, namespace, program),
-    };
-    pods::trouble(context, &workload).await
-}
-
-fn serves(deployment: &Deployment) -> bool {
-    let Some(status) = &deployment.status else { return false };
-    status.observed_generation == deployment.metadata.generation
-        && status.updated_replicas.unwrap_or(0) > 0
-        && status.available_replicas.unwrap_or(0) > 0
-}
-
-/// Whether every pod of it serves. While a new one does not, an earlier one may.
-fn is_whole(deployment: &Deployment) -> bool {
-    let status = deployment.status.as_ref();
-    serves(deployment) && status.is_some_and(|one| one.unavailable_replicas.unwrap_or(0) == 0)
+    Ok(programs::observe(context, &subject.snapshot.namespace, name).await)
 }
 
 /// Why the ledger is left alone for now.
@@ -208,7 +158,9 @@ async fn remove_orphans(
     Ok(())
 }
 
+/// The objects of packages have their own controller.
 fn is_orphan<K: Resource>(object: &K, chaincode: &str, current: &[Program]) -> bool {
     label_of(object, label::CHAINCODE) == Some(chaincode)
+        && label_of(object, label::PACKAGE).is_none()
         && !current.iter().any(|program| object.meta().name.as_ref() == Some(&program.name))
 }

@@ -5,12 +5,13 @@
 //! | --- | --- | --- |
 //! | dereference, validate | [`validate`] | the chaincode with its channel and network |
 //! | plan | [`plan`] | packages, and objects of the programs |
-//! | apply | [`apply`] | the objects first; once the programs serve, the ledger |
+//! | apply | [`apply`] | the objects or the [`stored`] package first; once the programs serve, the ledger |
 //! | status | [`status`] | |
 
 mod apply;
 mod plan;
 mod status;
+mod stored;
 mod validate;
 
 use std::sync::Arc;
@@ -25,6 +26,8 @@ use super::error::ReconcileError;
 use super::report::{self, Report};
 use super::snapshot::Snapshot;
 use super::stores::find;
+pub use plan::unfit_for_pods;
+pub use stored::lacks_package;
 
 /// When a chaincode is reconciled again whose spec has to change, or that waits for other objects.
 const LATE: Duration = Duration::from_secs(60);

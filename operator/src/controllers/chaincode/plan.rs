@@ -1,10 +1,11 @@
 //! Plan: the packages of a contract, and the objects that run its programs.
 
+use bytes::Bytes;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt;
-use weft_api::PodOptions;
+use weft_api::{Chaincode, PodOptions};
 use weft_model::text::report as text_of;
 use weft_model::{Organization, Program};
 use weft_objects::conditions::Finding;
@@ -12,14 +13,17 @@ use weft_objects::group::NodeError;
 use weft_objects::names::label;
 use weft_objects::resources::chaincode as build;
 use weft_objects::resources::labels::label_of;
+use weft_objects::resources::package::pod_options;
+use weft_package::PackageId;
 use weft_plan::PlanError;
-use weft_plan::chaincode::{Packages, package};
+use weft_plan::chaincode::{PackageFile, Packages, package};
 
 use super::validate::Subject;
 use crate::controllers::context::Context;
 use crate::controllers::error::ReconcileError;
 use crate::controllers::group::GroupError;
 use crate::controllers::report;
+use crate::controllers::snapshot::Snapshot;
 use crate::controllers::stores::find;
 
 /// What a chaincode needs.
@@ -28,6 +32,8 @@ pub(super) struct Planned {
     pub packages: Packages,
     /// The objects of its programs; none for one that runs elsewhere.
     pub programs: Vec<ProgramObjects>,
+    /// The package of `spec.package`, whose bytes only the peers have.
+    pub stored: Option<PackageId>,
 }
 
 /// The objects that run a program. They have one name.
@@ -52,6 +58,11 @@ pub(super) fn plan(
         Program::Image(image) => image,
         Program::Address(address) => return Ok(elsewhere(subject, address)),
         Program::Registers => return Ok(elsewhere(subject, "")),
+        Program::Package(id) => return Ok(stored(context, subject, id)),
+        Program::Source(_) => {
+            let text = format!("spec.source: {}", weft_model::SOURCE_NEEDS_MACHINE);
+            return Ok(Err(report::invalid(text)));
+        }
         Program::Command(_) => {
             return Ok(Err(report::invalid(
                 "spec.command: a cluster runs contracts from images: set spec.image, or \
@@ -59,7 +70,8 @@ pub(super) fn plan(
             )));
         }
     };
-    if let Some(finding) = keys_of_ours(context, subject).or_else(|| moved(context, subject)) {
+    let keys = keys_of_ours(context, subject.snapshot, subject.object);
+    if let Some(finding) = keys.or_else(|| moved(context, subject)) {
         return Ok(Err(finding));
     }
     let owner = report::owner(subject.object);
@@ -79,14 +91,38 @@ pub(super) fn plan(
                 .map_err(|error| GroupError::Node(NodeError::Resource(error)))?,
         });
     }
-    Ok(Ok(Planned { packages: packages.into_iter().collect(), programs }))
+    Ok(Ok(Planned { packages: packages.into_iter().collect(), programs, stored: None }))
 }
 
 /// What a contract needs that runs elsewhere, at `host:port`; empty for one that registers with the
 /// peers.
 fn elsewhere(subject: &Subject<'_>, address: &str) -> Result<Planned, Finding> {
     let package = package(subject.model, address).map_err(|error| invalid(&error))?;
-    Ok(Planned { packages: [(None, package)].into_iter().collect(), programs: Vec::new() })
+    let packages = [(None, package)].into_iter().collect();
+    Ok(Planned { packages, programs: Vec::new(), stored: None })
+}
+
+/// What a contract needs whose package is installed at a peer.
+fn stored(context: &Context, subject: &Subject<'_>, id: &str) -> Result<Planned, Finding> {
+    if let Some(finding) = unfit_for_pods(context, subject.snapshot, subject.object) {
+        return Err(finding);
+    }
+    let parsed = id.parse().map_err(|error| report::invalid(format!("spec.package: {error}")))?;
+    let package = PackageFile { bytes: Bytes::new(), id: id.to_owned() };
+    let packages = [(None, package)].into_iter().collect();
+    Ok(Planned { packages, programs: Vec::new(), stored: Some(parsed) })
+}
+
+/// Why the pods of a package cannot have a chaincode's environment and options.
+pub fn unfit_for_pods(
+    context: &Context,
+    snapshot: &Snapshot,
+    object: &Chaincode,
+) -> Option<Finding> {
+    keys_of_ours(context, snapshot, object).or_else(|| {
+        let error = pod_options(object.spec.pod.as_ref(), snapshot.pod_options()).err()?;
+        Some(report::invalid(text_of(&error)))
+    })
 }
 
 fn invalid(error: &PlanError) -> Finding {
@@ -99,6 +135,7 @@ fn moved(context: &Context, subject: &Subject<'_>) -> Option<Finding> {
     let (chaincode, channel) = (subject.object.name_any(), &subject.object.spec.channel_ref);
     let made = context.select(&subject.snapshot.namespace, |one: &Deployment| {
         label_of(one, label::CHAINCODE) == Some(&chaincode)
+            && label_of(one, label::PACKAGE).is_none()
             && label_of(one, label::CHANNEL) != Some(channel)
     });
     let was = label_of(made.first()?.as_ref(), label::CHANNEL).unwrap_or_default().to_owned();
@@ -109,13 +146,13 @@ fn moved(context: &Context, subject: &Subject<'_>) -> Option<Finding> {
 
 /// A contract's environment may hold the user's Secrets, and never the network's own: otherwise the
 /// right to write a `Chaincode` would give every key.
-fn keys_of_ours(context: &Context, subject: &Subject<'_>) -> Option<Finding> {
-    let secrets = subject.object.spec.env.iter().filter_map(|variable| {
+fn keys_of_ours(context: &Context, snapshot: &Snapshot, object: &Chaincode) -> Option<Finding> {
+    let secrets = object.spec.env.iter().filter_map(|variable| {
         let reference = variable.value_from.as_ref()?.secret_key_ref.as_ref()?;
         Some((variable.name.as_str(), reference.name.as_str()))
     });
     secrets.into_iter().find_map(|(variable, secret)| {
-        find(&context.stores.secrets, &subject.snapshot.namespace, secret)?;
+        find(&context.stores.secrets, &snapshot.namespace, secret)?;
         let text = format!(
             "spec.env: {variable} is taken from Secret {secret}, which contains keys of the network"
         );
@@ -132,7 +169,6 @@ fn describe(
     let spec = &subject.object.spec;
     let members = subject.members;
     let own = organization.map(|one| &one.msp_id);
-    let above = subject.snapshot.object.as_deref();
     build::Program {
         chaincode: subject.object.name_any(),
         contract: subject.model.name.clone(),
@@ -143,7 +179,7 @@ fn describe(
         image: image.to_owned(),
         env: spec.env.clone(),
         resources: spec.resources.clone(),
-        pod: PodOptions::of(spec.pod.as_ref(), above.and_then(|one| one.spec.node.pod.as_ref())),
+        pod: PodOptions::of(spec.pod.as_ref(), subject.snapshot.pod_options()),
         package_id: String::new(),
         organization: organization.map(|one| one.name.clone()),
         msp_id: own.or_else(|| subject.network.only_member(members)).map(ToString::to_string),

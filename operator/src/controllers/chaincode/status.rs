@@ -6,7 +6,9 @@ use weft_api::{Chaincode, ChaincodeStatus};
 use weft_converge::chaincode::{ChaincodeOutcome, ChaincodeState};
 use weft_objects::conditions::{Finding, kind};
 
-use super::apply::{Applied, Program};
+use super::apply::Applied;
+use super::stored;
+use crate::controllers::programs;
 use crate::controllers::report::{Report, status_of};
 use crate::events::Note;
 
@@ -36,7 +38,8 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
     };
     // Programs without pods are not starting.
     let is_hibernated = committed.reason == "Hibernated";
-    let running = programs(&done.programs).filter(|_| !is_hibernated);
+    let lacks_package = committed.reason == stored::MISSING;
+    let running = programs::condition(kind::PROGRAM, &done.programs).filter(|_| !is_hibernated);
     let parts: Vec<Finding> = running.into_iter().chain([committed]).collect();
     let all_well = parts.iter().all(|part| part.status == Some(true));
     let in_trouble = done.programs.iter().any(|program| program.trouble.is_some());
@@ -50,7 +53,7 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
         parts,
         others: Vec::new(),
         notes,
-        again: match (all_well || is_hibernated, in_trouble) {
+        again: match (all_well || is_hibernated, in_trouble || lacks_package) {
             (true, _) => QUIET,
             // A change of its pods is watched.
             (_, true) => TROUBLED,
@@ -71,25 +74,4 @@ fn committed(outcome: &ChaincodeOutcome) -> Finding {
             Finding::no(kind::COMMITTED, "ApprovalsNeeded", message)
         }
     }
-}
-
-/// The condition of the programs; `None` for a contract that runs elsewhere. It has the first that is
-/// in trouble, or else the first that does not serve yet: its name has the organization.
-fn programs(programs: &[Program]) -> Option<Finding> {
-    let trouble = programs.iter().find_map(|one| Some((&one.name, one.trouble.as_ref()?)));
-    let starting = programs.iter().find(|one| !one.serves);
-    let names: Vec<&str> = programs.iter().map(|one| one.name.as_str()).collect();
-    Some(match (trouble, starting, names.as_slice()) {
-        (_, _, []) => return None,
-        (Some((name, trouble)), ..) => {
-            Finding::no(kind::PROGRAM, "PodsNotRunning", format!("{name}: {trouble}"))
-        }
-        (None, Some(one), _) => {
-            Finding::no(kind::PROGRAM, "Starting", format!("{} does not serve yet", one.name))
-        }
-        (None, None, [name]) => Finding::yes(kind::PROGRAM, "Serving", format!("{name} serves")),
-        (None, None, _) => {
-            Finding::yes(kind::PROGRAM, "Serving", format!("{} serve", names.join(", ")))
-        }
-    })
 }

@@ -33,6 +33,7 @@ pub(super) fn ordering_service(
         ca: network.ordering.ca.clone(),
         users: vec![UserSpec::new("admin", UserRole::Admin)],
         contracts: Vec::new(),
+        packages: Default::default(),
         node: network.ordering.node.clone(),
         nodes: endpoints::placed(context, snapshot, nodes),
         quorum: Some(network.ordering.consensus.quorum()),

@@ -1,11 +1,19 @@
 //! Dereference: the contracts that register with an organization's peers.
 
+use std::collections::BTreeSet;
+
 use kube::ResourceExt;
-use weft_api::Chaincode;
+use weft_api::{Chaincode, Organization};
+use weft_objects::conditions::{Finding, kind};
 use weft_objects::group::Contract;
+use weft_objects::names::label;
+use weft_objects::resources::labels::label_of;
 use weft_package::PackageId;
 use weft_plan::chaincode::package;
 
+use crate::controllers::context::Context;
+use crate::controllers::packages::{deployments, running_package};
+use crate::controllers::programs;
 use crate::controllers::snapshot::Snapshot;
 use crate::controllers::stores::{Stores, find, select};
 
@@ -34,4 +42,21 @@ fn package_of(snapshot: &Snapshot, object: &Chaincode) -> Option<PackageId> {
     }
     let (_, _, chaincode) = snapshot.chaincode(object)?;
     package(chaincode, "").ok()?.id.parse().ok()
+}
+
+/// The packages that have pods at the organization's peers.
+pub(super) fn packages(context: &Context, organization: &Organization) -> BTreeSet<PackageId> {
+    deployments(context, organization).iter().filter_map(|one| running_package(one)).collect()
+}
+
+/// The condition of the pods of packages without a `Chaincode`; `None` if there are none.
+pub(super) async fn condition(context: &Context, organization: &Organization) -> Option<Finding> {
+    let namespace = organization.namespace().unwrap_or_default();
+    let mut found = Vec::new();
+    for deployment in deployments(context, organization) {
+        if label_of(deployment.as_ref(), label::CHAINCODE).is_none() {
+            found.push(programs::observe(context, &namespace, deployment.name_any()).await);
+        }
+    }
+    programs::condition(kind::PACKAGES, &found)
 }

@@ -55,7 +55,9 @@ pub async fn reconcile(
             let objects = managed(context, *spec).await?;
             let rollover = super::rollover::advance(context, &snapshot, &objects).await?;
             let volumes = volumes::advance(context, &snapshot, &objects).await?;
-            volumes.add_to(status::report(context, organization, &objects, rollover))
+            let packages = contracts::condition(context, organization).await;
+            let others = rollover.into_iter().chain(packages).collect();
+            volumes.add_to(status::report(context, organization, &objects, others))
         }
     };
     Ok(report::conclude(context, organization.as_ref(), report).await?)

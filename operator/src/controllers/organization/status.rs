@@ -22,12 +22,12 @@ pub(super) const QUIET: Duration = Duration::from_secs(300);
 /// When one is reconciled again that waits for something no watch shows.
 pub(super) const SOON: Duration = Duration::from_secs(5);
 
-/// The status that follows from what was applied.
+/// The status that follows from what was applied. `Ready` does not wait for the `others`.
 pub(super) fn report(
     context: &Context,
     organization: &Organization,
     objects: &Objects<Applied>,
-    rollover: Option<Finding>,
+    others: Vec<Finding>,
 ) -> Report<OrganizationStatus> {
     let Objects { spec, cas, stage } = objects;
     let parts: Vec<Finding> = [group::certificates(objects), group::nodes(objects)]
@@ -35,7 +35,7 @@ pub(super) fn report(
         .chain(group::progress(objects))
         .chain(cas.server.clone())
         .collect();
-    let others: Vec<Finding> = stage.routes.iter().cloned().chain(rollover).collect();
+    let others: Vec<Finding> = stage.routes.iter().cloned().chain(others).collect();
     let all_well = parts.iter().chain(&others).all(|part| part.status == Some(true));
     // A hibernating organization resumes by an annotation, which is watched.
     // No watch shows what a CA server revokes.

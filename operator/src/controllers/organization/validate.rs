@@ -55,6 +55,7 @@ pub(super) fn member<'a>(
         ca: member.ca.clone(),
         users: member.users.clone(),
         contracts: contracts::of_member(&context.stores, snapshot, &member.name),
+        packages: contracts::packages(context, organization),
         node: member.node.clone(),
         nodes: endpoints::placed(context, snapshot, (0..member.peers).map(node).collect()),
         quorum: None,

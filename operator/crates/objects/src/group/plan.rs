@@ -18,7 +18,7 @@ use super::rollout::ByTurn;
 use super::spec::GroupSpec;
 use crate::credentials::{Outline, SecretError};
 use crate::identity::{CaPair, Ensured, Hold, IdentityError, SecretData};
-use crate::names::annotation;
+use crate::names::{annotation, component};
 use crate::quantity;
 use crate::resources::ResourceError;
 use crate::resources::group;
@@ -191,7 +191,18 @@ fn identities(spec: &GroupSpec) -> Vec<Identity> {
             owned: true,
         })
     });
-    users.chain(nodes).chain(contracts).collect()
+    let packages = spec.packages.iter().map(|id| {
+        // A label may be longer than a common name.
+        let leaf = pki::contract_leaf("package", id, &group.name());
+        Identity {
+            name: group.package(id),
+            labels: labels::for_part(group, network, component::CONTRACT),
+            wanted: Wanted::Contract(leaf, id.clone()),
+            is_node: false,
+            owned: true,
+        }
+    });
+    users.chain(nodes).chain(contracts).chain(packages).collect()
 }
 
 fn node(

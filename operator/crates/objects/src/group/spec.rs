@@ -34,6 +34,8 @@ pub struct GroupSpec {
     pub users: Vec<UserSpec>,
     /// Contracts that register with its peers.
     pub contracts: Vec<Contract>,
+    /// Packages that have pods, which register with its peers.
+    pub packages: BTreeSet<PackageId>,
     /// How its nodes and its CA server run.
     pub node: NodeSpec,
     /// Its nodes.
@@ -88,6 +90,7 @@ impl GroupSpec {
         });
         let users = self.users.iter().map(|user| group.user(&user.name));
         let contracts = self.contracts.iter().map(|one| group.contract(&one.chaincode));
+        let contracts = contracts.chain(self.packages.iter().map(|id| group.package(id)));
         let shared = [group.service(), group.headless()];
         let server = self.ca.server.as_ref().map(|_| group.ca_server());
         nodes.chain(users).chain(contracts).chain(shared).chain(server).collect()

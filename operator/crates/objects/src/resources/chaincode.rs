@@ -30,7 +30,7 @@ use super::ports::port_name;
 use super::{ResourceError, hash, meta, options, security, selector, service_port};
 use crate::names::{self, annotation, component, label, port};
 
-const CONTAINER: &str = "chaincode";
+pub(super) const CONTAINER: &str = "chaincode";
 const SCRATCH: &str = "tmp";
 
 /// The program of a version of a contract.
@@ -183,7 +183,7 @@ fn container(program: &Program) -> Container {
         env: Some(environment(program)),
         ports: Some(vec![container_port(port_name::CHAINCODE, port::CHAINCODE)]),
         readiness_probe: Some(listens()),
-        resources: Some(resources(program)),
+        resources: Some(resources(program.resources.as_ref())),
         security_context: Some(security::container()),
         termination_message_policy: Some(LAST_WORDS.to_owned()),
         // The root file system is read-only, and the runtimes of some languages write.
@@ -206,13 +206,18 @@ fn environment(program: &Program) -> Vec<EnvVar> {
         msp_id: program.msp_id.as_deref(),
         meeting: Meeting::Serves(&listens),
     });
+    variables(ours, &program.env)
+}
+
+/// The variables of a container, each name once. The user's replace ours.
+pub(super) fn variables(ours: Vec<(&str, String)>, users: &[EnvVar]) -> Vec<EnvVar> {
     let ours = ours.into_iter().map(|(name, value)| EnvVar {
         name: name.to_owned(),
         value: Some(value),
         ..EnvVar::default()
     });
     let mut all: Vec<EnvVar> = Vec::new();
-    for variable in ours.chain(program.env.iter().cloned()) {
+    for variable in ours.chain(users.iter().cloned()) {
         all.retain(|other| other.name != variable.name);
         all.push(variable);
     }
@@ -220,14 +225,14 @@ fn environment(program: &Program) -> Vec<EnvVar> {
 }
 
 /// No limit by default: the needs of a contract are unknown here.
-fn resources(program: &Program) -> ResourceRequirements {
-    program.resources.clone().unwrap_or_else(|| ResourceRequirements {
+pub(super) fn resources(given: Option<&ResourceRequirements>) -> ResourceRequirements {
+    given.cloned().unwrap_or_else(|| ResourceRequirements {
         requests: Some(quantities([("cpu", "10m"), ("memory", "32Mi")])),
         ..ResourceRequirements::default()
     })
 }
 
-fn listens() -> Probe {
+pub(super) fn listens() -> Probe {
     Probe {
         failure_threshold: Some(3),
         period_seconds: Some(2),

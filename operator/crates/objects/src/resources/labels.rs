@@ -137,6 +137,15 @@ pub fn selector_for_program(chaincode: &str, program: &str) -> Labels {
     ])
 }
 
+/// The pod of a package for one peer.
+pub fn selector_for_package(program: &str) -> Labels {
+    labels([
+        (label::NAME, CHAINCODE_PROGRAM),
+        (label::COMPONENT, component::CHAINCODE),
+        (label::PROGRAM, program),
+    ])
+}
+
 /// A list of labels as the text that the API server takes as a selector: `a=b,c=d`.
 pub fn selector_text(labels: &Labels) -> String {
     let pairs: Vec<_> = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();

@@ -17,6 +17,7 @@
 //! | [`network_policy`] | who may reach a group's nodes |
 //! | [`route`] | TLSRoutes that lead from a Gateway to a group's nodes |
 //! | [`chaincode`] | Deployment, Service and NetworkPolicy of a contract's program |
+//! | [`package`] | Deployment and NetworkPolicy that build and run a package for a peer |
 //! | [`ca_server`] | all objects of a group's CA server |
 //! | [`certificate_request`] | what asks cert-manager to sign a CA |
 //! | [`genesis`] | genesis block of a channel (ConfigMap) |
@@ -36,6 +37,7 @@ pub(crate) mod mark;
 pub mod network_policy;
 pub mod node;
 mod options;
+pub mod package;
 pub mod pending_update;
 mod pod;
 mod ports;

@@ -56,7 +56,7 @@ pub(super) fn set(
         pod.image_pull_secrets = Some(secrets.collect());
     }
     if let Some(policy) = options.pull_policy {
-        for container in &mut pod.containers {
+        for container in pod.init_containers.iter_mut().flatten().chain(&mut pod.containers) {
             container.image_pull_policy = Some(policy.word().to_owned());
         }
     }

@@ -1,0 +1,261 @@
+//! The pods of an `Organization`'s source and `k8s` packages, one for each package and peer.
+//!
+//! No watch shows an install, so this controller polls the peers. It writes Deployments and their
+//! policies, and no status. The organization's controller issues a certificate for each package
+//! that has a Deployment. It and the chaincode's controller report the state of the pods.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::{Resource, ResourceExt};
+use weft_api::{Chaincode, Organization};
+use weft_client::ClientError;
+use weft_converge::NodeRef;
+use weft_model::text;
+use weft_objects::group::NodeError;
+use weft_objects::names::{annotation, component, label};
+use weft_objects::packages::{self, Claim, Code, Live, Step};
+use weft_objects::resources::ResourceError;
+use weft_objects::resources::labels::{self, in_group, label_of};
+use weft_objects::resources::package::{self as build, PackagePod};
+use weft_objects::topology::Node;
+use weft_package::PackageId;
+use weft_protos::packages::StoredPackage;
+
+use super::context::Context;
+use super::error::ReconcileError;
+use super::group::GroupError;
+use super::snapshot::Snapshot;
+use super::stores::{find, select};
+use super::{chaincode, endpoints, pods, report};
+use crate::events::Note;
+
+/// How often peers are asked for their packages.
+const POLL: Duration = Duration::from_secs(10);
+/// The same while the package of a new `Chaincode` is being copied to them.
+const POLL_COPYING: Duration = Duration::from_secs(2);
+/// When an organization is reconciled again whose peers cannot be asked. Their start is watched.
+const QUIET: Duration = Duration::from_secs(300);
+
+/// A peer, and its packages if it has listed them.
+pub type Listing = (Node, Option<Vec<StoredPackage>>);
+
+/// Reconciles the pods of an organization's packages. A failure becomes an Event, because the
+/// organization's status belongs to its own controller.
+pub async fn reconcile(context: &Context, organization: &Organization) -> Duration {
+    let namespace = organization.namespace().unwrap_or_default();
+    let snapshot =
+        Snapshot::of_network(&context.stores, &namespace, &organization.spec.network_ref);
+    let name = organization.name_any();
+    let is_held = snapshot.hindrance(organization, organization.spec.paused).is_some()
+        || organization.meta().deletion_timestamp.is_some();
+    let network = snapshot.network.as_ref().filter(|one| one.organization(&name).is_some());
+    let Some(network) = network.filter(|_| !is_held) else { return QUIET };
+    let peers = endpoints::peers(&snapshot, network, &[name]);
+    let serves = |peer: &&Node| {
+        let set = find(&context.stores.stateful_sets, &namespace, &peer.name);
+        set.is_some_and(|set| pods::is_ready(&set))
+    };
+    let asked: Vec<NodeRef> =
+        peers.iter().filter(serves).map(|peer| endpoints::node_ref(context, peer)).collect();
+    let access = endpoints::access(context, &snapshot, network);
+    let answers = weft_converge::packages::stored(&access, &asked).await;
+    // Peers of a version without source packages refuse the question.
+    let is_worth_polling =
+        answers.iter().any(|answer| !matches!(answer, Err(ClientError::Proposal { .. })));
+    let listing = |peer: Node| {
+        let answer = asked.iter().zip(&answers).find(|(node, _)| node.name == peer.name);
+        let installed = answer.and_then(|(_, answer)| answer.as_ref().ok().cloned());
+        (peer, installed)
+    };
+    let listings: Vec<Listing> = peers.into_iter().map(listing).collect();
+    match apply(context, organization, &snapshot, &listings).await {
+        Ok(again) if is_worth_polling => again,
+        Ok(_) => QUIET,
+        Err(error) => {
+            if !error.is_namespace_ending() {
+                let text = text::report(&error);
+                tracing::warn!(error = text, "failed to reconcile the pods of packages");
+                let note = Note { warning: true, reason: "Refused", text };
+                context.events.publish(organization, &note).await;
+            }
+            POLL
+        }
+    }
+}
+
+/// Writes the objects that the peers' packages need, deletes the others, and returns when to ask
+/// again. The pods of a peer without a listing stay as they are.
+///
+/// # Errors
+/// [`ReconcileError`] naming the first object that was refused.
+pub async fn apply(
+    context: &Context,
+    organization: &Organization,
+    snapshot: &Snapshot,
+    listings: &[Listing],
+) -> Result<Duration, ReconcileError> {
+    let existing = deployments(context, organization);
+    let chaincodes = chaincodes_of(context, organization, snapshot);
+    let claims: Vec<Claim> = chaincodes.iter().map(|one| claim(context, snapshot, one)).collect();
+    let writer = Writer { context, organization, snapshot, chaincodes: &chaincodes };
+    let mut wanted = BTreeSet::new();
+    let mut refused = None;
+    for (peer, installed) in listings {
+        let Some(installed) = installed.as_ref().filter(|_| !snapshot.is_hibernated()) else {
+            let is_kept = |one: &&Arc<Deployment>| {
+                label_of(one.as_ref(), label::PEER) == Some(&labels::value(&peer.name))
+                    && (!snapshot.is_hibernated() || is_stopped(one))
+            };
+            wanted.extend(existing.iter().filter(is_kept).map(|one| one.name_any()));
+            continue;
+        };
+        for package in installed {
+            let code = Code::of(package, &context.toolchains);
+            let (Some(code), Ok(id)) = (code, package.package_id.parse::<PackageId>()) else {
+                continue;
+            };
+            let name = build::name(&id, &peer.name);
+            let live = existing.iter().find(|one| one.name_any() == name).map(|one| Live {
+                chaincode: label_of(one.as_ref(), label::CHAINCODE),
+                is_stopped: is_stopped(one),
+            });
+            let step = packages::step(package, installed, &claims, live, context.now());
+            if step != Step::Remove {
+                wanted.insert(name);
+            }
+            // One refused package must not keep the others from running.
+            refused = refused.or(writer.write(peer, id, code, step).await.err());
+        }
+    }
+    remove_others(context, organization, &wanted).await?;
+    refused.map_or_else(|| Ok(pause(&claims, &chaincodes, listings)), Err)
+}
+
+/// Writes the objects of one organization's packages.
+struct Writer<'a> {
+    context: &'a Context,
+    organization: &'a Organization,
+    snapshot: &'a Snapshot,
+    chaincodes: &'a [Arc<Chaincode>],
+}
+
+impl Writer<'_> {
+    async fn write(
+        &self,
+        peer: &Node,
+        id: PackageId,
+        code: Code,
+        step: Step<'_>,
+    ) -> Result<(), ReconcileError> {
+        let (chaincode, is_stopped) = match step {
+            Step::Run(chaincode) => (chaincode, false),
+            Step::Stop(chaincode) => (Some(chaincode), true),
+            Step::Keep | Step::Remove => return Ok(()),
+        };
+        let object = self.chaincodes.iter().find(|one| one.meta().name.as_deref() == chaincode);
+        let spec = object.map(|object| &object.spec);
+        let own = spec.and_then(|spec| spec.pod.as_ref());
+        let pod = PackagePod {
+            id,
+            code,
+            peer: peer.clone(),
+            node_image: self.context.node_image.clone(),
+            chaincode: chaincode.map(str::to_owned),
+            env: spec.map(|spec| spec.env.clone()).unwrap_or_default(),
+            resources: spec.and_then(|spec| spec.resources.clone()),
+            pod: build::pod_options(own, self.snapshot.pod_options()).map_err(unbuildable)?,
+            is_stopped,
+        };
+        let owner = report::owner(self.organization);
+        let deployment = build::deployment(&pod, &owner).map_err(unbuildable)?;
+        self.context.write(&build::policy(&pod, &owner)).await?;
+        Ok(self.context.write(&deployment).await?)
+    }
+}
+
+fn unbuildable(error: ResourceError) -> GroupError {
+    GroupError::Node(NodeError::Resource(error))
+}
+
+async fn remove_others(
+    context: &Context,
+    organization: &Organization,
+    wanted: &BTreeSet<String>,
+) -> Result<(), ReconcileError> {
+    let namespace = organization.namespace().unwrap_or_default();
+    let deployment =
+        |one: &Deployment| belongs_to(one, organization) && !wanted.contains(&one.name_any());
+    context.delete_where(&namespace, deployment).await?;
+    let policy =
+        |one: &NetworkPolicy| belongs_to(one, organization) && !wanted.contains(&one.name_any());
+    context.delete_where(&namespace, policy).await?;
+    Ok(())
+}
+
+/// Time until the next poll: short while a peer lacks the package of a `Chaincode` that may be
+/// being copied to it.
+fn pause(claims: &[Claim], chaincodes: &[Arc<Chaincode>], listings: &[Listing]) -> Duration {
+    let is_lacked = |id: &String| {
+        let mut installed = listings.iter().filter_map(|(_, installed)| installed.as_ref());
+        installed.any(|all| all.iter().all(|package| package.package_id != *id))
+    };
+    let is_copied = |(claim, object): (&Claim, &Arc<Chaincode>)| {
+        !claim.is_held
+            && !chaincode::lacks_package(object)
+            && claim.package.as_ref().is_some_and(is_lacked)
+    };
+    if claims.iter().zip(chaincodes).any(is_copied) { POLL_COPYING } else { POLL }
+}
+
+/// The chaincodes on an organization's channels, and those whose channel is missing for now.
+fn chaincodes_of(
+    context: &Context,
+    organization: &Organization,
+    snapshot: &Snapshot,
+) -> Vec<Arc<Chaincode>> {
+    let stores = &context.stores;
+    let name = organization.name_any();
+    select(&stores.chaincodes, &snapshot.namespace, |one: &Chaincode| {
+        let channel = find(&stores.channels, &snapshot.namespace, &one.spec.channel_ref);
+        channel.is_none_or(|channel| channel.spec.organizations.contains(&name))
+    })
+}
+
+fn claim(context: &Context, snapshot: &Snapshot, object: &Chaincode) -> Claim {
+    let is_valid = snapshot.problems_of("Chaincode", &object.name_any()).is_empty()
+        && snapshot.chaincode(object).is_some()
+        && chaincode::unfit_for_pods(context, snapshot, object).is_none();
+    Claim {
+        object: object.name_any(),
+        channel: object.spec.channel_ref.clone(),
+        name: object.spec.name.clone().unwrap_or_else(|| object.name_any()),
+        package: object.spec.package.clone(),
+        is_held: !is_valid || snapshot.hindrance(object, object.spec.paused).is_some(),
+    }
+}
+
+fn belongs_to<K: Resource>(object: &K, organization: &Organization) -> bool {
+    let name = organization.meta().name.as_deref();
+    label_of(object, label::PACKAGE).is_some()
+        && in_group(object, &organization.spec.network_ref, name, component::CHAINCODE)
+}
+
+/// The Deployments of an organization's packages, by name.
+pub fn deployments(context: &Context, organization: &Organization) -> Vec<Arc<Deployment>> {
+    let namespace = organization.namespace().unwrap_or_default();
+    context.select(&namespace, |one: &Deployment| belongs_to(one, organization))
+}
+
+/// The package that a Deployment runs; `None` if it is scaled to zero.
+pub fn running_package(deployment: &Deployment) -> Option<PackageId> {
+    let id = deployment.annotations().get(annotation::PACKAGE_ID)?;
+    id.parse().ok().filter(|_| !is_stopped(deployment))
+}
+
+fn is_stopped(deployment: &Deployment) -> bool {
+    deployment.spec.replicas == Some(0)
+}

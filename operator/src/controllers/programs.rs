@@ -1,0 +1,111 @@
+//! The state of the Deployments that run contracts, and the condition that reports it.
+
+use k8s_openapi::api::apps::v1::{Deployment, DeploymentCondition};
+use k8s_openapi::api::core::v1::Pod;
+use weft_objects::conditions::Finding;
+use weft_objects::names::label;
+use weft_objects::resources::labels::label_of;
+use weft_objects::trouble;
+
+use super::context::Context;
+use super::pods::{self, Workload};
+use super::stores::{find, select};
+
+/// A program that runs in the cluster.
+#[derive(Clone, Debug)]
+pub struct Program {
+    /// Name of its objects.
+    pub name: String,
+    /// Whether a pod of it serves.
+    pub serves: bool,
+    /// Why one does not, where that is known.
+    pub trouble: Option<Trouble>,
+}
+
+/// Why a pod of a program does not serve.
+#[derive(Clone, Debug)]
+pub enum Trouble {
+    /// Its source failed to build: the compiler's message.
+    Build(String),
+    /// It does not run.
+    Pod(String),
+}
+
+/// The state of the Deployment of that name, from the caches.
+pub async fn observe(context: &Context, namespace: &str, name: String) -> Program {
+    let live = find(&context.stores.deployments, namespace, &name);
+    let trouble = match live.as_deref().is_some_and(is_whole) {
+        true => None,
+        false => trouble(context, namespace, &name, live.as_deref()).await,
+    };
+    Program { serves: live.as_deref().is_some_and(serves), name, trouble }
+}
+
+async fn trouble(
+    context: &Context,
+    namespace: &str,
+    name: &str,
+    live: Option<&Deployment>,
+) -> Option<Trouble> {
+    // A Deployment that is scaled to zero lacks no pod.
+    if live.is_some_and(|live| live.spec.replicas == Some(0)) {
+        return None;
+    }
+    let program = |pod: &Pod| label_of(pod, label::PROGRAM) == Some(name);
+    let pods = select(&context.stores.pods, namespace, program);
+    if let Some(message) = pods.iter().find_map(|pod| trouble::failed_build(pod)) {
+        return Some(Trouble::Build(message));
+    }
+    let status = live.and_then(|live| live.status.as_ref());
+    let refused = status.and_then(|status| {
+        let conditions = status.conditions.iter().flatten();
+        let is = |word: &Option<String>, expected| word.as_deref() == Some(expected);
+        let failed = |one: &&DeploymentCondition| {
+            is(&one.type_, "ReplicaFailure") && is(&one.status, "True")
+        };
+        conditions.filter(failed).find_map(|one| one.message.clone())
+    });
+    let workload = Workload {
+        namespace,
+        maker: name,
+        since: live.and_then(|live| live.metadata.creation_timestamp.clone()),
+        refused,
+        pods,
+    };
+    pods::trouble(context, &workload).await.map(Trouble::Pod)
+}
+
+fn serves(deployment: &Deployment) -> bool {
+    let Some(status) = &deployment.status else { return false };
+    status.observed_generation == deployment.metadata.generation
+        && status.updated_replicas.unwrap_or(0) > 0
+        && status.available_replicas.unwrap_or(0) > 0
+}
+
+/// Whether every pod of it serves. While a new one does not, an earlier one may.
+fn is_whole(deployment: &Deployment) -> bool {
+    let status = deployment.status.as_ref();
+    serves(deployment) && status.is_some_and(|one| one.unavailable_replicas.unwrap_or(0) == 0)
+}
+
+/// The condition of programs; `None` without any. It has the first that is in trouble, or else the
+/// first that does not serve yet: its name has the organization.
+pub fn condition(kind: &'static str, programs: &[Program]) -> Option<Finding> {
+    let trouble = programs.iter().find_map(|one| Some((&one.name, one.trouble.as_ref()?)));
+    let starting = programs.iter().find(|one| !one.serves);
+    let names: Vec<&str> = programs.iter().map(|one| one.name.as_str()).collect();
+    Some(match (trouble, starting, names.as_slice()) {
+        (_, _, []) => return None,
+        (Some((name, Trouble::Build(message))), ..) => {
+            Finding::no(kind, "BuildFailed", format!("{name}: {message}"))
+        }
+        (Some((name, Trouble::Pod(trouble))), ..) => {
+            Finding::no(kind, "PodsNotRunning", format!("{name}: {trouble}"))
+        }
+        (None, Some(one), _) => {
+            Finding::no(kind, "Starting", format!("{} does not serve yet", one.name))
+        }
+        (None, None, [name]) => Finding::yes(kind, "Serving", format!("{name} serves")),
+        (None, None, _) => Finding::yes(kind, "Serving", format!("{} serve", names.join(", "))),
+    })
+}
