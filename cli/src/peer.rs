@@ -41,6 +41,35 @@ pub enum ChaincodeCommand {
         #[arg(long, value_name = "ID")]
         channel: Option<String>,
     },
+    /// Build and run a contract's source in a cluster, and wait until it is committed.
+    Deploy(DeployArgs),
+}
+
+/// Arguments of `chaincode deploy`.
+#[derive(Debug, Args)]
+#[command(disable_version_flag = true)]
+pub struct DeployArgs {
+    /// The directory with the source in Go, JavaScript, TypeScript or Java, or a package file.
+    #[arg(value_name = "PATH")]
+    pub path: PathBuf,
+    /// Name of the Chaincode; the directory's name when absent.
+    #[arg(long)]
+    pub name: Option<String>,
+    /// Version of the contract; that of an existing Chaincode when absent, or 1.0.
+    #[arg(long = "version", value_name = "VERSION")]
+    pub contract_version: Option<String>,
+    /// The channel; that of an existing Chaincode when absent, or the only one.
+    #[arg(long, value_name = "ID")]
+    pub channel: Option<String>,
+    /// The member whose administrator installs the package; the first one when absent.
+    #[arg(long)]
+    pub org: Option<String>,
+    /// Only install the package, and print its id for `spec.package` of your own Chaincode.
+    #[arg(long)]
+    pub install_only: bool,
+    /// Return once the Chaincode is written.
+    #[arg(long, conflicts_with = "install_only")]
+    pub no_wait: bool,
 }
 
 fn variable(name: &str) -> Result<String, String> {
@@ -114,9 +143,12 @@ pub(super) async fn list(output: Output) -> Result<(), CommandError> {
 }
 
 /// Defines a chaincode without a package, under the channel's endorsement policy.
-pub(super) async fn chaincode(
-    ChaincodeCommand::Define { name, version, channel }: ChaincodeCommand,
-) -> Result<(), CommandError> {
+pub(super) async fn chaincode(command: ChaincodeCommand) -> Result<(), CommandError> {
+    let ChaincodeCommand::Define { name, version, channel } = command else {
+        let text = "chaincode deploy is for a cluster: call it as `kubectl weft`; on this machine, \
+                    set spec.source of a Chaincode and run `weft up`";
+        return Err(text.into());
+    };
     let reached = reach(&Wanted { channel, ..Wanted::default() }).await?;
     let (peer, channel, own) = (reached.peer(), &reached.channel, reached.signer.msp_id().as_str());
     let sequence =

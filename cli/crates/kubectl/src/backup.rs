@@ -1,22 +1,18 @@
 //! `kubectl weft backup` and `restore`. The operator does the work, also when the command is ended.
 
-use std::time::Duration;
-
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};
 use serde_json::json;
-use weft_api::{
-    Condition, LedgerBackup, LedgerNetwork, RestoreFrom, ScheduledLedgerBackup, Stored,
-};
+use weft_api::{LedgerBackup, LedgerNetwork, RestoreFrom, ScheduledLedgerBackup, Stored};
 use weft_cli::CommandError;
 use weft_cli::verbs::RestoreArgs;
 use weft_objects::conditions::kind;
-use weft_objects::restore::Cause;
 
 use super::context::{Context, MANAGER};
 use super::error::ClusterError;
+use super::follow::follow;
 use super::objects::{Objects, list};
 
 /// Reasons that pass by themselves.
@@ -46,7 +42,7 @@ pub(crate) async fn take(
     backup.object = LedgerBackup::new(&name, backup.object.spec);
     let created = context.api().create(&PostParams::default(), &backup).await;
     created.map_err(ClusterError::at(format!("create LedgerBackup {name}")))?;
-    follow(&format!("backup {name}"), kind::READY, async || {
+    follow(&format!("backup {name}"), kind::READY, &UNDER_WAY, async || {
         Ok(context.get::<LedgerBackup>(&name).await?.status.unwrap_or_default().conditions)
     })
     .await
@@ -99,40 +95,11 @@ pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), 
         .object
         .metadata
         .generation;
-    follow(&format!("network {name}"), kind::RESTORED, async || {
+    follow(&format!("network {name}"), kind::RESTORED, &UNDER_WAY, async || {
         let mut conditions =
             target.get::<LedgerNetwork>(name).await?.status.unwrap_or_default().conditions;
         conditions.retain(|one| one.observed_generation >= generation);
         Ok(conditions)
     })
     .await
-}
-
-/// Prints what a condition says until it is true, or needs a person.
-async fn follow(
-    what: &str,
-    condition: &str,
-    read: impl AsyncFn() -> Result<Vec<Condition>, ClusterError>,
-) -> Result<(), CommandError> {
-    let mut said = "waits for the operator".to_owned();
-    eprintln!("{what}: {said}");
-    loop {
-        if let Some(found) = read().await?.into_iter().find(|one| one.type_ == condition) {
-            let is_done = found.status == "True";
-            if !is_done && !UNDER_WAY.contains(&found.reason.as_str()) {
-                // A restore that would have done harm has to be asked for again.
-                let is_refused = found.reason == Cause::Refused.reason();
-                let then = if is_refused { "" } else { "; the operator tries again" };
-                return Err(format!("{what}: {}{then}", found.message).into());
-            }
-            if found.message != said {
-                said = found.message;
-                eprintln!("{what}: {said}");
-            }
-            if is_done {
-                return Ok(());
-            }
-        }
-        tokio::time::sleep(Duration::from_millis(500)).await;
-    }
 }

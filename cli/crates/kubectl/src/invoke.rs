@@ -33,6 +33,16 @@ pub(crate) async fn reach(context: &Context, wanted: &Wanted) -> Result<Reached,
     let identity = Identity::read(context, &choice.organization, &choice.user).await?;
     let pods = pods::ours(context).await?;
     let pod = ready_peer(&pods, &choice, &context.namespace)?;
+    reach_pod(context, &choice, &identity, pod).await
+}
+
+/// Opens the way to the peer in that pod.
+pub(super) async fn reach_pod(
+    context: &Context,
+    choice: &Choice,
+    identity: &Identity,
+    pod: &Pod,
+) -> Result<Reached, CommandError> {
     let name = pod.name_any();
     let forwarding = Forward::open(context, &name, port::PEER);
     let forward = patiently("opening a port-forward to the peer", forwarding).await?;
@@ -47,7 +57,7 @@ pub(crate) async fn reach(context: &Context, wanted: &Wanted) -> Result<Reached,
         connection: Connection::new(&spec)?,
         signer: Arc::new(identity.signer()?),
         channel: ChannelId::new(&choice.channel.name_any())?,
-        chaincode: choice.chaincode,
+        chaincode: choice.chaincode.clone(),
         no_certificate: None,
         explain: Box::new(move |text| explain(&text, &forward)),
     })
@@ -63,7 +73,7 @@ fn explain(text: &str, forward: &Forward) -> String {
 }
 
 /// The organization's ready peer with the greatest height on the channel.
-fn ready_peer<'a>(
+pub(super) fn ready_peer<'a>(
     pods: &'a [Pod],
     choice: &Choice,
     namespace: &str,

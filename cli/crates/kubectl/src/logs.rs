@@ -35,7 +35,7 @@ pub(crate) async fn logs(
     let several = chosen.len() > 1;
     let printed = chosen.into_iter().map(|pod| {
         let prefix = if several { format!("{} ", pod.name_any()) } else { String::new() };
-        print(context, pod.name_any(), prefix, &args, output)
+        print(context, pod, prefix, &args, output)
     });
     futures::future::try_join_all(printed).await?;
     Ok(())
@@ -46,12 +46,14 @@ fn is_of(pod: &Pod, name: &str) -> bool {
     pod.name_any() == name
         || labels.get(label::NODE).is_some_and(|node| node == name)
         || labels.get(label::CHAINCODE).is_some_and(|chaincode| chaincode == name)
+        || labels.get(label::PROGRAM).is_some_and(|program| program == name)
 }
 
 fn names(pods: &[Pod]) -> Vec<String> {
     let name = |pod: &Pod| {
         let labels = pod.labels();
-        labels.get(label::NODE).or_else(|| labels.get(label::CHAINCODE)).cloned()
+        let kinds = [label::NODE, label::CHAINCODE, label::PROGRAM];
+        kinds.into_iter().find_map(|kind| labels.get(kind)).cloned()
     };
     let mut names: Vec<String> = pods.iter().filter_map(name).collect();
     names.sort();
@@ -61,12 +63,15 @@ fn names(pods: &[Pod]) -> Vec<String> {
 
 async fn print(
     context: &Context,
-    pod: String,
+    pod: &Pod,
     prefix: String,
     args: &LogsArgs,
     output: Output,
 ) -> Result<(), CommandError> {
+    let container = pods::pending_step(pod).map(|step| step.name.clone());
+    let pod = pod.name_any();
     let params = LogParams {
+        container,
         follow: args.follow,
         previous: args.previous,
         tail_lines: (args.tail >= 0).then_some(args.tail),

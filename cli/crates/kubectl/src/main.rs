@@ -11,7 +11,9 @@ mod backup;
 mod ca;
 mod channel;
 mod context;
+mod deploy;
 mod error;
+mod follow;
 mod forward;
 mod identity;
 mod invoke;
@@ -33,7 +35,7 @@ mod verbs;
 use std::process::ExitCode;
 
 use context::Context;
-use weft_cli::args::{ChannelCommand, Cli, Command, Name, completions};
+use weft_cli::args::{ChaincodeCommand, ChannelCommand, Cli, Command, Name, completions};
 use weft_cli::call::{Reached, Wanted};
 use weft_cli::{CommandError, block, invoke as call, network, put};
 use weft_model::Place;
@@ -61,6 +63,8 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Status(args) => status::status(open().await?, args, output).await,
         Command::Invoke(args) => call::invoke(args, output, reach).await,
         Command::Query(args) => call::query(args, output, reach).await,
+        Command::State(command) => weft_cli::state::run(command, output, reach).await,
+        Command::Index(command) => weft_cli::state::index(command, output, reach).await,
         Command::Block(args) => block::block(args, output, reach).await,
         Command::Tx(args) => match args.offline {
             Some(step) => weft_cli::offline::run(step, reach).await,
@@ -74,8 +78,11 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Channel(ChannelCommand::Join(_) | ChannelCommand::List) => {
             Err(elsewhere("this command", "a cluster has objects of the kind Channel"))
         }
+        Command::Chaincode(ChaincodeCommand::Deploy(args)) => {
+            deploy::deploy(&open().await?, args, output).await
+        }
         Command::Chaincode(_) => {
-            Err(elsewhere("chaincode", "a cluster has objects of the kind Chaincode"))
+            Err(elsewhere("chaincode define", "a cluster has objects of the kind Chaincode"))
         }
         Command::Wallet(args) => weft_cli::wallet::run(*args, output, reach).await,
         Command::Ca(command) => ca::run(&open().await?, command).await,

@@ -74,8 +74,17 @@ fn containers(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
     status.into_iter().flat_map(|status| status.container_statuses.iter().flatten())
 }
 
+/// The init container that has not succeeded yet: the fetch or the build of a source package.
+pub(super) fn pending_step(pod: &Pod) -> Option<&ContainerStatus> {
+    let steps = pod.status.as_ref()?.init_container_statuses.as_ref()?;
+    steps.iter().find(|step| {
+        let ended = step.state.as_ref().and_then(|state| state.terminated.as_ref());
+        ended.is_none_or(|ended| ended.exit_code != 0)
+    })
+}
+
 fn waiting(pod: &Pod) -> Option<String> {
-    containers(pod).find_map(|container| {
+    pending_step(pod).into_iter().chain(containers(pod)).find_map(|container| {
         let state = container.state.as_ref()?;
         let waiting = state.waiting.as_ref().and_then(|waiting| waiting.reason.clone());
         let ended = state.terminated.as_ref().map(|ended| {
@@ -125,6 +134,17 @@ pub(super) mod tests {
         assert_eq!(with("waiting: {reason: ImagePullBackOff}"), "ImagePullBackOff");
         assert_eq!(with("waiting: {reason: ContainerCreating}"), "starting");
         assert_eq!(with("terminated: {reason: OOMKilled, exitCode: 137}"), "OOMKilled (137)");
+        let step = |name: &str, state: &str| {
+            format!(
+                "{{name: {name}, image: a, imageID: a, ready: false, restartCount: 0, state: {{{state}}}}}"
+            )
+        };
+        let fetched = step("fetch", "terminated: {exitCode: 0}");
+        let failed = step("build", "terminated: {reason: Error, exitCode: 1}");
+        assert_eq!(
+            state_of(&format!("{{initContainerStatuses: [{fetched}, {failed}]}}")),
+            "Error (1)"
+        );
         let unscheduled =
             "{conditions: [{type: PodScheduled, status: 'False', reason: Unschedulable}]}";
         assert_eq!(state_of(unscheduled), "Unschedulable");

@@ -229,6 +229,10 @@ async fn collect_logs(context: &Context, pods: &[Pod], lines: i64, bundle: &mut 
 }
 
 fn containers(pod: &Pod) -> Vec<String> {
+    // The containers after an unfinished fetch or build have no log yet.
+    if let Some(step) = pods::pending_step(pod) {
+        return vec![step.name.clone()];
+    }
     let spec = pod.spec.as_ref();
     spec.map(|spec| spec.containers.iter().map(|one| one.name.clone()).collect())
         .unwrap_or_default()

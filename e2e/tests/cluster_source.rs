@@ -1,0 +1,123 @@
+//! Source packages in a cluster: built and run in pods, from a toolchain image.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+use serde_json::{Value, json};
+use weft_e2e::cluster::fixture::{READY, SMALL};
+use weft_e2e::cluster::{Fixture, Namespace, Shell};
+
+/// [`SMALL`] with two peers, and without its contract.
+fn manifest() -> String {
+    let (network, _chaincode) = SMALL.rsplit_once("---").unwrap();
+    network.replace("  mspId: Org1MSP\n", "  mspId: Org1MSP\n  peers: {replicas: 2}\n")
+}
+
+/// Writes a contract that greets with the expression `greeting`. Its build checks the syntax. It has
+/// no dependencies, because the toolchain image has Fabric's libraries.
+fn write_contract(shell: &Shell, directory: &str, greeting: &str) {
+    let package = json!({
+        "name": directory, "version": "1.0.0", "main": "index.js",
+        "scripts": {"postinstall": "node --check index.js", "start": "fabric-chaincode-node start"},
+    });
+    let source = format!(
+        "const {{ Contract }} = require('fabric-contract-api');
+class Greeter extends Contract {{
+    async greet(ctx, name) {{
+        await ctx.stub.putState(name, Buffer.from({greeting}));
+    }}
+    async read(ctx, name) {{
+        return (await ctx.stub.getState(name)).toString();
+    }}
+}}
+module.exports.contracts = [Greeter];
+"
+    );
+    std::fs::create_dir_all(shell.folder().join(directory)).unwrap();
+    shell.write(&format!("{directory}/package.json"), &package.to_string()).unwrap();
+    shell.write(&format!("{directory}/index.js"), &source).unwrap();
+}
+
+/// Has the contract greet, and reads the greeting back.
+fn greeting(shell: &Shell) -> anyhow::Result<String> {
+    shell.output("kubectl weft invoke --chaincode greeter greet ada")?;
+    Ok(shell.output("kubectl weft query --chaincode greeter read ada")?.trim().to_owned())
+}
+
+async fn wait_for_greeting(namespace: &Namespace, shell: &Shell, expected: &str) {
+    let greets = async || Ok((greeting(shell)? == expected).then_some(()));
+    namespace.until(expected, greets).await.unwrap();
+}
+
+/// Waits until the namespace's pods of packages have these package ids.
+async fn wait_for_pods(namespace: &Namespace, expected: &[&str]) {
+    let package = |pod: &Value| {
+        let variables = pod["spec"]["containers"][0]["env"].as_array()?;
+        let id = variables.iter().find(|one| one["name"] == "CORE_CHAINCODE_ID_NAME")?;
+        id["value"].as_str().map(str::to_owned)
+    };
+    let found = async || {
+        let found: Vec<String> = namespace.list("Pod").await?.iter().filter_map(package).collect();
+        anyhow::ensure!(found == expected, "{found:?}");
+        Ok(Some(()))
+    };
+    namespace.until("the pods of the packages", found).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn a_directory_is_built_and_run_and_a_failed_build_is_reported() {
+    let Fixture { operator, namespace } = Fixture::empty("source").await.unwrap();
+    operator.set(&["toolchainImages.node=toolchain:e2e"]).await.unwrap();
+    namespace.apply(&manifest()).await.unwrap();
+    namespace.wait_all_ready(READY).await.unwrap();
+    let shell = namespace.shell().unwrap();
+    let deploy = |arguments: &str| {
+        let said = shell.run(&format!("timeout 300 kubectl weft chaincode deploy {arguments}"))?;
+        Ok::<_, anyhow::Error>(said.lines().last().unwrap().to_owned())
+    };
+
+    write_contract(&shell, "greeter", "`hello ${name}`");
+    let first = deploy("./greeter").unwrap();
+    assert_eq!(greeting(&shell).unwrap(), "hello ada");
+    wait_for_pods(&namespace, &[&first, &first]).await;
+
+    let writes_after_reconciles = async || {
+        operator.reconcile(&namespace, "Organization", "org1").await.unwrap();
+        let mut writes = operator.writes().await.unwrap();
+        // A channel's status may still be catching up with the last block.
+        writes.retain(|series, _| !series.contains("status"));
+        writes
+    };
+    let writes = writes_after_reconciles().await;
+    assert_eq!(writes_after_reconciles().await, writes, "an idle operator writes nothing");
+
+    // A failed build leaves the running version alone.
+    write_contract(&shell, "greeter", "'hi' name");
+    let refused = deploy("./greeter --version 1.1").unwrap_err().to_string();
+    println!("{refused}");
+    assert!(refused.contains("SyntaxError"), "{refused}");
+    let message = namespace.wait_reason("Chaincode", "greeter", "Ready", "BuildFailed").await;
+    assert!(message.unwrap().contains("SyntaxError"));
+    assert_eq!(greeting(&shell).unwrap(), "hello ada");
+
+    write_contract(&shell, "greeter", "`hi ${name}`");
+    let second = deploy("./greeter --version 1.1").unwrap();
+    wait_for_greeting(&namespace, &shell, "hi ada").await;
+    wait_for_pods(&namespace, &[&second, &second]).await;
+
+    // The contracts register again with peers that were restarted.
+    shell.run("kubectl delete pod org1-peer-0-0 org1-peer-1-0").unwrap();
+    wait_for_greeting(&namespace, &shell, "hi ada").await;
+
+    shell.run("kubectl delete chaincode greeter").unwrap();
+    wait_for_pods(&namespace, &[]).await;
+
+    // An install without a Chaincode, as with Fabric's CLI.
+    write_contract(&shell, "other", "'hi' name");
+    deploy("./other --install-only").unwrap();
+    let message = namespace.wait_reason("Organization", "org1", "PackagesReady", "BuildFailed");
+    assert!(message.await.unwrap().contains("SyntaxError"));
+    namespace.wait_ready("Organization", "org1", READY).await.unwrap();
+    shell.run("kubectl weft status || true").unwrap();
+
+    operator.set(&[]).await.unwrap();
+}
