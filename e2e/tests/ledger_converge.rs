@@ -498,6 +498,8 @@ fn asset(version: &str) -> model::Chaincode {
         startup_timeout: std::time::Duration::from_secs(60),
         package_suite: suite(),
         init: Vec::new(),
+        working_dir: None,
+        indexes: Vec::new(),
         collections: Vec::new(),
     }
 }

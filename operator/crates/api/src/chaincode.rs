@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::container::{EnvVar, ResourceRequirements};
 use crate::patterns::{
-    CHAINCODE_NAME, CHAINCODE_VERSION, COLLECTION_NAME, DURATION, HOST_PORT, IMAGE,
+    CHAINCODE_NAME, CHAINCODE_VERSION, COLLECTION_NAME, DURATION, HOST_PORT, IMAGE, PACKAGE_ID,
 };
-use crate::pod::PodOptions;
+use crate::pod::{PodOptions, Verbatim};
 use crate::rules::{by_name, fixed, numbers, quantities, rule, set, variables};
 #[cfg(feature = "kube")]
 use crate::status::ChaincodeStatus;
@@ -43,9 +43,14 @@ use crate::status::ChaincodeStatus;
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers)]
-#[schemars(transform = rule("[has(self.command), has(self.address), has(self.image), has(self.register) && self.register].filter(x, x).size() == 1", "set exactly one of command, address, image and register"))]
+// `package` is a reserved word of CEL, which Kubernetes escapes as `__package__`.
+#[schemars(transform = rule("[has(self.command), has(self.source), has(self.__package__), has(self.address), has(self.image), has(self.register) && self.register].filter(x, x).size() == 1", "set exactly one of command, source, package, address, image and register"))]
 #[schemars(transform = rule("!(has(self.shared) && self.shared && has(self.register) && self.register)", "a contract that registers has a process for each peer: leave out shared"))]
 #[schemars(transform = rule("self.replicas == 1 || has(self.command) || has(self.image)", "replicas are of a program that is started here: leave them out"))]
+#[schemars(transform = rule("!(has(self.shared) && self.shared && (has(self.source) || has(self.__package__)))", "a source package has a process for each peer: leave out shared"))]
+#[schemars(transform = rule("!(has(self.indexes) && size(self.indexes) > 0 && (has(self.source) || has(self.__package__)))", "a source package has its indexes in META-INF/statedb/couchdb: leave out indexes"))]
+#[schemars(transform = rule("!(has(self.env) && size(self.env) > 0 && has(self.source))", "peers start a contract from source with a clean environment: leave out env"))]
+#[schemars(transform = rule("!has(self.workingDir) || has(self.command)", "workingDir is for command: leave it out"))]
 pub struct ChaincodeSpec {
     /// Name of the Channel, in the same namespace.
     #[schemars(transform = fixed("a chaincode cannot move to another channel"))]
@@ -64,8 +69,26 @@ pub struct ChaincodeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100))]
     pub command: Option<Vec<String>>,
+    /// Directory in which `command` runs, relative to the manifest; the manifest's own when absent.
+    /// A relative program is then looked up there, and the index files in its
+    /// `META-INF/statedb/couchdb` go into the package.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 4096))]
+    pub working_dir: Option<String>,
+    /// Directory with the contract's source in Go, JavaScript or Java, relative to the manifest.
+    /// `weft up` packs it with its indexes, and the peers build and run it. For a cluster, use
+    /// `kubectl weft chaincode deploy`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 4096))]
+    pub source: Option<String>,
+    /// Id (`LABEL:HASH`) of a source or `k8s` package that is installed at a member's peer in a
+    /// cluster. The operator copies it to the other peers, and runs it in a pod for each.
+    /// `kubectl weft chaincode deploy` installs a directory and sets this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = PACKAGE_ID))]
+    pub package: Option<String>,
     /// How long `weft up` waits until the program of `command` listens, such as `5m` for one that
-    /// is built first.
+    /// is built first; or until a contract of `source` runs, after its build.
     #[serde(default = "default_startup_timeout")]
     #[schemars(regex(pattern = DURATION))]
     pub startup_timeout: String,
@@ -124,6 +147,12 @@ pub struct ChaincodeSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), transform = by_name)]
     pub collections: Vec<CollectionSpec>,
+    /// Indexes for the contract's rich queries. They are part of its package, so a change installs
+    /// a new package. A contract of `source` or `package` has its indexes in
+    /// `META-INF/statedb/couchdb` instead.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub indexes: Vec<IndexSpec>,
     /// Whether the operator leaves this chaincode alone, as with the annotation `weft.dev/paused`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
@@ -135,6 +164,33 @@ fn default_startup_timeout() -> String {
 
 fn default_replicas() -> u32 {
     1
+}
+
+/// An index for rich queries.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
+pub struct IndexSpec {
+    /// Name of the index.
+    #[schemars(regex(pattern = COLLECTION_NAME), length(min = 1, max = 90))]
+    pub name: String,
+    /// Fields of the values by which the index is sorted, such as `[docType, owner.name]`. It
+    /// serves both directions of `sort`.
+    #[schemars(length(min = 1, max = 100), inner(length(min = 1, max = 1000)))]
+    pub fields: Vec<String>,
+    /// The design document by which a query's `use_index` names it; `name` when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 200))]
+    pub design_document: Option<String>,
+    /// Name of one of the contract's `collections`, whose private data is indexed. When absent, the
+    /// public state is indexed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = COLLECTION_NAME), length(min = 1, max = 200))]
+    pub collection: Option<String>,
+    /// A selector, such as `{status: open}`: only values that match it are indexed. A query uses
+    /// such an index only if its `use_index` names it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partial_filter: Option<Verbatim>,
 }
 
 /// A collection of private data.

@@ -38,7 +38,7 @@ mod update;
 
 pub use access::{Address, GatewayOptions, ServiceOptions, ServiceType};
 pub use ca::{CaServerSpec, CaSpec, IssuerRef, RolloverSpec};
-pub use chaincode::{ChaincodeSpec, CollectionSpec};
+pub use chaincode::{ChaincodeSpec, CollectionSpec, IndexSpec};
 pub use channel::{ChannelSpec, PolicyOverrides};
 pub use destination::{Destination, OciDestination, RestoreFrom, S3Destination, VolumeDestination};
 pub use engines::{KafkaOptions, KafkaSasl, KafkaTls, PaxosOptions, SaslMechanism, WorkOptions};

@@ -34,6 +34,8 @@ pub const QUANTITY: &str =
 pub const LOG_FILTER: &str = "^(([A-Za-z0-9_-]+((::|[.])[A-Za-z0-9_-]+)*(,[A-Za-z0-9_-]+((::|[.])[A-Za-z0-9_-]+)*)*=)?(off|error|fatal|panic|dpanic|warn|warning|info|debug|trace|OFF|ERROR|FATAL|PANIC|DPANIC|WARN|WARNING|INFO|DEBUG|TRACE)([:,]|$))+$";
 /// The serial number of a certificate.
 pub const SERIAL: &str = "^[0-9a-fA-F]{1,40}$";
+/// Id of a chaincode package (`weft-package`, `id.rs`).
+pub const PACKAGE_ID: &str = "^[A-Za-z0-9][A-Za-z0-9_.+-]{0,179}:[0-9a-f]{64}$";
 /// An affiliation of a CA server.
 pub const AFFILIATION: &str = "^[A-Za-z0-9_-]+([.][A-Za-z0-9_-]+)*$";
 
@@ -60,7 +62,7 @@ pub const HOSTS_PORT: &str =
 pub const BASE64: &str =
     "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$";
 
-const WORDS: [(&str, &str); 23] = [
+const WORDS: [(&str, &str); 24] = [
     (BACKUP_ID, "the id of a backup, such as basic_20270101T030000Z_9f2c"),
     (PATH, "names joined by slashes, such as weft/production"),
     (URL, "a URL without a path, such as https://s3.example.com"),
@@ -69,6 +71,7 @@ const WORDS: [(&str, &str); 23] = [
     (HOSTS_PORT, "a host name with at most one *, or an address, with or without a port"),
     (BASE64, "base64"),
     (SERIAL, "a serial number of at most 40 hexadecimal digits"),
+    (PACKAGE_ID, "a package id: a label, a colon and 64 lower-case hexadecimal digits"),
     (AFFILIATION, "names joined by dots, such as org1.department1"),
     (CHAINCODE_NAME, "letters and digits, with single dashes or underscores between them"),
     (CHAINCODE_VERSION, "letters, digits and any of _ . + -"),

@@ -299,7 +299,8 @@ impl Access {
         self.limited(CALL.saturating_add(self.delay), node, what, call).await
     }
 
-    async fn limited<T>(
+    /// The same with a limit of the caller's.
+    pub(super) async fn limited<T>(
         &self,
         limit: Duration,
         node: &NodeRef,

@@ -5,6 +5,7 @@
 //! package changes: the sequence stays), and the definition is committed as soon as the approvals
 //! satisfy the channel's lifecycle policy.
 
+mod installing;
 mod others;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,6 +29,9 @@ use weft_types::{ChannelId, MspId};
 use super::LedgerError;
 use super::access::{Access, NodeRef};
 use super::endorsers::choose_endorsers;
+
+pub use installing::install;
+use installing::{install_at, upload_time};
 
 /// Time for peers to receive what was just ordered, before the call returns.
 const SETTLE: Duration = Duration::from_secs(3);
@@ -275,20 +279,13 @@ impl Run<'_> {
         package: &PackageFile,
     ) -> (Result<bool, ClientError>, Result<View, ClientError>) {
         let peer = self.access.peer(node);
-        let install = async {
-            let peer = self.access.peer(node)?;
-            if peer.installed().await?.contains(&package.id) {
-                return Ok(false);
-            }
-            peer.install(package.bytes.clone()).await.map(|_| true)
-        };
         let view = async {
             let peer = peer?;
             let committed = lifecycle::committed(&peer, self.input.channel, self.name()).await?;
             let package_id = package.id.clone();
             Ok(View { node: node.clone(), peer, package_id, committed })
         };
-        let install = self.access.within(node, "installing the package", install);
+        let install = install_at(self.access, node, package, upload_time(package));
         join(install, self.access.within(node, "the chaincode's definition", view)).await
     }
 

@@ -16,6 +16,8 @@ fn chaincode(version: &str) -> model::Chaincode {
         startup_timeout: std::time::Duration::from_secs(60),
         package_suite: weft_crypto::Suite::P256Sha256,
         init: Vec::new(),
+        working_dir: None,
+        indexes: Vec::new(),
         collections: Vec::new(),
     }
 }

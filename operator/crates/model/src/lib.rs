@@ -27,7 +27,7 @@ pub use network::{
     Batch, Certificates, Chaincode, Channel, Collection, Endorsement, Network, NodeKind, Ordering,
     Organization, Program, crypto_of, suite_of,
 };
-pub use place::{Place, misplaced};
+pub use place::{Place, SOURCE_NEEDS_MACHINE, misplaced};
 pub use problem::{ObjectId, Problem, Problems, Remedy};
 pub use validate::{RESERVED_NAME, admissible, check, validate};
 pub use weft_msp::policy::application::DEFAULT_ENDORSEMENT;

@@ -25,6 +25,7 @@ mod text;
 mod yaml;
 
 pub use error::ManifestError;
+pub use objects::LeftOut;
 use objects::{Raw, Sorted};
 
 /// An object: its name and what its user wants of it.
@@ -60,8 +61,8 @@ pub struct Reading {
     /// Whether objects are missing in the manifest: their values have wrong types, or another object has
     /// their name.
     pub is_partial: bool,
-    /// Objects of other API groups, each as `ConfigMap "a" (v1)`. They are for `kubectl`.
-    pub others: Vec<String>,
+    /// Objects of other API groups, and of kinds that only a cluster has.
+    pub others: Vec<LeftOut>,
 }
 
 impl Reading {

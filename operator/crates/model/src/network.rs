@@ -8,6 +8,7 @@ use weft_api::{
     PolicyOverrides, UserSpec,
 };
 use weft_crypto::Suite;
+use weft_package::IndexFile;
 use weft_protos::common::SignaturePolicyEnvelope;
 use weft_types::{ChannelId, MspId};
 
@@ -165,8 +166,10 @@ pub struct Chaincode {
     pub package_suite: Suite,
     /// What runs it.
     pub program: Program,
-    /// Whether all organizations have one package, and with it one program. One for each is the
-    /// default of programs that are started here.
+    /// Directory in which a command runs, relative to the manifest.
+    pub working_dir: Option<String>,
+    /// Whether all organizations have one package, and with it one program if that is a service. One
+    /// for each is the default of services that are started here.
     pub shared: bool,
     /// Time for a program that is started here to listen.
     pub startup_timeout: Duration,
@@ -180,6 +183,8 @@ pub struct Chaincode {
     pub init: Vec<String>,
     /// Its collections of private data, in the manifest's order.
     pub collections: Vec<Collection>,
+    /// The indexes that the manifest declares, as files of its package.
+    pub indexes: Vec<IndexFile>,
 }
 
 /// A collection of private data.
@@ -214,6 +219,10 @@ pub enum Program {
     Image(String),
     /// Processes that run elsewhere and register with the peers.
     Registers,
+    /// A directory with source, relative to the manifest. Each peer builds and runs it.
+    Source(String),
+    /// The id of a package that a member's peer has. Pods run it, one for each peer.
+    Package(String),
 }
 
 /// Who must endorse a contract's transactions.

@@ -5,6 +5,10 @@ use weft_api::CaSpec;
 use crate::manifest::Manifest;
 use crate::problem::{CHAINCODE, NETWORK, ORGANIZATION, ObjectId, Problem};
 
+/// What a cluster reports about `spec.source`.
+pub const SOURCE_NEEDS_MACHINE: &str = "a cluster cannot read a directory of your machine: upload \
+                                        it with `kubectl weft chaincode deploy DIRECTORY`";
+
 /// Where a network runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
@@ -23,13 +27,19 @@ pub fn misplaced(manifest: &Manifest, place: Place) -> Vec<Problem> {
 }
 
 fn needs_machine(manifest: &Manifest) -> Vec<Problem> {
-    let commands = manifest.chaincodes.iter().filter(|one| one.spec.command.is_some());
-    let problem = |name: &str| {
-        let message = "a cluster runs contracts from images: set spec.image, or spec.address if the \
-                       contract already runs";
-        Problem::new(&ObjectId::new(CHAINCODE, name), "spec.command", message)
-    };
-    commands.map(|one| problem(&one.name)).collect()
+    let mut problems = Vec::new();
+    for chaincode in &manifest.chaincodes {
+        let object = ObjectId::new(CHAINCODE, &chaincode.name);
+        if chaincode.spec.command.is_some() {
+            let message = "a cluster runs contracts from images: set spec.image, or spec.address if \
+                           the contract already runs";
+            problems.push(Problem::new(&object, "spec.command", message));
+        }
+        if chaincode.spec.source.is_some() {
+            problems.push(Problem::new(&object, "spec.source", SOURCE_NEEDS_MACHINE));
+        }
+    }
+    problems
 }
 
 fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
@@ -87,6 +97,10 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
         if chaincode.spec.image.is_some() {
             let instead = "name the contract's program in spec.command to run it here";
             refuse(&object, "spec.image", instead);
+        }
+        if chaincode.spec.package.is_some() {
+            let instead = "name the contract's directory in spec.source to run it here";
+            refuse(&object, "spec.package", instead);
         }
         for (index, variable) in chaincode.spec.env.iter().enumerate() {
             if variable.value_from.is_some() {

@@ -18,7 +18,7 @@ use weft_types::{ChannelId, MspId};
 
 use crate::manifest::{Manifest, Object, Reading};
 use crate::network::{
-    Batch, Certificates, Chaincode, Channel, Network, NodeKind, Organization, Program, suite_of,
+    Batch, Certificates, Chaincode, Channel, Network, NodeKind, Organization, suite_of,
 };
 use crate::problem::{
     CHAINCODE, CHANNEL, NETWORK, ORGANIZATION, ObjectId, Problem, Problems, Remedy,
@@ -26,9 +26,11 @@ use crate::problem::{
 
 mod checker;
 mod collections;
+mod indexes;
 mod nodes;
 mod ordering;
 mod policies;
+mod program;
 
 use checker::Checker;
 use nodes::Level;
@@ -402,6 +404,7 @@ impl Checker {
         let endorsement = spec.endorsement_policy.as_deref().unwrap_or(DEFAULT_ENDORSEMENT);
         let endorsement = self.policy(object, "spec.endorsementPolicy", members, endorsement);
         let collections = self.collections(object, members, &spec.collections);
+        let indexes = self.indexes(object, spec);
         let startup_timeout = self.duration(object, "spec.startupTimeout", &spec.startup_timeout);
         let env = spec
             .env
@@ -413,42 +416,17 @@ impl Checker {
             version: spec.version.clone(),
             package_suite,
             // An address is that of one program, and a package without one is the same for all.
-            shared: spec.shared || spec.address.is_some() || spec.register,
+            shared: spec.shared || !program::is_started_service(spec),
             program: program?,
+            working_dir: spec.working_dir.clone(),
             startup_timeout: startup_timeout?,
             env,
             endorsement: endorsement?,
             init_required: spec.init_required || !spec.init.is_empty(),
             init: spec.init.clone(),
             collections: collections?,
+            indexes,
         })
-    }
-
-    fn program(&mut self, object: &ObjectId, spec: &api::ChaincodeSpec) -> Option<Program> {
-        if spec.shared && spec.register {
-            let message = "a contract that registers has a process for each peer: leave it out";
-            self.problem(object, "spec.shared", message);
-        }
-        if spec.replicas != 1 && (spec.address.is_some() || spec.register) {
-            let message = "is for a program that is started here: leave it out";
-            self.problem(object, "spec.replicas", message);
-        }
-        match (&spec.command, &spec.address, &spec.image, spec.register) {
-            (Some(command), None, None, false) => {
-                if command.first().is_none_or(String::is_empty) {
-                    self.problem(object, "spec.command[0]", "must name a program");
-                }
-                Some(Program::Command(command.clone()))
-            }
-            (None, Some(address), None, false) => Some(Program::Address(address.clone())),
-            (None, None, Some(image), false) => Some(Program::Image(image.clone())),
-            (None, None, None, true) => Some(Program::Registers),
-            _ => {
-                let message = "set exactly one of command, address, image and register";
-                self.problem(object, "spec", message);
-                None
-            }
-        }
     }
 
     /// References to objects that do not exist.

@@ -7,19 +7,31 @@ use bytes::Bytes;
 use prost::Message;
 use weft_model::{self as model, Endorsement};
 use weft_msp::policy::dsl;
-use weft_package::{Connection, Label, Package};
+use weft_package::{Connection, Label, Package, PackageError};
 use weft_protos::peer::{ApplicationPolicy, application_policy};
 use weft_types::MspId;
 
 use crate::error::PlanError;
 
-/// A chaincode package with the address of the chaincode's program.
+/// A chaincode package, with the address of the chaincode's program or with its source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PackageFile {
     /// What is installed on peers.
     pub bytes: Bytes,
     /// Its id, by which the program is known to peers (`CHAINCODE_ID`).
     pub id: String,
+}
+
+impl PackageFile {
+    /// The package of these bytes, with the id that the chaincode's peers give it.
+    ///
+    /// # Errors
+    /// [`PlanError::Package`] for bytes that are no package.
+    pub fn new(chaincode: &model::Chaincode, bytes: Bytes) -> Result<PackageFile, PlanError> {
+        let package = Package::parse(chaincode.package_suite, &bytes)
+            .map_err(|source| package_error(chaincode, source))?;
+        Ok(PackageFile { id: package.id().to_string(), bytes })
+    }
 }
 
 /// The packages of a chaincode, by MSP id of the organization whose peers install them. One without
@@ -40,22 +52,32 @@ impl FromIterator<(Option<MspId>, PackageFile)> for Packages {
     }
 }
 
-/// Makes the package of a chaincode whose program listens at `address` (`host:port`). Equal
-/// input gives equal bytes.
+/// The label of a chaincode's packages.
 ///
 /// # Errors
-/// [`PlanError::Chaincode`] when name and version do not make a label, and
-/// [`PlanError::Package`].
+/// [`PlanError::Chaincode`] when name and version do not make a label.
+pub fn label(name: &str, version: &str) -> Result<Label, PlanError> {
+    Label::new(format!("{name}_{version}")).map_err(|error| PlanError::Chaincode {
+        chaincode: name.to_owned(),
+        what: error.to_string(),
+    })
+}
+
+/// Makes the package of a chaincode whose program listens at `address` (`host:port`), with the
+/// chaincode's indexes. Equal input gives equal bytes.
+///
+/// # Errors
+/// As [`label`], and [`PlanError::Package`].
 pub fn package(chaincode: &model::Chaincode, address: &str) -> Result<PackageFile, PlanError> {
-    let failed =
-        |source| PlanError::Package { chaincode: chaincode.name.clone(), source: Box::new(source) };
-    let label =
-        Label::new(format!("{}_{}", chaincode.name, chaincode.version)).map_err(|error| {
-            PlanError::Chaincode { chaincode: chaincode.name.clone(), what: error.to_string() }
-        })?;
-    let bytes = Package::build(&label, &Connection::plain(address)).map_err(failed)?;
-    let id = Package::parse(chaincode.package_suite, &bytes).map_err(failed)?.id().to_string();
-    Ok(PackageFile { bytes, id })
+    let label = label(&chaincode.name, &chaincode.version)?;
+    let bytes =
+        Package::build_with_indexes(&label, &Connection::plain(address), &chaincode.indexes)
+            .map_err(|source| package_error(chaincode, source))?;
+    PackageFile::new(chaincode, bytes)
+}
+
+fn package_error(chaincode: &model::Chaincode, source: PackageError) -> PlanError {
+    PlanError::Package { chaincode: chaincode.name.clone(), source: Box::new(source) }
 }
 
 /// A process of a contract.
@@ -174,6 +196,8 @@ mod tests {
             startup_timeout: std::time::Duration::from_secs(60),
             package_suite: weft_crypto::Suite::P256Sha256,
             init: Vec::new(),
+            working_dir: None,
+            indexes: Vec::new(),
             collections: Vec::new(),
         }
     }
@@ -185,6 +209,29 @@ mod tests {
         assert!(first.id.starts_with("asset_1.0:"), "{}", first.id);
         assert_ne!(first.id, package(&chaincode("1.0"), "asset-b.ns.svc:9999").unwrap().id);
         assert!(package(&chaincode("not a label"), "a:1").is_err());
+    }
+
+    /// The id that the releases give it. Another one would restart contracts at an upgrade.
+    #[test]
+    fn a_contract_without_indexes_keeps_its_package_id() {
+        let id = package(&chaincode("1.0"), "localhost:9999").unwrap().id;
+        assert_eq!(
+            id,
+            "asset_1.0:47b1c0019f3fb3f6f70925544b67547887e33338e87bedb4223437b83bb6994a"
+        );
+    }
+
+    #[test]
+    fn indexes_go_into_the_package() {
+        let index = weft_package::IndexFile {
+            collection: Some("prices".to_owned()),
+            name: format!("{}.json", "a".repeat(90)),
+            content: Bytes::from_static(br#"{"index":{"fields":["owner"]}}"#),
+        };
+        let indexed = model::Chaincode { indexes: vec![index], ..chaincode("1.0") };
+        let made = package(&indexed, "a:1").unwrap();
+        let read = Package::parse(indexed.package_suite, &made.bytes).unwrap();
+        assert_eq!(read.index_files().unwrap(), indexed.indexes);
     }
 
     #[test]

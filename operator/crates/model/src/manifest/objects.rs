@@ -1,6 +1,8 @@
 //! From values to objects of `weft.dev`: lists are taken apart, and what belongs to other API groups is
 //! left to `kubectl`.
 
+use std::fmt;
+
 use serde_json::Value;
 use weft_api::{API_VERSION, GROUP};
 
@@ -17,11 +19,34 @@ pub(super) struct Raw {
     pub(super) value: Value,
 }
 
-/// The objects of a document, and the names of those of other groups.
+/// An object that is no part of a network. It is for `kubectl`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LeftOut {
+    kind: String,
+    name: String,
+    api_version: String,
+}
+
+impl fmt::Display for LeftOut {
+    /// Names the object, and why it is left out.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let LeftOut { kind, name, api_version } = self;
+        match group(api_version) == GROUP {
+            true => write!(f, "{kind} {name:?} applies only in a cluster and is not checked here"),
+            false => write!(f, "{kind} {name:?} ({api_version}) is not of {GROUP} and left out"),
+        }
+    }
+}
+
+fn group(api_version: &str) -> &str {
+    api_version.split_once('/').map_or("", |(group, _)| group)
+}
+
+/// The objects of a document, and those that are left out.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Sorted {
     pub(super) ours: Vec<Raw>,
-    pub(super) others: Vec<String>,
+    pub(super) others: Vec<LeftOut>,
 }
 
 impl Sorted {
@@ -39,9 +64,8 @@ impl Sorted {
         {
             return items.into_iter().try_for_each(|item| self.add(index, item));
         }
-        let group = version.split_once('/').map_or("", |(group, _)| group);
-        if group != GROUP || OF_CLUSTERS.contains(&kind.as_str()) {
-            self.others.push(format!("{kind} {name:?} ({version})"));
+        if group(&version) != GROUP || OF_CLUSTERS.contains(&kind.as_str()) {
+            self.others.push(LeftOut { kind, name, api_version: version });
         } else if version != API_VERSION {
             return Err(ManifestError::Version { index, found: version });
         } else {

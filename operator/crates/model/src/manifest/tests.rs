@@ -84,7 +84,8 @@ fn lists_are_taken_apart_and_objects_of_other_groups_left_out() {
     let other = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {b: c}}";
     let reading = read(&format!("{{apiVersion: v1, kind: List, items: [{ours}, {other}]}}"));
     assert_eq!(reading.manifest.networks[0].name, "n");
-    assert_eq!(reading.others, ["ConfigMap \"a\" (v1)"]);
+    let others: Vec<String> = reading.others.iter().map(ToString::to_string).collect();
+    assert_eq!(others, ["ConfigMap \"a\" (v1) is not of weft.dev and left out"]);
     assert_eq!(reading.problems, []);
     let twice = read(&format!("{ours}\n---\n{ours}"));
     assert_eq!(
@@ -331,4 +332,13 @@ spec: {networkRef: basic, mspId: A, pers: {}, users: [{name: b, rolle: Admin}]}
     let fields: Vec<&str> = problems.iter().map(|problem| problem.field.as_str()).collect();
     assert_eq!(fields, ["spec.ordering.replikas", "spec.pers", "spec.users[0].rolle"]);
     assert!(problems.iter().all(|problem| problem.message.starts_with("there is no such field")));
+}
+
+#[test]
+fn a_kind_that_only_clusters_have_is_not_called_foreign() {
+    let mut reading = Reading::default();
+    let text = "{apiVersion: weft.dev/v1alpha1, kind: ScheduledLedgerBackup, metadata: {name: a}}";
+    reading.add(text.as_bytes()).unwrap();
+    let expected = "ScheduledLedgerBackup \"a\" applies only in a cluster and is not checked here";
+    assert_eq!(reading.others[0].to_string(), expected);
 }

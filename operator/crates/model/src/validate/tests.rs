@@ -30,7 +30,7 @@ fn the_example_is_valid() {
     assert_eq!(network.channels[0].organizations, ["org1", "org2"]);
     assert_eq!(
         network.channels[0].chaincodes[0].program,
-        Program::Command(vec!["asset-contract".to_owned()])
+        crate::Program::Command(vec!["asset-contract".to_owned()])
     );
 }
 
@@ -355,6 +355,18 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
             "register: true\n  shared: true",
         ),
         ("replicas are of", "command: [asset-contract]", "address: a:1\n  replicas: 2"),
+        (
+            "a source package has a process",
+            "command: [asset-contract]",
+            "source: a\n  shared: true",
+        ),
+        (
+            "a source package has its indexes",
+            "command: [asset-contract]",
+            "source: a\n  indexes: [{name: a, fields: [b]}]",
+        ),
+        ("peers start", "command: [asset-contract]", "source: a\n  env: [{name: A, value: b}]"),
+        ("workingDir is for", "command: [asset-contract]", "source: a\n  workingDir: b"),
     ];
     fn rules(schema: &serde_json::Value, found: &mut BTreeSet<String>) {
         for rule in schema[api::RULES].as_array().into_iter().flatten() {
