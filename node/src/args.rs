@@ -30,6 +30,11 @@ pub struct Loaded<T> {
 }
 
 impl NodeArgs {
+    /// The settings file: the one named, or else Fabric's.
+    pub fn file<T: FromFabric>(&self) -> PathBuf {
+        self.config.clone().unwrap_or_else(|| fabrics_directory().join(T::FILE))
+    }
+
     /// Reads the settings file.
     pub fn load<T: Settings>(&self) -> anyhow::Result<Loaded<T>> {
         let path = absolute(self.config.as_ref().context("name the settings with --config FILE")?)?;
@@ -43,8 +48,7 @@ impl NodeArgs {
         if self.config.is_some() {
             return self.load();
         }
-        let folder =
-            absolute(Path::new(".").join(std::env::var_os("FABRIC_CFG_PATH").unwrap_or_default()))?;
+        let folder = absolute(fabrics_directory())?;
         let path = folder.join(T::FILE);
         let text = if path.exists() { read(&path)? } else { String::new() };
         let (mut settings, without_effect) =
@@ -86,6 +90,10 @@ impl<T: Settings> Loaded<T> {
         }
         Ok(Some((self.settings, logging)))
     }
+}
+
+fn fabrics_directory() -> PathBuf {
+    Path::new(".").join(std::env::var_os("FABRIC_CFG_PATH").unwrap_or_default())
 }
 
 fn read(path: &Path) -> anyhow::Result<String> {

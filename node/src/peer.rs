@@ -21,7 +21,8 @@ use crate::stores::{self, RocksStores};
 /// Runs a peer until it is asked to end.
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let loaded = args.load_or_fabrics::<PeerSettings>()?;
-    let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
+    let Some((mut settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
+    settings.chaincode.source.hidden_paths.push(args.file::<PeerSettings>());
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
     setup::tighten(&settings.data_dir);
     weft_crypto::limit_key_tables(settings.limits.key_tables);

@@ -6,9 +6,9 @@
 //! peer is in development mode.
 //!
 //! Fabric's peer starts contracts itself, issues each a certificate of its own CA, and accepts a
-//! registration with the hash of that certificate only (core/chaincode/accesscontrol). Weft's peer does
-//! not start contracts, so the certificate has the package's id among its names
-//! ([`PackageId::certificate_name`]) and is issued by a CA from the peer's settings.
+//! registration with the hash of that certificate only (core/chaincode/accesscontrol). Here others start
+//! contracts too, so the certificate has the package's id among its names
+//! ([`PackageId::certificate_name`]). Its CA is in the peer's settings, or is the peer's own.
 
 use weft_crypto::{Certificate, SubjectAltName};
 use weft_rpc::listen::PeerCertificates;

@@ -124,6 +124,12 @@ pub enum LaunchError {
     /// It did not register in time.
     #[error("the chaincode has not registered with this peer within {0:?}")]
     NotRegistered(Duration),
+    /// The peer failed to build or start it, or it exited before it registered.
+    #[error("{0}")]
+    Process(String),
+    /// The peer is building or starting it.
+    #[error("the contract is still being built or started after {0:?}; try again")]
+    Starting(Duration),
     /// The runtime is shutting down.
     #[error("the peer is shutting down")]
     Shutdown,
@@ -133,6 +139,13 @@ impl LaunchError {
     /// Whether a retry can succeed.
     #[must_use]
     pub fn is_transient(&self) -> bool {
-        matches!(self, Self::Connect { .. } | Self::Handshake { .. } | Self::NotRegistered(_))
+        matches!(
+            self,
+            Self::Connect { .. }
+                | Self::Handshake { .. }
+                | Self::NotRegistered(_)
+                | Self::Process(_)
+                | Self::Starting(_)
+        )
     }
 }

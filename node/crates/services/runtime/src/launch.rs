@@ -1,16 +1,18 @@
 //! The launch of a contract: the peer dials the service in the package, or waits for the contract to
-//! register.
+//! register, which it starts first if it has built the package.
 
 use std::sync::Arc;
 
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 use weft_blocking::blocking;
 
 use crate::dial::dial;
 use crate::error::LaunchError;
+use crate::launcher::{Launcher, Status};
 use crate::package::{PackageError, PackageId, Reach, StoreError};
 use crate::registry::{Launched, Lookup};
 use crate::shared::Shared;
+use crate::{builds, supervise};
 
 /// The instances of a package's contract, launched if there is none.
 pub(crate) async fn instances(shared: &Arc<Shared>, id: &str) -> Launched {
@@ -36,6 +38,11 @@ pub(crate) async fn instances(shared: &Arc<Shared>, id: &str) -> Launched {
 /// Connects to the contract of `id`, whose launch the registry holds, and reports a failure there; the
 /// registration reports success.
 async fn launch(shared: Arc<Shared>, id: String) {
+    match await_own_process(&shared, &id).await {
+        Ok(Starter::Peer) => return,
+        Ok(Starter::Other) => {}
+        Err(error) => return shared.registry.fail(&id, error),
+    }
     let begin = Instant::now();
     let result = attempt(&shared, &id, begin + shared.config.startup_timeout).await;
     if let Some(metrics) = &shared.metrics {
@@ -45,6 +52,51 @@ async fn launch(shared: Arc<Shared>, id: String) {
         tracing::warn!(chaincode = id, %error, "failed to connect to a chaincode");
         shared.registry.fail(&id, error);
     }
+}
+
+/// Who starts a contract.
+enum Starter {
+    Peer,
+    Other,
+}
+
+/// Waits for the registration of a contract that the peer starts. Its supervisor logs and counts
+/// failures.
+async fn await_own_process(shared: &Arc<Shared>, id: &str) -> Result<Starter, LaunchError> {
+    let (Some(launcher), Ok(package_id)) = (&shared.launcher, id.parse::<PackageId>()) else {
+        return Ok(Starter::Other);
+    };
+    if !launcher.is_built(&package_id) {
+        return Ok(Starter::Other);
+    }
+    let Some(mut outcome) = shared.registry.awaited(id) else { return Ok(Starter::Peer) };
+    let limit = shared.config.execute_timeout.max(shared.config.startup_timeout);
+    let registered = async { outcome.wait_for(Option::is_some).await.is_ok() };
+    tokio::select! {
+        _ = registered => Ok(Starter::Peer),
+        ended = timeout(limit, await_no_process(shared, launcher, &package_id)) => {
+            ended.unwrap_or(Err(LaunchError::Starting(limit)))
+        }
+    }
+}
+
+/// Starts a contract's process, and returns only if no registration will come of that.
+async fn await_no_process(
+    shared: &Arc<Shared>,
+    launcher: &Arc<Launcher>,
+    id: &PackageId,
+) -> Result<Starter, LaunchError> {
+    while !shared.shutdown.is_cancelled() {
+        let mut status = supervise::ensure(shared, launcher, id);
+        let settled = status.wait_for(|status| *status != Status::Active).await;
+        match settled.as_deref() {
+            Ok(Status::Failed(error)) => return Err(LaunchError::Process(error.clone())),
+            Ok(_) => return Ok(Starter::Other),
+            // It was being stopped as unused, and starts again.
+            Err(_) => {}
+        }
+    }
+    Err(LaunchError::Shutdown)
 }
 
 async fn attempt(shared: &Arc<Shared>, id: &str, deadline: Instant) -> Result<(), LaunchError> {
@@ -61,7 +113,7 @@ async fn reach(shared: &Arc<Shared>, id: &str) -> Result<Reach, LaunchError> {
         false => Err(LaunchError::NotInstalled(id.to_owned())),
     };
     let Ok(package_id) = id.parse::<PackageId>() else { return not_installed() };
-    match blocking(|| shared.packages.reach(&package_id)).await {
+    match blocking(|| builds::reach(shared, &package_id)).await {
         Err(StoreError::NotFound(_)) => not_installed(),
         found => found.map_err(unreadable),
     }

@@ -17,14 +17,15 @@
 //! # Where this differs from Fabric
 //!
 //! - A contract that registers is accepted if its package is installed and has no address to dial, and
-//!   its TLS certificate names the package. Fabric accepts processes that the peer started with a
-//!   certificate of its own, and others in development mode only.
+//!   its TLS certificate names the package. Fabric accepts only processes that the peer started,
+//!   and others in development mode.
+//! - Source packages are built and run without containers, by a [`Launcher`].
 //! - A second registration of the same package ends that stream with ALREADY_EXISTS; Fabric
 //!   leaves the stream open and silent.
 //! - A contract reached by `Connect` must announce the id of the dialled package.
 //! - A service may have several instances: the peer connects to every address of its name and distributes
 //!   the transactions. Fabric has one connection for a package.
-//! - Rich queries are refused.
+//! - Rich queries work without CouchDB.
 //! - A range query of private keys fails if this peer lacks values: its organization is not a member of
 //!   the collection, or a value is still missing. Fabric's peers leave such keys out, or return outdated
 //!   values.
@@ -38,31 +39,40 @@
 //! ([`weft_blocking`]), never on tokio's workers.
 
 mod admission;
+mod builds;
 mod config;
 mod connection;
+mod credentials;
 mod dial;
 mod error;
 mod host;
 mod instances;
 mod launch;
+mod launcher;
 mod ledger_state;
 pub mod metrics;
 pub mod package;
+mod pods;
 mod query;
+mod query_metrics;
 mod register;
 mod registry;
 mod resolver;
 mod runtime;
 mod shared;
 mod state;
+mod supervise;
 mod transaction;
 
+pub use builds::InstallError;
 pub use config::RuntimeConfig;
 pub use error::{ChaincodeError, ExecuteError, LaunchError};
 pub use host::{CollectionAccess, Host, HostError, Target};
+pub use launcher::Launcher;
 pub use ledger_state::LedgerState;
 pub use metrics::RuntimeMetrics;
+pub use pods::PackageService;
 pub use register::ChaincodeSupport;
 pub use resolver::Resolver;
 pub use runtime::{Call, Outcome, Runtime};
-pub use state::{BlockingState, PrivateAccess, QueryId, QueryResult, StateAccess, StateError};
+pub use state::{BlockingState, PrivateAccess, QueryId, QueryResult, RichQuery, StateAccess, StateError};

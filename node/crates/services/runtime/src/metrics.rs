@@ -8,6 +8,8 @@ use weft_protos::peer::chaincode_message::Type;
 
 use weft_ops::field::CHANNEL;
 
+use crate::query_metrics::QueryMetrics;
+
 /// The id of a contract's registration, in labels and fields.
 pub const CHAINCODE: &str = "chaincode";
 /// Kind of a request, in labels and fields.
@@ -17,16 +19,21 @@ const SUCCESS: &str = "success";
 
 const BUCKETS: [f64; 12] =
     [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1.0, 5.0, 30.0];
+/// Builds take minutes.
+const BUILD_BUCKETS: [f64; 8] = [1.0, 5.0, 15.0, 30.0, 60.0, 120.0, 300.0, 600.0];
 
 /// Metrics of a runtime. Clones share them.
 #[derive(Debug, Clone)]
 pub struct RuntimeMetrics {
     connected: IntGaugeVec,
+    build_duration: HistogramVec,
+    restarts: IntCounterVec,
     launch_duration: HistogramVec,
     launch_failures: IntCounterVec,
     execute_duration: HistogramVec,
     execute_timeouts: IntCounterVec,
     requests: IntCounterVec,
+    pub(crate) queries: QueryMetrics,
 }
 
 impl RuntimeMetrics {
@@ -47,8 +54,22 @@ impl RuntimeMetrics {
         let connected = Opts::new("chaincode_connections", "Streams to the chaincode.");
         let connected = IntGaugeVec::new(connected, &[CHAINCODE])?;
         registry.register(Box::new(connected.clone()))?;
+        let builds = HistogramOpts::new(
+            "chaincode_build_duration",
+            "Time to build a chaincode package, in seconds.",
+        );
+        let builds = builds.buckets(BUILD_BUCKETS.to_vec());
+        let build_duration = HistogramVec::new(builds, &[CHAINCODE, SUCCESS])?;
+        registry.register(Box::new(build_duration.clone()))?;
         Ok(Self {
             connected,
+            queries: QueryMetrics::register(registry)?,
+            build_duration,
+            restarts: counter(
+                "chaincode_restarts",
+                "Restarts of a contract that the peer runs.",
+                &[CHAINCODE],
+            )?,
             launch_duration: histogram(
                 "chaincode_launch_duration",
                 "Time to connect to a chaincode, in seconds.",
@@ -83,6 +104,15 @@ impl RuntimeMetrics {
 
     pub(super) fn disconnected(&self, chaincode: &str) {
         self.connected.with_label_values(&[chaincode]).dec();
+    }
+
+    pub(super) fn built(&self, chaincode: &str, took: Duration, success: bool) {
+        let labels = [chaincode, text(success)];
+        self.build_duration.with_label_values(&labels).observe(took.as_secs_f64());
+    }
+
+    pub(super) fn restarted(&self, chaincode: &str) {
+        self.restarts.with_label_values(&[chaincode]).inc();
     }
 
     pub(super) fn launched(&self, chaincode: &str, took: Duration, success: bool) {

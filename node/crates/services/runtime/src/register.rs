@@ -15,10 +15,10 @@ use weft_protos::peer::chaincode_support_server::{self, ChaincodeSupportServer};
 use weft_rpc::listen::{PeerCertificates, PeerInfo};
 
 use crate::admission::{Admitted, Holder, Refusal};
+use crate::builds;
 use crate::connection::{Connection, OUTBOX};
 use crate::dial::{read_register, serve};
 use crate::package::{PackageId, StoreError};
-use crate::runtime::Runtime;
 use crate::shared::Shared;
 
 /// The service at which contracts register.
@@ -29,10 +29,8 @@ pub struct ChaincodeSupport {
 }
 
 impl ChaincodeSupport {
-    /// The service of a runtime.
-    #[must_use]
-    pub fn new(runtime: &Runtime) -> Self {
-        let shared = Arc::clone(runtime.shared());
+    pub(crate) fn of(shared: &Arc<Shared>) -> Self {
+        let shared = Arc::clone(shared);
         let slots = Arc::new(Semaphore::new(shared.config.max_registrations));
         Self { shared, slots }
     }
@@ -136,6 +134,9 @@ impl Session {
             );
             Status::already_exists(duplicate.to_string())
         })?;
+        if let Some(launcher) = &self.shared.launcher {
+            launcher.on_registered(connection.id());
+        }
         tracing::info!(chaincode = connection.id(), address = connection.address(), "registered");
         serve(&self.shared, connection, inbound).await
     }
@@ -150,7 +151,7 @@ impl Session {
             return Err(Refusal::NotInstalled(announced));
         };
         let holder = Holder::of(&id, &self.shown)?;
-        match blocking(|| self.shared.packages.reach(&id)).await {
+        match blocking(|| builds::reach(&self.shared, &id)).await {
             Ok(reach) => Admitted::registering(holder, &reach),
             Err(StoreError::NotFound(_)) => Err(Refusal::NotInstalled(announced)),
             Err(error) => {

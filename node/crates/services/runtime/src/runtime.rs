@@ -1,25 +1,30 @@
 //! The entry to the runtime: one call of a chaincode, up to its response.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use tokio_util::sync::CancellationToken;
+use weft_package::IndexFile;
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{
     ChaincodeEvent, ChaincodeInput, ChaincodeMessage, Response, SignedProposal,
 };
 
+use crate::builds::{self, InstallError};
 use crate::config::RuntimeConfig;
 use crate::error::{ChaincodeError, ExecuteError, LaunchError};
 use crate::host::Host;
 use crate::launch;
+use crate::launcher::Launcher;
 use crate::metrics::RuntimeMetrics;
-use crate::package::PackageStore;
+use crate::package::{PackageId, PackageStore, StoreError};
+use crate::register::ChaincodeSupport;
 use crate::registry::Registry;
 use crate::resolver::{Resolver, SystemResolver};
 use crate::shared::Shared;
 use crate::state::BlockingState;
+use crate::supervise;
 use crate::transaction::Job;
 
 /// A proposal's call of a chaincode.
@@ -73,9 +78,40 @@ impl Runtime {
         metrics: Option<RuntimeMetrics>,
         resolver: Arc<dyn Resolver>,
     ) -> Self {
+        Self::assemble(config, packages, metrics, resolver, None)
+    }
+
+    /// As [`new`](Self::new), for a runtime that also builds packages and starts their contracts.
+    ///
+    /// # Errors
+    /// Fails when the packages cannot be listed.
+    pub fn with_launcher(
+        config: RuntimeConfig,
+        packages: PackageStore,
+        metrics: Option<RuntimeMetrics>,
+        launcher: Launcher,
+    ) -> Result<Self, StoreError> {
+        let installed = packages.list()?;
+        launcher
+            .built
+            .lock()
+            .extend(installed.into_iter().filter(|id| packages.is_marked_built(id)));
+        let launcher = Some(Arc::new(launcher));
+        Ok(Self::assemble(config, packages, metrics, Arc::new(SystemResolver), launcher))
+    }
+
+    fn assemble(
+        config: RuntimeConfig,
+        packages: PackageStore,
+        metrics: Option<RuntimeMetrics>,
+        resolver: Arc<dyn Resolver>,
+        launcher: Option<Arc<Launcher>>,
+    ) -> Self {
         let shared = Shared {
             config,
             packages,
+            launcher,
+            pod_types: Default::default(),
             registry: Registry::default(),
             resolver,
             metrics,
@@ -92,6 +128,38 @@ impl Runtime {
     #[must_use]
     pub fn packages(&self) -> &PackageStore {
         &self.shared.packages
+    }
+
+    /// Builds a package if it needs that, and stores it. This can take minutes, and the future must
+    /// not be dropped before it is done. Without a [`Launcher`] every package is only stored.
+    ///
+    /// # Errors
+    /// [`InstallError`]. The package is not installed then, unless it was before.
+    pub async fn install(&self, package: Bytes) -> Result<PackageId, InstallError> {
+        builds::install(&self.shared, package).await
+    }
+
+    /// The index files of an installed package and those that its external builder released, in the
+    /// order of their paths. Blocks on the disk.
+    ///
+    /// # Errors
+    /// Fails when the package is not installed or cannot be read.
+    pub fn index_files(&self, id: &PackageId) -> Result<Vec<IndexFile>, StoreError> {
+        builds::index_files(&self.shared, id)
+    }
+
+    /// Whether [`run_only`](Self::run_only) has anything to do.
+    #[must_use]
+    pub fn has_built_packages(&self) -> bool {
+        self.shared.launcher.as_ref().is_some_and(|launcher| !launcher.built.lock().is_empty())
+    }
+
+    /// Starts the contracts of the built packages among `used`, and stops the others after a few
+    /// seconds. Call it at an interval.
+    pub fn run_only(&self, used: &BTreeSet<String>) {
+        if let Some(launcher) = &self.shared.launcher {
+            supervise::run_only(&self.shared, launcher, used);
+        }
     }
 
     /// Executes a chaincode on `state`; connects to its contract first if necessary. Dropping the future
@@ -149,10 +217,29 @@ impl Runtime {
         self.shared.config.development && self.is_connected(name)
     }
 
-    /// Ends all connections; pending transactions fail at once.
+    /// Ends all connections and builds; pending transactions fail at once.
     pub fn shutdown(&self) {
         self.shared.shutdown.cancel();
         self.shared.registry.close();
+        if let Some(launcher) = &self.shared.launcher {
+            launcher.builder.cancel();
+        }
+    }
+
+    /// Waits until the contracts that the runtime started have exited, after
+    /// [`shutdown`](Self::shutdown).
+    pub async fn stopped(&self) {
+        if let Some(launcher) = &self.shared.launcher {
+            supervise::await_stopped(launcher).await;
+        }
+    }
+}
+
+impl ChaincodeSupport {
+    /// The service of a runtime.
+    #[must_use]
+    pub fn new(runtime: &Runtime) -> Self {
+        Self::of(runtime.shared())
     }
 }
 

@@ -1,12 +1,15 @@
 //! The parts that all transactions and connections of a runtime share.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::RuntimeConfig;
+use crate::launcher::Launcher;
 use crate::metrics::RuntimeMetrics;
-use crate::package::PackageStore;
+use crate::package::{PackageId, PackageStore};
 use crate::registry::Registry;
 use crate::resolver::Resolver;
 
@@ -14,8 +17,18 @@ use crate::resolver::Resolver;
 pub(crate) struct Shared {
     pub(crate) config: RuntimeConfig,
     pub(crate) packages: PackageStore,
+    pub(crate) launcher: Option<Arc<Launcher>>,
+    /// Cached, because reading one decompresses its package.
+    pub(crate) pod_types: Mutex<HashMap<PackageId, PodType>>,
     pub(crate) registry: Registry,
     pub(crate) resolver: Arc<dyn Resolver>,
     pub(crate) metrics: Option<RuntimeMetrics>,
     pub(crate) shutdown: CancellationToken,
+}
+
+/// The type and image of a package that pods run; empty for any other.
+#[derive(Clone, Default)]
+pub(crate) struct PodType {
+    pub(crate) kind: String,
+    pub(crate) image: String,
 }

@@ -2,7 +2,7 @@
 
 use weft_committer::PoolError;
 use weft_rpc::listen::ListenError;
-use weft_runtime::package::StoreError;
+use weft_runtime::package::{BuildError, StoreError};
 use weft_types::MspIdError;
 
 use crate::gossip::GossipError;
@@ -28,6 +28,9 @@ pub enum StartError {
     /// The directory of chaincode packages cannot be used.
     #[error("failed to open the chaincode packages")]
     Packages(#[source] StoreError),
+    /// The directory of builds cannot be used.
+    #[error("failed to open the builds of chaincode packages")]
+    Builds(#[source] BuildError),
     /// Gossip could not be set up.
     #[error("failed to start gossip")]
     Gossip(#[source] GossipError),

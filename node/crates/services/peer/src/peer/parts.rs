@@ -21,6 +21,7 @@ use weft_protos::gateway::gateway_server::GatewayServer;
 use weft_protos::gossip::gossip_server::GossipServer;
 use weft_protos::peer::deliver_server::DeliverServer;
 use weft_protos::peer::endorser_server::EndorserServer;
+use weft_query::Dialect;
 use weft_rpc::budget::{Budget, Refusals};
 use weft_rpc::connect::{ChannelPool, ConnectOptions, Connector};
 use weft_rpc::deliver::{DeliverMetrics, DeliverOptions, DeliverService};
@@ -29,7 +30,9 @@ use weft_rpc::metrics::GrpcMetrics;
 use weft_rpc::server::{GrpcOptions, GrpcServer};
 use weft_rpc::tls::ReloadingTls;
 use weft_runtime::package::PackageStore;
-use weft_runtime::{ChaincodeSupport, Runtime, RuntimeConfig, RuntimeMetrics};
+use weft_runtime::{
+    ChaincodeSupport, Launcher, PackageService, Runtime, RuntimeConfig, RuntimeMetrics,
+};
 use weft_settings::{ClientAuth, PeerSettings};
 use weft_types::MspId;
 
@@ -106,7 +109,8 @@ impl Listeners {
         let main = serve("clients and nodes", self.main, parts.routes(&self.refusals), stop);
         let chaincode = self.chaincode.map(|server| {
             let support = ChaincodeSupport::new(&parts.runtime).into_server();
-            serve("contracts", server, Routes::new(support), stop)
+            let routes = Routes::new(support).add_service(PackageService::server(&parts.runtime));
+            serve("contracts", server, routes, stop)
         });
         [main, parts.background()].into_iter().chain(chaincode).collect()
     }
@@ -132,6 +136,8 @@ pub(super) struct Parts {
     identity: CurrentIdentity,
     channels: Arc<Channels>,
     runtime: Runtime,
+    installed: Installed,
+    sources: Arc<Sources>,
     deliver: DeliverService<PeerBlocks>,
     endorser: Endorser,
     gossip: Gossip,
@@ -154,16 +160,20 @@ struct Common<'a> {
 
 impl Parts {
     pub(super) fn new(options: PeerOptions, stop: CancellationToken) -> Result<Self, StartError> {
+        let launcher = Launcher::open(&options.settings, options.contract_tls.client_roots())
+            .map_err(StartError::Builds)?;
         let PeerOptions { settings, identity, local_msp, tls, stores, registry, .. } = options;
         let msp_id = identity.current().msp_id().clone();
         let suite = identity.current().key().suite();
         let packages = PackageStore::open(settings.data_dir.join(PACKAGES), suite)
             .map_err(StartError::Packages)?;
-        let runtime = Runtime::new(
+        let runtime = Runtime::with_launcher(
             RuntimeConfig::from_settings(&settings),
             packages.clone(),
             Some(RuntimeMetrics::register(&registry).map_err(StartError::Metrics)?),
-        );
+            launcher,
+        )
+        .map_err(StartError::Packages)?;
         let installed = packages.list().map_err(StartError::Packages)?;
         let sources = Sources::new(installed, msp_id.clone());
         let sources = Arc::new(sources.in_development(settings.chaincode.development));
@@ -178,9 +188,15 @@ impl Parts {
         };
         let channels = common.channels(stores)?;
         let deliver = common.deliver(&channels)?;
-        let endorser = common.endorser(&channels, &runtime, &sources)?;
+        let installed = Installed::new(
+            Arc::clone(&sources),
+            runtime.clone(),
+            Arc::clone(&channels),
+            settings.chaincode.max_package_bytes,
+        );
+        let endorser = common.endorser(&channels, &runtime, &sources, installed.clone())?;
         let pool = common.pool();
-        let gossip = common.gossip(&channels, sources, &pool)?;
+        let gossip = common.gossip(&channels, Arc::clone(&sources), &pool)?;
         common.exchange.set(Arc::new(gossip.clone()));
         let endorsers = Endorsers::new(gossip.clone());
         let gateway = common.gateway(&channels, &endorsers, &endorser, pool);
@@ -191,6 +207,8 @@ impl Parts {
             identity,
             channels,
             runtime,
+            installed,
+            sources,
             deliver,
             endorser,
             gossip,
@@ -204,7 +222,7 @@ impl Parts {
         &self.channels
     }
 
-    /// Starts gossip and the reconciler, which run until the peer stops.
+    /// Starts gossip, the reconciler, the indexer and built contracts, which run until the peer stops.
     pub(super) fn background(&self) -> JoinHandle<()> {
         let gossip = self.gossip.clone().run(self.stop.clone());
         let reconciler = reconcile::run(
@@ -214,8 +232,15 @@ impl Parts {
             self.settings.private_data.reconcile_interval,
             self.stop.clone(),
         );
+        let contracts = self.installed.clone().run_used_packages(self.stop.clone());
+        let indexer = crate::indexer::run(
+            Arc::clone(&self.channels),
+            Arc::clone(&self.sources),
+            self.runtime.clone(),
+            self.stop.clone(),
+        );
         tokio::spawn(async {
-            tokio::join!(gossip, reconciler);
+            tokio::join!(contracts, gossip, reconciler, indexer);
         })
     }
 
@@ -253,7 +278,7 @@ impl Parts {
     /// Ends the runtime and the channels.
     pub(super) async fn shutdown(self) {
         self.runtime.shutdown();
-        self.channels.shutdown().await;
+        tokio::join!(self.runtime.stopped(), self.channels.shutdown());
     }
 }
 
@@ -280,6 +305,15 @@ impl Common<'_> {
             query_limits: QueryLimits {
                 entries: settings.ledger.total_query_limit,
                 page_bytes: settings.ledger.query_page_bytes,
+                rich: weft_query::Limits {
+                    query_bytes: settings.ledger.max_query_bytes,
+                    ..weft_query::Limits::default()
+                },
+                rich_time: settings.ledger.query_timeout,
+                dialect: match settings.ledger.couchdb_compatibility {
+                    true => Dialect::CouchDb,
+                    false => Dialect::Weft,
+                },
                 ..QueryLimits::default()
             },
             history: settings.ledger.history,
@@ -304,14 +338,9 @@ impl Common<'_> {
         channels: &Arc<Channels>,
         runtime: &Runtime,
         sources: &Arc<Sources>,
+        installed: Installed,
     ) -> Result<Endorser, StartError> {
         let settings = self.settings;
-        let installed = Installed::new(
-            Arc::clone(sources),
-            runtime.packages().clone(),
-            Arc::clone(channels),
-            settings.chaincode.max_package_bytes,
-        );
         let (acl, identity) = (self.acl.clone(), self.identity.clone());
         let system = SystemChaincodes::new(Arc::clone(channels), acl, installed, identity)
             .with_message_limit(settings.limits.max_message_bytes);

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
+use tokio_util::sync::CancellationToken;
 use weft_blocking::blocking;
 use weft_committer::Channels;
 use weft_endorsing::lifecycle::Sources;
@@ -14,23 +16,20 @@ use weft_protos::lifecycle::{
     InstallChaincodeResult, QueryInstalledChaincodeArgs, QueryInstalledChaincodeResult,
     QueryInstalledChaincodesResult,
 };
-use weft_runtime::package::{PackageError, PackageId, PackageStore, StoreError};
+use weft_protos::packages::{Definition, QueryStoredPackagesResult, StoredPackage};
+use weft_runtime::Runtime;
+use weft_runtime::package::{PackageId, StoreError};
 use weft_validation::lifecycle::definitions;
+
+/// Interval at which the peer checks which packages its definitions use.
+const USAGE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A function has failed. The messages reach clients, who know Fabric's.
 #[derive(Debug, thiserror::Error)]
 pub enum InstallError {
-    /// The bytes are not a package.
-    #[error("could not parse as a chaincode install package: {0}")]
-    Package(#[source] PackageError),
-    /// Nothing can run the contract: Fabric's peers build such packages, this one does not.
-    #[error(
-        "could not build chaincode: the package has the type '{kind}', and this peer builds no contracts. Run the contract as a service, and install a package of the type 'ccaas' whose connection.json has the service's address, or an empty one if the contract dials the peer"
-    )]
-    Kind {
-        /// The package's type.
-        kind: String,
-    },
+    /// The package was not built or stored.
+    #[error(transparent)]
+    Install(weft_runtime::InstallError),
     /// The package is too large.
     #[error("the chaincode install package of {size} bytes is larger than the limit of {limit}")]
     PackageTooLarge {
@@ -39,12 +38,6 @@ pub enum InstallError {
         /// The limit in bytes.
         limit: usize,
     },
-    /// The package is installed already.
-    #[error("chaincode already successfully installed (package ID '{0}')")]
-    AlreadyInstalled(String),
-    /// The package cannot be stored.
-    #[error("could not save cc install package: {0}")]
-    Save(#[source] StoreError),
     /// The package cannot be read.
     #[error("could not load cc install package: {0}")]
     Load(#[source] StoreError),
@@ -60,22 +53,22 @@ pub enum InstallError {
 #[derive(Clone)]
 pub struct Installed {
     sources: Arc<Sources>,
-    packages: PackageStore,
+    runtime: Runtime,
     channels: Arc<Channels>,
     max_bytes: usize,
 }
 
 impl Installed {
-    /// The packages in `packages`, listed in `sources`, which run chaincodes on `channels`. A package
+    /// The packages of `runtime`, listed in `sources`, which run chaincodes on `channels`. A package
     /// may have `max_bytes`.
     #[must_use]
     pub fn new(
         sources: Arc<Sources>,
-        packages: PackageStore,
+        runtime: Runtime,
         channels: Arc<Channels>,
         max_bytes: usize,
     ) -> Self {
-        Self { sources, packages, channels, max_bytes }
+        Self { sources, runtime, channels, max_bytes }
     }
 
     /// The installed packages.
@@ -84,7 +77,7 @@ impl Installed {
         &self.sources
     }
 
-    /// Stores a package. It is on disk when this returns.
+    /// Builds and stores a package. It is on disk when this returns.
     ///
     /// # Errors
     /// [`InstallError`], also when the package is installed already.
@@ -97,10 +90,9 @@ impl Installed {
         if size > limit {
             return Err(InstallError::PackageTooLarge { size, limit });
         }
-        let this = self.clone();
-        let saved = tokio::task::spawn_blocking(move || this.save(&bytes));
-        let id = saved.await.unwrap_or(Err(InstallError::ShuttingDown))?;
-        tracing::info!(package_id = %id, "installed a chaincode package");
+        // In a task of its own, as a build can outlast its caller's deadline.
+        let installing = tokio::spawn(self.clone().complete(bytes));
+        let id = installing.await.unwrap_or(Err(InstallError::ShuttingDown))?;
         Ok(InstallChaincodeResult {
             package_id: id.to_string(),
             label: id.label().as_str().to_owned(),
@@ -143,6 +135,27 @@ impl Installed {
         QueryInstalledChaincodesResult { installed_chaincodes: packages.collect() }
     }
 
+    /// All packages with what the operator needs to run them in pods. Weft's own function.
+    pub async fn query_stored(&self) -> QueryStoredPackagesResult {
+        let packages = blocking(|| {
+            let mut references = self.references();
+            let describe = |package_id: String| {
+                let described = self.runtime.stored_package(&package_id.parse().ok()?);
+                let described = described.inspect_err(|error| {
+                    weft_rpc::sampled!(warn, "package", package_id, %error, "failed to read a package");
+                });
+                let used = references.remove(&package_id).unwrap_or_default();
+                let definitions = used.into_iter().flat_map(|(channel, chaincodes)| {
+                    let named = chaincodes.into_iter();
+                    named.map(move |one| Definition { channel: channel.clone(), name: one.name })
+                });
+                Some(StoredPackage { definitions: definitions.collect(), ..described.ok()? })
+            };
+            self.sources.installed().into_iter().filter_map(describe).collect()
+        });
+        QueryStoredPackagesResult { packages: packages.await }
+    }
+
     /// The bytes of a package.
     ///
     /// # Errors
@@ -155,26 +168,38 @@ impl Installed {
             .package_id
             .parse()
             .map_err(|_| InstallError::NotInstalled(args.package_id.clone()))?;
-        let packages = self.packages.clone();
+        let packages = self.runtime.packages().clone();
         let loaded = tokio::task::spawn_blocking(move || packages.load(&id)).await;
         let loaded: Result<Bytes, StoreError> = loaded.map_err(|_| InstallError::ShuttingDown)?;
         let chaincode_install_package = loaded.map_err(InstallError::Load)?;
         Ok(GetInstalledChaincodePackageResult { chaincode_install_package })
     }
 
-    fn save(&self, bytes: &[u8]) -> Result<PackageId, InstallError> {
-        let package = self.packages.parse(bytes).map_err(InstallError::Package)?;
-        let id = package.id().clone();
-        if self.packages.is_installed(&id) {
-            // The file can have been copied there while the peer was running.
+    /// Runs the contracts of the built packages that definitions use, until `stop`.
+    pub async fn run_used_packages(self, stop: CancellationToken) {
+        let follow = async {
+            loop {
+                if self.runtime.has_built_packages() {
+                    let references = blocking(|| self.references()).await;
+                    self.runtime.run_only(&references.into_keys().collect());
+                }
+                tokio::time::sleep(USAGE_INTERVAL).await;
+            }
+        };
+        tokio::select! {
+            () = stop.cancelled() => {}
+            () = follow => {}
+        }
+    }
+
+    async fn complete(self, bytes: Bytes) -> Result<PackageId, InstallError> {
+        let installed = self.runtime.install(bytes).await;
+        // A file can also have been copied there while the peer was running.
+        if let Ok(id) | Err(weft_runtime::InstallError::AlreadyInstalled(id)) = &installed {
             self.sources.add(id.to_string());
-            return Err(InstallError::AlreadyInstalled(id.to_string()));
         }
-        if !package.is_service() {
-            return Err(InstallError::Kind { kind: package.kind().to_owned() });
-        }
-        self.packages.save(bytes).map_err(InstallError::Save)?;
-        self.sources.add(id.to_string());
+        let id = installed.map_err(InstallError::Install)?;
+        tracing::info!(package_id = %id, "installed a chaincode package");
         Ok(id)
     }
 

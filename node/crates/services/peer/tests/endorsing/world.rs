@@ -29,7 +29,8 @@ use weft_protos::peer::{CollectionConfigPackage, ProposalResponse, Response};
 use weft_rpc::connect::{ConnectOptions, Connector};
 use weft_rpc::tls::{ReloadingTls, RootSet, TlsIdentity};
 use weft_runtime::package::{Connection, Label, Package, PackageStore};
-use weft_runtime::{Runtime, RuntimeConfig};
+use weft_runtime::{Launcher, Runtime, RuntimeConfig};
+use weft_settings::PeerSettings;
 use weft_testkit::clock::NOW;
 use weft_testkit::draft::CHANNEL;
 use weft_testkit::{Network, tx};
@@ -147,9 +148,12 @@ impl World {
             development,
             ..RuntimeConfig::default()
         };
+        let settings = PeerSettings { data_dir: dir.path().to_owned(), ..PeerSettings::default() };
+        let launcher = Launcher::open(&settings, &RootSet::new()).unwrap();
+        let runtime = Runtime::with_launcher(runtime, packages, None, launcher).unwrap();
         let installed = Installed::new(
             Arc::clone(&sources),
-            packages.clone(),
+            runtime.clone(),
             Arc::clone(&channels),
             1024 * 1024,
         );
@@ -162,7 +166,7 @@ impl World {
         let parts = EndorserParts {
             channels: Arc::clone(&channels),
             acl,
-            runtime: Runtime::new(runtime, packages, None),
+            runtime,
             exchange: Some(Arc::new(exchange.clone())),
             system,
             sources: Arc::clone(&sources),

@@ -3,6 +3,7 @@
 mod store;
 
 pub use store::{PackageStore, StoreError};
+pub use weft_builder::BuildError;
 pub use weft_package::{
     Connection, ConnectionError, ConnectionTls, Label, LabelError, Package, PackageError,
     PackageId, PackageIdError, Reach, SERVICE_TYPE,

@@ -35,6 +35,9 @@ pub enum StoreError {
     /// A file's bytes do not match the hash in its name.
     #[error("the file of chaincode install package '{0}' is damaged: its hash differs")]
     Damaged(PackageId),
+    /// The package's build cannot be read.
+    #[error("failed to read the build of the chaincode package: {0}")]
+    Build(#[source] weft_builder::BuildError),
 }
 
 /// A directory of installed packages. All methods block on the disk.
@@ -111,13 +114,59 @@ impl PackageStore {
         Ok(bytes.into())
     }
 
+    /// Opens the file of a package. Its bytes are not checked against its hash.
+    ///
+    /// # Errors
+    /// Fails when there is no such package, and when the disk fails.
+    pub fn file(&self, id: &PackageId) -> Result<File, StoreError> {
+        let path = self.path(id);
+        File::open(&path).map_err(|error| match error.kind() {
+            io::ErrorKind::NotFound => StoreError::NotFound(id.clone()),
+            _ => self.failed("open", Some(&path))(error),
+        })
+    }
+
     /// The way to connect to the contract of a package.
     ///
     /// # Errors
     /// As [`load`](Self::load), and for a package whose connection data is malformed.
     pub fn reach(&self, id: &PackageId) -> Result<Reach, StoreError> {
+        self.package(id)?.reach().map_err(StoreError::Package)
+    }
+
+    /// An installed package, with the id under which it was installed.
+    ///
+    /// # Errors
+    /// As [`load`](Self::load).
+    pub fn package(&self, id: &PackageId) -> Result<Package, StoreError> {
         let bytes = self.load(id)?;
-        self.parse(&bytes).and_then(|package| package.reach()).map_err(StoreError::Package)
+        let names_it = |suite: &Suite| PackageId::of(*suite, id.label(), &bytes) == *id;
+        let suite = Suite::ALL.iter().copied().find(names_it).unwrap_or(self.suite);
+        Package::parse(suite, &bytes).map_err(StoreError::Package)
+    }
+
+    /// Records whether a package was built at its install, by an empty file beside it. Call it before
+    /// [`save`](Self::save), which syncs the directory.
+    ///
+    /// # Errors
+    /// Fails when the disk does.
+    pub fn mark_built(&self, id: &PackageId, is_built: bool) -> Result<(), StoreError> {
+        let path = self.built_marker(id);
+        match (is_built, path.exists()) {
+            (true, false) => fs::write(&path, "").map_err(self.failed("write", Some(&path))),
+            (false, true) => fs::remove_file(&path).map_err(self.failed("remove", Some(&path))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether a package was built at its install.
+    #[must_use]
+    pub fn is_marked_built(&self, id: &PackageId) -> bool {
+        self.built_marker(id).is_file()
+    }
+
+    fn built_marker(&self, id: &PackageId) -> PathBuf {
+        self.dir.join(format!("{}.{}.built", id.label(), id.hash()))
     }
 
     /// Whether there is such a package.

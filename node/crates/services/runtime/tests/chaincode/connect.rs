@@ -188,7 +188,7 @@ async fn packages_that_cannot_be_run() {
     );
     peer.install("cc", &Connection::plain("{{.peername}}_asset:9999"));
     let text = peer.ask(&mut state, &["Get", "a"]).await.unwrap_err();
-    assert!(text.contains("failed to use the address \"{{.peername}}_asset:9999\""), "{text}");
+    assert!(text.contains("the peer has no value for {{.peername}}"), "{text}");
     peer.install("cc", &Connection::plain("localhost"));
     let text = peer.ask(&mut state, &["Get", "a"]).await.unwrap_err();
     assert!(text.ends_with("not host:port"), "{text}");
