@@ -21,6 +21,7 @@ MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
+.PHONY: fabric-couchdb fabric-query-speed
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -59,6 +60,13 @@ fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric
 
 fabric-load: node_modules/.installed ## compare whole networks of Fabric and of weft under load
 	@node fabric-load.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10)
+
+# These also need CouchDB; see tests/couchdb/server.mjs.
+fabric-couchdb: node_modules/.installed ## compare the endorsements of a Fabric peer on CouchDB and of a Weft peer
+	@node tests/couchdb/endorsements.mjs
+
+fabric-query-speed: node_modules/.installed ## measure queries and indexed writes of Fabric on CouchDB and of Weft
+	@node tests/couchdb/speed.mjs $(or $(DOCUMENTS),200000) $(or $(FACTOR),10) $(or $(ROUNDS),3) $(or $(SECONDS),10)
 
 install: node_modules/.installed .venv/.installed $(COIN)/dist/contract.js $(if $(MAVEN),$(JAVA)) ## install what is missing, as the lock files say
 

@@ -27,13 +27,13 @@ function spread(values) {
     return [sorted[0], (sorted[Math.floor(middle)] + sorted[Math.ceil(middle)]) / 2, sorted.at(-1)];
 }
 
-/** Prints a field of the reports of each kind of node, and the ratio of the medians to Fabric's. */
-export function printTable(title, reports, field, digits) {
+/** Prints a field of the reports of each kind of node, and the ratio of the medians to that of the kind `base`. */
+export function printTable(title, reports, field, digits, base = 'Fabric') {
     const row = (name, cells) => console.log(name.padEnd(40) + cells.map((cell) => cell.padStart(10)).join(''));
     const figures = (kind) => spread(reports[kind].map((report) => report[field]));
     row(title, ['min', 'median', 'max', 'ratio']);
     for (const kind of Object.keys(reports)) {
-        const ratio = figures(kind)[1] / figures('Fabric')[1];
+        const ratio = figures(kind)[1] / figures(base)[1];
         row(`  ${kind}`, [...figures(kind).map((figure) => figure.toFixed(digits)), ratio.toFixed(2)]);
     }
 }

@@ -22,13 +22,20 @@ export async function freePorts(count) {
     return ports;
 }
 
-/** The file and the id of a package for a contract that is a service, and the environment in which it serves. */
-export async function servicePackage(label) {
+/** The file and the id of a package for a contract that is a service, and the environment in which it serves.
+ * `indexes` has index definitions by their paths below META-INF/statedb/couchdb. */
+export async function servicePackage(label, indexes = {}) {
     const address = `127.0.0.1:${(await freePorts(1))[0]}`;
     const file = path.join(work, `${label}.tar.gz`);
     fs.writeFileSync(path.join(work, 'connection.json'), JSON.stringify({ address, dial_timeout: '10s', tls_required: false }));
     fs.writeFileSync(path.join(work, 'metadata.json'), JSON.stringify({ type: 'ccaas', label }));
-    await run('tar', ['-czf', 'code.tar.gz', 'connection.json'], { cwd: work });
+    const indexFiles = Object.entries(indexes).map(([name, definition]) => {
+        const indexFile = path.join('META-INF/statedb/couchdb', name);
+        fs.mkdirSync(path.dirname(path.join(work, indexFile)), { recursive: true });
+        fs.writeFileSync(path.join(work, indexFile), JSON.stringify(definition));
+        return indexFile;
+    });
+    await run('tar', ['-czf', 'code.tar.gz', 'connection.json', ...indexFiles], { cwd: work });
     await run('tar', ['-czf', file, 'metadata.json', 'code.tar.gz'], { cwd: work });
     const id = `${label}:${createHash('sha256').update(fs.readFileSync(file)).digest('hex')}`;
     return { file, id, environment: { CHAINCODE_ID: id, CHAINCODE_SERVER_ADDRESS: address } };
@@ -176,7 +183,7 @@ export class Peer extends Node {
     role = 'peer';
 
     /** `bootstrap` is a peer of its organization. `overrides` has `{ from, to }` for orderers that are gone. */
-    startFabric(bootstrap, overrides = []) {
+    startFabric(bootstrap, overrides = [], env = {}) {
         writeBuilder(this.file('builder'));
         const addresses = JSON.stringify(overrides.map((one) => ({ ...one, caCertsFile: tlsCa('ordering') })));
         const config = fs
@@ -204,11 +211,12 @@ export class Peer extends Node {
             CORE_LEDGER_SNAPSHOTS_ROOTDIR: this.file('snapshots'),
             CORE_OPERATIONS_LISTENADDRESS: `127.0.0.1:${this.operations}`,
             CORE_VM_ENDPOINT: '',
+            ...env,
         });
     }
 
-    startWeft(bootstrap) {
-        super.startWeft({ chaincode: { listen: '' }, knownPeers: [{ address: bootstrap, mspId: mspId(this.org) }] });
+    startWeft(bootstrap, settings = {}) {
+        super.startWeft({ chaincode: { listen: '' }, knownPeers: [{ address: bootstrap, mspId: mspId(this.org) }], ...settings });
     }
 
     /** Runs a command of Fabric's `peer` as the organization's administrator, at this or another peer. */
@@ -238,8 +246,9 @@ export class Peer extends Node {
 function writeBuilder(folder) {
     const steps = {
         detect: 'grep -q \'"ccaas"\' "$2/metadata.json"',
-        build: 'cp "$1/connection.json" "$3/"',
-        release: 'mkdir -p "$2/chaincode/server" && cp "$1/connection.json" "$2/chaincode/server/"',
+        build: 'cp -R "$1/." "$3/"',
+        release: 'mkdir -p "$2/chaincode/server" && cp "$1/connection.json" "$2/chaincode/server/" &&\n' +
+            'if [ -d "$1/META-INF" ]; then cp -R "$1/META-INF/." "$2/"; fi',
     };
     fs.mkdirSync(path.join(folder, 'bin'), { recursive: true });
     for (const [name, step] of Object.entries(steps)) {
