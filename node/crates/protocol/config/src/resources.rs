@@ -26,8 +26,19 @@ pub enum DefaultRule {
     LocalAdmins,
     /// A member of the peer's organization; channels cannot change it.
     LocalMembers,
+    /// An administrator of the peer's organization, unless the channel names a policy. A channel's
+    /// own `Admins` would not do as a default: it takes a majority, and a call has one signer.
+    LocalAdminsByDefault,
     /// A policy of the channel, by its path.
     Channel(&'static str),
+}
+
+impl DefaultRule {
+    /// Whether a channel's ACLs can name a policy in its place.
+    #[must_use]
+    pub fn is_replaceable(self) -> bool {
+        matches!(self, Self::Channel(_) | Self::LocalAdminsByDefault)
+    }
 }
 
 /// The default of every resource, by name.
@@ -58,6 +69,10 @@ const DEFAULTS: &[(&str, DefaultRule)] = &[
     ("qscc/GetBlockByHash", DefaultRule::Channel(READERS)),
     ("qscc/GetTransactionByID", DefaultRule::Channel(READERS)),
     ("qscc/GetBlockByTxID", DefaultRule::Channel(READERS)),
+    // Fabric lacks these three. They read the state without a contract's checks.
+    ("qscc/QueryState", DefaultRule::LocalAdminsByDefault),
+    ("qscc/ExplainQuery", DefaultRule::LocalAdminsByDefault),
+    ("qscc/ListIndexes", DefaultRule::LocalAdminsByDefault),
     ("cscc/JoinChain", DefaultRule::LocalAdmins),
     ("cscc/JoinChainBySnapshot", DefaultRule::LocalAdmins),
     ("cscc/JoinBySnapshotStatus", DefaultRule::LocalAdmins),
@@ -80,6 +95,5 @@ pub fn default_rule(resource: &str) -> Option<DefaultRule> {
 
 /// Names of the resources whose policy a channel can replace.
 pub fn replaceable() -> impl Iterator<Item = &'static str> {
-    let replaceable = |rule: &DefaultRule| matches!(rule, DefaultRule::Channel(_));
-    DEFAULTS.iter().filter(move |(_, rule)| replaceable(rule)).map(|(name, _)| *name)
+    DEFAULTS.iter().filter(|(_, rule)| rule.is_replaceable()).map(|(name, _)| *name)
 }

@@ -6,3 +6,10 @@ pub const LIFECYCLE: &str = "_lifecycle";
 /// Prefix of the name of an organization's implicit collection, followed by its MSP id. Every
 /// chaincode has one for every organization, without a definition.
 pub const IMPLICIT_COLLECTION: &str = "_implicit_org_";
+
+/// The function of `qscc` that answers a rich query; see [`inspection`](crate::inspection).
+pub const QUERY_STATE: &str = "QueryState";
+/// The function of `qscc` that says how a rich query is answered.
+pub const EXPLAIN_QUERY: &str = "ExplainQuery";
+/// The function of `qscc` that lists the indexes of rich queries.
+pub const LIST_INDEXES: &str = "ListIndexes";

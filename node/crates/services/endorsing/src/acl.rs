@@ -3,7 +3,8 @@
 //! A resource such as `qscc/GetBlockByNumber` stands for a function of the peer. Resources of the
 //! peer as a whole require an administrator or member of the peer's own organization, and no channel
 //! can change that. All others have a policy of the channel's configuration, which the channel's ACLs
-//! may replace (Fabric: core/aclmgmt/defaultaclprovider.go, resourceprovider.go).
+//! may replace (Fabric: core/aclmgmt/defaultaclprovider.go, resourceprovider.go). Weft's functions
+//! that read the state directly require such an administrator until the ACLs name a policy.
 //!
 //! Every check deserializes the caller's identity with the MSPs of the channel concerned, or with the
 //! peer's own for a resource of the peer. The result of other MSPs for the same certificate never
@@ -264,6 +265,9 @@ fn rule(bundle: &Bundle, resource: &str) -> Result<Rule, AclError> {
     match default_rule(resource) {
         Some(DefaultRule::LocalAdmins) => Ok(Rule::Local(PrincipalRole::Admin)),
         Some(DefaultRule::LocalMembers) => Ok(Rule::Local(PrincipalRole::Member)),
+        Some(DefaultRule::LocalAdminsByDefault) => {
+            Ok(replaced().map_or(Rule::Local(PrincipalRole::Admin), Rule::Channel))
+        }
         Some(DefaultRule::Channel(path)) => {
             Ok(Rule::Channel(replaced().unwrap_or_else(|| path.to_owned())))
         }
@@ -277,7 +281,9 @@ fn local_role(resource: &str) -> Result<PrincipalRole, AclError> {
     match default_rule(resource) {
         Some(DefaultRule::LocalAdmins) => Ok(PrincipalRole::Admin),
         Some(DefaultRule::LocalMembers) => Ok(PrincipalRole::Member),
-        Some(DefaultRule::Channel(_)) => Err(AclError::NoChannel { resource: resource.to_owned() }),
+        Some(DefaultRule::Channel(_) | DefaultRule::LocalAdminsByDefault) => {
+            Err(AclError::NoChannel { resource: resource.to_owned() })
+        }
         None => Err(AclError::Unmapped { resource: resource.to_owned() }),
     }
 }

@@ -141,7 +141,7 @@ impl Checker {
     fn acl(&mut self, object: &ObjectId, members: &ChannelMembers<'_>, resource: &str, path: &str) {
         let field = format!("spec.acls[{resource:?}]");
         match resources::default_rule(resource) {
-            Some(resources::DefaultRule::Channel(_)) => {}
+            Some(rule) if rule.is_replaceable() => {}
             Some(_) => {
                 let message = "is for the peer's own organization; a channel cannot change that";
                 self.problem(object, &field, message);

@@ -1,7 +1,7 @@
 //! System chaincodes: functions of the peer itself, called with proposals like contracts.
 //!
 //! - `cscc` joins channels and returns their configuration;
-//! - `qscc` reads blocks and transactions, and signs proofs of them;
+//! - `qscc` reads blocks and transactions, signs proofs of them, and answers rich queries;
 //! - `_lifecycle` installs and defines chaincodes ([`weft_endorsing::lifecycle`] has its functions for channels);
 //! - `lscc` answers clients of the older lifecycle.
 //!
@@ -16,6 +16,7 @@ mod install;
 mod lifecycle;
 mod lscc;
 mod qscc;
+mod state;
 
 use std::sync::Arc;
 

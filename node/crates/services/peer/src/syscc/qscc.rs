@@ -1,9 +1,10 @@
-//! `qscc`: queries of the ledger (Fabric: core/scc/qscc), and Weft's own [`weft_proof::FUNCTION`].
+//! `qscc`: queries of the ledger (Fabric: core/scc/qscc), and Weft's own [`weft_proof::FUNCTION`]
+//! and functions of [`state`].
 
 use bytes::Bytes;
 use prost::Message;
 use weft_base::report;
-use weft_blocking::wait;
+use weft_blocking::{long_turn, wait};
 use weft_committer::Channel;
 use weft_endorsing::syscc::QSCC;
 use weft_msp::SigningIdentity;
@@ -11,6 +12,7 @@ use weft_proof::Proof;
 use weft_protos::peer::Response;
 use weft_types::BlockNumber;
 
+use super::state::{self, Inspection};
 use super::{Named, SystemCall, SystemChaincodes, error, success};
 
 /// A function with one argument after the channel.
@@ -42,6 +44,24 @@ impl SystemChaincodes {
             // The peer's key may be in a token or on another machine.
             let proof = stored.run(|channel| wait(|| proof(channel, &argument, &peer))).await;
             return self.answer(proof);
+        }
+        if state::has_function(&function) {
+            let peer = self.identity.current().authenticated();
+            let inspect = |channel: &Channel| {
+                let inspection = Inspection {
+                    ledger: channel.ledger(),
+                    bundle: &bundle,
+                    caller: call.creator,
+                    peer: &peer,
+                    answer_bytes: self.answer_bytes,
+                };
+                inspection.answer(&function, argument)
+            };
+            let _turn = long_turn().await;
+            return stored
+                .run(|channel| wait(|| inspect(channel)))
+                .await
+                .map_or_else(error, success);
         }
         let query: Query = match function.as_ref() {
             "GetChainInfo" => |channel, _| Ok(channel.ledger().info().encode_to_vec().into()),

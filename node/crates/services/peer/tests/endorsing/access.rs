@@ -120,6 +120,23 @@ fn a_channel_can_replace_policies_of_its_own_resources_only() {
 }
 
 #[test]
+fn the_state_is_for_the_peers_administrators_until_the_channel_names_a_policy() {
+    let network = Network::new(2, 1);
+    let acl = acl_of(network.org(1));
+    for resource in ["qscc/QueryState", "qscc/ExplainQuery", "qscc/ListIndexes"] {
+        let allowed = |bundle: &Bundle| {
+            let callers = [&network.org(1).admin, &network.org(1).client, &network.org(2).admin];
+            callers.map(|caller| acl.check(bundle, resource, &signed(caller), NOW).is_ok())
+        };
+        assert_eq!(allowed(&network.bundle(CHANNEL)), [true, false, false]);
+        let mut config = network.config(CHANNEL);
+        edit::set_acl(&mut config, resource, Some(READERS)).unwrap();
+        let opened = Bundle::new(weft_types::ChannelId::new(CHANNEL).unwrap(), config).unwrap();
+        assert_eq!(allowed(&opened), [true; 3]);
+    }
+}
+
+#[test]
 fn a_local_resource_needs_the_peers_own_organization() {
     let network = Network::new(2, 1);
     let acl = acl_of(network.org(1));

@@ -15,6 +15,7 @@ use weft_contract::{Context, ContractError, Functions, Json, KeyPolicy, Role};
 use weft_msp::policy::dsl;
 use weft_peer::endorser::{Endorser, EndorserParts};
 use weft_protos::common::SignaturePolicyEnvelope;
+use weft_protos::inspection::{StatePage, StateQuery, StateRow};
 use weft_protos::kvrwset::KvrwSet;
 use weft_protos::peer::collection_config::Payload;
 use weft_protos::peer::collection_policy_config::Payload as Members;
@@ -523,4 +524,37 @@ async fn channels_without_the_capability_do_not_purge() {
     );
     let put = propose(world.client(1), "asset", &[b"Put", b"secrets", b"key", b"value"]);
     assert!(one.send(&put).await.endorsement.is_some());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_direct_query_of_a_collection_needs_a_member_and_a_members_peer() {
+    let world = World::new().await;
+    let (one, two) = (world.peer(1).await, world.peer(2).await);
+    let peers = [&one, &two];
+    start(&world, &peers, "asset").await;
+    let put = propose(world.client(1), "asset", &[b"Put", b"secrets", b"key", b"value"]);
+    assert_eq!(world.transact(world.client(1), &put, &[&one], &peers).await, ValidationCode::Valid);
+    let mut config = one.channel().bundle().config().clone();
+    weft_config::edit::set_acl(&mut config, "qscc/QueryState", Some("Readers")).unwrap();
+    world.configure(&peers, &config).await;
+
+    let query = StateQuery {
+        chaincode: "asset".to_owned(),
+        collection: "secrets".to_owned(),
+        query: r#"{"selector": {}}"#.to_owned(),
+        ..StateQuery::default()
+    };
+    let args: [&[u8]; 3] = [b"QueryState", b"supply", &query.encode_to_vec()];
+    let found = one.call(world.client(1), "qscc", &args).await;
+    let rows = StatePage::decode(found.payload).unwrap().rows;
+    assert_eq!(
+        rows,
+        [StateRow { key: "key".to_owned(), value: "value".into() }],
+        "{}",
+        found.message
+    );
+    let stranger = one.call(world.admin(2), "qscc", &args).await;
+    assert_eq!(stranger.message, r#"the policy of collection "secrets" does not admit the caller"#);
+    let elsewhere = two.call(world.client(1), "qscc", &args).await;
+    assert!(elsewhere.message.starts_with("this peer does not hold"), "{}", elsewhere.message);
 }
