@@ -1,4 +1,4 @@
-//! The sample contract: assets with owners, an index by owner, history and events.
+//! The sample contract: assets with owners, an index by owner, rich queries, history and events.
 //!
 //! An asset is JSON under its id. The index is a composite key `owner~id` for each asset, which
 //! finds an owner's assets without reading the others. `Put` and `Get` are a plain pair of
@@ -8,7 +8,7 @@
 //! transient data, so that it is in no transaction, and everybody else has its hash.
 
 use serde::{Deserialize, Serialize};
-use weft_contract::{Bytes, Context, Contract, ContractError, Functions, Json};
+use weft_contract::{Bytes, Context, Contract, ContractError, Functions, Json, KeyValue};
 
 /// Type of the index's composite keys.
 const OWNER_INDEX: &str = "owner~id";
@@ -58,6 +58,16 @@ pub struct Step {
     pub asset: Option<Asset>,
 }
 
+/// One page of a query.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct AssetPage {
+    /// The assets, in the query's order.
+    pub assets: Vec<Asset>,
+    /// Where the next page starts; empty at the end.
+    pub bookmark: String,
+}
+
 /// The contract: its functions by name.
 #[must_use]
 pub fn contract() -> impl Contract {
@@ -71,6 +81,8 @@ pub fn contract() -> impl Contract {
         .on("AssetExists", asset_exists)
         .on("GetAllAssets", get_all_assets)
         .on("GetAssetsByOwner", get_assets_by_owner)
+        .on("QueryAssets", query_assets)
+        .on("QueryAssetsWithPagination", query_assets_with_pagination)
         .on("GetAssetHistory", get_asset_history)
         .on("Put", put)
         .on("Get", get)
@@ -188,6 +200,28 @@ async fn get_assets_by_owner(
         }
     }
     Ok(Json(assets))
+}
+
+/// Gives the assets that match a rich query, such as `{"selector":{"Color":"red"}}`.
+async fn query_assets(ctx: Context, query: String) -> Result<Json<Vec<Asset>>, ContractError> {
+    assets_among(&ctx.query(&query).await?.collect().await?).map(Json)
+}
+
+/// Gives one page of [`query_assets`]. The first page's bookmark is empty.
+async fn query_assets_with_pagination(
+    ctx: Context,
+    query: String,
+    page_size: u32,
+    bookmark: String,
+) -> Result<Json<AssetPage>, ContractError> {
+    let page = ctx.query_page(&query, page_size, &bookmark).await?;
+    Ok(Json(AssetPage { assets: assets_among(&page.entries)?, bookmark: page.bookmark }))
+}
+
+/// A query finds composite keys too, which are no assets.
+fn assets_among(entries: &[KeyValue]) -> Result<Vec<Asset>, ContractError> {
+    let plain = entries.iter().filter(|entry| !entry.key.starts_with('\0'));
+    plain.map(|entry| parse(&entry.key, &entry.value)).collect()
 }
 
 /// Gives an asset's history, the newest step first.

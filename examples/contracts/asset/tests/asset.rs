@@ -1,7 +1,7 @@
 //! The sample contract on a ledger in memory.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use asset_contract::{Asset, CREATE_EVENT, Step, TRANSFER_EVENT};
+use asset_contract::{Asset, AssetPage, CREATE_EVENT, Step, TRANSFER_EVENT};
 use weft_contract::Bytes;
 use weft_contract::testing::{MockCollection, MockLedger, Receipt};
 
@@ -159,4 +159,36 @@ async fn private_values_are_for_members_and_their_hashes_for_everybody() {
     ledger.submit("PutPrivate", &["deals", "a"]).await.unwrap();
     ledger.submit("PurgePrivate", &["deals", "a"]).await.unwrap();
     assert_eq!(get("GetPrivateHash").await.unwrap_err().status(), 404);
+}
+
+#[tokio::test]
+async fn a_query_finds_assets_and_nothing_else() {
+    let ledger = ledger();
+    ledger.submit("InitLedger", &[]).await.unwrap();
+    ledger.submit("Put", &["k", r#"{"Size":10}"#]).await.unwrap();
+    let found: Vec<Asset> = query(&ledger, "QueryAssets", &[r#"{"selector":{"Size":10}}"#]).await;
+    assert_eq!(ids(&found), ["asset3", "asset4"]);
+    let all: Vec<Asset> = query(&ledger, "QueryAssets", &[r#"{"selector":{}}"#]).await;
+    assert_eq!(all.len(), 6);
+    assert!(refused(&ledger, "QueryAssets", &["{"]).await.1.contains("ends too early"));
+}
+
+#[tokio::test]
+async fn a_sorted_query_comes_in_pages() {
+    let ledger = ledger();
+    ledger.add_index(r#"{"index":{"fields":["Owner"]}}"#).unwrap();
+    ledger.submit("InitLedger", &[]).await.unwrap();
+    let by_owner = r#"{"selector":{},"sort":["Owner"]}"#;
+    let mut bookmark = String::new();
+    for expected in [&["asset5", "asset2", "asset3", "asset4"][..], &["asset6", "asset1"], &[]] {
+        let page: AssetPage =
+            query(&ledger, "QueryAssetsWithPagination", &[by_owner, "4", &bookmark]).await;
+        assert_eq!(ids(&page.assets), expected);
+        bookmark = page.bookmark;
+    }
+    assert_eq!(bookmark, "");
+}
+
+fn ids(assets: &[Asset]) -> Vec<&str> {
+    assets.iter().map(|asset| asset.id.as_str()).collect()
 }

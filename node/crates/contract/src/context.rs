@@ -1,6 +1,7 @@
 //! The interface of a running transaction.
 
 mod private;
+mod rich;
 mod suite;
 
 use std::collections::BTreeMap;
@@ -567,21 +568,20 @@ impl Context {
         size: u32,
         bookmark: &str,
     ) -> Result<Page, ContractError> {
-        let page_size = i32::try_from(size)
-            .ok()
-            .filter(|&size| size > 0)
-            .ok_or_else(|| ContractError::invalid("a page's size is between 1 and 2147483647"))?;
+        let metadata = page_metadata(size, bookmark)?;
         // The peer refuses pages after writes, so the writes are sent first.
         self.flush().await?;
-        let metadata = QueryMetadata { page_size, bookmark: bookmark.to_owned() };
-        let get = GetStateByRange {
-            start_key,
-            end_key,
-            collection: String::new(),
-            metadata: metadata.encode_to_vec().into(),
-        };
+        let get = GetStateByRange { start_key, end_key, collection: String::new(), metadata };
         query::page(&self.request(Type::GetStateByRange, &get).await?)
     }
+}
+
+fn page_metadata(size: u32, bookmark: &str) -> Result<Bytes, ContractError> {
+    let page_size = i32::try_from(size)
+        .ok()
+        .filter(|&size| size > 0)
+        .ok_or_else(|| ContractError::invalid("a page's size is between 1 and 2147483647"))?;
+    Ok(QueryMetadata { page_size, bookmark: bookmark.to_owned() }.encode_to_vec().into())
 }
 
 fn present(value: Bytes) -> Option<Bytes> {

@@ -37,13 +37,13 @@ pub struct Modification {
 /// One page of a query.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page {
-    /// Keys and values, by key.
+    /// Keys and values: of a range by key, of a rich query in the order of its index.
     pub entries: Vec<KeyValue>,
     /// Where the next page starts; empty at the end.
     pub bookmark: String,
 }
 
-/// Keys and values in a range, by key.
+/// The keys and values of a range or a rich query.
 pub type StateQuery = Query<KeyValue>;
 
 /// The modifications of a key, the newest first.

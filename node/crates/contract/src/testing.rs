@@ -18,6 +18,10 @@
 //! As on a real ledger, a transaction reads the values that earlier ones committed, but not its own
 //! writes; a failed transaction has no effect.
 //!
+//! Rich queries are answered by the peer's own engine, with the indexes of
+//! [`MockLedger::add_index`]. They need this crate's feature `mock-queries`, which belongs under
+//! `[dev-dependencies]`.
+//!
 //! Private data needs a collection first, [`MockLedger::add_collection`]; implicit collections of
 //! organizations always exist. The transaction's client ([`MockLedger::set_creator`]) determines
 //! the rights to read and write. The peer returns values only from collections of its organization
@@ -43,6 +47,7 @@
 //! ```
 
 mod collection;
+mod search;
 mod state;
 mod transaction;
 mod world;
@@ -136,6 +141,28 @@ impl MockLedger {
     pub fn add_collection(&self, collection: MockCollection) {
         let key = (self.name.clone(), collection.name.clone());
         self.world.collections.lock().insert(key, collection);
+    }
+
+    /// Adds an index of rich queries to the contract, replacing one of the same name. `file` is the
+    /// content of a file in `META-INF/statedb/couchdb/indexes`.
+    ///
+    /// # Errors
+    /// Fails for an invalid file, and without the feature `mock-queries`.
+    pub fn add_index(&self, file: impl AsRef<[u8]>) -> Result<(), ContractError> {
+        self.add_private_index("", file)
+    }
+
+    /// As [`add_index`](Self::add_index), for a collection of the contract.
+    ///
+    /// # Errors
+    /// As [`add_index`](Self::add_index).
+    pub fn add_private_index(
+        &self,
+        collection: &str,
+        file: impl AsRef<[u8]>,
+    ) -> Result<(), ContractError> {
+        let key = (self.name.clone(), collection.to_owned());
+        self.world.indexes.lock().entry(key).or_default().add(file.as_ref())
     }
 
     /// Sets the organization of the peer that runs later transactions: the peer returns values of

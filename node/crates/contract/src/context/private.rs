@@ -208,7 +208,7 @@ impl Context {
     }
 }
 
-fn check_collection(collection: &str) -> Result<(), ContractError> {
+pub(super) fn check_collection(collection: &str) -> Result<(), ContractError> {
     if collection.is_empty() {
         return Err(ContractError::invalid("the collection's name is empty"));
     }

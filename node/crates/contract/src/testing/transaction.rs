@@ -10,11 +10,12 @@ use prost::Message;
 use weft_protos::ext::decode;
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{
-    ChaincodeMessage, ChaincodeSpec, GetHistoryForKey, GetState, GetStateByRange, GetStateMetadata,
-    GetStateMultiple, GetStateMultipleResult, QueryMetadata, QueryResponse, QueryResponseMetadata,
-    QueryResultBytes, Response, SignedProposal, StateMetadata, StateMetadataResult,
-    WriteBatchState, WriteRecord, write_record,
+    ChaincodeMessage, ChaincodeSpec, GetHistoryForKey, GetQueryResult, GetState, GetStateByRange,
+    GetStateMetadata, GetStateMultiple, GetStateMultipleResult, QueryMetadata, QueryResponse,
+    QueryResponseMetadata, QueryResultBytes, Response, SignedProposal, StateMetadata,
+    StateMetadataResult, WriteBatchState, WriteRecord, write_record,
 };
+use weft_protos::queryresult::Kv;
 
 use super::collection::MockCollection;
 use super::state::{Name, Write};
@@ -35,6 +36,7 @@ pub(super) struct Pending {
 
 const PAGES: &str = "pages";
 const PRIVATE_RANGES: &str = "ranges of private keys";
+const PRIVATE_QUERIES: &str = "results of private queries";
 
 impl Pending {
     fn write(&mut self, name: Name, write: Write) -> Result<(), ContractError> {
@@ -214,23 +216,46 @@ impl Transaction {
         self.pending.lock().read_unchecked(PAGES)?;
         let bookmark = rows.get(size).map(|kv| kv.key.clone()).unwrap_or_default();
         rows.truncate(size);
-        let fetched_records_count = i32::try_from(rows.len()).unwrap_or(i32::MAX);
-        let metadata = QueryResponseMetadata { fetched_records_count, bookmark };
-        Ok(results(rows.iter().map(encoded), encoded(&metadata)))
+        Ok(page_of(&rows, bookmark))
     }
 
-    fn private_range(&self, get: &GetStateByRange) -> Result<Bytes, ContractError> {
-        if !self.may_read(&get.collection)? {
-            let (namespace, collection) = (&self.namespace, &get.collection);
+    /// Checks that the client may read a collection, and that the peer has its values.
+    fn may_query(&self, collection: &str) -> Result<(), ContractError> {
+        if !self.may_read(collection)? {
+            let namespace = &self.namespace;
             return Err(refused(&format!(
                 "private data is not available: the organization of this peer is not a member \
                  of collection {collection} of chaincode {namespace}"
             )));
         }
+        Ok(())
+    }
+
+    fn private_range(&self, get: &GetStateByRange) -> Result<Bytes, ContractError> {
+        self.may_query(&get.collection)?;
         self.pending.lock().read_unchecked(PRIVATE_RANGES)?;
         let start = self.name(&get.collection, &get.start_key);
         let rows = self.world.state.lock().range(start, &get.end_key);
         Ok(results(rows.iter().map(encoded), Bytes::new()))
+    }
+
+    fn rich_query(&self, get: GetQueryResult) -> Result<Bytes, ContractError> {
+        let page: QueryMetadata = read(get.metadata)?;
+        let is_paged = page.page_size != 0;
+        self.may_query(&get.collection)?;
+        if !get.collection.is_empty() {
+            self.pending.lock().read_unchecked(PRIVATE_QUERIES)?;
+        } else if is_paged {
+            self.pending.lock().read_unchecked(PAGES)?;
+        }
+        let all = self.world.state.lock().range(self.name(&get.collection, ""), "");
+        let mut indexes = self.world.indexes.lock();
+        let indexes = indexes.entry((self.namespace.clone(), get.collection)).or_default();
+        let (rows, bookmark) = indexes.find(&self.namespace, all, &get.query, page)?;
+        Ok(match is_paged {
+            true => page_of(&rows, bookmark),
+            false => results(rows.iter().map(encoded), Bytes::new()),
+        })
     }
 
     fn history(&self, get: &GetHistoryForKey) -> Bytes {
@@ -289,6 +314,7 @@ impl Backend for Transaction {
             }
             Type::GetStateMetadata => self.metadata(&read(payload)?),
             Type::GetStateByRange => self.range(&read(payload)?),
+            Type::GetQueryResult => self.rich_query(read(payload)?),
             Type::GetHistoryForKey => Ok(self.history(&read(payload)?)),
             Type::InvokeChaincode => self.invoke(read(payload)?).await,
             other => Err(refused(&format!("{} is not supported", other.as_str_name()))),
@@ -314,6 +340,12 @@ fn read<M: Message + Default>(payload: Bytes) -> Result<M, ContractError> {
 
 fn encoded<M: Message>(message: &M) -> Bytes {
     message.encode_to_vec().into()
+}
+
+fn page_of(rows: &[Kv], bookmark: String) -> Bytes {
+    let fetched_records_count = i32::try_from(rows.len()).unwrap_or(i32::MAX);
+    let metadata = QueryResponseMetadata { fetched_records_count, bookmark };
+    results(rows.iter().map(encoded), encoded(&metadata))
 }
 
 fn results(rows: impl Iterator<Item = Bytes>, metadata: Bytes) -> Bytes {

@@ -12,6 +12,7 @@ use weft_protos::{common, msp};
 use weft_types::TxId;
 
 use super::collection::MockCollection;
+use super::search::Indexes;
 use super::state::State;
 use crate::Contract;
 
@@ -34,6 +35,8 @@ pub(super) struct World {
     pub(super) contracts: Mutex<BTreeMap<String, Arc<dyn Contract>>>,
     /// By contract and name.
     pub(super) collections: Mutex<BTreeMap<(String, String), MockCollection>>,
+    /// By contract and collection, which is empty for public keys.
+    pub(super) indexes: Mutex<BTreeMap<(String, String), Indexes>>,
     pub(super) state: Mutex<State>,
     pub(super) surroundings: Mutex<Surroundings>,
 }
@@ -43,6 +46,7 @@ impl World {
         Self {
             contracts: Mutex::default(),
             collections: Mutex::default(),
+            indexes: Mutex::default(),
             state: Mutex::default(),
             surroundings: Mutex::new(surroundings),
         }
