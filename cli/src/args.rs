@@ -19,9 +19,11 @@ use crate::key::KeyCommand;
 use crate::lab::LabCommand;
 use crate::network::{DownArgs, UpArgs, ValidateArgs};
 use crate::offline::OfflineCommand;
-use crate::peer::{ChaincodeCommand, JoinArgs};
+use crate::peer::JoinArgs;
+pub use crate::peer::{ChaincodeCommand, DeployArgs};
 use crate::profile::ProfileArgs;
 use crate::proof::{ProofCommand, VerifyArgs};
+use crate::state::{IndexCommand, StateCommand};
 use crate::verbs::Verb;
 use crate::wallet::WalletArgs;
 
@@ -126,6 +128,12 @@ pub enum Command {
     Invoke(InvokeArgs),
     /// Call a function without a transaction.
     Query(CallArgs),
+    /// Search a contract's state with a rich query, or explain one.
+    #[command(subcommand)]
+    State(StateCommand),
+    /// List the indexes of rich queries.
+    #[command(subcommand)]
+    Index(IndexCommand),
     /// Show a block: its transactions, what they read and write, and what came of them.
     Block(BlockArgs),
     /// Show a transaction and its outcome, or make one with an offline key.
@@ -142,7 +150,7 @@ pub enum Command {
     Channel(ChannelCommand),
     /// Print what an SDK needs to use the network.
     ConnectionProfile(ProfileArgs),
-    /// Define a chaincode on a network that was made by hand.
+    /// Deploy a contract's source to a cluster, or define a chaincode by hand.
     #[command(subcommand)]
     Chaincode(ChaincodeCommand),
     /// Make a genesis block from a profile of Fabric's configtx.yaml.
@@ -369,6 +377,7 @@ mod tests {
             "status -A",
             "status net -o yaml",
             "connection-profile org1 --channel supply --user ada --in-cluster",
+            "connection-profile org1 --explorer --user ada",
             "connection-profile Org1MSP --local-port 17051 --out a.json",
             "invoke --org org1 --user ada --channel supply --chaincode asset Put a -1",
             "invoke --transient price=7 --transient deal=@deal.json --endorsers Org1MSP Sell a",
@@ -377,6 +386,9 @@ mod tests {
             "block",
             "block 7 --channel supply --org org1 -o json",
             "block newest",
+            "state query - --limit 5 --bookmark g1 --collection prices --org org1",
+            "state explain @query.json --chaincode asset",
+            "index list --channel supply -o json",
             "tx - -o yaml",
             "identity issue org1 ada --role admin --out keys",
             "channel inspect supply -o yaml",
@@ -401,6 +413,7 @@ mod tests {
         }
         let refused = [
             "connection-profile org1 --in-cluster --local-port 1",
+            "connection-profile org1 --explorer",
             "status net -A",
             "identity issue org1 ada --role owner",
             "logs a --since soon",

@@ -7,7 +7,10 @@ const GROUPS: [(&str, &[&str]); 9] = [
     ("Start a project", &["init", "validate", "schema"]),
     ("Run a network on this machine", &["up", "down", "bench"]),
     ("Call contracts", &["invoke", "query", "wallet", "connection-profile"]),
-    ("Inspect a network", &["status", "logs", "block", "tx", "proof", "verify-proof"]),
+    (
+        "Inspect a network",
+        &["status", "logs", "state", "index", "block", "tx", "proof", "verify-proof"],
+    ),
     ("Manage channels and chaincodes", &["channel", "approve", "chaincode", "genesis"]),
     ("Manage identities and keys", &["identity", "key", "ca", "rollover"]),
     (

@@ -6,7 +6,7 @@ use weft_client::Call;
 use crate::answer::{CommandError, Output, patiently};
 use crate::call::{Reached, Wanted};
 
-mod returned;
+pub(crate) mod returned;
 mod transient;
 
 use transient::Transient;

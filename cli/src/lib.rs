@@ -33,6 +33,7 @@ pub mod offline;
 mod peer;
 pub mod profile;
 pub mod proof;
+pub mod state;
 mod status;
 pub mod table;
 pub mod verbs;
@@ -45,7 +46,6 @@ use answer::UsageError;
 pub use answer::{CommandError, Output, patiently, put, save};
 use args::{ChannelCommand, Cli, Command, Name, completions};
 use call::{Reached, Wanted};
-use weft_model::Place;
 use weft_model::text::report;
 
 /// Reads the command line, awaits `run` and turns its result into the exit code. Files that the
@@ -97,12 +97,14 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Schema => network::schema(output),
         Command::Up(args) => network::up(&dir, args, output).await,
         Command::Down(args) => network::down(&dir, args).await,
-        Command::Validate(args) => network::validate(args, Place::Machine, output),
+        Command::Validate(args) => network::validate_local(&dir, args, output),
         Command::Status(args) if args.network.is_none() && !args.all_namespaces => {
             status::status(&dir, output).await
         }
         Command::Invoke(args) => invoke::invoke(args, output, reach).await,
         Command::Query(args) => invoke::query(args, output, reach).await,
+        Command::State(command) => state::run(command, output, reach).await,
+        Command::Index(command) => state::index(command, output, reach).await,
         Command::Block(args) => block::block(args, output, reach).await,
         Command::Tx(args) => match args.offline {
             Some(step) => offline::run(step, reach).await,

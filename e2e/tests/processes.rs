@@ -42,6 +42,8 @@ mod proofs;
 mod releases;
 mod replay;
 mod restore;
+mod rich_queries;
 mod rollover;
+mod source;
 mod status;
 mod voting;

@@ -37,17 +37,39 @@ fn write_bytes(result: &[u8]) -> Result<(), CommandError> {
 
 fn json(id: Option<&str>, result: &[u8]) -> String {
     let id = id.map(|id| format!(",\"transactionId\":{}", json!(id))).unwrap_or_default();
-    format!("{{\"result\":{}{id}}}\n", value(result, str::to_owned))
+    format!("{{\"result\":{}{id}}}\n", embedded(Output::Json, result))
 }
 
-/// JSON is YAML, but for letters beyond 16 bits that are written as two escapes.
 fn yaml(id: Option<&str>, result: &[u8]) -> String {
+    let id = id.map(|id| format!("transactionId: {}\n", json!(id))).unwrap_or_default();
+    format!("result: {}\n{id}", escape_controls(&embedded(Output::Yaml, result)))
+}
+
+/// Escapes the characters that JSON allows in strings, but that YAML refuses or a terminal obeys.
+pub(crate) fn escape_controls(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
+    for character in json.chars() {
+        match character {
+            '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{fffe}' | '\u{ffff}' => {
+                escaped.push_str(&format!("\\u{:04x}", u32::from(character)));
+            }
+            _ => escaped.push(character),
+        }
+    }
+    escaped
+}
+
+/// Bytes from a contract as a value on one line, for an answer of this form. JSON is YAML, but for
+/// letters beyond 16 bits that are written as two escapes.
+pub(crate) fn embedded(output: Output, result: &[u8]) -> String {
     let decoded = |string: &str| match serde_json::from_str::<String>(string) {
         Ok(text) => json!(text).to_string(),
         Err(_) => string.to_owned(),
     };
-    let id = id.map(|id| format!("transactionId: {}\n", json!(id))).unwrap_or_default();
-    format!("result: {}\n{id}", value(result, decoded))
+    match output {
+        Output::Yaml => value(result, decoded),
+        Output::Text | Output::Json => value(result, str::to_owned),
+    }
 }
 
 /// The result as a JSON value on one line. JSON keeps every character but the space between its
@@ -116,7 +138,7 @@ mod tests {
 
     #[test]
     fn yaml_says_the_same() {
-        let result = br#"{"a b": ["\ud83d\ude00", 1.10, null, true], "c": {"d": "e: f"}}"#;
+        let result = br#"{"a b": ["\ud83d\ude00", 1.10, null, true], "c": {"d": "e: \u009b"}}"#;
         let read: serde_json::Value = serde_json::from_str(&json(Some("1e5"), result)).unwrap();
         let text = yaml(Some("1e5"), result);
         assert!(text.contains("1.10"), "{text}");

@@ -225,7 +225,7 @@ impl Peer {
         self.call_args(channel, chaincode, args).await
     }
 
-    async fn call_args(
+    pub(crate) async fn call_args(
         &self,
         channel: Option<&ChannelId>,
         chaincode: &str,

@@ -1,0 +1,171 @@
+//! `weft state` and `weft index`: a contract's state and indexes at one peer, read without the
+//! contract.
+
+mod selector;
+mod show;
+
+use clap::{Args, Subcommand};
+use weft_client::ClientError;
+use weft_protos::inspection::StateQuery;
+
+use self::selector::GivenQuery;
+use crate::answer::{CommandError, Output, patiently, put};
+use crate::call::{Reached, Wanted};
+use crate::channel::AskArgs;
+
+/// Rows of `state query` unless the flag or the query says otherwise.
+const DEFAULT_ROWS: u32 = 100;
+
+/// Commands on a contract's state.
+#[derive(Debug, Subcommand)]
+pub enum StateCommand {
+    /// Print the keys and values that match a selector.
+    Query(QueryArgs),
+    /// Run a query and show its index, the rows that it reads, and an index that would help.
+    Explain(SearchArgs),
+}
+
+/// Commands on indexes.
+#[derive(Debug, Subcommand)]
+pub enum IndexCommand {
+    /// List a peer's indexes, with their size and the progress of their build.
+    List(ListArgs),
+}
+
+/// Arguments of `state query`.
+#[derive(Debug, Args)]
+pub struct QueryArgs {
+    #[command(flatten)]
+    search: SearchArgs,
+    /// Continue after the page that printed this bookmark.
+    #[arg(long, value_name = "BOOKMARK", allow_hyphen_values = true)]
+    bookmark: Option<String>,
+}
+
+/// A query, and the state that it searches.
+#[derive(Debug, Args)]
+pub struct SearchArgs {
+    /// A selector such as '{"owner":"ada"}', or a whole query with "selector", "sort" and so on.
+    /// @FILE reads it from a file, and - from standard input.
+    #[arg(value_name = "SELECTOR")]
+    selector: String,
+    /// Most rows. When absent, the query's "limit"; without one, 100 for `query` and all for
+    /// `explain`.
+    #[arg(long, value_name = "ROWS", value_parser = clap::value_parser!(u32).range(1..))]
+    limit: Option<u32>,
+    /// Search this collection of private data. Its policy must admit the user.
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    collection: Option<String>,
+    /// Channel. When absent, that of the contract.
+    #[arg(long, value_name = "ID")]
+    channel: Option<String>,
+    /// Chaincode. When absent, the only one, or the only one that is ready.
+    #[arg(long, value_name = "NAME")]
+    chaincode: Option<String>,
+    #[command(flatten)]
+    ask: AskArgs,
+}
+
+/// Arguments of `index list`.
+#[derive(Debug, Args)]
+pub struct ListArgs {
+    /// Channel. When absent, that of the chaincode, or else the network's first one; in a cluster,
+    /// the namespace's only one.
+    #[arg(long, value_name = "ID")]
+    channel: Option<String>,
+    /// Chaincode. When absent, all of the channel.
+    #[arg(long, value_name = "NAME")]
+    chaincode: Option<String>,
+    #[command(flatten)]
+    ask: AskArgs,
+}
+
+/// Runs a command of `state`. `reach` finds the peer and the identity.
+///
+/// # Errors
+/// Those of `reach`, what is wrong with the query, and why the peer does not answer.
+pub async fn run(
+    command: StateCommand,
+    output: Output,
+    reach: impl AsyncFnOnce(&Wanted) -> Result<Reached, CommandError>,
+) -> Result<(), CommandError> {
+    match command {
+        StateCommand::Query(args) => {
+            let (reached, mut query) = prepare(args.search, DEFAULT_ROWS, reach).await?;
+            query.bookmark = args.bookmark.unwrap_or_default();
+            let peer = reached.peer();
+            let page = answer(&reached, peer.query_state(&reached.channel, &query)).await?;
+            put(&show::page(&page, output))?;
+            if output == Output::Text {
+                eprintln!("{}", show::page_summary(&page));
+            }
+            Ok(())
+        }
+        StateCommand::Explain(args) => {
+            let (reached, query) = prepare(args, 0, reach).await?;
+            let peer = reached.peer();
+            let found = answer(&reached, peer.explain_query(&reached.channel, &query)).await?;
+            put(&show::explanation(found, &query.collection, output)?)
+        }
+    }
+}
+
+/// Runs a command of `index`. `reach` finds the peer and the identity.
+///
+/// # Errors
+/// Those of `reach`, and why the peer does not answer.
+pub async fn index(
+    IndexCommand::List(args): IndexCommand,
+    output: Output,
+    reach: impl AsyncFnOnce(&Wanted) -> Result<Reached, CommandError>,
+) -> Result<(), CommandError> {
+    let wanted = Wanted {
+        needs_chaincode: args.chaincode.is_some(),
+        chaincode: args.chaincode,
+        ..args.ask.about(args.channel)
+    };
+    let reached = reach(&wanted).await?;
+    let peer = reached.peer();
+    let chaincode = wanted.needs_chaincode.then_some(reached.chaincode.as_str());
+    let list = answer(&reached, peer.indexes(&reached.channel, chaincode)).await?;
+    if output == Output::Text && list.indexes.is_empty() {
+        eprintln!("no indexes on channel {}", reached.channel);
+    }
+    put(&show::indexes(list, output)?)
+}
+
+async fn prepare(
+    args: SearchArgs,
+    default_rows: u32,
+    reach: impl AsyncFnOnce(&Wanted) -> Result<Reached, CommandError>,
+) -> Result<(Reached, StateQuery), CommandError> {
+    let given = GivenQuery::read(&args.selector)?;
+    let wanted =
+        Wanted { chaincode: args.chaincode, needs_chaincode: true, ..args.ask.about(args.channel) };
+    let reached = reach(&wanted).await?;
+    let query = StateQuery {
+        chaincode: reached.chaincode.clone(),
+        collection: args.collection.unwrap_or_default(),
+        query: given.text,
+        limit: args.limit.or(given.limit).unwrap_or(default_rows),
+        bookmark: String::new(),
+    };
+    Ok((reached, query))
+}
+
+/// Awaits the peer's answer.
+async fn answer<T>(
+    reached: &Reached,
+    asking: impl Future<Output = Result<T, ClientError>>,
+) -> Result<T, CommandError> {
+    patiently("asking the peer", asking).await.map_err(|error| {
+        let is_denied = matches!(&error, ClientError::Proposal { message, .. } if message.starts_with("access denied"));
+        let error = reached.error(error);
+        if !is_denied {
+            return error;
+        }
+        let advice = "the command is for administrators of the peer's organization, unless the \
+                      channel's ACLs name a policy for it";
+        format!("{error}; {advice}").into()
+    })
+}

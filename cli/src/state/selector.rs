@@ -1,0 +1,101 @@
+//! The query of a command line: a bare selector or a whole query, given directly or in a file.
+
+use std::fs::File;
+use std::io::{self, Read};
+
+use serde_json::Value;
+
+use crate::answer::CommandError;
+
+/// Largest query that is read, bytes. Peers have a lower limit of their own.
+const MAX_QUERY_BYTES: u64 = 4 * 1024 * 1024;
+
+/// A whole query.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct GivenQuery {
+    /// It contains the user's text unchanged, so that numbers keep their digits.
+    pub(super) text: String,
+    /// Its `limit`, which peers ignore.
+    pub(super) limit: Option<u32>,
+}
+
+impl GivenQuery {
+    pub(super) fn read(argument: &str) -> Result<Self, CommandError> {
+        let text = match argument.strip_prefix('@') {
+            Some(path) => File::open(path)
+                .and_then(read_text)
+                .map_err(|error| format!("failed to read {path}: {error}"))?,
+            None if argument == "-" => read_text(io::stdin())
+                .map_err(|error| format!("failed to read standard input: {error}"))?,
+            None => argument.to_owned(),
+        };
+        Ok(Self::parse(&text)?)
+    }
+
+    fn parse(text: &str) -> Result<Self, String> {
+        const EXAMPLE: &str = r#"write one like '{"owner":"ada"}', or @FILE"#;
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+        let json: Value = serde_json::from_str(text)
+            .map_err(|error| format!("the selector is not JSON: {error}; {EXAMPLE}"))?;
+        if !json.is_object() {
+            return Err(format!("the selector is not a JSON object; {EXAMPLE}"));
+        }
+        if !json["selector"].is_object() {
+            return Ok(Self { text: format!(r#"{{"selector":{text}}}"#), limit: None });
+        }
+        let rows = |limit: &Value| {
+            let rows = limit.as_u64().filter(|&rows| rows > 0);
+            let rows = rows.ok_or(r#"the query's "limit" must be an integer from 1 on"#)?;
+            Ok::<_, String>(u32::try_from(rows).unwrap_or(u32::MAX))
+        };
+        Ok(Self { text: text.to_owned(), limit: json.get("limit").map(rows).transpose()? })
+    }
+}
+
+fn read_text(source: impl Read) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    source.take(MAX_QUERY_BYTES + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > MAX_QUERY_BYTES {
+        return Err(io::Error::other(format!("it is larger than {MAX_QUERY_BYTES} bytes")));
+    }
+    String::from_utf8(bytes).map_err(|_| io::Error::other("it is not text in UTF-8"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(argument: &str, text: &str, limit: Option<u32>) {
+        assert_eq!(GivenQuery::read(argument).unwrap(), GivenQuery { text: text.into(), limit });
+    }
+
+    fn refusal(argument: &str) -> String {
+        GivenQuery::read(argument).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn a_bare_selector_becomes_a_query() {
+        check("{}", r#"{"selector":{}}"#, None);
+        check(r#"{"n":1.10,"limit":5}"#, r#"{"selector":{"n":1.10,"limit":5}}"#, None);
+        check(r#"{"selector":"a"}"#, r#"{"selector":{"selector":"a"}}"#, None);
+        let whole = r#"{"selector":{},"sort":["n"],"limit":5}"#;
+        check(whole, whole, Some(5));
+    }
+
+    #[test]
+    fn a_file_may_come_from_any_editor() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "\u{feff}{\r\n\"n\": 1}\r\n").unwrap();
+        check(&format!("@{}", file.path().display()), "{\"selector\":{\r\n\"n\": 1}\r\n}", None);
+    }
+
+    #[test]
+    fn other_input_is_refused() {
+        assert!(refusal("{owner:ada}").starts_with("the selector is not JSON: key must be"));
+        assert!(refusal(r#"{},"skip":1"#).starts_with("the selector is not JSON"));
+        assert!(refusal("[]").starts_with("the selector is not a JSON object"));
+        assert!(refusal(r#"{"selector":{},"limit":0}"#).contains("an integer from 1 on"));
+        assert!(refusal("@/no/such.json").starts_with("failed to read /no/such.json"));
+        assert!(read_text(io::repeat(b' ')).unwrap_err().to_string().contains("larger than"));
+    }
+}

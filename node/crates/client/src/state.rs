@@ -1,0 +1,98 @@
+//! A peer's state and indexes, read without a contract. Fabric's peers lack these functions.
+
+use bytes::Bytes;
+use prost::Message;
+use weft_protos::inspection::{Explanation, IndexList, IndexQuery, StatePage, StateQuery};
+use weft_protos::names::{EXPLAIN_QUERY, LIST_INDEXES, QUERY_STATE};
+use weft_types::ChannelId;
+
+use crate::error::ClientError;
+use crate::peer::Peer;
+
+/// The signer must be an administrator of the peer's organization, unless the channel's ACLs name a
+/// policy for `qscc/QueryState`, `qscc/ExplainQuery` or `qscc/ListIndexes`.
+impl Peer {
+    /// One page of a rich query.
+    ///
+    /// # Errors
+    /// [`ClientError::Proposal`] when the peer refuses the signer or the query.
+    pub async fn query_state(
+        &self,
+        channel: &ChannelId,
+        query: &StateQuery,
+    ) -> Result<StatePage, ClientError> {
+        self.inspect(channel, QUERY_STATE, query).await
+    }
+
+    /// Runs a rich query, and says which index it read and how many rows.
+    ///
+    /// # Errors
+    /// As [`Peer::query_state`].
+    pub async fn explain_query(
+        &self,
+        channel: &ChannelId,
+        query: &StateQuery,
+    ) -> Result<Explanation, ClientError> {
+        self.inspect(channel, EXPLAIN_QUERY, query).await
+    }
+
+    /// The peer's indexes of one chaincode, or of all.
+    ///
+    /// # Errors
+    /// As [`Peer::query_state`].
+    pub async fn indexes(
+        &self,
+        channel: &ChannelId,
+        chaincode: Option<&str>,
+    ) -> Result<IndexList, ClientError> {
+        let query = IndexQuery { chaincode: chaincode.unwrap_or_default().to_owned() };
+        self.inspect(channel, LIST_INDEXES, &query).await
+    }
+
+    async fn inspect<M: Message + Default>(
+        &self,
+        channel: &ChannelId,
+        function: &'static str,
+        argument: &impl Message,
+    ) -> Result<M, ClientError> {
+        let args: Vec<Bytes> =
+            vec![function.into(), channel.to_string().into(), argument.encode_to_vec().into()];
+        let answer = self.call_args(Some(channel), "qscc", args).await;
+        self.read(answer.map_err(|error| reworded(error, function))?)
+    }
+}
+
+/// A peer that lacks a function usually says that access is denied, because it has no ACL for it.
+fn reworded(mut error: ClientError, function: &str) -> ClientError {
+    if let ClientError::Proposal { message, .. } = &mut error
+        && lacks(function, message)
+    {
+        *message = format!(
+            "the peer has no function {function}: it is a peer of Fabric, or of an earlier release of Weft"
+        );
+    }
+    error
+}
+
+fn lacks(function: &str, message: &str) -> bool {
+    let endings = [
+        format!("[no policy is defined for resource qscc/{function}]"),
+        format!("[Unmapped policy for qscc/{function}]"),
+        format!("Requested function {function} not found."),
+    ];
+    endings.iter().any(|ending| message.ends_with(ending))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_function_is_told_from_a_refusal() {
+        let denied = |why: &str| format!("access denied for [QueryState][supply]: [{why}]");
+        assert!(lacks(QUERY_STATE, &denied("no policy is defined for resource qscc/QueryState")));
+        assert!(lacks(QUERY_STATE, &denied("Unmapped policy for qscc/QueryState")));
+        assert!(lacks(QUERY_STATE, "Requested function QueryState not found."));
+        assert!(!lacks(QUERY_STATE, &denied("failed evaluating policy on signed data")));
+    }
+}
