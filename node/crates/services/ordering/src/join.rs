@@ -55,7 +55,7 @@ pub enum JoinError {
     #[error("invalid join block: {0}")]
     Structure(#[source] StructureError),
     /// The block contains no valid configuration.
-    #[error("invalid join block: {0}")]
+    #[error("invalid join block: {}", weft_base::report(.0))]
     Config(#[source] BlockError),
     /// The configuration does not belong to an application channel.
     #[error("invalid join block: invalid config: must contain {group} group")]
@@ -152,7 +152,7 @@ mod tests {
     use weft_ledger::kv::memory::MemoryKv;
     use weft_protos::common::{Config, ConfigGroup, ConfigValue, Consortium, OrdererAddresses};
     use weft_protos::orderer::{ConsensusType, KafkaBrokers};
-    use weft_testkit::{Network, tx};
+    use weft_testkit::{Network, idemix, tx};
     use weft_types::Signer;
 
     use super::*;
@@ -193,6 +193,17 @@ mod tests {
         keep(&store, Some(genesis.clone())).unwrap();
         assert_eq!(Stored::read(&store).unwrap().first_bundle().unwrap().sequence(), 1);
         assert!(proposal::decided(bundle.suite(), &genesis, 0).unwrap().signatures.is_empty());
+    }
+
+    #[test]
+    fn a_refused_config_is_explained() {
+        let network = Network::new(1, 1);
+        let mut config = network.config("supply");
+        idemix::add(&mut config, &idemix::definition());
+        check(&genesis(&network, config.clone())).unwrap();
+        edit::set_capabilities(&mut config, Scope::Channel, &["V3_0".to_owned()].into()).unwrap();
+        let refusal = check(&genesis(&network, config)).unwrap_err().to_string();
+        assert!(refusal.contains("the Idemix MSP IdemixMSP"), "{refusal}");
     }
 
     #[test]

@@ -27,7 +27,7 @@ pub enum RefusedBlock {
     #[error("failed to take block: {0}")]
     Link(#[source] LinkError),
     /// It is invalid.
-    #[error("failed to take block: {0}")]
+    #[error("failed to take block: {}", weft_base::report(.0))]
     Block(#[source] BlockError),
 }
 
