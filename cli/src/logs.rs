@@ -6,7 +6,7 @@ use std::time::Duration;
 use weft_local::layout::Layout;
 use weft_local::logs::{read_from, tail_with_end};
 use weft_local::state::{State, split_organization};
-use weft_local::{LocalError, SUPERVISOR};
+use weft_local::{LocalError, SUPERVISOR, nodes, peer_contracts, read_manifest};
 
 use crate::answer::{CommandError, put};
 use crate::args::LogsArgs;
@@ -17,9 +17,11 @@ const POLL: Duration = Duration::from_millis(200);
 /// A program's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Log {
-    /// `peer0.org1`, or `CHANNEL.NAME/ORGANIZATION` of a contract, `CHANNEL.NAME` of a shared one.
+    /// `peer0.org1`, or `CHANNEL.NAME/ORGANIZATION` of a contract, `CHANNEL.NAME` of a shared one,
+    /// `CHANNEL.NAME/PEER` of one from source.
     name: String,
     path: PathBuf,
+    is_contract: bool,
 }
 
 impl Log {
@@ -27,7 +29,7 @@ impl Log {
     fn is_called(&self, name: &str) -> bool {
         let (contract, _) = split_organization(&self.name);
         let is_own = contract.rsplit_once('.').is_some_and(|(_, own)| own == name);
-        self.name == name || self.path.ends_with("chaincode.log") && (contract == name || is_own)
+        self.name == name || self.is_contract && (contract == name || is_own)
     }
 }
 
@@ -38,7 +40,7 @@ pub(crate) async fn logs(dir: &Path, args: LogsArgs) -> Result<(), CommandError>
     }
     let folder = std::path::absolute(dir)?;
     let layout = Layout::new(folder.clone());
-    let state = State::load(&layout)?.ok_or(LocalError::NoNetwork { folder })?;
+    let mut state = State::load(&layout)?.ok_or(LocalError::NoNetwork { folder })?;
     let chosen = choose(all(&layout, &state), args.node.as_deref())?;
     let width = match chosen.as_slice() {
         [_] => None,
@@ -49,14 +51,27 @@ pub(crate) async fn logs(dir: &Path, args: LogsArgs) -> Result<(), CommandError>
     for log in &chosen {
         let (text, end) = tail_with_end(&log.path, lines);
         print(log, width, &text)?;
-        followed.push((log, end, Vec::new()));
+        followed.push((log.clone(), end, Vec::new()));
     }
     if !args.follow {
         return Ok(());
     }
     loop {
         tokio::time::sleep(POLL).await;
+        // A contract from source has a new log after each build.
+        let mut rebuilt = Vec::new();
+        if let Ok(Some(now)) = State::load(&layout)
+            && now.packages != state.packages
+        {
+            rebuilt = source_logs(&layout, &now);
+            state = now;
+        }
         for (log, end, unprinted) in &mut followed {
+            if let Some(new) = rebuilt.iter().find(|new| new.name == log.name && **new != *log) {
+                *log = new.clone();
+                *end = 0;
+                unprinted.clear();
+            }
             // Between two files there may be none.
             *end = read_from(&log.path, *end, unprinted).unwrap_or(*end);
             let Some(last) = unprinted.iter().rposition(|byte| *byte == b'\n') else { continue };
@@ -70,13 +85,33 @@ fn all(layout: &Layout, state: &State) -> Vec<Log> {
     let name = |key: &str| key.strip_prefix("chaincode/").unwrap_or(key).to_owned();
     let programs = state.programs.iter();
     let mut logs: Vec<Log> = programs
-        .map(|(key, started)| Log { name: name(key), path: started.program.log.clone() })
+        .map(|(key, started)| Log {
+            name: name(key),
+            path: started.program.log.clone(),
+            is_contract: key.starts_with("chaincode/"),
+        })
         .collect();
+    logs.extend(source_logs(layout, state));
     let path = layout.supervisor_log();
     if path.exists() {
-        logs.push(Log { name: SUPERVISOR.to_owned(), path });
+        logs.push(Log { name: SUPERVISOR.to_owned(), path, is_contract: false });
     }
     logs
+}
+
+/// The logs that peers keep for contracts from source. A manifest that cannot be read must not hide
+/// the other logs.
+fn source_logs(layout: &Layout, state: &State) -> Vec<Log> {
+    let Ok(manifest) = read_manifest(&[layout.manifest()]) else { return Vec::new() };
+    let nodes = nodes::nodes(&manifest.network, layout, &mut state.clone()).unwrap_or_default();
+    peer_contracts::all(&manifest.network, &nodes, state)
+        .into_iter()
+        .map(|process| Log {
+            name: format!("{}/{}", process.contract, process.peer),
+            path: process.log,
+            is_contract: true,
+        })
+        .collect()
 }
 
 fn choose(mut logs: Vec<Log>, name: Option<&str>) -> Result<Vec<Log>, CommandError> {
@@ -103,7 +138,11 @@ mod tests {
 
     #[test]
     fn a_contract_is_known_by_its_name_and_a_node_by_its_whole_one() {
-        let log = |name: &str, path: &str| Log { name: name.to_owned(), path: path.into() };
+        let log = |name: &str, path: &str| Log {
+            name: name.to_owned(),
+            path: path.into(),
+            is_contract: path.ends_with("chaincode.log"),
+        };
         let logs = vec![
             log("peer0.asset", "/net/asset/nodes/peer0.asset/node.log"),
             log("supply.asset/org1", "/net/org1/contracts/supply.asset/chaincode.log"),

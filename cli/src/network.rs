@@ -14,8 +14,9 @@ use weft_local::progress::{Dated, Progress, Terminal};
 use weft_local::{
     self as local, DEFAULT_MANIFEST, End, LocalError, LocalManifest, Runner, UpOptions,
 };
-use weft_model::Place;
+use weft_model::manifest::{LeftOut, Manifest};
 use weft_model::text::counted;
+use weft_model::{Network, Place};
 
 use crate::answer::{CommandError, Output, UsageError, put};
 
@@ -55,7 +56,8 @@ pub struct UpArgs {
     /// what ends and renews certificates.
     #[arg(long)]
     detach: bool,
-    /// Restart a contract when its sources change: the files in the folders that its command names.
+    /// Build a contract again when the files of its `source` change, and restart one when the files in
+    /// its `workingDir`, or in the folders that its command names, change.
     #[arg(long, conflicts_with = "detach")]
     watch: bool,
     /// Do not say what to try next.
@@ -226,25 +228,38 @@ pub fn schema(output: Output) -> Result<(), CommandError> {
     }
 }
 
-/// Checks a manifest for a network in that place. As YAML or JSON, the answer is the manifest with
-/// its defaults.
+/// Checks the objects of a manifest for a network in that place. As YAML or JSON, the answer is the
+/// manifest with its defaults.
 ///
 /// # Errors
 /// Everything that is wrong with it.
 pub fn validate(args: ValidateArgs, place: Place, output: Output) -> Result<(), CommandError> {
     let files = args.manifest.files()?;
-    let (networks, manifest, others) = match place {
-        Place::Machine => {
-            let LocalManifest { network, manifest, others } = local::read_manifest(&files)?;
-            (vec![network], manifest, others)
-        }
-        Place::Cluster => {
-            let (networks, reading) = local::read_networks(&files, place)?;
-            (networks, reading.manifest, reading.others)
-        }
-    };
+    let (networks, reading) = local::read_networks(&files, place)?;
+    print_valid(&files, &networks, &reading.manifest, &reading.others, output)
+}
+
+/// The same for the one network that would run in `dir`, with the directories of its contracts.
+pub(super) fn validate_local(
+    dir: &Path,
+    args: ValidateArgs,
+    output: Output,
+) -> Result<(), CommandError> {
+    let files = args.manifest.files()?;
+    let LocalManifest { network, manifest, others } = local::read_manifest(&files)?;
+    local::check_directories(&network, &files, dir)?;
+    print_valid(&files, &[network], &manifest, &others, output)
+}
+
+fn print_valid(
+    files: &[PathBuf],
+    networks: &[Network],
+    manifest: &Manifest,
+    others: &[LeftOut],
+    output: Output,
+) -> Result<(), CommandError> {
     for other in others {
-        eprintln!("{other} is not of weft.dev and left out");
+        eprintln!("{other}");
     }
     if output == Output::Yaml {
         return put(&manifest.to_yaml()?);
@@ -256,7 +271,7 @@ pub fn validate(args: ValidateArgs, place: Place, output: Output) -> Result<(), 
     for network in networks {
         println!(
             "{}: network {} with {}, {}, {}",
-            local::describe(&files),
+            local::describe(files),
             network.name,
             counted(network.ordering.replicas as usize, "orderer"),
             counted(network.organizations.len(), "organization"),

@@ -12,6 +12,7 @@ use weft_local::access::Access;
 use weft_local::connection::CryptoEntry;
 use weft_local::layout::{Layout, ORDERING};
 use weft_local::nodes::{self, HOST, Node};
+use weft_local::peer_contracts::{self, PeerContract, ProcessState};
 use weft_local::process::{ProcessId, Usage};
 use weft_local::state::{State, split_organization};
 use weft_local::{LocalError, material, read_manifest};
@@ -93,6 +94,9 @@ pub struct ChaincodeState {
     pub state: &'static str,
     /// What the contract calls itself when it registers.
     pub package_id: String,
+    /// For a contract from source: the peers at which it does not run, each with the reason.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub stopped_at: BTreeMap<String, String>,
 }
 
 /// Prints the status.
@@ -115,7 +119,9 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let asked = all.iter().map(|node| node_status(node, &network, &state, &access));
     let nodes = futures::future::join_all(asked).await;
     let expiry = soonest_expiry(&layout, &network, &all)?;
-    let chaincodes = state.packages.iter().map(|(name, id)| chaincode(&state, name, id)).collect();
+    let processes = peer_contracts::all(&network, &all, &state);
+    let asked = state.packages.iter().map(|(name, id)| chaincode(&state, &processes, name, id));
+    let chaincodes = futures::future::join_all(asked).await;
     let supervisor = state
         .running_supervisor()
         .map(|found| SupervisorStatus { pid: found.process.pid, detached: found.detached });
@@ -130,13 +136,30 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     })
 }
 
-fn chaincode(state: &State, package: &str, package_id: &str) -> ChaincodeState {
+async fn chaincode(
+    state: &State,
+    processes: &[PeerContract],
+    package: &str,
+    package_id: &str,
+) -> ChaincodeState {
     let (name, organization) = split_organization(package);
+    let mut runs = state.contract_runs(package);
+    let mut stopped_at = BTreeMap::new();
+    for process in processes.iter().filter(|process| process.contract == package) {
+        let reason = match process.state().await {
+            ProcessState::Running => None,
+            ProcessState::Failed(line) => Some(line),
+            ProcessState::Absent => Some("not started".to_owned()),
+        };
+        stopped_at.extend(reason.map(|reason| (process.peer.clone(), reason)));
+        runs = Some(stopped_at.is_empty());
+    }
     ChaincodeState {
         name: name.to_owned(),
         organization: organization.map(str::to_owned),
-        state: state.contract_runs(package).map_or("external", word),
+        state: runs.map_or("external", word),
         package_id: package_id.to_owned(),
+        stopped_at,
     }
 }
 
@@ -251,6 +274,8 @@ fn text(status: &NetworkStatus) -> String {
         let name = format!("{}{} ", chaincode.name, of.collect::<String>());
         let (state, id) = (chaincode.state, &chaincode.package_id);
         lines.push(format!("{name:<18}{state:<9}{:>9}  {id}", ""));
+        let stopped = chaincode.stopped_at.iter();
+        lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
     }
     if let (Some(end), Some(subject)) = (&status.soonest_expiry, &status.soonest_expiry_of) {
         lines.push(format!("\nfirst certificate to expire: {subject}, {end}"));

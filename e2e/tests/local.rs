@@ -418,7 +418,7 @@ async fn a_broken_contract_is_reported_and_the_rest_is_supervised() {
     assert_eq!(up.status.code(), Some(1), "{told}");
     assert!(told.contains("2 parts not ready") && told.contains("no module broken_1.0:"), "{told}");
     // At once, and not when the time to listen is over.
-    assert!(told.contains("the program of org1 ended; it said last:"), "{told}");
+    assert!(told.contains("the program of org1 ended: no module broken_1.0:"), "{told}");
     assert!(told.contains("does not listen after 1 s"), "{told}");
     let invoke = ["invoke", "--chaincode", "asset", "Put", "k", "v"];
     let output = network.weft(&invoke);

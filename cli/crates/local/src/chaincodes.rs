@@ -23,6 +23,7 @@ use super::channels::node_ref;
 use super::error::LocalError;
 use super::logs;
 use super::nodes::{HOST, beside};
+use super::packing;
 use super::process::Program as Process;
 use super::runner::Runner;
 use super::state::{package_name, program_key};
@@ -40,6 +41,8 @@ const ENDORSERS_PATIENCE: Duration = Duration::from_secs(10);
 pub struct ChaincodeChanges {
     /// Peers on which their package was installed.
     pub installed: Vec<String>,
+    /// Peers that built its source.
+    pub built: Vec<String>,
     /// MSP ids of organizations that approved.
     pub approved: Vec<String>,
     /// The sequence that was committed.
@@ -61,6 +64,9 @@ impl ChaincodeChanges {
         }
         if !self.certificates.is_empty() {
             parts.push(format!("certificates issued for {}", self.certificates.join(", ")));
+        }
+        if !self.built.is_empty() {
+            parts.push(format!("built on {}", self.built.join(", ")));
         }
         if !self.installed.is_empty() {
             parts.push(format!("installed on {}", self.installed.join(", ")));
@@ -121,15 +127,28 @@ impl Runner {
         channel: &'a Channel,
         chaincode: &'a Chaincode,
     ) -> Result<Begun<'a>, LocalError> {
+        let mut changes = ChaincodeChanges::default();
+        if let Program::Source(source) = &chaincode.program {
+            // It is recorded once the peers have built it.
+            let service = Service {
+                name: package_name(channel, chaincode, None),
+                organization: None,
+                package: self.source_package(channel, chaincode, source)?,
+                address: String::new(),
+            };
+            let services = vec![service];
+            return Ok(Begun { channel, chaincode, services, at: Instant::now(), changes });
+        }
+        let indexes = packing::indexes(chaincode, &self.manifest_folder)?;
+        let indexed = Chaincode { indexes, ..chaincode.clone() };
         let served = self.network.served(channel, chaincode).into_iter();
         let served: Vec<Option<Organization>> =
             served.map(Option::<&Organization>::cloned).collect();
-        let mut changes = ChaincodeChanges::default();
         let mut services = Vec::new();
         for organization in served {
             let name = package_name(channel, chaincode, organization.as_ref());
             let address = self.service_address(chaincode, &name)?;
-            let package = package(chaincode, &address).map_err(LedgerError::from)?;
+            let package = package(&indexed, &address).map_err(LedgerError::from)?;
             self.state.packages.insert(name.clone(), package.id.clone());
             let service = Service { name, organization, package, address };
             let issued = self.ensure_certificates(channel, chaincode, &service.package.id)?;
@@ -157,15 +176,26 @@ impl Runner {
     /// Brings a chaincode to what the manifest says, and waits until its programs listen.
     pub(super) async fn finish_chaincode(
         &mut self,
-        begun: Begun<'_>,
+        mut begun: Begun<'_>,
     ) -> Result<ChaincodeChanges, LocalError> {
+        let Begun { channel, chaincode, .. } = begun;
+        let source = match (&chaincode.program, begun.services.as_slice()) {
+            (Program::Source(_), [service]) => Some(service.package.clone()),
+            _ => None,
+        };
+        if let Some(package) = &source {
+            begun.changes.built = self.build(channel, chaincode, package).await?;
+        }
         let (listens, defined) = join(self.await_listening(&begun), self.define(&begun)).await;
         if defined.is_ok() {
             self.record_committed(begun.channel, begun.chaincode);
         }
         listens?;
         let mut changes = defined?;
-        let Begun { channel, chaincode, .. } = begun;
+        if let Some(package) = &source {
+            self.record_source(channel, chaincode, package)?;
+            self.await_started(channel, chaincode).await?;
+        }
         if let Some(node) = self.channel_peers(channel).first() {
             let step = || LocalError::step(format!("make the first call of {}", chaincode.name));
             let peer = self.access.peer(node).map_err(step())?;
@@ -204,7 +234,12 @@ impl Runner {
                 Ok(format!("{HOST}:{}", self.state.port(&program_key(package))?))
             }
             Program::Address(address) => Ok(address.clone()),
-            Program::Registers => Ok(String::new()),
+            Program::Registers | Program::Source(_) => Ok(String::new()),
+            Program::Package(_) => Err(LocalError::NeedsCluster {
+                object: format!("Chaincode {:?}", chaincode.name),
+                field: "spec.package",
+                instead: "name the contract's directory in spec.source to run it here",
+            }),
             Program::Image(_) => Err(LocalError::NeedsCluster {
                 object: format!("Chaincode {:?}", chaincode.name),
                 field: "spec.image",
@@ -252,11 +287,12 @@ impl Runner {
             }
             None => (format!("chaincode {name}"), self.layout.chaincode(id, name)),
         };
+        let working_dir = packing::working_dir(chaincode, &self.manifest_folder);
         let program = Process {
             name: title,
-            command: resolve(command, &self.manifest_folder, &self.weft),
+            command: resolve(command, &working_dir, &self.weft),
             env: self.environment_of_service(channel, chaincode, service),
-            folder: self.manifest_folder.clone(),
+            folder: working_dir,
             log: folder.join(LOG),
         };
         self.ensure_process(&program_key(&service.name), program).await
@@ -353,16 +389,13 @@ impl Runner {
     }
 }
 
-/// Where the program is: a path is taken from the manifest's folder, a bare name from beside
+/// Where the program is: a path is taken from its working directory, a bare name from beside
 /// `weft`, then from the path.
-fn resolve(command: &[String], manifest_folder: &Path, weft: &Path) -> Vec<String> {
+fn resolve(command: &[String], working_dir: &Path, weft: &Path) -> Vec<String> {
     let mut command = command.to_vec();
     if let Some(program) = command.first_mut() {
-        let path: PathBuf = if program.contains('/') {
-            manifest_folder.join(&*program)
-        } else {
-            beside(weft, program)
-        };
+        let path: PathBuf =
+            if program.contains('/') { working_dir.join(&*program) } else { beside(weft, program) };
         *program = path.display().to_string();
     }
     command

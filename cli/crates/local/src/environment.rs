@@ -70,7 +70,7 @@ impl Runner {
                     keep(&folder.join(format!("{}.env", peer.name)), &all)?;
                 }
             }
-            Program::Command(_) | Program::Image(_) => {}
+            Program::Command(_) | Program::Image(_) | Program::Source(_) | Program::Package(_) => {}
         }
         Ok(())
     }
@@ -120,6 +120,8 @@ mod tests {
             startup_timeout: std::time::Duration::from_secs(60),
             package_suite: weft_crypto::Suite::P256Sha256,
             init: Vec::new(),
+            working_dir: None,
+            indexes: Vec::new(),
             collections: Vec::new(),
         }
     }

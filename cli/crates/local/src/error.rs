@@ -6,7 +6,7 @@ use weft_client::ClientError;
 use weft_converge::LedgerError;
 use weft_model::Problems;
 use weft_model::channel_config::ChannelConfigError;
-use weft_model::manifest::ManifestError;
+use weft_model::manifest::{LeftOut, ManifestError};
 use weft_model::node_settings::NodeSettingsError;
 use weft_model::text::{counted, report};
 use weft_types::ChannelId;
@@ -48,8 +48,8 @@ pub enum LocalError {
         manifest: String,
         /// How many there are.
         count: usize,
-        /// Objects that were left out, because they are of other API groups.
-        others: Vec<String>,
+        /// Objects that were left out.
+        others: Vec<LeftOut>,
     },
     /// The manifest changes what cannot change.
     #[error(
@@ -211,11 +211,8 @@ pub enum LocalError {
     },
 }
 
-fn left_out(others: &[String]) -> String {
-    match others {
-        [] => String::new(),
-        others => format!(" (left out, as they are not of weft.dev: {})", others.join(", ")),
-    }
+fn left_out(others: &[LeftOut]) -> String {
+    others.iter().map(|other| format!("; {other}")).collect()
 }
 
 /// A node, channel or chaincode that is not ready.

@@ -5,6 +5,8 @@
 //!   weft.yaml          the manifest that was last brought up
 //!   state.json         ports, process ids, fingerprints of the CAs
 //!   connection.json    what a client program needs
+//!   trusted-packages   ids of the manifest's source packages, which peers run without a sandbox too
+//!   build-cache/       downloads and compiled dependencies of those packages
 //!   supervisor.log     what the process that looks after a detached network says
 //!   ORGANIZATION/      `ordering`, or the name of an Organization
 //!     ca/ tlsca/       ca.pem and key.pem of the two roots; after a roll-over ca-1/ and tlsca-1/
@@ -15,7 +17,7 @@
 //!     nodes/NODE/      msp/, tls/, node.yaml, data/, node.log
 //!     contracts/NAME/  chaincode.log of its own program; certificate of one that registers
 //!   channels/ID.block  the genesis block
-//!   chaincodes/NAME/   chaincode.log of a program that all share
+//!   chaincodes/NAME/   chaincode.log of a program that all share; package.tar.gz of one from source
 //! ```
 
 use std::path::{Path, PathBuf};
@@ -61,6 +63,16 @@ impl Layout {
     /// What the process that looks after a detached network says.
     pub fn supervisor_log(&self) -> PathBuf {
         self.root.join("supervisor.log")
+    }
+
+    /// The ids of the source packages that were made from the manifest, one a line.
+    pub fn trusted_packages(&self) -> PathBuf {
+        self.root.join("trusted-packages")
+    }
+
+    /// The cache that the peers share when they build those packages.
+    pub fn build_cache(&self) -> PathBuf {
+        self.root.join("build-cache")
     }
 
     /// Taken by the one `weft` that changes the network.

@@ -6,6 +6,7 @@
 
 pub mod access;
 mod agreement;
+mod building;
 mod ca_server;
 mod chaincodes;
 mod channels;
@@ -19,6 +20,8 @@ pub mod logs;
 mod manifest;
 pub mod material;
 pub mod nodes;
+mod packing;
+pub mod peer_contracts;
 pub mod process;
 mod programs;
 pub mod progress;
@@ -30,6 +33,7 @@ mod starting;
 pub mod state;
 mod supervise;
 mod wait;
+mod watch;
 
 pub use chaincodes::ChaincodeChanges;
 pub use channels::ChannelChanges;
@@ -37,5 +41,6 @@ pub use error::{LocalError, Unready};
 pub use manifest::{
     DEFAULT_MANIFEST, LocalManifest, SCHEMA_FILE, describe, read_manifest, read_networks,
 };
+pub use packing::check_directories;
 pub use runner::{Runner, UpOptions};
 pub use supervise::{End, SUPERVISOR, down, leave_supervisor, supervise};

@@ -8,8 +8,14 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use weft_client::inspect::printable;
+use weft_package::output;
+
 /// Size past which a log is cut, bytes: that of nodes' logs, which cut them themselves.
 pub const MAX_BYTES: u64 = 16 * 1024 * 1024;
+/// Lines at the end of a contract's log in which its error is looked for. Go prints the stack of
+/// every goroutine after it.
+const ERROR_SEARCH_LINES: usize = 2000;
 
 /// The last lines of a log, also of what was cut off last; empty when it cannot be read.
 pub fn tail(path: &Path, lines: usize) -> String {
@@ -28,6 +34,14 @@ pub fn tail_with_end(path: &Path, lines: usize) -> (String, u64) {
 /// The last lines that were written since the log had `from` bytes.
 pub fn tail_since(path: &Path, from: u64, lines: usize) -> String {
     last_lines(&text_from(path, from).0, lines)
+}
+
+/// The line with the error of a contract that exited, among those since its log had `from` bytes.
+pub fn error_line(path: &Path, from: u64) -> String {
+    match output::error_line(&tail_since(path, from, ERROR_SEARCH_LINES)) {
+        Some(line) => printable(&line),
+        None => "it printed nothing".to_owned(),
+    }
 }
 
 fn last_lines(text: &str, lines: usize) -> String {
@@ -130,6 +144,18 @@ mod tests {
         // It was cut since.
         fs::write(&path, "more\n").unwrap();
         assert_eq!(tail_since(&path, from, 5), "more");
+    }
+
+    #[test]
+    fn the_error_of_this_run_is_found_above_its_stack() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("chaincode.log");
+        let earlier = "TypeError: of an earlier run\n";
+        let stack = "    at Module._load (node:internal/modules/cjs/loader:1:1)\n".repeat(30);
+        let output = format!("{earlier}Error: Cannot find module 'x'\n{stack}\nNode.js v22.1.0\n");
+        fs::write(&path, output).unwrap();
+        assert_eq!(error_line(&path, earlier.len() as u64), "Error: Cannot find module 'x'");
+        assert_eq!(error_line(&path, length(&path)), "it printed nothing");
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use weft_model::manifest::{Manifest, Reading};
+use weft_model::manifest::{LeftOut, Manifest, Reading};
 use weft_model::{self as model, Network, Place, Problems};
 
 use super::error::LocalError;
@@ -28,8 +28,8 @@ pub struct LocalManifest {
     pub network: Network,
     /// Its objects.
     pub manifest: Manifest,
-    /// Objects of other API groups, which are left out: each as `ConfigMap "a" (v1)`.
-    pub others: Vec<String>,
+    /// Objects that are no part of it.
+    pub others: Vec<LeftOut>,
 }
 
 /// Reads a manifest that holds one network which this machine can run.
@@ -199,7 +199,8 @@ mod tests {
         let files = [folder.path().join("all"), folder.path().join("channel.yaml")];
         let read = read_manifest(&files).unwrap();
         assert_eq!(read.manifest, Manifest::parse(BASIC).unwrap());
-        assert_eq!(read.others, ["ConfigMap \"a\" (v1)"]);
+        assert_eq!(read.others.len(), 1);
+        assert!(read.others[0].to_string().starts_with("ConfigMap \"a\" (v1)"));
         assert_eq!(folder_of(&files), files[0]);
         assert_eq!(folder_of(&files[1..]), folder.path());
         // A part alone is missing what it names.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use weft_model::node_settings::{self, NodeSettingsError, with_overrides};
 use weft_model::pki::{self, Leaf};
 use weft_model::{Network, NodeKind, Organization};
-use weft_settings::{Encryption, OrdererSettings, PeerSettings, Settings as _};
+use weft_settings::{Encryption, OrdererSettings, PeerSettings, Settings as _, SourceMode};
 use weft_types::MspId;
 
 use super::layout::{Layout, ORDERING};
@@ -35,6 +35,8 @@ pub struct Node {
     pub extra: u16,
     /// Its folder.
     pub folder: PathBuf,
+    /// The directory of its network.
+    pub network_dir: PathBuf,
     /// The file with the present roots of the orderers' TLS certificates.
     pub ordering_roots: PathBuf,
     /// Hosts besides this machine's by which it is reached.
@@ -78,6 +80,11 @@ impl Node {
     /// The node's log.
     pub fn log(&self) -> PathBuf {
         self.folder.join("node.log")
+    }
+
+    /// The directory of its ledgers and packages.
+    pub fn data_dir(&self) -> PathBuf {
+        self.folder.join(self.overrides.get("dataDir").map_or("data", String::as_str))
     }
 
     /// The certificate that it signs with.
@@ -160,6 +167,13 @@ impl Node {
         settings.chaincode.client_root_cas = vec![self.tls_root()];
         settings.tls.client_root_cas = vec![self.tls_root()];
         settings.operations.tls.client_root_cas = vec![self.tls_root()];
+        let layout = Layout::new(self.network_dir.clone());
+        // Also when `weft up` itself runs in a pod: no operator starts contracts for these peers.
+        settings.chaincode.source.mode = SourceMode::Build;
+        settings.chaincode.source.trusted_packages = layout.trusted_packages();
+        settings.chaincode.source.trusted_cache = layout.build_cache();
+        // It has the keys of all nodes and users, not only this peer's.
+        settings.chaincode.source.hidden_paths = vec![self.network_dir.clone()];
         // A genesis block does not have the roots to which the orderers have rolled over since.
         settings.tls.root_cas.push(self.ordering_roots.clone());
         settings.logging.file.path = self.log();
@@ -250,6 +264,7 @@ fn orderer(
         operations: ports.port("operations", "operations.listen")?,
         extra: ports.port("participation", "participation.listen")?,
         folder: layout.node(ORDERING, &name),
+        network_dir: layout.root().to_owned(),
         ordering_roots: layout.tls_roots(ORDERING),
         hosts: spec.hosts.clone(),
         log_level: spec.log_level.clone(),
@@ -276,6 +291,7 @@ fn peer(
         operations: ports.port("operations", "operations.listen")?,
         extra: ports.port("chaincode", "chaincode.listen")?,
         folder: layout.node(&organization.name, &name),
+        network_dir: layout.root().to_owned(),
         ordering_roots: layout.tls_roots(ORDERING),
         hosts: spec.hosts.clone(),
         log_level: spec.log_level.clone(),

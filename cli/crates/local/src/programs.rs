@@ -82,7 +82,7 @@ pub(super) fn report_exits(state: &State, progress: &Arc<dyn Progress>) -> JoinS
             watched.retain(|(process, started)| {
                 let runs = process.is_running();
                 if !runs {
-                    let said = started.last_words(1);
+                    let said = started.error_line();
                     progress.note(&format!("{} ended: {said}", started.program.name));
                 }
                 runs

@@ -1,5 +1,6 @@
 //! Progress of a run: one line a step, with its duration.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use weft_rpc::clock;
@@ -37,6 +38,21 @@ impl Progress for Dated {
 
     fn note(&self, text: &str) {
         eprintln!("{} {text}", clock::now());
+    }
+}
+
+/// Passes on notes and the steps of contracts: the rest of a network is unchanged by a rebuild.
+pub(super) struct Contracts(pub(super) Arc<dyn Progress>);
+
+impl Progress for Contracts {
+    fn done(&self, subject: &str, outcome: &str, took: Duration) {
+        if subject.starts_with("chaincode ") {
+            self.0.done(subject, outcome, took);
+        }
+    }
+
+    fn note(&self, text: &str) {
+        self.0.note(text);
     }
 }
 

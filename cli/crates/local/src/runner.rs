@@ -27,7 +27,7 @@ use super::nodes::{self, Node};
 use super::process::ProcessId;
 use super::programs;
 use super::progress::{Progress, Silent, Step};
-use super::state::{State, Supervisor};
+use super::state::{State, Supervisor, package_name};
 
 /// What to bring up, and where.
 #[derive(Clone, Debug)]
@@ -40,6 +40,18 @@ pub struct UpOptions {
     pub folder: PathBuf,
     /// The running `weft`, beside which the other programs are.
     pub weft: PathBuf,
+}
+
+/// The contracts that a run deploys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Deploy {
+    /// All, from their sources as they are now.
+    All,
+    /// All, with the source packages that run already. A renewal of certificates or a new user must
+    /// not deploy code that is still being edited.
+    Unchanged,
+    /// Only `CHANNEL.NAME`, from its sources as they are now.
+    Only(String),
 }
 
 /// A local network under one `weft`, which holds its lock.
@@ -57,6 +69,7 @@ pub struct Runner {
     pub(super) leaving: Vec<Node>,
     pub(super) organizations: BTreeMap<String, OrgMaterial>,
     pub(super) progress: Arc<dyn Progress>,
+    pub(super) deploy: Deploy,
     _lock: Lock,
 }
 
@@ -66,7 +79,7 @@ impl Runner {
     /// # Errors
     /// [`LocalError`] naming the field, file or certificate.
     pub fn prepare(options: &UpOptions, progress: Arc<dyn Progress>) -> Result<Runner, LocalError> {
-        Self::of(read_manifest(&options.manifest)?, options, progress)
+        Self::of(read_manifest(&options.manifest)?, options, progress, Deploy::All)
     }
 
     /// The same for the network in `folder`, with a change of the manifest that it was last brought up
@@ -92,17 +105,19 @@ impl Runner {
             folder,
             weft: weft.to_owned(),
         };
-        Ok(Self::of(recheck(&manifest, &options.manifest)?, &options, progress)?)
+        let read = recheck(&manifest, &options.manifest)?;
+        Ok(Self::of(read, &options, progress, Deploy::Unchanged)?)
     }
 
     fn of(
         read: LocalManifest,
         options: &UpOptions,
         progress: Arc<dyn Progress>,
+        deploy: Deploy,
     ) -> Result<Runner, LocalError> {
         let LocalManifest { network, manifest, others } = read;
         for other in others {
-            progress.note(&format!("{other} is not of weft.dev and left out"));
+            progress.note(&other.to_string());
         }
         let layout = Layout::new(absolute(&options.folder)?);
         // What cannot be carried out is refused before anything is touched.
@@ -142,6 +157,7 @@ impl Runner {
             now,
             organizations,
             progress,
+            deploy,
         })
     }
 
@@ -204,11 +220,16 @@ impl Runner {
         let channels = self.network.channels.clone();
         // Programs get ready while the channels are made.
         let mut begun = Vec::new();
+        let mut deployed = BTreeSet::new();
         for channel in &channels {
             for chaincode in &channel.chaincodes {
+                let contract = package_name(channel, chaincode, None);
+                if matches!(&self.deploy, Deploy::Only(only) if *only != contract) {
+                    continue;
+                }
                 let subject = format!("chaincode {}", chaincode.name);
                 match self.begin_chaincode(channel, chaincode).await {
-                    Ok(one) => begun.push((channel, subject, one)),
+                    Ok(one) => begun.push((channel, contract, subject, one)),
                     Err(error) => unready.push(Unready::because(&subject, &error)),
                 }
             }
@@ -231,21 +252,24 @@ impl Runner {
         if failed.is_empty() {
             self.stop_removed_nodes().await?;
         }
-        for (channel, subject, one) in begun {
+        for (channel, contract, subject, one) in begun {
             if failed.contains(&channel.id) {
                 unready.push(Unready::new(&subject, self.without_channel(&one)));
                 continue;
             }
             let step = Step::begin(progress.as_ref(), subject.clone());
             match self.finish_chaincode(one).await {
-                Ok(changes) => step.end(changes.summary()),
+                Ok(changes) => {
+                    step.end(changes.summary());
+                    deployed.insert(contract);
+                }
                 Err(error) => {
                     step.end("not ready");
                     unready.push(Unready::because(&subject, &error));
                 }
             }
         }
-        self.stop_removed_chaincodes().await?;
+        self.stop_removed_chaincodes(&deployed).await?;
         for channel in &channels {
             let heights = self.heights(channel, &self.channel_peers(channel)).await;
             self.record_height(channel, heights.into_iter().flatten().max().unwrap_or(0))?;

@@ -27,6 +27,8 @@ struct File {
 #[derive(Clone, Debug)]
 pub(super) struct Sources {
     roots: BTreeSet<PathBuf>,
+    /// The directory of a source package: exactly the files that are packed count.
+    packed: Option<PathBuf>,
     /// The network's own folder, which changes all the time.
     network: PathBuf,
     seen: Contents,
@@ -36,16 +38,41 @@ pub(super) struct Sources {
 
 impl Sources {
     /// Those of a program as they are now: the folders of all files that its command names. Of what
-    /// is on the path, or beside `weft`, only the program itself counts.
-    pub(super) fn of(program: &Program, network: &Path) -> Sources {
+    /// is on the path, or beside `weft`, only the program itself counts. A working directory that the
+    /// manifest names counts as well.
+    pub(super) fn of(program: &Program, has_working_dir: bool, network: &Path) -> Sources {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let own = std::env::current_exe().ok().and_then(|own| Some(own.parent()?.to_owned()));
         let installed: BTreeSet<PathBuf> = std::env::split_paths(&path).chain(own).collect();
-        let roots = roots(program, &installed);
+        let mut roots = roots(program, &installed);
+        roots.extend(has_working_dir.then(|| program.folder.clone()));
+        Sources::new(roots, None, network)
+    }
+
+    /// The files of a source package that was packed at about `packed_at`. A file that was saved
+    /// since then, during the build, is a change.
+    pub(super) fn of_package(dir: PathBuf, packed_at: SystemTime, network: &Path) -> Sources {
+        let mut sources = Sources::new(BTreeSet::new(), Some(dir), network);
+        sources.changing = sources.seen.values().any(|file| file.modified > Some(packed_at));
+        sources
+    }
+
+    fn new(roots: BTreeSet<PathBuf>, packed: Option<PathBuf>, network: &Path) -> Sources {
+        let network = network.to_owned();
         let mut sources =
-            Sources { roots, network: network.to_owned(), seen: Contents::new(), changing: false };
+            Sources { roots, packed, network, seen: Contents::new(), changing: false };
         sources.seen = sources.look();
         sources
+    }
+
+    /// Whether these are the files of the source package in `dir`.
+    pub(super) fn is_package_of(&self, dir: &Path) -> bool {
+        self.packed.as_deref() == Some(dir)
+    }
+
+    /// Reports the last change again, because nothing could be done about it.
+    pub(super) fn repeat(&mut self) {
+        self.changing = true;
     }
 
     /// Whether the contents have changed since the last change that was reported, and have settled:
@@ -66,6 +93,14 @@ impl Sources {
         let mut found = Contents::new();
         for root in &self.roots {
             self.add(root, &mut found);
+        }
+        if let Some(dir) = &self.packed {
+            // A directory that cannot be packed counts as empty. That is a change, and packing it
+            // then reports the error.
+            let files = weft_builder::source_files(dir, std::slice::from_ref(&self.network));
+            for file in files.unwrap_or_default() {
+                self.add(&dir.join(file), &mut found);
+            }
         }
         found
     }
@@ -166,6 +201,27 @@ mod tests {
     }
 
     #[test]
+    fn a_working_directory_is_watched_though_the_command_names_no_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let program = program(dir.path(), &["npm", "start"]);
+        let mut sources = Sources::of(&program, true, &dir.path().join("net"));
+        fs::write(dir.path().join("index.js"), "one").unwrap();
+        assert_eq!([sources.have_changed(), sources.have_changed()], [false, true]);
+    }
+
+    #[test]
+    fn a_file_that_was_saved_during_the_first_build_is_a_change() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("package.json");
+        fs::write(&file, "{}").unwrap();
+        let saved = fs::metadata(&file).unwrap().modified().unwrap();
+        let watch =
+            |packed_at| Sources::of_package(dir.path().into(), packed_at, Path::new("/net"));
+        assert!(!watch(saved).have_changed());
+        assert!(watch(saved - std::time::Duration::from_secs(1)).have_changed());
+    }
+
+    #[test]
     fn a_change_of_contents_counts_once_it_has_settled() {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
@@ -174,7 +230,7 @@ mod tests {
         }
         fs::write(at("index.js"), "one").unwrap();
         let program = program(folder.path(), &["node", "index.js"]);
-        let mut sources = Sources::of(&program, &at("net"));
+        let mut sources = Sources::of(&program, false, &at("net"));
         let mut looks =
             |count: usize| -> Vec<bool> { (0..count).map(|_| sources.have_changed()).collect() };
         assert_eq!(looks(2), [false, false]);

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
 use tokio::net::TcpStream;
+use weft_model as model;
 use weft_rpc::https::{Client, ClientOptions};
 use weft_rpc::tls::{ReloadingTls, RootSet};
 
@@ -18,7 +19,7 @@ use super::process::{ProcessId, Program};
 use super::programs::{self, STOP_PATIENCE};
 use super::progress::Step;
 use super::runner::Runner;
-use super::state::{State, package_name};
+use super::state::{State, package_name, split_organization};
 use super::wait::Patience;
 
 /// Time for a node to serve after its start.
@@ -135,9 +136,13 @@ impl Runner {
     pub(super) fn with_last_words(&self, key: &str, what: &str) -> String {
         let started = self.state.programs.get(key);
         let said = started.map(|started| started.last_words(15)).unwrap_or_default();
-        match said.is_empty() {
-            true => format!("{what} and said nothing"),
-            false => format!("{what}; it said last:\n{said}"),
+        if said.is_empty() {
+            return format!("{what} and said nothing");
+        }
+        let has_exited = key.starts_with("chaincode/") && !self.is_running(key);
+        match started.filter(|_| has_exited) {
+            Some(started) => format!("{what}: {}", started.error_and_log()),
+            None => format!("{what}; it said last:\n{said}"),
         }
     }
 
@@ -151,18 +156,37 @@ impl Runner {
     }
 
     /// Stops the programs of contracts that the manifest no longer has, and those of organizations
-    /// that no longer need one.
-    pub(super) async fn stop_removed_chaincodes(&mut self) -> Result<(), LocalError> {
-        let mut wanted = BTreeSet::new();
+    /// that no longer need one. A contract from source replaces its earlier programs only when it is
+    /// among the `deployed`, by `CHANNEL.NAME`: they serve until it builds.
+    pub(super) async fn stop_removed_chaincodes(
+        &mut self,
+        deployed: &BTreeSet<String>,
+    ) -> Result<(), LocalError> {
+        let mut packages = BTreeSet::new();
+        let mut programs = BTreeSet::new();
+        let mut pending = BTreeSet::new();
         for channel in &self.network.channels {
             for chaincode in &channel.chaincodes {
+                let contract = package_name(channel, chaincode, None);
                 let served = self.network.served(channel, chaincode).into_iter();
-                wanted.extend(served.map(|one| package_name(channel, chaincode, one)));
+                let names: Vec<_> =
+                    served.map(|one| package_name(channel, chaincode, one)).collect();
+                match &chaincode.program {
+                    model::Program::Command(_) => programs.extend(names.iter().cloned()),
+                    model::Program::Source(_) if !deployed.contains(&contract) => {
+                        pending.insert(contract);
+                    }
+                    _ => {}
+                }
+                packages.extend(names);
             }
         }
-        self.state.packages.retain(|name, _| wanted.contains(name));
-        let keep =
-            |key: &str| key.strip_prefix("chaincode/").is_none_or(|one| wanted.contains(one));
+        let is_pending = |name: &str| pending.contains(split_organization(name).0);
+        self.state.packages.retain(|name, _| packages.contains(name) || is_pending(name));
+        let keep = |key: &str| {
+            key.strip_prefix("chaincode/")
+                .is_none_or(|name| programs.contains(name) || is_pending(name))
+        };
         self.stop_others(keep).await
     }
 

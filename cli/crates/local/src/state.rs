@@ -97,6 +97,16 @@ impl Started {
     pub fn last_words(&self, lines: usize) -> String {
         logs::tail_since(&self.program.log, self.log_from, lines)
     }
+
+    /// The line of a contract's output that says why it exited. Its stack usually follows that line.
+    pub fn error_line(&self) -> String {
+        logs::error_line(&self.program.log, self.log_from)
+    }
+
+    /// The same, and where the whole output is.
+    pub fn error_and_log(&self) -> String {
+        format!("{}\nits output is in {}", self.error_line(), self.program.log.display())
+    }
 }
 
 /// The process that restarts programs and renews certificates.

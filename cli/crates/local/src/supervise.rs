@@ -16,11 +16,11 @@ use super::lock::Lock;
 use super::logs;
 use super::process::{ProcessId, Program};
 use super::programs::{self, LOOK, STOP_PATIENCE};
-use super::progress::{Progress, Silent};
-use super::runner::{Runner, absolute};
-use super::sources::Sources;
+use super::progress::{Contracts, Progress, Silent};
+use super::runner::{Deploy, Runner, absolute};
 use super::starting::stop_all;
 use super::state::{Started, State, Supervisor};
+use super::watch::Watch;
 
 /// How often certificates are checked.
 const RENEWAL: Duration = Duration::from_secs(3600);
@@ -40,7 +40,7 @@ pub enum End {
 
 /// Starts ended programs again, renews certificates and keeps logs bounded, until `weft down` stops
 /// the network, another `weft` takes over, or this future is dropped. With `watch`, contracts whose
-/// sources change are restarted.
+/// sources change are restarted, or built again.
 ///
 /// Each round reads the folder again, so that another `weft up` may change the network at any time;
 /// this one waits meanwhile.
@@ -61,7 +61,7 @@ pub async fn supervise(
         weft,
         progress,
         pauses: BTreeMap::new(),
-        sources: watch.then(BTreeMap::new),
+        watch: watch.then(Watch::default),
         renewal: Instant::now() + RENEWAL,
     };
     loop {
@@ -104,8 +104,8 @@ struct Supervision<'a> {
     progress: Arc<dyn Progress>,
     /// By program; of those that have ended.
     pauses: BTreeMap<String, Pause>,
-    /// By contract; `None` when they are not watched.
-    sources: Option<BTreeMap<String, Sources>>,
+    /// `None` when contracts are not watched.
+    watch: Option<Watch>,
     renewal: Instant,
 }
 
@@ -118,6 +118,7 @@ impl Supervision<'_> {
         };
         // A log that cannot be cut is no reason to stop.
         let _ = logs::bound(&self.layout.supervisor_log(), logs::MAX_BYTES);
+        self.rebuild_changed(&state).await;
         for (key, started) in &state.programs {
             let process = state.processes.get(key).copied();
             if key.starts_with("chaincode/") {
@@ -143,15 +144,32 @@ impl Supervision<'_> {
     }
 
     fn has_new_sources(&mut self, key: &str, started: &Started) -> bool {
-        let Some(sources) = &mut self.sources else { return false };
-        match sources.get_mut(key) {
-            Some(known) => known.have_changed(),
-            None => {
-                let now = Sources::of(&started.program, self.layout.root());
-                sources.insert(key.to_owned(), now);
-                false
+        self.watch.as_mut().is_some_and(|watch| watch.has_changed(key, started, &self.layout))
+    }
+
+    /// Deploys the contracts from source whose files have changed.
+    async fn rebuild_changed(&mut self, state: &State) {
+        let Some(watch) = &mut self.watch else { return };
+        watch.follow_manifest(&self.layout, state);
+        for contract in watch.changed_packages() {
+            match (self.rebuild(&contract).await, &mut self.watch) {
+                (Ok(()), _) => {}
+                (Err(LocalError::Locked { .. }), Some(watch)) => watch.repeat(&contract),
+                (Err(error), _) => self.progress.note(&report(&error)),
             }
         }
+    }
+
+    async fn rebuild(&self, contract: &str) -> Result<(), LocalError> {
+        let mut runner = self.runner()?;
+        runner.deploy = Deploy::Only(contract.to_owned());
+        runner.progress = Arc::new(Contracts(self.progress.clone()));
+        runner.bring_up().await.map(drop)
+    }
+
+    /// A run of the manifest that was last brought up.
+    fn runner(&self) -> Result<Runner, LocalError> {
+        Runner::amend(self.layout.root(), self.weft, Arc::new(Silent), |_, _| Ok(()))
     }
 
     /// Starts a program again that has ended, when its pause is over.
@@ -167,7 +185,11 @@ impl Supervision<'_> {
                     0 => "restarts".to_owned(),
                     seconds => format!("restarts in {seconds} s"),
                 };
-                let said = started.last_words(5).replace('\n', "\n    ");
+                let said = match key.starts_with("chaincode/") {
+                    true => started.error_and_log(),
+                    false => started.last_words(5),
+                };
+                let said = said.replace('\n', "\n    ");
                 self.progress.note(&format!("{} ended: {when}\n    {said}", started.program.name));
                 pause
             }
@@ -203,15 +225,7 @@ impl Supervision<'_> {
 
     /// Runs `weft up` again: it renews certificates, also in the channels' configs.
     async fn renew(&self) {
-        let renewed = async {
-            let prepared = Runner::amend::<LocalError>(
-                self.layout.root(),
-                self.weft,
-                Arc::new(Silent),
-                |_, _| Ok(()),
-            );
-            prepared?.bring_up().await
-        };
+        let renewed = async { self.runner()?.bring_up().await };
         if let Err(error) = renewed.await {
             self.progress.note(&report(&error));
         }
@@ -379,7 +393,7 @@ mod tests {
             weft: &weft,
             progress: Arc::new(Silent),
             pauses: BTreeMap::new(),
-            sources: None,
+            watch: None,
             renewal: Instant::now() + RENEWAL,
         };
         supervision.look().await.unwrap();

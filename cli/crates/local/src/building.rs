@@ -1,0 +1,171 @@
+//! Contracts from source: packed here, and built and run by the peers.
+//!
+//! Every peer builds a package before any organization approves it. A build that fails therefore
+//! changes nothing on the channel, and the running version keeps serving.
+
+use std::path::PathBuf;
+use std::pin::pin;
+use std::time::Duration;
+
+use tokio::time::timeout;
+use weft_client::ClientError;
+use weft_client::inspect::printable;
+use weft_converge::NodeRef;
+use weft_converge::chaincode::install;
+use weft_model::text::report;
+use weft_model::{Chaincode, Channel};
+use weft_plan::chaincode::PackageFile;
+
+use super::channels::node_ref;
+use super::error::LocalError;
+use super::files;
+use super::packing;
+use super::peer_contracts::{self, PeerContract, ProcessState};
+use super::runner::{Deploy, Runner};
+use super::state::package_name;
+use super::wait::Patience;
+
+/// Guards against a peer that hangs. The peer itself ends a build after `chaincode.installTimeout`.
+const BUILD_LIMIT: Duration = Duration::from_secs(3600);
+/// A build that takes longer is announced.
+const QUIET_BUILD: Duration = Duration::from_secs(3);
+
+impl Runner {
+    /// The package that this run deploys for a contract whose `spec.source` is `source`.
+    pub(super) fn source_package(
+        &self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+        source: &str,
+    ) -> Result<PackageFile, LocalError> {
+        if self.deploy == Deploy::Unchanged
+            && let Some(bytes) = files::read(&self.package_path(channel, chaincode))?
+            && let Ok(package) = PackageFile::new(chaincode, bytes.into())
+            && self.state.packages.get(&package_name(channel, chaincode, None)) == Some(&package.id)
+        {
+            return Ok(package);
+        }
+        packing::pack(chaincode, &self.manifest_folder.join(source), self.layout.root())
+    }
+
+    /// Installs the package, and returns the peers that built it now.
+    pub(super) async fn build(
+        &self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+        package: &PackageFile,
+    ) -> Result<Vec<String>, LocalError> {
+        self.trust(package)?;
+        let access = self.ledger_access();
+        let peers: Vec<NodeRef> = self.channel_peers(channel).into_iter().map(node_ref).collect();
+        let mut installing = pin!(install(&access, &peers, package, BUILD_LIMIT));
+        let results = match timeout(QUIET_BUILD, &mut installing).await {
+            Ok(results) => results,
+            Err(_) => {
+                self.note(&format!("the peers are building {}", chaincode.name));
+                installing.await
+            }
+        };
+        let mut built = Vec::new();
+        for (peer, result) in peers.iter().zip(results) {
+            match result {
+                Ok(true) => built.push(peer.name.clone()),
+                Ok(false) => {}
+                Err(error) => return Err(self.build_error(channel, chaincode, peer, &error)),
+            }
+        }
+        Ok(built)
+    }
+
+    /// Records the package that the channel's definition now runs.
+    pub(super) fn record_source(
+        &mut self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+        package: &PackageFile,
+    ) -> Result<(), LocalError> {
+        let path = self.package_path(channel, chaincode);
+        if files::read(&path)?.as_deref() != Some(&package.bytes[..]) {
+            files::write(&path, &package.bytes)?;
+        }
+        self.state.packages.insert(package_name(channel, chaincode, None), package.id.clone());
+        Ok(self.state.save(&self.layout)?)
+    }
+
+    /// Waits until the recorded package runs at every peer.
+    pub(super) async fn await_started(
+        &self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+    ) -> Result<(), LocalError> {
+        let contract = package_name(channel, chaincode, None);
+        let processes = peer_contracts::all(&self.network, &self.nodes, &self.state);
+        let mut patience = Patience::new(chaincode.startup_timeout);
+        for process in processes.iter().filter(|process| process.contract == contract) {
+            if let Err(what) = await_process(process, &mut patience).await {
+                let what = format!("{what}\nits output is in {}", process.log.display());
+                return Err(LocalError::Chaincode { chaincode: chaincode.name.clone(), what });
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets the peers run the package where the machine has no sandbox, and use the shared cache.
+    /// Earlier packages stay in the list: one of them may still serve.
+    fn trust(&self, package: &PackageFile) -> Result<(), LocalError> {
+        let path = self.layout.trusted_packages();
+        let known = files::read_text(&path)?.unwrap_or_default();
+        let mut ids: Vec<&str> = known.lines().collect();
+        if !ids.contains(&package.id.as_str()) {
+            ids.push(&package.id);
+            files::write(&path, (ids.join("\n") + "\n").as_bytes())?;
+        }
+        Ok(())
+    }
+
+    fn build_error(
+        &self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+        peer: &NodeRef,
+        error: &ClientError,
+    ) -> LocalError {
+        let message = match error {
+            ClientError::Proposal { message, .. } => {
+                // The peer's own preamble hides the compiler's message.
+                let reason = message.split_once("could not build chaincode: ");
+                reason.map_or(message.as_str(), |(_, reason)| reason).to_owned()
+            }
+            other => report(other),
+        };
+        let lines = message.lines().map(|line| printable(&line.replace('\t', "    ")));
+        let mut what = format!("at {}: {}", peer.name, lines.collect::<Vec<_>>().join("\n"));
+        if self.state.contract_is_ready(&package_name(channel, chaincode, None)) {
+            what.push_str("\nthe earlier version keeps running");
+        }
+        LocalError::Chaincode { chaincode: chaincode.name.clone(), what }
+    }
+
+    fn package_path(&self, channel: &Channel, chaincode: &Chaincode) -> PathBuf {
+        self.layout.chaincode(&channel.id, &chaincode.name).join("package.tar.gz")
+    }
+}
+
+async fn await_process(process: &PeerContract, patience: &mut Patience) -> Result<(), String> {
+    let peer = &process.peer;
+    loop {
+        match process.state().await {
+            ProcessState::Running => return Ok(()),
+            ProcessState::Failed(line) => {
+                return Err(format!("it fails to start at {peer}: {line}"));
+            }
+            ProcessState::Absent if patience.lasts().await => {}
+            ProcessState::Absent => {
+                let seconds = patience.limit().as_secs();
+                return Err(format!(
+                    "it does not run at {peer} after {seconds} s (spec.startupTimeout)"
+                ));
+            }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! The processes that peers run for contracts from source: their logs, and whether they run.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use weft_client::Operations;
+use weft_model::{Network, NodeKind, Program};
+use weft_package::PackageId;
+use weft_plan::exposition::{self, Sample};
+
+use super::logs;
+use super::nodes::Node;
+use super::state::{State, package_name};
+
+/// Time for a peer to report its metrics.
+const METRICS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A contract's process at one peer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PeerContract {
+    /// `CHANNEL.NAME`.
+    pub contract: String,
+    /// Name of the peer.
+    pub peer: String,
+    /// The file with the process's output.
+    pub log: PathBuf,
+    package_id: String,
+    operations_port: u16,
+}
+
+/// What a peer reports about a contract's process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ProcessState {
+    /// It is connected to the peer.
+    Running,
+    /// It has failed to start, with this line of its output. The peer keeps trying.
+    Failed(String),
+    /// It is not connected: it starts, or the peer does not answer.
+    Absent,
+}
+
+/// The processes of all contracts from source that were deployed.
+pub fn all(network: &Network, nodes: &[Node], state: &State) -> Vec<PeerContract> {
+    let mut all = Vec::new();
+    for channel in &network.channels {
+        let is_member = |node: &&Node| {
+            node.kind == NodeKind::Peer && channel.organizations.contains(&node.organization)
+        };
+        for chaincode in &channel.chaincodes {
+            let contract = package_name(channel, chaincode, None);
+            let id = state.packages.get(&contract).and_then(|id| id.parse::<PackageId>().ok());
+            let (Program::Source(_), Some(id)) = (&chaincode.program, id) else { continue };
+            all.extend(nodes.iter().filter(is_member).map(|peer| PeerContract {
+                contract: contract.clone(),
+                peer: peer.name.clone(),
+                log: weft_builder::log_file(&peer.data_dir(), &id),
+                package_id: id.to_string(),
+                operations_port: peer.operations,
+            }));
+        }
+    }
+    all
+}
+
+impl PeerContract {
+    /// Reads the peer's metrics. The contract itself is not called: an unknown function may crash it.
+    pub async fn state(&self) -> ProcessState {
+        let address = format!("127.0.0.1:{}", self.operations_port);
+        let metrics = Operations::new(address, METRICS_TIMEOUT).metrics().await;
+        let samples = exposition::read(&metrics.unwrap_or_default());
+        let is_positive = |name: &str| {
+            let is_own =
+                |sample: &&Sample| sample.labels.get("chaincode") == Some(&self.package_id);
+            samples.iter().filter(is_own).any(|sample| sample.name == name && sample.value > 0.0)
+        };
+        if is_positive("chaincode_connections") {
+            ProcessState::Running
+        } else if is_positive("chaincode_launch_failures") {
+            ProcessState::Failed(logs::error_line(&self.log, 0))
+        } else {
+            ProcessState::Absent
+        }
+    }
+}
