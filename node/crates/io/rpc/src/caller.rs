@@ -4,8 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use rustls_pki_types::{CertificateDer, UnixTime};
-use weft_crypto::pem::{self, CERTIFICATE};
-use weft_crypto::{Certificate, Digest, Timestamp, sha256, tls_certificate_hash};
+use weft_crypto::{Certificate, Digest, Timestamp, tls_certificate_hash};
 
 use crate::holder::Holder;
 use crate::tls::{RootSet, TlsSession};
@@ -71,16 +70,6 @@ impl PeerCertificates {
     /// that are bound to a certificate.
     pub fn leaf_sha256(&self) -> Option<Digest> {
         self.hash
-    }
-
-    /// Whether a request that names the certificate by this hash comes from the client: the hash is
-    /// [`Self::leaf_sha256`] or that of the certificates' PEM text. Fabric's `discover` command sends
-    /// the latter (Fabric: `cmd/common/comm/client.go`).
-    pub fn are_named_by(&self, hash: &[u8]) -> bool {
-        let text = || -> String {
-            self.presented.iter().map(|certificate| pem::encode(CERTIFICATE, certificate)).collect()
-        };
-        self.hash.is_some_and(|leaf| leaf == *hash || sha256(text().as_bytes()) == *hash)
     }
 }
 

@@ -1,7 +1,6 @@
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 
 use rustls_pki_types::CertificateDer;
-use weft_crypto::{pem, sha256, tls_certificate_hash};
 
 use super::*;
 
@@ -95,16 +94,4 @@ fn a_certificate_counts_only_under_roots_that_accept_it() {
     roots.set("channel/supply", vec![unknown.der()]);
     assert!(member.stand_under(&roots, now) && !stranger.stand_under(&roots, now));
     assert!(PeerCertificates::default().stand_under(&roots, now));
-}
-
-#[test]
-fn a_request_names_the_certificate_by_its_der_or_its_pem() {
-    let chain = vec![Ca::new("one").leaf(), Ca::new("two").der()];
-    let text: String = chain.iter().map(|der| pem::encode(pem::CERTIFICATE, der)).collect();
-    let shown = PeerCertificates::new(chain.clone());
-    assert!(shown.are_named_by(&tls_certificate_hash(&chain[0])));
-    assert!(shown.are_named_by(&sha256(text.as_bytes())));
-    assert!(!shown.are_named_by(&tls_certificate_hash(&chain[1])));
-    assert!(!shown.are_named_by(&[]));
-    assert!(!PeerCertificates::default().are_named_by(&sha256(b"")));
 }

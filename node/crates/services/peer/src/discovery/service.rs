@@ -15,7 +15,6 @@ use weft_protos::ext::decode_bounded;
 use weft_protos::peer::ChaincodeInterest;
 use weft_rpc::budget::{self, Refusals, Slots};
 use weft_rpc::clock;
-use weft_rpc::listen::PeerInfo;
 
 use super::auth::AuthCache;
 use super::endorsers::Endorsers;
@@ -264,14 +263,12 @@ fn invalid(text: impl Into<String>) -> Status {
     Status::unknown(text)
 }
 
-/// Decodes a request and checks that it was made for this connection.
+/// Decodes a request.
 ///
-/// A client without a TLS certificate cannot bind its request to the connection. Its request must not
-/// name a certificate either, so that the request of another client cannot be replayed.
-fn open(
-    signed: SignedRequest,
-    info: Option<&PeerInfo>,
-) -> Result<(SignedData, Vec<Query>), Status> {
+/// Its TLS certificate hash is ignored. Fabric has code that compares it, but never runs it:
+/// `NewService` does not store the config that turns it on. Clients rely on that. Explorer signs with
+/// the hash of one certificate and connects with another, and `discover` hashes the PEM text.
+fn open(signed: SignedRequest) -> Result<(SignedData, Vec<Query>), Status> {
     let request: discovery::Request = decode_bounded("request", signed.payload.clone())
         .map_err(|error| invalid(format!("failed parsing request: {}", error.source)))?;
     let Some(authentication) = request.authentication else {
@@ -279,18 +276,6 @@ fn open(
     };
     if authentication.client_identity.is_empty() {
         return Err(invalid("access denied, client identity wasn't supplied"));
-    }
-    if let Some(info) = info.filter(|info| info.secure) {
-        let shown = info.certificates.leaf_sha256();
-        let claimed = &authentication.client_tls_cert_hash;
-        if shown.is_none() && !claimed.is_empty() {
-            return Err(invalid("client didn't send a TLS certificate"));
-        }
-        if shown.is_some() && !info.certificates.are_named_by(claimed) {
-            return Err(invalid(
-                "client claimed TLS hash doesn't match computed TLS hash from gRPC stream",
-            ));
-        }
     }
     check_extent(&request.queries)?;
     let signed = SignedData {
@@ -307,8 +292,8 @@ impl DiscoveryRpc for Discovery {
         &self,
         request: Request<SignedRequest>,
     ) -> Result<Response<discovery::Response>, Status> {
-        let (info, call) = (PeerInfo::of(&request).cloned(), budget::Call::of(&request).cloned());
-        let (signed, queries) = open(request.into_inner(), info.as_ref())?;
+        let call = budget::Call::of(&request).cloned();
+        let (signed, queries) = open(request.into_inner())?;
         let admit = |query: Query| {
             let admitted = self.admit(&query.channel, &signed);
             (query, admitted)
