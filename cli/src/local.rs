@@ -21,7 +21,9 @@ use weft_types::{ChannelId, MspId};
 use crate::answer::CommandError;
 use crate::call::{Reached, Wanted};
 use crate::choice::{ChoiceError, Contract, choose};
-use crate::profile::{CaSource, PeerSource, Profile, ProfileArgs, Source};
+use crate::profile::{
+    CaSource, ChannelSource, Host, PeerSource, Profile, ProfileArgs, Source, hosts,
+};
 
 /// The peer and identity of a call: those of the network's connection file.
 ///
@@ -157,15 +159,11 @@ pub(super) fn profile(dir: &Path, args: &ProfileArgs) -> Result<Profile, Command
         channels.retain(|channel| channel.id.as_str() == id);
         channels.first().ok_or(error)?;
     }
-    let nodes = nodes::nodes(&network, &layout, &mut state)?.into_iter();
-    let mut peers = nodes
-        .filter(|node| node.kind == NodeKind::Peer && node.organization == org.name)
-        .map(|node| PeerSource {
-            address: node.address(),
-            name: node.name,
-            server_name: HOST.to_owned(),
-        });
-    let first = peers.next().ok_or_else(|| format!("organization {} has no peers", org.name))?;
+    let channels: Vec<ChannelSource> = channels.into_iter().map(channel_source).collect();
+    let nodes = nodes::nodes(&network, &layout, &mut state)?;
+    let hosts = hosts(&org.name, &channels, |name| !peers_of(&nodes, name).is_empty());
+    let hosts = hosts.iter().filter_map(|name| organizations.iter().find(|one| one.name == *name));
+    let hosts = hosts.map(|host| host_source(&layout, &nodes, host)).collect::<Result<_, _>>()?;
     let identity = args.user.as_ref().map(|name| {
         if !org.users.iter().any(|user| user.name == *name) {
             let known = org.users.iter().map(|user| user.name.as_str());
@@ -174,25 +172,49 @@ pub(super) fn profile(dir: &Path, args: &ProfileArgs) -> Result<Profile, Command
         let user = UserEntry::of(&layout.user(&org.name, name));
         Ok((text(&user.cert)?, text(&user.key)?))
     });
-    Ok(Profile::new(Source {
+    Profile::new(Source {
         network: network.name.clone(),
         msp_id: org.msp_id.to_string(),
-        first,
-        others: peers.collect(),
+        hosts,
         ca: ca_server(&layout, org)?,
-        tls_roots: text(&layout.tls_roots(&org.name))?,
-        chaincode: (channels.first())
-            .and_then(|channel| Some(channel.chaincodes.first()?.name.clone())),
-        channels: channels.iter().map(|channel| channel.id.to_string()).collect(),
+        channels,
         identity: identity.transpose()?,
-    }))
+    })
+}
+
+fn channel_source(channel: &Channel) -> ChannelSource {
+    ChannelSource {
+        id: channel.id.to_string(),
+        members: channel.organizations.clone(),
+        chaincode: channel.chaincodes.first().map(|chaincode| chaincode.name.clone()),
+    }
+}
+
+fn host_source(layout: &Layout, nodes: &[Node], org: &Organization) -> Result<Host, CommandError> {
+    Ok(Host {
+        name: org.name.clone(),
+        msp_id: org.msp_id.to_string(),
+        tls_roots: text(&layout.tls_roots(&org.name))?,
+        peers: peers_of(nodes, &org.name),
+    })
+}
+
+fn peers_of(nodes: &[Node], organization: &str) -> Vec<PeerSource> {
+    let is_wanted = |node: &&Node| node.kind == NodeKind::Peer && node.organization == organization;
+    let source = |node: &Node| PeerSource {
+        name: node.name.clone(),
+        address: node.address(),
+        server_name: HOST.to_owned(),
+    };
+    nodes.iter().filter(is_wanted).map(source).collect()
 }
 
 fn ca_server(layout: &Layout, org: &Organization) -> Result<Option<CaSource>, CommandError> {
     let mut all = ConnectionFile::load(layout)?.into_iter().flat_map(|file| file.cas);
     let host = org.ca.server.as_ref().and_then(|spec| spec.hosts.first().cloned());
-    let found = all.find(|one| one.msp_id == org.msp_id.as_str());
-    Ok(found.map(|one| CaSource { name: one.ca_name, host, url: one.url }))
+    let Some(found) = all.find(|one| one.msp_id == org.msp_id.as_str()) else { return Ok(None) };
+    let tls_roots = text(&layout.tls_roots(&org.name))?;
+    Ok(Some(CaSource { name: found.ca_name, host, url: found.url, tls_roots }))
 }
 
 /// The ordering service of a channel, and a member who may send it envelopes.

@@ -2,15 +2,18 @@
 //!
 //! It serves both families: the keys of a Fabric connection profile (`fabric-network` 2.2), and
 //! `gateway`, the few values that the gateway clients take. The document is the same for a network on
-//! this machine and for one in a cluster.
+//! this machine and for one in a cluster. Hyperledger Explorer gets a form of its own.
+
+mod explorer;
+mod write;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use serde::Serialize;
 
-use crate::answer::{CommandError, Output, put, save};
+use crate::answer::CommandError;
 
 /// Arguments of `connection-profile`.
 #[derive(Debug, Default, Args)]
@@ -24,6 +27,9 @@ pub struct ProfileArgs {
     /// Add the certificate and the private key of this user.
     #[arg(long, value_name = "NAME")]
     pub user: Option<String>,
+    /// Write the profile of Hyperledger Explorer, which reads the ledger as --user.
+    #[arg(long, requires = "user", conflicts_with = "local_port")]
+    pub explorer: bool,
     /// Use the Services' names, for a client in the cluster. This is the default.
     #[arg(long, conflicts_with = "local_port")]
     pub in_cluster: bool,
@@ -35,27 +41,64 @@ pub struct ProfileArgs {
     pub out: Option<PathBuf>,
 }
 
-/// An organization and its peers, as a client reaches them.
+/// An organization and the peers that its clients use.
 #[derive(Clone)]
 pub struct Source {
     /// The network's name.
     pub network: String,
     /// The organization's MSP id.
     pub msp_id: String,
-    /// Its first peer, which serves as the gateway.
-    pub first: PeerSource,
-    /// Its other peers.
-    pub others: Vec<PeerSource>,
+    /// The organizations that [`hosts`] chose. The first peer of the first serves as the gateway.
+    pub hosts: Vec<Host>,
     /// Its CA server.
     pub ca: Option<CaSource>,
-    /// The roots of their TLS certificates, as PEM.
-    pub tls_roots: String,
     /// Channels of which it is a member.
-    pub channels: Vec<String>,
-    /// The first chaincode of the first channel.
-    pub chaincode: Option<String>,
+    pub channels: Vec<ChannelSource>,
     /// Certificate and private key of a user, as PEM.
     pub identity: Option<(String, String)>,
+}
+
+/// An organization whose peers the clients use.
+#[derive(Clone, Debug)]
+pub struct Host {
+    /// Its name.
+    pub name: String,
+    /// Its MSP id.
+    pub msp_id: String,
+    /// The roots of its TLS certificates, as PEM.
+    pub tls_roots: String,
+    /// Its peers.
+    pub peers: Vec<PeerSource>,
+}
+
+/// A channel of the organization.
+#[derive(Clone, Debug)]
+pub struct ChannelSource {
+    /// Its id.
+    pub id: String,
+    /// The names of its member organizations.
+    pub members: Vec<String>,
+    /// Its first chaincode.
+    pub chaincode: Option<String>,
+}
+
+/// The names of the organizations whose peers the clients of `organization` use: itself or, if it has
+/// no peers, the members of its channels that have some.
+pub fn hosts<'a>(
+    organization: &'a str,
+    channels: &'a [ChannelSource],
+    has_peers: impl Fn(&str) -> bool,
+) -> Vec<&'a str> {
+    if has_peers(organization) {
+        return vec![organization];
+    }
+    let mut hosts = Vec::new();
+    for member in channels.iter().flat_map(|channel| &channel.members) {
+        if has_peers(member) && !hosts.contains(&member.as_str()) {
+            hosts.push(member.as_str());
+        }
+    }
+    hosts
 }
 
 /// A peer as a client reaches it.
@@ -78,6 +121,8 @@ pub struct CaSource {
     pub host: Option<String>,
     /// `https://host:port`.
     pub url: String,
+    /// The roots of its TLS certificate, as PEM.
+    pub tls_roots: String,
 }
 
 /// The document.
@@ -179,94 +224,95 @@ impl std::fmt::Debug for IdentityEntry {
 
 impl Profile {
     /// The document for an organization's clients.
-    pub fn new(source: Source) -> Profile {
-        let Source { network, msp_id, first, others, tls_roots, channels, .. } = source;
-        let gateway = GatewayEntry {
-            msp_id: msp_id.clone(),
-            endpoint: first.address.clone(),
-            tls_server_name: first.server_name.clone(),
-            tls_ca_cert: tls_roots.clone(),
-            chaincode: source.chaincode,
-            channel: channels.first().cloned(),
-        };
-        let identity = source.identity.map(|(certificate, private_key)| IdentityEntry {
+    ///
+    /// # Errors
+    /// When the source has no peer.
+    pub fn new(source: Source) -> Result<Profile, CommandError> {
+        let Source { network, msp_id, hosts, ca, channels, identity } = source;
+        let gateway = gateway(&msp_id, &hosts, &channels).ok_or_else(|| {
+            format!("{msp_id} has no peers here, nor has another member of its channels")
+        })?;
+        let identity = identity.map(|(certificate, private_key)| IdentityEntry {
             r#type: "X.509",
             version: 1,
             msp_id: msp_id.clone(),
             credentials: Credentials { certificate, private_key },
         });
-        let peers: Vec<PeerSource> = std::iter::once(first).chain(others).collect();
-        let names: Vec<String> = peers.iter().map(|peer| peer.name.clone()).collect();
-        let cas = BTreeMap::from_iter(source.ca.map(|ca| ca_endpoint(ca, &tls_roots)));
-        let member = Member {
-            mspid: msp_id.clone(),
-            peers: names.clone(),
-            certificate_authorities: cas.keys().cloned().collect(),
-        };
-        let endpoint = |peer: PeerSource| (peer.name.clone(), endpoint(peer, &tls_roots));
-        Profile {
+        let cas = BTreeMap::from_iter(ca.map(ca_endpoint));
+        let mut organizations = BTreeMap::new();
+        let mut peers = BTreeMap::new();
+        for host in &hosts {
+            let names = host.peers.iter().map(|peer| peer.name.clone()).collect();
+            organizations.insert(host.msp_id.clone(), Member::new(&host.msp_id, names));
+            for peer in &host.peers {
+                peers.insert(peer.name.clone(), endpoint(peer, &host.tls_roots));
+            }
+        }
+        let own = organizations.entry(msp_id.clone());
+        let own = own.or_insert_with(|| Member::new(&msp_id, Vec::new()));
+        own.certificate_authorities = cas.keys().cloned().collect();
+        let channels = channels.iter().map(|channel| (channel.id.clone(), roles(channel, &hosts)));
+        Ok(Profile {
             name: network,
             version: "1.0.0",
-            client: Client { organization: msp_id.clone() },
-            organizations: [(msp_id, member)].into(),
-            channels: channels.into_iter().map(|channel| (channel, roles(&names))).collect(),
-            peers: peers.into_iter().map(endpoint).collect(),
+            client: Client { organization: msp_id },
+            organizations,
+            channels: channels.collect(),
+            peers,
             certificate_authorities: cas,
             gateway,
             identity,
-        }
-    }
-
-    /// Prints the document, or writes the file that is wanted: JSON, or YAML where the output or the
-    /// file's name says so. Only its owner may read a file with a private key.
-    ///
-    /// # Errors
-    /// When it cannot be written.
-    pub fn write(&self, args: &ProfileArgs, output: Output) -> Result<(), CommandError> {
-        let is_yaml = |path: &Path| {
-            let extension = path.extension().and_then(|extension| extension.to_str());
-            matches!(extension, Some("yaml" | "yml"))
-        };
-        let output = match (output, &args.out) {
-            (Output::Text, Some(path)) if is_yaml(path) => Output::Yaml,
-            (Output::Text, _) => Output::Json,
-            (chosen, _) => chosen,
-        };
-        let text = output.structured(self)?.unwrap_or_default();
-        if self.identity.is_some() {
-            eprintln!("it contains a private key: do not share it");
-        }
-        match &args.out {
-            Some(path) => save(path, text.as_bytes(), self.identity.is_none()),
-            None => put(&text),
-        }
+        })
     }
 }
 
-fn roles(peers: &[String]) -> ChannelPeers {
+impl Member {
+    fn new(msp_id: &str, peers: Vec<String>) -> Member {
+        Member { mspid: msp_id.to_owned(), peers, certificate_authorities: Vec::new() }
+    }
+}
+
+/// The first peer, with the first channel that it serves.
+fn gateway(msp_id: &str, hosts: &[Host], channels: &[ChannelSource]) -> Option<GatewayEntry> {
+    let host = hosts.first()?;
+    let peer = host.peers.first()?;
+    let channel = channels.iter().find(|channel| channel.members.contains(&host.name));
+    Some(GatewayEntry {
+        msp_id: msp_id.to_owned(),
+        endpoint: peer.address.clone(),
+        tls_server_name: peer.server_name.clone(),
+        tls_ca_cert: host.tls_roots.clone(),
+        channel: channel.map(|channel| channel.id.clone()),
+        chaincode: channel.and_then(|channel| channel.chaincode.clone()),
+    })
+}
+
+fn roles(channel: &ChannelSource, hosts: &[Host]) -> ChannelPeers {
     let all = ["endorsingPeer", "chaincodeQuery", "ledgerQuery", "eventSource"];
     let roles: BTreeMap<&'static str, bool> = all.map(|role| (role, true)).into();
-    ChannelPeers { peers: peers.iter().map(|peer| (peer.clone(), roles.clone())).collect() }
+    let members = hosts.iter().filter(|host| channel.members.contains(&host.name));
+    let peers = members.flat_map(|host| &host.peers);
+    ChannelPeers { peers: peers.map(|peer| (peer.name.clone(), roles.clone())).collect() }
 }
 
-fn endpoint(peer: PeerSource, tls_roots: &str) -> Endpoint {
-    let name = peer.server_name;
+fn endpoint(peer: &PeerSource, tls_roots: &str) -> Endpoint {
+    let options = ["ssl-target-name-override", "hostnameOverride"];
     Endpoint {
         url: format!("grpcs://{}", peer.address),
         tls_ca_certs: Pem { pem: tls_roots.to_owned() },
-        grpc_options: [("ssl-target-name-override", name.clone()), ("hostnameOverride", name)]
-            .into(),
+        grpc_options: options.map(|option| (option, peer.server_name.clone())).into(),
     }
 }
 
-fn ca_endpoint(CaSource { name, host, url }: CaSource, tls_roots: &str) -> (String, CaEndpoint) {
-    let tls_ca_certs = Pem { pem: tls_roots.to_owned() };
+fn ca_endpoint(CaSource { name, host, url, tls_roots }: CaSource) -> (String, CaEndpoint) {
+    let tls_ca_certs = Pem { pem: tls_roots };
     (host.unwrap_or_else(|| name.clone()), CaEndpoint { url, ca_name: name, tls_ca_certs })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::answer::Output;
 
     fn peer(index: u16) -> PeerSource {
         PeerSource {
@@ -276,23 +322,103 @@ mod tests {
         }
     }
 
+    fn channel(id: &str, members: &[&str]) -> ChannelSource {
+        let members = members.iter().map(ToString::to_string).collect();
+        ChannelSource { id: id.into(), members, chaincode: Some("asset".into()) }
+    }
+
     fn source() -> Source {
+        let host = Host {
+            name: "org1".into(),
+            msp_id: "Org1MSP".into(),
+            tls_roots: "ROOT".into(),
+            peers: vec![peer(0), peer(1)],
+        };
         Source {
             network: "net".into(),
             msp_id: "Org1MSP".into(),
-            first: peer(0),
-            others: vec![peer(1)],
+            hosts: vec![host],
             ca: None,
-            tls_roots: "ROOT".into(),
-            channels: vec!["supply".into()],
-            chaincode: Some("asset".into()),
+            channels: vec![channel("supply", &["org1"])],
             identity: Some(("CERT".into(), "s3cret".into())),
+        }
+    }
+
+    /// The clients of `shop`, which has no peers.
+    fn source_without_peers() -> Source {
+        let mut source = source();
+        source.msp_id = "ShopMSP".into();
+        source.channels = vec![channel("idle", &["shop"]), channel("supply", &["shop", "org1"])];
+        source
+    }
+
+    fn for_explorer(source: Source, file: &str) -> Result<serde_json::Value, String> {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join(file);
+        let args = ProfileArgs { explorer: true, out: Some(path.clone()), ..Default::default() };
+        let written = Profile::new(source).unwrap().write(&args, Output::Text);
+        written.map_err(|error| error.to_string())?;
+        Ok(serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap())
+    }
+
+    #[test]
+    fn an_organization_without_peers_uses_those_of_its_channels() {
+        let channels = [channel("a", &["shop", "org2"]), channel("b", &["org1", "org2", "shop"])];
+        let has_peers = |name: &str| name != "shop";
+        assert_eq!(hosts("org1", &channels, has_peers), ["org1"]);
+        assert_eq!(hosts("shop", &channels, has_peers), ["org2", "org1"]);
+
+        let found = serde_json::json!(Profile::new(source_without_peers()).unwrap());
+        assert_eq!(found["client"]["organization"], "ShopMSP");
+        assert_eq!(found["organizations"]["ShopMSP"]["peers"], serde_json::json!([]));
+        assert_eq!(found["organizations"]["Org1MSP"]["peers"][0], "peer0.org1");
+        assert_eq!(found["channels"]["idle"]["peers"], serde_json::json!({}));
+        assert_eq!(found["gateway"]["mspId"], "ShopMSP");
+        assert_eq!(found["gateway"]["channel"], "supply");
+        assert_eq!(found["gateway"]["endpoint"], "localhost:7051");
+
+        let error = Profile::new(Source { hosts: Vec::new(), ..source() }).unwrap_err();
+        assert!(error.to_string().contains("Org1MSP has no peers"), "{error}");
+    }
+
+    #[test]
+    fn explorer_gets_the_users_key_a_password_and_no_ca() {
+        let key = "-----BEGIN PRIVATE KEY-----";
+        let ca = CaSource {
+            name: "ca-org1".into(),
+            host: None,
+            url: "https://localhost:7054".into(),
+            tls_roots: "ROOT".into(),
+        };
+        let usable =
+            Source { ca: Some(ca), identity: Some(("CERT".into(), key.into())), ..source() };
+        let found = for_explorer(usable.clone(), "a.json").unwrap();
+        let expected = serde_json::json!({"Org1MSP": {
+            "mspid": "Org1MSP",
+            "peers": ["peer0.org1", "peer1.org1"],
+            "signedCert": {"pem": "CERT"},
+            "adminPrivateKey": {"pem": key},
+        }});
+        assert_eq!(found["organizations"], expected);
+        assert!(found["certificateAuthorities"].is_null());
+        assert_eq!(found["client"]["enableAuthentication"], true);
+        let again = for_explorer(usable.clone(), "a.json").unwrap();
+        assert_ne!(found["client"]["adminCredential"], again["client"]["adminCredential"]);
+
+        for (source, file, reason) in [
+            (usable.clone(), "a.yaml", "only JSON"),
+            (Source { channels: Vec::new(), ..usable }, "a.json", "no channel"),
+            (source(), "a.json", "encrypted or in hardware"),
+            (source_without_peers(), "a.json", "a peer of its own organization"),
+        ] {
+            let error = for_explorer(source, file).unwrap_err();
+            assert!(error.contains(reason), "{error}");
         }
     }
 
     #[test]
     fn one_document_serves_both_families_of_clients() {
-        let found = serde_json::to_value(Profile::new(source())).unwrap();
+        let found = serde_json::to_value(Profile::new(source()).unwrap()).unwrap();
         let roles = serde_json::json!({
             "endorsingPeer": true, "chaincodeQuery": true, "ledgerQuery": true, "eventSource": true,
         });
@@ -330,7 +456,7 @@ mod tests {
             },
         });
         assert_eq!(found, expected);
-        assert!(!format!("{:?}", Profile::new(source())).contains("s3cret"));
+        assert!(!format!("{:?}", Profile::new(source()).unwrap()).contains("s3cret"));
     }
 
     #[test]
@@ -339,7 +465,7 @@ mod tests {
         let written = |name: &str, output| {
             let path = folder.path().join(name);
             let args = ProfileArgs { out: Some(path.clone()), ..ProfileArgs::default() };
-            Profile::new(source()).write(&args, output).unwrap();
+            Profile::new(source()).unwrap().write(&args, output).unwrap();
             std::fs::read_to_string(path).unwrap()
         };
         assert!(written("a.json", Output::Text).starts_with("{\n"));

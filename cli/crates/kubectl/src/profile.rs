@@ -4,7 +4,9 @@
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 use weft_api::Organization;
-use weft_cli::profile::{CaSource, PeerSource, Profile, ProfileArgs, Source};
+use weft_cli::profile::{
+    CaSource, ChannelSource, Host, PeerSource, Profile, ProfileArgs, Source, hosts,
+};
 use weft_cli::{CommandError, Output};
 use weft_model::node_settings::ca_name;
 use weft_objects::names::{self, Group, key, port};
@@ -22,22 +24,28 @@ pub(crate) async fn profile(
 ) -> Result<(), CommandError> {
     let objects = Objects::read(context).await?;
     let organization = objects.organization(&args.org)?;
-    let roots = tls_roots(context, organization).await?;
-    let mut source = source(&objects, organization, roots, &args)?;
+    let mut source = source(&objects, organization, &args)?;
+    for host in &mut source.hosts {
+        host.tls_roots = tls_roots(context, &host.name).await?;
+    }
+    if let Some(ca) = &mut source.ca {
+        ca.tls_roots = tls_roots(context, &organization.name_any()).await?;
+    }
     if let Some(user) = &args.user {
         source.identity = Some(Identity::read(context, organization, user).await?.pem()?);
     }
-    if let Some(local) = args.local_port {
-        let (namespace, peer) = (&context.namespace, &source.first.name);
+    let first = source.hosts.first().and_then(|host| host.peers.first());
+    if let Some((local, first)) = args.local_port.zip(first) {
+        let (namespace, peer) = (&context.namespace, &first.name);
         eprintln!("forward that port to the peer with:");
         eprintln!("  kubectl port-forward -n {namespace} service/{peer} {local}:{}", port::PEER);
         eprintln!("use it with a gateway client; Discovery names hosts of the cluster");
     }
-    Profile::new(source).write(&args, output)
+    Profile::new(source)?.write(&args, output)
 }
 
-async fn tls_roots(context: &Context, organization: &Organization) -> Result<String, ClusterError> {
-    let name = Group::Organization(organization.name_any()).msp();
+async fn tls_roots(context: &Context, organization: &str) -> Result<String, ClusterError> {
+    let name = Group::Organization(organization.to_owned()).msp();
     let object = format!("ConfigMap {}/{name}", context.namespace);
     let found = context.api::<ConfigMap>().get_opt(&name).await;
     let found = found.map_err(ClusterError::at(format!("read {object}")))?;
@@ -47,10 +55,10 @@ async fn tls_roots(context: &Context, organization: &Organization) -> Result<Str
     data.remove(key::TLS_CA_CERTS).ok_or_else(missing)
 }
 
+/// All but the TLS roots and the identity, which are not among `objects`.
 fn source(
     objects: &Objects,
     organization: &Organization,
-    tls_roots: String,
     args: &ProfileArgs,
 ) -> Result<Source, ClusterError> {
     let name = organization.name_any();
@@ -59,30 +67,37 @@ fn source(
         return Err(ClusterError::External { organization: name, wish });
     }
     let group = Group::Organization(name.clone());
-    let replicas = organization.spec.peers.replicas;
-    // One local port leads to one peer.
-    let count = if args.local_port.is_some() { replicas.min(1) } else { replicas };
-    let mut peers = (0..count).map(|index| peer(group.node(index), objects, args.local_port));
-    let first = peers.next().ok_or_else(|| ClusterError::NoReadyPeer {
-        organization: name.clone(),
-        namespace: objects.namespace.clone(),
-        pods: Vec::new(),
-    })?;
     let channels = channels(objects, &name, args.channel.as_deref())?;
+    let with_peers = |name: &str| {
+        let found = objects.organizations.iter().find(|one| one.name_any() == name);
+        found.filter(|one| one.spec.external.is_none() && one.spec.peers.replicas > 0)
+    };
+    let hosts = hosts(&name, &channels, |name| with_peers(name).is_some());
+    // One local port leads to one peer.
+    let most = if args.local_port.is_some() { 1 } else { usize::MAX };
+    let hosts = hosts.into_iter().filter_map(with_peers).take(most).map(|host| {
+        let group = Group::Organization(host.name_any());
+        let nodes = (0..host.spec.peers.replicas).take(most).map(|index| group.node(index));
+        Host {
+            name: host.name_any(),
+            msp_id: host.spec.msp_id.clone(),
+            tls_roots: String::new(),
+            peers: nodes.map(|node| peer(node, objects, args.local_port)).collect(),
+        }
+    });
+    let hosts = hosts.collect();
     let ca_host = names::service_host(&group.ca_server(), &objects.namespace);
     let ca = organization.spec.ca.server.as_ref().map(|spec| CaSource {
         name: ca_name(&name),
         host: spec.hosts.first().cloned(),
         url: format!("https://{ca_host}:{}", port::CA),
+        tls_roots: String::new(),
     });
     Ok(Source {
         network: organization.spec.network_ref.clone(),
         msp_id: organization.spec.msp_id.clone(),
-        first,
-        others: peers.collect(),
+        hosts,
         ca: ca.filter(|_| args.local_port.is_none()),
-        tls_roots,
-        chaincode: channels.first().and_then(|channel| first_contract(objects, channel)),
         channels,
         identity: None,
     })
@@ -92,20 +107,26 @@ fn channels(
     objects: &Objects,
     organization: &str,
     wanted: Option<&str>,
-) -> Result<Vec<String>, ClusterError> {
+) -> Result<Vec<ChannelSource>, ClusterError> {
     let is_member = |channel: &&weft_api::Channel| {
         channel.spec.organizations.iter().any(|member| member == organization)
     };
-    let all: Vec<String> =
-        objects.channels.iter().filter(is_member).map(ResourceExt::name_any).collect();
+    let source = |channel: &weft_api::Channel| ChannelSource {
+        id: channel.name_any(),
+        members: channel.spec.organizations.clone(),
+        chaincode: first_contract(objects, &channel.name_any()),
+    };
+    let all: Vec<ChannelSource> = objects.channels.iter().filter(is_member).map(source).collect();
     match wanted {
         None => Ok(all),
-        Some(name) if all.iter().any(|channel| channel == name) => Ok(vec![name.to_owned()]),
+        Some(name) if all.iter().any(|channel| channel.id == name) => {
+            Ok(all.into_iter().filter(|channel| channel.id == name).collect())
+        }
         Some(name) => Err(ClusterError::Unknown {
             what: "channel of the organization",
             name: name.to_owned(),
             namespace: objects.namespace.clone(),
-            known: all,
+            known: all.into_iter().map(|channel| channel.id).collect(),
         }),
     }
 }
@@ -134,18 +155,46 @@ mod tests {
             org: org.into(),
             channel: channel.map(str::to_owned),
             user: None,
+            explorer: false,
             in_cluster: false,
             local_port,
             out: None,
         }
     }
 
+    fn profile_of(
+        objects: &Objects,
+        organization: &Organization,
+        args: &ProfileArgs,
+    ) -> Result<serde_json::Value, String> {
+        let mut source = source(objects, organization, args).map_err(|error| error.to_string())?;
+        for host in &mut source.hosts {
+            host.tls_roots = "ROOT".into();
+        }
+        if let Some(ca) = &mut source.ca {
+            ca.tls_roots = "ROOT".into();
+        }
+        Ok(serde_json::json!(Profile::new(source).unwrap()))
+    }
+
     fn profile(args: &ProfileArgs) -> Result<serde_json::Value, String> {
         let objects = objects();
-        let organization = objects.organization(&args.org).unwrap();
-        source(&objects, organization, "ROOT".into(), args)
-            .map(|source| serde_json::to_value(Profile::new(source)).unwrap())
-            .map_err(|error| error.to_string())
+        profile_of(&objects, objects.organization(&args.org).unwrap(), args)
+    }
+
+    #[test]
+    fn an_organization_without_peers_gets_those_of_the_other_members_in_the_cluster() {
+        let mut objects = objects();
+        let org2 = objects.organizations.iter_mut().find(|one| one.name_any() == "org2");
+        org2.unwrap().spec.peers.replicas = 0;
+        let org2 = objects.organization("org2").unwrap();
+        let peers = |port| {
+            let found = profile_of(&objects, org2, &args("org2", None, port)).unwrap();
+            assert_eq!(found["gateway"]["mspId"], "Org2MSP");
+            found["peers"].as_object().unwrap().keys().cloned().collect::<Vec<_>>()
+        };
+        assert_eq!(peers(None), ["org1-peer-0", "org1-peer-1"]);
+        assert_eq!(peers(Some(17051)), ["org1-peer-0"]);
     }
 
     #[test]
@@ -191,8 +240,8 @@ mod tests {
         let mut organization = objects.organization("org1").unwrap().clone();
         organization.spec.ca.server = serde_json::from_str(r#"{"hosts": ["ca.example"]}"#).unwrap();
         let cas = |port| {
-            let found = source(&objects, &organization, "ROOT".into(), &args("org1", None, port));
-            serde_json::json!(Profile::new(found.unwrap()))["certificateAuthorities"].take()
+            let found = profile_of(&objects, &organization, &args("org1", None, port));
+            found.unwrap()["certificateAuthorities"].take()
         };
         let expected = serde_json::json!({"ca.example": {
             "url": "https://org1-ca-server.ledger.svc:7054",

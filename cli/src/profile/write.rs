@@ -1,0 +1,53 @@
+//! Prints or saves a profile in the form that the arguments choose.
+
+use std::path::Path;
+
+use super::explorer::{self, ExplorerProfile};
+use super::{Profile, ProfileArgs};
+use crate::answer::{CommandError, Output, UsageError, put, save};
+
+impl Profile {
+    /// Prints the document, or writes the file that is wanted: JSON, or YAML where the output or the
+    /// file's name says so. Only its owner may read a file with a private key.
+    ///
+    /// # Errors
+    /// When it cannot be written, or Explorer could not use it.
+    pub fn write(&self, args: &ProfileArgs, output: Output) -> Result<(), CommandError> {
+        let is_yaml = |path: &Path| {
+            let extension = path.extension().and_then(|extension| extension.to_str());
+            matches!(extension, Some("yaml" | "yml"))
+        };
+        let output = match (output, &args.out) {
+            (Output::Text, Some(path)) if is_yaml(path) => Output::Yaml,
+            (Output::Text, _) => Output::Json,
+            (chosen, _) => chosen,
+        };
+        let text = match (args.explorer, output) {
+            (false, _) => output.structured(self)?,
+            (true, Output::Json) => output.structured(&ExplorerProfile::new(self)?)?,
+            (true, _) => return Err(UsageError("Explorer reads only JSON, not YAML").into()),
+        };
+        let text = text.unwrap_or_default();
+        self.print_notes(args);
+        match &args.out {
+            Some(path) => save(path, text.as_bytes(), self.identity.is_none()),
+            None => put(&text),
+        }
+    }
+
+    fn print_notes(&self, args: &ProfileArgs) {
+        let own = &self.client.organization;
+        let others: Vec<&str> =
+            self.organizations.keys().filter(|id| *id != own).map(String::as_str).collect();
+        if !others.is_empty() {
+            eprintln!("{own} has no peers: the profile names the peers of {}", others.join(", "));
+        }
+        if self.identity.is_some() {
+            eprintln!("it contains a private key: do not share it");
+        }
+        if args.explorer {
+            let login = explorer::LOGIN;
+            eprintln!("log in to Explorer as {login}, with the password in client.adminCredential");
+        }
+    }
+}
