@@ -17,13 +17,15 @@ const SOURCES: [&str; 7] = [
     "crates/plan/src/joining.rs",
 ];
 
-/// Words in CamelCase that are no reasons: kinds, words of conditions, and Kubernetes' own.
-const OTHER_WORDS: [&str; 15] = [
+/// Words in CamelCase that are no reasons: kinds, words of conditions, functions of peers, and
+/// Kubernetes' own.
+const OTHER_WORDS: [&str; 17] = [
     "Chaincode",
     "Channel",
     "Connections",
     "ContainerCreating",
     "False",
+    "GetInstalledChaincodePackage",
     "LedgerNetwork",
     "None",
     "Opaque",
@@ -31,6 +33,7 @@ const OTHER_WORDS: [&str; 15] = [
     "PersistentVolumeClaim",
     "PodInitializing",
     "PodScheduled",
+    "QueryStoredPackages",
     "ReplicaFailure",
     "True",
     "Unknown",

@@ -1,8 +1,8 @@
 //! `weft-node contract`: the steps of the pod that runs a source package for a peer in a cluster.
 //! The operator writes their arguments (`operator/crates/objects/src/resources/package.rs`).
 //!
-//! [`fetch`] runs in the node's image. The build and [`run`] run in a toolchain image, from the
-//! copy of this program that [`launcher`] makes.
+//! [`fetch`] runs in the node's image. The build and the contract run in a toolchain image, under
+//! the copy of this program that [`launcher`] makes.
 
 mod fetch;
 mod launcher;
