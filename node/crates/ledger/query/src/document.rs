@@ -81,6 +81,14 @@ pub fn couchdb_form(value: Bytes) -> Bytes {
     rewritten.map_or(value, Bytes::from)
 }
 
+/// The bookmark that a Fabric peer on CouchDB gives the last page of a range: the range's end, with
+/// the escapes of a JSON string.
+#[must_use]
+pub fn couchdb_range_bookmark(end: &str) -> String {
+    let in_quotes = json::to_text(&Value::text(end), Numbers::AsWritten);
+    in_quotes[1..in_quotes.len() - 1].to_owned()
+}
+
 /// A write that a Fabric peer on CouchDB refuses. The texts are Fabric's, which clients know.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RefusedWrite {

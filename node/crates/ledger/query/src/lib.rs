@@ -33,7 +33,9 @@ mod search;
 mod selector;
 
 pub use collate::KEY_FORM;
-pub use document::{MAX_DOCUMENT_BYTES, RefusedWrite, check_couchdb_write, couchdb_form};
+pub use document::{
+    MAX_DOCUMENT_BYTES, RefusedWrite, check_couchdb_write, couchdb_form, couchdb_range_bookmark,
+};
 pub use error::{QueryError, SourceError};
 pub use index::{IndexDefinition, IndexError, entries_of};
 pub use limits::{Dialect, Limits};

@@ -1,7 +1,7 @@
 //! What a Fabric peer on CouchDB rewrites or refuses.
 
 use bytes::Bytes;
-use weft_query::{RefusedWrite, check_couchdb_write, couchdb_form};
+use weft_query::{RefusedWrite, check_couchdb_write, couchdb_form, couchdb_range_bookmark};
 
 #[track_caller]
 fn check(written: &'static str, expect: &str) {
@@ -23,6 +23,12 @@ fn other_values_stay() {
     for value in ["[1.50, 2]", "1.50", "null", "{", ""] {
         check(value, value);
     }
+}
+
+#[test]
+fn the_last_bookmark_of_a_range_is_its_end_with_escapes() {
+    assert_eq!(couchdb_range_bookmark("\0pet\0\u{10ffff}"), "\\u0000pet\\u0000\u{10ffff}");
+    assert_eq!(couchdb_range_bookmark(""), "");
 }
 
 #[test]

@@ -75,4 +75,6 @@ pub use pods::PackageService;
 pub use register::ChaincodeSupport;
 pub use resolver::Resolver;
 pub use runtime::{Call, Outcome, Runtime};
-pub use state::{BlockingState, PrivateAccess, QueryId, QueryResult, RichQuery, StateAccess, StateError};
+pub use state::{
+    BlockingState, PrivateAccess, QueryId, QueryResult, RichQuery, StateAccess, StateError,
+};

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use weft_protos::queryresult::Kv;
-use weft_query::{Dialect, check_couchdb_write, couchdb_form};
+use weft_query::{Dialect, check_couchdb_write, couchdb_form, couchdb_range_bookmark};
 
 use super::LedgerState;
 use crate::state::StateError;
@@ -28,8 +28,12 @@ impl LedgerState {
         check_couchdb_write(key, value).map_err(|refused| StateError::Refused(refused.to_string()))
     }
 
-    /// On CouchDB, the last page of a range has the range's end as its bookmark.
+    /// The bookmark of a page of a range. Only on CouchDB does the last page have one.
     pub(super) fn range_bookmark(&self, bookmark: String, end: &str) -> String {
-        if bookmark.is_empty() && self.imitates_couchdb() { end.to_owned() } else { bookmark }
+        if bookmark.is_empty() && self.imitates_couchdb() {
+            couchdb_range_bookmark(end)
+        } else {
+            bookmark
+        }
     }
 }
