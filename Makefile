@@ -154,7 +154,8 @@ verify: test-programs ## structure, formatting, lints, docs, licences, generated
 	packaging/check-features
 	$(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
 	$(BESIDE) cargo clippy --locked --workspace --all-targets -- -D warnings
-	RUSTDOCFLAGS="-D warnings" $(BESIDE) cargo doc --locked --workspace --no-deps
+	RUSTDOC=$(CURDIR)/.ci/rustdoc-check RUSTDOCFLAGS="-D warnings" \
+	  $(BESIDE) cargo doc --locked --workspace --no-deps
 
 fix: ## format and regenerate
 	@.ci/deps verify

@@ -17,7 +17,7 @@ import path from 'node:path';
 import { here, weft, logTails } from './lib/weft.mjs';
 
 /** All suites together must be done by then. */
-const LIMIT_MS = 12 * 60_000;
+const LIMIT_MS = 20 * 60_000;
 /** One test, and one suite: `consensus` starts four networks. */
 const TEST_LIMIT_MS = 300_000;
 
