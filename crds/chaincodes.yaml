@@ -274,6 +274,59 @@ spec:
                 nullable: true
                 pattern: ^[a-zA-Z0-9][a-zA-Z0-9._:/@-]*$
                 type: string
+              indexes:
+                description: |-
+                  Indexes for the contract's rich queries. They are part of its package, so a change installs
+                  a new package. A contract of `source` or `package` has its indexes in
+                  `META-INF/statedb/couchdb` instead.
+                items:
+                  description: An index for rich queries.
+                  properties:
+                    collection:
+                      description: |-
+                        Name of one of the contract's `collections`, whose private data is indexed. When absent, the
+                        public state is indexed.
+                      maxLength: 200
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[A-Za-z0-9-][A-Za-z0-9_-]*$
+                      type: string
+                    designDocument:
+                      description: The design document by which a query's `use_index` names it; `name` when absent.
+                      maxLength: 200
+                      minLength: 1
+                      nullable: true
+                      type: string
+                    fields:
+                      description: |-
+                        Fields of the values by which the index is sorted, such as `[docType, owner.name]`. It
+                        serves both directions of `sort`.
+                      items:
+                        maxLength: 1000
+                        minLength: 1
+                        type: string
+                      maxItems: 100
+                      minItems: 1
+                      type: array
+                    name:
+                      description: Name of the index.
+                      maxLength: 90
+                      minLength: 1
+                      pattern: ^[A-Za-z0-9-][A-Za-z0-9_-]*$
+                      type: string
+                    partialFilter:
+                      description: |-
+                        A selector, such as `{status: open}`: only values that match it are indexed. A query uses
+                        such an index only if its `use_index` names it.
+                      nullable: true
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                  required:
+                  - fields
+                  - name
+                  type: object
+                maxItems: 100
+                type: array
               init:
                 description: |-
                   Function and arguments of that first call, such as `[InitLedger]`. It is made once for each
@@ -297,6 +350,14 @@ spec:
                 x-kubernetes-validations:
                 - message: that is the name of a system chaincode
                   rule: '!(self in [''cscc'', ''escc'', ''lscc'', ''qscc'', ''vscc''])'
+              package:
+                description: |-
+                  Id (`LABEL:HASH`) of a source or `k8s` package that is installed at a member's peer in a
+                  cluster. The operator copies it to the other peers, and runs it in a pod for each.
+                  `kubectl weft chaincode deploy` installs a directory and sets this field.
+                nullable: true
+                pattern: ^[A-Za-z0-9][A-Za-z0-9_.+-]{0,179}:[0-9a-f]{64}$
+                type: string
               paused:
                 description: Whether the operator leaves this chaincode alone, as with the annotation `weft.dev/paused`.
                 type: boolean
@@ -439,11 +500,20 @@ spec:
                   runs peers has its own, as in Fabric, which finds the organization's MSP id in
                   `CORE_PEER_LOCALMSPID`.
                 type: boolean
+              source:
+                description: |-
+                  Directory with the contract's source in Go, JavaScript or Java, relative to the manifest.
+                  `weft up` packs it with its indexes, and the peers build and run it. For a cluster, use
+                  `kubectl weft chaincode deploy`.
+                maxLength: 4096
+                minLength: 1
+                nullable: true
+                type: string
               startupTimeout:
                 default: 60s
                 description: |-
                   How long `weft up` waits until the program of `command` listens, such as `5m` for one that
-                  is built first.
+                  is built first; or until a contract of `source` runs, after its build.
                 pattern: ^([0-9]+([.][0-9]*)?(ns|us|µs|ms|s|m|h))+$
                 type: string
               version:
@@ -452,17 +522,34 @@ spec:
                 minLength: 1
                 pattern: ^[A-Za-z0-9_.+-]+$
                 type: string
+              workingDir:
+                description: |-
+                  Directory in which `command` runs, relative to the manifest; the manifest's own when absent.
+                  A relative program is then looked up there, and the index files in its
+                  `META-INF/statedb/couchdb` go into the package.
+                maxLength: 4096
+                minLength: 1
+                nullable: true
+                type: string
             required:
             - channelRef
             - version
             type: object
             x-kubernetes-validations:
-            - message: set exactly one of command, address, image and register
-              rule: '[has(self.command), has(self.address), has(self.image), has(self.register) && self.register].filter(x, x).size() == 1'
+            - message: set exactly one of command, source, package, address, image and register
+              rule: '[has(self.command), has(self.source), has(self.__package__), has(self.address), has(self.image), has(self.register) && self.register].filter(x, x).size() == 1'
             - message: 'a contract that registers has a process for each peer: leave out shared'
               rule: '!(has(self.shared) && self.shared && has(self.register) && self.register)'
             - message: 'replicas are of a program that is started here: leave them out'
               rule: self.replicas == 1 || has(self.command) || has(self.image)
+            - message: 'a source package has a process for each peer: leave out shared'
+              rule: '!(has(self.shared) && self.shared && (has(self.source) || has(self.__package__)))'
+            - message: 'a source package has its indexes in META-INF/statedb/couchdb: leave out indexes'
+              rule: '!(has(self.indexes) && size(self.indexes) > 0 && (has(self.source) || has(self.__package__)))'
+            - message: 'peers start a contract from source with a clean environment: leave out env'
+              rule: '!(has(self.env) && size(self.env) > 0 && has(self.source))'
+            - message: 'workingDir is for command: leave it out'
+              rule: '!has(self.workingDir) || has(self.command)'
           status:
             description: The last observed state of a chaincode.
             nullable: true

@@ -44,7 +44,7 @@ impl fmt::Display for Language {
 }
 
 /// `image.json` of a package of the type `k8s` (fabric-builder-k8s:
-/// docs/concepts/chaincode-package.md).
+/// chaincode-package.md).
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Image {
     /// The image's repository.
