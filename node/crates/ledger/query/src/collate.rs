@@ -6,8 +6,8 @@
 use std::cmp::Ordering;
 use std::sync::LazyLock;
 
-use icu_collator::CollatorBorrowed;
 use icu_collator::options::CollatorOptions;
+use icu_collator::{CollationKeySink, CollatorBorrowed};
 
 use crate::json::Value;
 
@@ -26,6 +26,10 @@ const ARRAY: u8 = 6;
 const OBJECT: u8 = 7;
 /// Above the first byte of every value, and above every byte of UTF-8.
 pub(crate) const ABOVE_ALL: u8 = 0xff;
+
+/// Most bytes that an index keeps of a document's values. Values that agree so far are ordered by
+/// their documents' keys.
+const MAX_KEY_BYTES: usize = 4096;
 
 /// A way to order values.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -119,42 +123,85 @@ fn tag(value: &Value<'_>) -> u8 {
     }
 }
 
-/// Appends bytes whose order is [`Order::Collated`]. No value's bytes begin with another's.
-pub(crate) fn append_key(key: &mut Vec<u8>, value: &Value<'_>) {
-    match value {
-        Value::Null | Value::Bool(_) => key.push(tag(value)),
-        Value::Number(number) => {
-            let bits = number.float().to_bits();
-            let ascending = if number.float() < 0.0 { !bits } else { bits | 1 << 63 };
-            key.push(NUMBER);
-            key.extend_from_slice(&ascending.to_be_bytes());
-        }
-        Value::String(text) => append_text(key, text),
-        Value::Array(items) => {
-            key.push(ARRAY);
-            items.iter().for_each(|item| append_key(key, item));
-            key.push(END);
-        }
-        Value::Object(fields) => {
-            key.push(OBJECT);
-            for (name, value) in fields {
-                append_text(key, name);
-                append_key(key, value);
+/// Bytes whose order is that of these values under [`Order::Collated`], cut off at
+/// [`MAX_KEY_BYTES`]. Below that length, the bytes of some values never begin with those of as many
+/// others.
+pub(crate) fn key_of<'v>(values: impl IntoIterator<Item = &'v Value<'v>>) -> Vec<u8> {
+    let mut key = Key(Vec::with_capacity(64));
+    // What does not fit is left out.
+    let _ = values.into_iter().try_for_each(|value| key.add_value(value));
+    key.0
+}
+
+struct Key(Vec<u8>);
+
+/// A key has its largest size.
+struct Full;
+
+impl Key {
+    fn add(&mut self, bytes: &[u8]) -> Result<(), Full> {
+        let room = MAX_KEY_BYTES - self.0.len();
+        self.0.extend_from_slice(&bytes[..bytes.len().min(room)]);
+        if bytes.len() > room { Err(Full) } else { Ok(()) }
+    }
+
+    fn add_value(&mut self, value: &Value<'_>) -> Result<(), Full> {
+        match value {
+            Value::Null | Value::Bool(_) => self.add(&[tag(value)]),
+            Value::Number(number) => {
+                let bits = number.float().to_bits();
+                let ascending = if number.float() < 0.0 { !bits } else { bits | 1 << 63 };
+                self.add(&[NUMBER])?;
+                self.add(&ascending.to_be_bytes())
             }
-            key.push(END);
+            Value::String(text) => self.add_text(text),
+            Value::Array(items) => {
+                self.add(&[ARRAY])?;
+                items.iter().try_for_each(|item| self.add_value(item))?;
+                self.add(&[END])
+            }
+            Value::Object(fields) => {
+                self.add(&[OBJECT])?;
+                for (name, value) in fields {
+                    self.add_text(name)?;
+                    self.add_value(value)?;
+                }
+                self.add(&[END])
+            }
         }
+    }
+
+    fn add_text(&mut self, text: &str) -> Result<(), Full> {
+        self.add(&[STRING])?;
+        // A sort key has no zero byte.
+        COLLATOR.write_sort_key_to(text, self)?;
+        self.add(&[END])
     }
 }
 
-fn append_text(key: &mut Vec<u8>, text: &str) {
-    key.push(STRING);
-    // A sort key has no zero byte.
-    let Ok(()) = COLLATOR.write_sort_key_to(text, key);
-    key.push(END);
+impl CollationKeySink for Key {
+    type Error = Full;
+    type State = ();
+    type Output = ();
+
+    fn write(&mut self, (): &mut (), bytes: &[u8]) -> Result<(), Full> {
+        self.add(bytes)
+    }
+
+    fn finish(&mut self, (): ()) -> Result<(), Full> {
+        Ok(())
+    }
+}
+
+/// What follows the [`key_of`] `count` values in an index entry; `None` if there is none.
+pub(crate) fn after_key(entry: &[u8], count: usize) -> Option<&[u8]> {
+    let most = &entry[..entry.len().min(MAX_KEY_BYTES)];
+    let length = after_values(most, count).map_or(MAX_KEY_BYTES, |rest| most.len() - rest.len());
+    entry.get(length..)
 }
 
 /// What follows the bytes of `count` values; `None` if they are not there.
-pub(crate) fn after_values(mut key: &[u8], mut count: usize) -> Option<&[u8]> {
+fn after_values(mut key: &[u8], mut count: usize) -> Option<&[u8]> {
     let mut depth = 0_usize;
     while count > 0 {
         let (tag, rest) = key.split_first()?;

@@ -16,6 +16,8 @@ use crate::selector::Selector;
 const MAX_FILE_BYTES: usize = 64 * 1024;
 /// Most fields of an index.
 const MAX_INDEX_FIELDS: usize = 32;
+/// Most comparisons of a partial filter for one document, while its block waits.
+const MAX_FILTER_STEPS: usize = 5_000_000;
 /// What some editors put at the start of a file.
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
@@ -136,21 +138,20 @@ impl IndexDefinition {
 
     fn entry(&self, key: &str, document: &Value<'_>) -> Option<Vec<u8>> {
         // A block cannot fail: a document that takes a filter past a limit is left out.
-        let passes = |filter: &Selector| filter.matches(document, &Meter::new(&|| false));
+        let passes =
+            |filter: &Selector| filter.matches(document, &Meter::of_steps(MAX_FILTER_STEPS));
         if self.filter.as_ref().is_some_and(|filter| !passes(filter).unwrap_or(false)) {
             return None;
         }
-        let mut entry = Vec::with_capacity(key.len() + 32);
-        for column in &self.columns {
-            collate::append_key(&mut entry, column.find(document).ok()?);
-        }
+        let values = self.columns.iter().map(|column| column.find(document).ok());
+        let mut entry = collate::key_of(values.collect::<Option<Vec<_>>>()?);
         entry.extend_from_slice(key.as_bytes());
         Some(entry)
     }
 
     /// The key of the document that an entry stands for; `None` for a damaged entry.
     pub(crate) fn key_of<'e>(&self, entry: &'e [u8]) -> Option<&'e str> {
-        std::str::from_utf8(collate::after_values(entry, self.columns.len())?).ok()
+        std::str::from_utf8(collate::after_key(entry, self.columns.len())?).ok()
     }
 }
 

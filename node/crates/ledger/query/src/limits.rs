@@ -40,15 +40,22 @@ pub enum Dialect {
 /// Counts the work of a query, and asks now and then whether its time is used up.
 pub(crate) struct Meter<'a> {
     steps: Cell<usize>,
+    steps_left: Cell<usize>,
     is_late: &'a dyn Fn() -> bool,
 }
 
 impl<'a> Meter<'a> {
     pub(crate) fn new(is_late: &'a dyn Fn() -> bool) -> Self {
-        Self { steps: Cell::new(0), is_late }
+        Self { steps: Cell::new(0), steps_left: Cell::new(usize::MAX), is_late }
+    }
+
+    /// A meter without a clock, so that all peers stop at the same point.
+    pub(crate) fn of_steps(steps: usize) -> Self {
+        Self { steps_left: Cell::new(steps), ..Self::new(&|| false) }
     }
 
     pub(crate) fn spend(&self, steps: usize) -> Result<(), QueryError> {
+        self.steps_left.set(self.steps_left.get().checked_sub(steps).ok_or(QueryError::Late)?);
         let spent = self.steps.get().saturating_add(steps);
         if spent < STEPS_PER_LOOK {
             self.steps.set(spent);

@@ -148,14 +148,10 @@ pub(crate) fn advice(query: &Query) -> Option<String> {
 }
 
 fn index_span(ranges: &[&Range], descends: bool) -> Span {
-    let mut start = Vec::new();
-    for low in ranges.iter().map_while(|range| range.low.as_ref()) {
-        collate::append_key(&mut start, &low.value);
-    }
-    let mut end = Vec::new();
-    for high in ranges.iter().map_while(|range| range.high.as_ref()) {
-        collate::append_key(&mut end, &high.value);
-    }
+    let lows = ranges.iter().map_while(|range| range.low.as_ref());
+    let start = collate::key_of(lows.map(|low| &low.value));
+    let highs = ranges.iter().map_while(|range| range.high.as_ref());
+    let mut end = collate::key_of(highs.map(|high| &high.value));
     end.push(ABOVE_ALL);
     Span { start, end, descends }
 }

@@ -16,8 +16,8 @@ use crate::query::Query;
 
 /// Rows that are read at first: what a peer sends to a contract at once, and the one it reads ahead.
 const FIRST_CHUNK_ROWS: usize = 101;
-/// Most rows that are read at once.
-const MAX_CHUNK_ROWS: usize = 1024;
+/// Most rows that are read at once, as in a range: their size is not known before.
+const MAX_CHUNK_ROWS: usize = 128;
 /// The size of the values that are in memory at once, judged by the last ones, bytes.
 const CHUNK_BYTES: usize = 512 * 1024;
 /// CouchDB's bookmark of a first page without rows.
@@ -257,8 +257,7 @@ fn position_of(bookmark: &Bookmark, columns: Option<usize>) -> Result<Vec<u8>, Q
             "the bookmark is of another query, or of another index; start again without it";
         return Err(QueryError::invalid("invalid_bookmark", reason));
     }
-    let mut position = Vec::new();
-    bookmark.values.iter().flatten().for_each(|value| collate::append_key(&mut position, value));
+    let mut position = collate::key_of(bookmark.values.iter().flatten());
     position.extend_from_slice(bookmark.key.as_bytes());
     Ok(position)
 }

@@ -1,10 +1,11 @@
 //! Above a limit, a query fails with its name.
 
 use weft_query::{
-    Dialect, Limits, Page, Query, QueryError, Row, Search, Source, SourceError, Span,
+    Dialect, IndexDefinition, Limits, Page, Query, QueryError, Row, Search, Source, SourceError,
+    Span, entries_of,
 };
 
-use crate::common::{ask, keys};
+use crate::common::{ask, index, keys};
 
 #[track_caller]
 fn check(value: &str, selector: &str, expect: &str) {
@@ -27,6 +28,13 @@ fn selectors_have_limits() {
     check("{}", &r#"{"a":"#.repeat(10_000), "the depth");
     check("{}", &format!(r#"{{"$or":[{}1]}}"#, "1,".repeat(10_000)), "the number of conditions");
     check("{}", &format!(r#"{{"{}":1}}"#, "a".repeat(2000)), "the length of a field name");
+    let name = "a.".repeat(400);
+    let conditions = "1,".repeat(9000);
+    check(
+        "{}",
+        &format!(r#"{{"{name}a":{{"$or":[{conditions}1]}}}}"#),
+        "all conditions' field names",
+    );
 }
 
 #[test]
@@ -34,8 +42,52 @@ fn regular_expressions_have_limits() {
     check("{}", &regex("((a{100}){100}){100}"), "the size of the regular expressions");
     check("{}", &regex("a{99999999999999999999999}b"), "the size of the regular expressions");
     check(&text(40), &regex(r"^(a|aa)+(?<!b)\\1b"), "steps back");
-    check(&text(100_000), &regex("(?=a)b"), "that backtracks");
+    check(&text(60_000), &regex("(?=.*a.{999}c)."), "steps back");
+    check("{}", &regex(&"()".repeat(30_000)), "the size of the regular expressions");
     check(&text(100_000), &regex("a{9000}b"), "times the bytes");
+}
+
+#[test]
+fn patterns_whose_cost_has_no_bound_are_refused() {
+    let captures = format!(r"{}\\1", "(.)".repeat(21));
+    let cases = [
+        ("(?<a>x(?P>a)?)", "a kind of group is not supported"),
+        ("(a(?1)?)", "a kind of group is not supported"),
+        ("(?x)(?<a>x( ?P>a)?)", "there is nothing to repeat"),
+        ("(?:(?=.*x).)*", "cannot be repeated"),
+        (&captures, "at most 20 groups"),
+    ];
+    for (pattern, reason) in cases {
+        let error = ask(&[], &[], &format!(r#"{{"selector":{}}}"#, regex(pattern))).unwrap_err();
+        assert!(error.to_string().contains(reason), "{pattern}: {error}");
+    }
+}
+
+#[test]
+fn an_index_entry_has_a_limit_and_its_value_is_still_found() {
+    let long = |end: &str| format!(r#""{}{end}""#, "a".repeat(10_000));
+    let values = ["c", "a", "b"].map(|end| format!(r#"{{"v":{},"w":1}}"#, long(end)));
+    let indexes = [index("v", r#"["v","w"]"#)];
+    let entry = entries_of(&[&indexes[0]], "key", values[0].as_bytes()).remove(0).unwrap();
+    assert_eq!(entry.len(), 4096 + "key".len());
+    let query = format!(r#"{{"selector":{{"v":{{"$gte":{}}},"w":1}}}}"#, long("b"));
+    assert_eq!(
+        keys(&ask(&values.each_ref().map(String::as_str), &indexes, &query).unwrap()),
+        "0 2"
+    );
+}
+
+#[test]
+fn a_partial_filter_gives_up_on_a_document_that_would_hold_its_block() {
+    let operands = "1,".repeat(1000);
+    let filter = format!(r#"{{"v":{{"$elemMatch":{{"$in":[{operands}2]}}}}}}"#);
+    let file = format!(r#"{{"index":{{"fields":["_id"],"partial_filter_selector":{filter}}}}}"#);
+    let partial = IndexDefinition::parse(file.as_bytes()).unwrap();
+    let is_indexed = |elements: usize| {
+        let value = format!(r#"{{"v":[{}2]}}"#, "0,".repeat(elements));
+        entries_of(&[&partial], "key", value.as_bytes())[0].is_some()
+    };
+    assert!(is_indexed(100) && !is_indexed(6000));
 }
 
 #[test]

@@ -7,7 +7,7 @@
 mod translate;
 
 use std::borrow::Cow;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use fancy_regex::{Regex, RegexBuilder};
 
@@ -22,10 +22,12 @@ const MAX_SIZE: usize = 20_000;
 const BASE_SIZE: usize = 100;
 /// Largest product of a pattern's size and a string's bytes. It bounds the time of one match.
 const MAX_WORK: usize = 250_000_000;
-/// Longest string for a pattern that backtracks, bytes.
-const MAX_BACKTRACKED_BYTES: usize = 64 * 1024;
 /// Most steps back in one match.
 const MAX_BACKTRACKS: usize = 100_000;
+/// Largest product of that work and the steps back, each of which can repeat it.
+const MAX_BACKTRACKED_WORK: usize = 1_000_000_000;
+/// The lengths of strings for which a pattern that backtracks has a limit of its own, bytes.
+const LENGTH_CLASSES: [usize; 6] = [1 << 8, 1 << 10, 1 << 12, 1 << 14, 1 << 18, 1 << 25];
 /// Largest cache of states for one pattern, bytes.
 const CACHE_BYTES: usize = 256 * 1024;
 
@@ -50,14 +52,12 @@ impl Patterns {
             let what = "the size of the regular expressions, with repetitions written out,";
             return Err(QueryError::Limit { what, limit: MAX_SIZE });
         }
-        let build = |translation: &Translation| {
+        let is_one = after_newline.text == usual.text;
+        let build = |translation: Translation| {
             Compiled::new(translation).map(Arc::new).map_err(|error| invalid(&reason_of(&error)))
         };
-        let compiled = build(&usual)?;
-        let for_newline = match after_newline.text == usual.text {
-            true => Arc::clone(&compiled),
-            false => build(&after_newline)?,
-        };
+        let compiled = build(usual)?;
+        let for_newline = if is_one { Arc::clone(&compiled) } else { build(after_newline)? };
         Ok(Pattern { compiled, for_newline })
     }
 }
@@ -81,42 +81,62 @@ pub(crate) struct Pattern {
 
 #[derive(Debug)]
 struct Compiled {
-    regex: Regex,
-    size: usize,
-    backtracks: bool,
+    translation: Translation,
+    /// The library fixes the limit of steps back when it compiles, so there is a regex for each of
+    /// [`LENGTH_CLASSES`] that is met. A pattern that does not backtrack needs only the first.
+    by_class: [OnceLock<Regex>; LENGTH_CLASSES.len()],
 }
 
 impl Compiled {
-    fn new(translation: &Translation) -> Result<Self, fancy_regex::Error> {
-        let regex = RegexBuilder::new(&translation.text)
-            .backtrack_limit(MAX_BACKTRACKS)
+    fn new(translation: Translation) -> Result<Self, fancy_regex::Error> {
+        let compiled = Self { translation, by_class: Default::default() };
+        compiled.regex(0)?;
+        Ok(compiled)
+    }
+
+    fn class_of(&self, text: &str) -> usize {
+        let longer = LENGTH_CLASSES.iter().position(|length| text.len() <= *length);
+        if self.translation.backtracks { longer.unwrap_or(LENGTH_CLASSES.len() - 1) } else { 0 }
+    }
+
+    fn max_backtracks(&self, class: usize) -> usize {
+        let work = self.translation.size.max(1).saturating_mul(LENGTH_CLASSES[class]);
+        (MAX_BACKTRACKED_WORK / work).min(MAX_BACKTRACKS)
+    }
+
+    fn regex(&self, class: usize) -> Result<&Regex, fancy_regex::Error> {
+        if let Some(regex) = self.by_class[class].get() {
+            return Ok(regex);
+        }
+        let regex = RegexBuilder::new(&self.translation.text)
+            .backtrack_limit(self.max_backtracks(class))
             .delegate_dfa_size_limit(CACHE_BYTES)
-            .max_prog_size(10 * MAX_SIZE)
             .build()?;
-        Ok(Self { regex, size: translation.size, backtracks: translation.backtracks })
+        Ok(self.by_class[class].get_or_init(|| regex))
     }
 }
 
 impl Pattern {
     pub(crate) fn is_match(&self, text: &str, meter: &Meter<'_>) -> Result<bool, QueryError> {
         let compiled = if text.ends_with('\n') { &self.for_newline } else { &self.compiled };
-        let work = compiled.size.saturating_mul(text.len());
+        let work = compiled.translation.size.saturating_mul(text.len());
         if work > MAX_WORK {
             let what = "the size of a regular expression times the bytes of a string";
             return Err(QueryError::Limit { what, limit: MAX_WORK });
         }
-        if compiled.backtracks && text.len() > MAX_BACKTRACKED_BYTES {
-            let what = "the length in bytes of a string for a regular expression that backtracks";
-            return Err(QueryError::Limit { what, limit: MAX_BACKTRACKED_BYTES });
+        meter.spend(work / 16)?;
+        if compiled.translation.backtracks {
+            meter.look()?;
         }
-        meter.spend(if compiled.backtracks { MAX_BACKTRACKS } else { work / 16 })?;
         let latin1: Cow<'_, str> = match text.is_ascii() {
             true => Cow::Borrowed(text),
             false => Cow::Owned(text.bytes().map(char::from).collect()),
         };
-        compiled.regex.is_match::<str>(&latin1).map_err(|_| QueryError::Limit {
-            what: "the number of steps back of a regular expression",
-            limit: MAX_BACKTRACKS,
+        let class = compiled.class_of(text);
+        let found = compiled.regex(class).and_then(|regex| regex.is_match::<str>(&latin1));
+        found.map_err(|_| QueryError::Limit {
+            what: "the number of steps back of a regular expression on a string of this length",
+            limit: compiled.max_backtracks(class),
         })
     }
 }

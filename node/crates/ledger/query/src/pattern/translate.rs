@@ -1,5 +1,8 @@
 //! From PCRE's syntax to that of the regex library. The two differ in escapes, in classes, in braces
-//! that are no repetition, and in `$`. Groups and their flags are the same in both.
+//! that are no repetition, and in `$`.
+//!
+//! Only what is understood here reaches the library, and every literal as an escape. The library
+//! knows more, such as recursion, whose cost has no bound.
 
 const DIGIT: &str = "0-9";
 const WORD: &str = r"0-9A-Za-z_\xAA\xB5\xBA\xC0-\xD6\xD8-\xF6\xF8-\xFF";
@@ -25,8 +28,10 @@ const NAMED_CLASSES: [(&str, &str); 14] = [
     ("xdigit", "0-9A-Fa-f"),
 ];
 
-/// What follows `(` in groups that the library matches by backtracking.
-const BACKTRACKING_GROUPS: [&str; 7] = ["?=", "?!", "?<=", "?<!", "?>", "?(", "?P="];
+/// What follows `(?` in groups that can read ahead of their end.
+const LOOKING_GROUPS: [&str; 5] = ["=", "!", "<=", "<!", ">"];
+/// Most groups of a pattern with back references. Each takes memory in every state of a match.
+const MAX_CAPTURES: usize = 20;
 
 /// The last character of the strings that a translation is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,6 +40,7 @@ pub(super) enum Ending {
     Other,
 }
 
+#[derive(Debug)]
 pub(super) struct Translation {
     pub(super) text: String,
     /// Its characters and classes, with counted repetitions written out.
@@ -52,30 +58,72 @@ enum Item {
     Class(String),
 }
 
+/// A group, or what a repetition would repeat.
+#[derive(Clone, Copy, Default)]
+struct Part {
+    size: usize,
+    /// Whether it can read any number of characters.
+    is_unbounded: bool,
+    /// Whether it can read any number of characters and give them back without a step back being
+    /// counted.
+    looks_far: bool,
+}
+
+impl Part {
+    fn add(&mut self, other: Self) {
+        self.size = self.size.saturating_add(other.size);
+        self.is_unbounded |= other.is_unbounded;
+        self.looks_far |= other.looks_far;
+    }
+}
+
+/// A group that is not closed yet.
+struct Open {
+    /// What precedes it in the enclosing group.
+    before: Part,
+    looks: bool,
+    was_extended: bool,
+}
+
 pub(super) fn translate(source: &str, ending: Ending) -> Result<Translation, Reason> {
+    let is_reference = |pair: &[u8]| matches!(pair, [b'\\', b'1'..=b'9' | b'k']);
     let mut translator = Translator {
         rest: source.as_bytes(),
         ending,
-        has_flags: source.contains("(?"),
-        translation: Translation { text: String::new(), size: 0, backtracks: false },
-        group_starts: Vec::new(),
-        last_size: 0,
+        has_references: source.as_bytes().windows(2).any(is_reference) || source.contains("(?P="),
+        has_flags: false,
+        is_extended: false,
+        text: String::new(),
+        backtracks: false,
+        captures: 0,
+        open: Vec::new(),
+        earlier: Part::default(),
+        last: Part::default(),
     };
     while let Some(byte) = translator.next() {
         translator.step(byte)?;
     }
-    Ok(translator.translation)
+    if !translator.open.is_empty() {
+        return Err("a ( is not closed");
+    }
+    let size = translator.take_group().size;
+    Ok(Translation { text: translator.text, size, backtracks: translator.backtracks })
 }
 
 struct Translator<'a> {
     rest: &'a [u8],
     ending: Ending,
+    has_references: bool,
     has_flags: bool,
-    translation: Translation,
-    /// The size at the start of each open group.
-    group_starts: Vec<usize>,
-    /// The size of what a repetition would repeat.
-    last_size: usize,
+    /// Whether the flag `x` is on, with which blanks and comments mean nothing.
+    is_extended: bool,
+    text: String,
+    backtracks: bool,
+    captures: usize,
+    open: Vec<Open>,
+    /// The present group without its last member.
+    earlier: Part,
+    last: Part,
 }
 
 impl<'a> Translator<'a> {
@@ -88,55 +136,152 @@ impl<'a> Translator<'a> {
                 self.atom(&class);
             }
             b'(' => self.open_group()?,
-            b')' => {
-                let start = self.group_starts.pop().ok_or("a ) closes no group")?;
-                self.last_size = self.translation.size - start;
-                self.translation.text.push(')');
-            }
-            b'{' => self.brace(),
-            b'*' | b'+' | b'?' => self.repeat(&[byte], 1),
+            b')' => self.close_group()?,
+            b'{' => self.brace()?,
+            b'*' => self.repeat("*", None)?,
+            b'+' => self.repeat("+", None)?,
+            b'?' => self.repeat("?", Some(1))?,
             // Both forms hold with and without the flag `m`.
             b'$' if before_newline => self.backtracking(r"(?:$|(?=\n\z))"),
             b'^' if before_newline && self.has_flags => self.backtracking(r"(?:\A|^(?!\z))"),
-            b']' | b'}' | 0x80.. => self.atom(&literal(byte)),
-            _ => self.atom(char::from(byte).encode_utf8(&mut [0; 2])),
+            b'$' | b'^' | b'.' | b'|' => self.atom(char::from(byte).encode_utf8(&mut [0; 2])),
+            b' ' | b'\t'..=b'\r' if self.is_extended => {}
+            b'#' if self.is_extended => {
+                self.rest = self.take_until("\n").map_or(&[], |_| self.rest)
+            }
+            _ => self.atom(&literal(byte)),
         }
         Ok(())
     }
 
     fn open_group(&mut self) -> Result<(), Reason> {
-        if self.take("?#") {
+        let was_extended = self.is_extended;
+        let mut looks = false;
+        let opening = if !self.take("?") {
+            self.capture(None)?
+        } else if self.take("#") {
             return self.take_until(")").map(drop).ok_or("a comment has no end");
-        }
-        let starts = |prefix: &&str| self.rest.starts_with(prefix.as_bytes());
-        self.translation.backtracks |= BACKTRACKING_GROUPS.iter().any(starts);
-        self.group_starts.push(self.translation.size);
-        let opening = if self.take("?") { "(?" } else { "(" };
-        self.translation.text.push_str(opening);
+        } else if let Some(kind) = LOOKING_GROUPS.into_iter().find(|kind| self.take(kind)) {
+            looks = true;
+            self.backtracks = true;
+            format!("(?{kind}")
+        } else if self.take("P=") {
+            let name = self.name_until(")")?;
+            self.reference(&name);
+            return Ok(());
+        } else if self.take("P<") || self.take("<") {
+            let name = self.name_until(">")?;
+            self.capture(Some(&name))?
+        } else {
+            let flags = self.flags();
+            if self.take(")") {
+                self.text.extend((!flags.is_empty()).then(|| format!("(?{flags})")));
+                return Ok(());
+            }
+            self.take(":")
+                .then(|| format!("(?{flags}:"))
+                .ok_or("a kind of group is not supported")?
+        };
+        self.text.push_str(&opening);
+        let before = self.take_group();
+        self.open.push(Open { before, looks, was_extended });
         Ok(())
     }
 
+    fn close_group(&mut self) -> Result<(), Reason> {
+        let open = self.open.pop().ok_or("a ) closes no group")?;
+        let mut group = self.take_group();
+        group.size = group.size.saturating_add(1);
+        group.looks_far |= open.looks && group.is_unbounded;
+        self.text.push(')');
+        self.earlier = open.before;
+        self.last = group;
+        self.is_extended = open.was_extended;
+        Ok(())
+    }
+
+    /// The present group so far. The next member begins a new one.
+    fn take_group(&mut self) -> Part {
+        let mut group = std::mem::take(&mut self.earlier);
+        group.add(std::mem::take(&mut self.last));
+        group
+    }
+
+    /// The opening of a group that captures only if something may refer to it.
+    fn capture(&mut self, name: Option<&str>) -> Result<String, Reason> {
+        if !self.has_references {
+            return Ok("(?:".to_owned());
+        }
+        self.captures += 1;
+        if self.captures > MAX_CAPTURES {
+            return Err("with back references, at most 20 groups may capture");
+        }
+        Ok(name.map_or("(".to_owned(), |name| format!("(?<{name}>")))
+    }
+
+    /// Reads flags such as `im-s`, applies `x`, and returns the others.
+    fn flags(&mut self) -> String {
+        let mut flags = String::new();
+        while let Some(flag) = self.rest.first().copied().filter(|flag| b"imsxU-".contains(flag)) {
+            self.next();
+            match flag {
+                b'x' => self.is_extended = !flags.contains('-'),
+                _ => flags.push(char::from(flag)),
+            }
+        }
+        self.has_flags |= flags.contains('m');
+        flags.trim_end_matches('-').to_owned()
+    }
+
+    fn name_until(&mut self, end: &str) -> Result<String, Reason> {
+        let is_name = |name: &&[u8]| name.iter().all(|b| b.is_ascii_alphanumeric() || *b == b'_');
+        let name = self.take_until(end).filter(is_name).ok_or("a group's name is invalid")?;
+        Ok(name.iter().copied().map(char::from).collect())
+    }
+
+    /// A back reference to a group, by its number or name.
+    fn reference(&mut self, group: &str) {
+        self.backtracking(&format!(r"\k<{group}>"));
+        self.last.is_unbounded = true;
+    }
+
     /// `{2}`, `{2,}` and `{2,5}` repeat; any other brace stands for itself.
-    fn brace(&mut self) {
+    fn brace(&mut self) -> Result<(), Reason> {
         let rest = self.rest;
         let length = rest.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b',')).count();
         let bounds = std::str::from_utf8(&rest[..length]).unwrap_or_default();
-        let (least, most) = bounds.split_once(',').unwrap_or((bounds, ""));
+        let (least, most) = bounds.split_once(',').unwrap_or((bounds, bounds));
         if least.is_empty() || most.contains(',') || rest.get(length) != Some(&b'}') {
-            return self.atom(&literal(b'{'));
+            self.atom(&literal(b'{'));
+            return Ok(());
         }
-        let largest = if most.is_empty() { least } else { most };
         self.rest = &rest[length + 1..];
-        self.repeat(format!("{{{bounds}}}").as_bytes(), largest.parse().unwrap_or(usize::MAX));
+        let count = |digits: &str| digits.parse().unwrap_or(usize::MAX);
+        let written_out = if most.is_empty() { count(least) } else { count(most) };
+        self.last.size = self.last.size.saturating_mul(written_out.max(1));
+        self.repeat(&format!("{{{bounds}}}"), (!most.is_empty()).then_some(written_out))
     }
 
-    fn repeat(&mut self, operator: &[u8], times: usize) {
-        let added = self.last_size.saturating_mul(times.saturating_sub(1));
-        self.last_size = self.last_size.saturating_add(added);
-        self.translation.size = self.translation.size.saturating_add(added);
-        self.translation.text.extend(operator.iter().copied().map(char::from));
-        // A possessive repetition is an atomic group.
-        self.translation.backtracks |= self.rest.starts_with(b"+");
+    /// Repeats the last member at `most` so many times; `None` is without a bound.
+    fn repeat(&mut self, operator: &str, most: Option<usize>) -> Result<(), Reason> {
+        if self.last.size == 0 {
+            return Err("there is nothing to repeat");
+        }
+        if most.is_none() && self.last.looks_far {
+            return Err("a look-around or atomic group with * or + cannot be repeated");
+        }
+        self.last.is_unbounded |= most.is_none();
+        self.text.push_str(operator);
+        if self.take("?") {
+            self.text.push('?');
+        } else if self.take("+") {
+            // A possessive repetition is an atomic group.
+            self.text.push('+');
+            self.backtracks = true;
+            self.last.looks_far |= self.last.is_unbounded;
+        }
+        self.earlier = self.take_group();
+        Ok(())
     }
 
     fn escape(&mut self) -> Result<(), Reason> {
@@ -150,8 +295,15 @@ impl<'a> Translator<'a> {
             b'N' => self.atom(r"[^\n]"),
             b'C' => self.atom("(?s:.)"),
             b'R' => self.backtracking(&format!(r"(?>\r\n|[{VERTICAL_SPACE}])")),
-            b'b' | b'B' | b'k' | b'1'..=b'9' => {
-                self.backtracking(&format!("\\{}", char::from(letter)));
+            b'b' => self.backtracking(r"\b"),
+            b'B' => self.backtracking(r"\B"),
+            b'k' if self.take("<") => {
+                let name = self.name_until(">")?;
+                self.reference(&name);
+            }
+            b'1'..=b'9' => {
+                let number = self.digits(u32::from(letter - b'0'), 10, 1)?;
+                self.reference(&number.to_string());
             }
             _ => match self.escaped_item(letter)? {
                 Item::Byte(byte) => self.atom(&literal(byte)),
@@ -185,7 +337,9 @@ impl<'a> Translator<'a> {
             }
             b'x' => Item::Byte(self.digits(0, 16, 2)?),
             b'0'..=b'7' => Item::Byte(self.digits(u32::from(letter - b'0'), 8, 2)?),
-            b'g' | b'l' | b'L' | b'u' | b'U' | b'X' => return Err("an escape is not supported"),
+            b'g' | b'k' | b'l' | b'L' | b'u' | b'U' | b'X' => {
+                return Err("an escape is not supported");
+            }
             _ => Item::Byte(letter),
         })
     }
@@ -259,13 +413,13 @@ impl<'a> Translator<'a> {
     }
 
     fn atom(&mut self, text: &str) {
-        self.translation.text.push_str(text);
-        self.translation.size = self.translation.size.saturating_add(1);
-        self.last_size = 1;
+        self.text.push_str(text);
+        self.earlier = self.take_group();
+        self.last.size = 1;
     }
 
     fn backtracking(&mut self, text: &str) {
-        self.translation.backtracks = true;
+        self.backtracks = true;
         self.atom(text);
     }
 

@@ -10,6 +10,8 @@ use crate::pattern::Patterns;
 const MAX_CONDITIONS: usize = 10_000;
 /// Longest name of a field with the names around it, bytes. Each condition has its own copy.
 const MAX_NAME_BYTES: usize = 1024;
+/// Most bytes of these names in all conditions together.
+const MAX_ALL_NAMES_BYTES: usize = 128 * 1024;
 
 impl Selector {
     pub(crate) fn parse(json: &Value<'_>) -> Result<Self, QueryError> {
@@ -72,6 +74,7 @@ impl Comparison {
 #[derive(Default)]
 struct Parser {
     conditions: usize,
+    name_bytes: usize,
     patterns: Patterns,
 }
 
@@ -143,6 +146,11 @@ impl Parser {
         if self.conditions > MAX_CONDITIONS {
             let what = "the number of conditions";
             return Err(QueryError::Limit { what, limit: MAX_CONDITIONS });
+        }
+        self.name_bytes += path.len();
+        if self.name_bytes > MAX_ALL_NAMES_BYTES {
+            let what = "the length of all conditions' field names in bytes";
+            return Err(QueryError::Limit { what, limit: MAX_ALL_NAMES_BYTES });
         }
         let field = if path.is_empty() { Field::whole() } else { Field::parse(path)? };
         Ok(Selector::Field(field, condition))
