@@ -101,6 +101,23 @@ fn an_index_is_built_between_blocks_and_used_when_it_is_complete() {
 }
 
 #[test]
+fn a_step_of_a_build_ends_after_one_large_value() {
+    let ledger = memory_ledger();
+    let results = simulate(&ledger, |simulator| {
+        for size in 1..=3 {
+            let value = format!(r#"{{"size":{size},"text":"{}"}}"#, "a".repeat(600_000));
+            simulator.put_state("cc", &format!("k{size}"), value.into()).unwrap();
+        }
+    });
+    commit(&ledger, &[results]);
+    define(&ledger, None, "size");
+    ledger.indexes().build_step().unwrap();
+    assert_eq!(ledger.indexes().list()[0].keys_read, Some(1));
+    build(&ledger);
+    assert_follows_state(&ledger);
+}
+
+#[test]
 fn a_crash_at_any_write_loses_no_entry() {
     for fault in [Fault::Before, Fault::After] {
         for good_writes in 0..5 {

@@ -16,7 +16,7 @@ use weft_endorsing::lifecycle::Sources;
 use weft_ledger::kv::KvError;
 use weft_query::IndexDefinition;
 use weft_runtime::Runtime;
-use weft_runtime::package::PackageId;
+use weft_runtime::package::{PackageId, StoreError};
 use weft_types::ChannelId;
 use weft_validation::lifecycle;
 
@@ -93,19 +93,26 @@ fn define(
     if indexes.are_of_package(chaincode, package_id) {
         return Ok(false);
     }
-    let definitions = definitions_of(runtime, package_id);
+    let Some(definitions) = definitions_of(runtime, package_id) else { return Ok(false) };
     indexes.define(chaincode, package_id, &definitions)?;
     Ok(!definitions.is_empty())
 }
 
 /// The valid indexes of a package, each with its collection. As in Fabric, others are only logged.
-fn definitions_of(runtime: &Runtime, package: &str) -> Vec<(Option<String>, IndexDefinition)> {
+/// `None` if the disk failed, so that the next proposal tries again.
+fn definitions_of(
+    runtime: &Runtime,
+    package: &str,
+) -> Option<Vec<(Option<String>, IndexDefinition)>> {
     // A contract under development has no package.
-    let Ok(id) = package.parse::<PackageId>() else { return Vec::new() };
-    let files = runtime.index_files(&id).unwrap_or_else(|error| {
-        tracing::error!(package, error = report(&error), "failed to read a package's indexes");
-        Vec::new()
-    });
+    let Ok(id) = package.parse::<PackageId>() else { return Some(Vec::new()) };
+    let files = match runtime.index_files(&id) {
+        Ok(files) => files,
+        Err(error) => {
+            tracing::error!(package, error = report(&error), "failed to read a package's indexes");
+            return (!matches!(error, StoreError::Io { .. })).then(Vec::new);
+        }
+    };
     let valid = files.into_iter().filter_map(|file| match IndexDefinition::parse(&file.content) {
         Ok(definition) => Some((file.collection, definition)),
         Err(error) => {
@@ -113,7 +120,7 @@ fn definitions_of(runtime: &Runtime, package: &str) -> Vec<(Option<String>, Inde
             None
         }
     });
-    valid.collect()
+    Some(valid.collect())
 }
 
 /// Builds a channel's indexes for a time, and says whether work is left.

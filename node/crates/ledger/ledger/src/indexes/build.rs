@@ -52,15 +52,21 @@ fn extend(
         // No key has the byte 0xff.
         let unread = Span { start, end: vec![u8::MAX], descends: false };
         let found = keyspace.scan(kv, &unread, CHUNK_KEYS)?;
+        let is_last_chunk = found.len() < CHUNK_KEYS;
         for (key, stored) in &found {
+            if bytes >= STEP_BYTES {
+                break;
+            }
             for entry in entries_of(&[definition], key, &stored.value).into_iter().flatten() {
                 index.add_entry(&keyspace, &entry, batch);
             }
+            keys += 1;
             bytes += stored.value.len();
+            index.record.unbuilt_from = Some([key.as_bytes(), &[0]].concat());
         }
-        keys += found.len();
-        let last = found.last().filter(|_| found.len() == CHUNK_KEYS);
-        index.record.unbuilt_from = last.map(|(key, _)| [key.as_bytes(), &[0]].concat());
+        if is_last_chunk && found.last().is_none_or(|(key, _)| index.covers(key)) {
+            index.record.unbuilt_from = None;
+        }
     }
     index.record.keys_read += keys as u64;
     index.save(batch);
