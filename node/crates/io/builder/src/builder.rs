@@ -14,7 +14,7 @@ use crate::config::{Config, Confinement};
 use crate::error::{BuildError, failed};
 use crate::external::{External, Unpacked};
 use crate::files;
-use crate::process::{Echo, Process};
+use crate::process::{Echo, POLL_INTERVAL, Process};
 use crate::registration::{Registration, pass_registration};
 use crate::steps::Steps;
 use crate::toolchain::{self, Job, Toolchain, Workspace, own_variables};
@@ -83,6 +83,12 @@ impl Builder {
         self.config.source.mode == SourceMode::Store
     }
 
+    /// Whether an external builder could take a package.
+    #[must_use]
+    pub fn has_external_builders(&self) -> bool {
+        self.config.externals.iter().any(|external| external.is_installed())
+    }
+
     /// The finished build of a package, if the settings still allow its builder.
     ///
     /// # Errors
@@ -148,14 +154,13 @@ impl Builder {
     }
 
     fn build_in(&self, package: &Package, dir: &Path) -> Result<Option<Built>, BuildError> {
-        let steps = Steps::new(self.config.timeout, &self.cancelled, Echo::Nowhere);
-        if let Some(built) = self.build_externally(package, dir, &steps)? {
+        if let Some(built) = self.build_externally(package, dir, &self.start_steps())? {
             return Ok(Some(built));
         }
         match (package.language(), self.config.source.mode) {
             (Some(_), SourceMode::Refuse) => Err(BuildError::Refused),
             (Some(_), SourceMode::Store) => package.visit_code(|_| Ok(())).map(|()| None),
-            (Some(language), _) => self.build_source(package, language, dir, &steps).map(Some),
+            (Some(language), _) => self.build_source(package, language, dir).map(Some),
             (None, SourceMode::Store) if package.is_image() => Ok(package.image().map(|_| None)?),
             (None, _) if package.is_service() => {
                 check_address(&package.reach_with(self.template_values())?).map(|()| None)
@@ -189,7 +194,6 @@ impl Builder {
         package: &Package,
         language: Language,
         dir: &Path,
-        steps: &Steps<'_>,
     ) -> Result<Built, BuildError> {
         let id = package.id();
         tracing::info!(package_id = %id, %language, "building a chaincode package");
@@ -199,11 +203,18 @@ impl Builder {
             let propagated = &self.config.source.propagate_environment;
             let Confinement { variables, sandbox } =
                 self.config.confine(id, language, propagated, workspace.directories())?;
-            let _lock = cache.as_deref().map(|cache| lock(cache, steps)).transpose()?;
+            let _lock = cache.as_deref().map(|cache| lock(cache, &self.cancelled)).transpose()?;
+            // Only now, so that the wait for the cache does not count.
+            let steps = &self.start_steps();
             let toolchain = Toolchain { language, variables: &variables };
             let job = Job { toolchain, workspace: &workspace, sandbox: sandbox.as_ref(), steps };
             toolchain::build(&job, package)
         })
+    }
+
+    /// Starts the clock of a build.
+    fn start_steps(&self) -> Steps<'_> {
+        Steps::new(self.config.timeout, &self.cancelled, Echo::Nowhere)
     }
 
     fn external(&self, name: &str) -> Option<&External> {
@@ -226,12 +237,14 @@ fn tidy(dir: &Path, names: &[&str]) {
 }
 
 /// Waits for the sole use of a cache, which other peers may share: Maven's is not safe otherwise.
-fn lock(cache: &Path, steps: &Steps<'_>) -> Result<File, BuildError> {
+/// The build that has it ends within its own time limit.
+fn lock(cache: &Path, cancelled: &AtomicBool) -> Result<File, BuildError> {
     let file = File::open(cache).map_err(failed("open", cache))?;
     loop {
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => return Ok(file),
-            Err(Errno::WOULDBLOCK) => steps.pause("nothing, as another build had the cache")?,
+            Err(_) if cancelled.load(Ordering::Relaxed) => return Err(BuildError::Cancelled),
+            Err(Errno::WOULDBLOCK) => std::thread::sleep(POLL_INTERVAL),
             Err(error) => return Err(failed("lock", cache)(error.into())),
         }
     }

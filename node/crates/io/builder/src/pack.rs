@@ -19,6 +19,8 @@ const MAX_SOURCE_FILES: usize = 100_000;
 /// The hidden files that builds read. Others are left out, as `.env` and `.git` have secrets.
 const HIDDEN_BUILD_FILES: [&str; 2] = [".mvn", ".babelrc"];
 const META_INF: &str = "META-INF";
+/// The default directory of a network, which has its private keys.
+const NETWORK_DIR: &str = ".weft";
 
 /// A source package.
 #[derive(Debug, Clone)]
@@ -79,7 +81,8 @@ pub fn source_files(dir: &Path, leave_out: &[PathBuf]) -> Result<Vec<PathBuf>, B
 /// files give the same bytes.
 ///
 /// # Errors
-/// Fails when the language is not clear, a file cannot be read, or the files are too large.
+/// Fails when the language is not clear, a file cannot be read, a link leaves the project, or the
+/// files are too large.
 pub fn pack(dir: &Path, label: &Label, leave_out: &[PathBuf]) -> Result<Packed, BuildError> {
     let project = Project::read(dir, leave_out)?;
     let main = match project.language {
@@ -126,9 +129,14 @@ impl Project {
         let root = root.ok_or_else(|| refusal(dir, "it has no go.mod; run `go mod init`"))?;
         let contract = real.strip_prefix(root).unwrap_or(Path::new("")).to_owned();
 
-        let mut skipped: Vec<_> = leave_out.iter().filter_map(|p| p.canonicalize().ok()).collect();
-        skipped.extend(build_results(language, root)?.iter().map(|name| root.join(name)));
-        let mut walk = Walk { root, skipped, parents: Vec::new(), files: Vec::new(), bytes: 0 };
+        let network = root.join(NETWORK_DIR);
+        let left_out = leave_out.iter().chain([&network]).filter_map(|p| p.canonicalize().ok());
+        let mut left_out: Vec<PathBuf> = left_out.collect();
+        // A directory above the project would leave out all of it.
+        left_out.retain(|path| root.parent().is_none_or(|parent| !parent.starts_with(path)));
+        let results = build_results(language, root)?.iter().map(|name| root.join(name)).collect();
+        let mut walk =
+            Walk { root, left_out, results, parents: Vec::new(), files: Vec::new(), bytes: 0 };
         walk.visit(Path::new(""))?;
         Ok(Self { language, root: root.to_owned(), contract, files: walk.files })
     }
@@ -191,10 +199,13 @@ fn build_results(language: Language, root: &Path) -> Result<Vec<String>, BuildEr
     })
 }
 
-/// Lists a project's files. Links are followed, as the files that they name are needed too.
+/// Lists a project's files. Links are followed, but must stay inside the project.
 struct Walk<'a> {
     root: &'a Path,
-    skipped: Vec<PathBuf>,
+    /// The real paths of directories of which nothing is packed, not even through a link.
+    left_out: Vec<PathBuf>,
+    /// The directories that the build creates.
+    results: Vec<PathBuf>,
     /// The real paths of the directories that are being listed.
     parents: Vec<PathBuf>,
     files: Vec<PathBuf>,
@@ -206,8 +217,17 @@ impl Walk<'_> {
         let path = self.root.join(relative);
         // A link to nothing, such as an editor's lock.
         let Ok(real) = path.canonicalize() else { return Ok(()) };
-        if self.skipped.contains(&real) || self.parents.contains(&real) {
+        let is_result = self.results.contains(&path) || self.results.contains(&real);
+        if is_result || self.is_left_out(&real) || self.parents.contains(&real) {
             return Ok(());
+        }
+        if !real.starts_with(self.root) {
+            let reason = format!(
+                "the link {} leads outside, to {}; remove it, or replace it with a copy",
+                relative.display(),
+                real.display()
+            );
+            return Err(refusal(self.root, &reason));
         }
         let found = fs::metadata(&real).map_err(failed("read", &path))?;
         if found.is_file() {
@@ -225,6 +245,13 @@ impl Walk<'_> {
         names.iter().try_for_each(|name| self.visit(&relative.join(name)))?;
         self.parents.pop();
         Ok(())
+    }
+
+    fn is_left_out(&self, real: &Path) -> bool {
+        // The directories above the project may have any name.
+        let rest = self.root.ancestors().find_map(|parent| real.strip_prefix(parent).ok());
+        rest.is_some_and(|rest| rest.iter().any(|name| name == NETWORK_DIR))
+            || self.left_out.iter().any(|dir| real.starts_with(dir))
     }
 
     fn add(&mut self, file: &Path, size: u64) -> Result<(), BuildError> {

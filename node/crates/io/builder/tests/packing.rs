@@ -60,6 +60,29 @@ fn the_same_sources_give_the_same_package() {
 }
 
 #[test]
+fn links_reach_neither_a_network_nor_the_outside() {
+    let dir = project(&[
+        ("contract/package.json", "{}"),
+        ("contract/net/org1/key.pem", "secret"),
+        (".weft/org1/users/key.pem", "secret"),
+        ("notes.txt", "private"),
+    ]);
+    let contract = dir.path().join("contract");
+    let link = |name: &str, target: &str| {
+        std::os::unix::fs::symlink(target, contract.join(name)).unwrap();
+    };
+    link("wallet", "../.weft/org1/users");
+    link("keys", "net/org1");
+    link("copy.json", "package.json");
+    let leave_out = [contract.join("net"), dir.path().to_owned()];
+    assert_eq!(names(&packed(&contract, &leave_out)), ["src/copy.json", "src/package.json"]);
+
+    link("notes", "../notes.txt");
+    let error = source_files(&contract, &leave_out).unwrap_err().to_string();
+    assert!(error.contains("the link notes leads outside"), "{error}");
+}
+
+#[test]
 fn go_is_packed_with_its_module() {
     let contract = "package main\nimport \"github.com/hyperledger/fabric-chaincode-go/v2/shim\"\n";
     let dir = project(&[

@@ -52,6 +52,27 @@ fn a_build_has_limits_of_time_and_output() {
 }
 
 #[test]
+fn the_wait_for_the_cache_has_no_time_limit() {
+    let mut peer = Peer::new();
+    let incomplete = package("node", &[("src/index.js", "")]);
+    std::fs::write(peer.path("trusted"), incomplete.id().to_string()).unwrap();
+    std::fs::create_dir_all(peer.path("cache/node")).unwrap();
+    peer.settings.chaincode.source.trusted_packages = peer.path("trusted");
+    peer.settings.chaincode.source.trusted_cache = peer.path("cache");
+    peer.settings.chaincode.install_timeout = Duration::from_millis(1);
+
+    let cache = std::fs::File::open(peer.path("cache/node")).unwrap();
+    rustix::fs::flock(&cache, rustix::fs::FlockOperation::LockExclusive).unwrap();
+    let other_build = std::thread::spawn(move || {
+        std::thread::sleep(Duration::from_millis(300));
+        drop(cache);
+    });
+    let refusal = peer.refusal(&incomplete);
+    assert!(refusal.contains("no src/package.json"), "{refusal}");
+    other_build.join().unwrap();
+}
+
+#[test]
 fn nothing_is_unpacked_outside() {
     let peer = Peer::new();
     let outside = peer.path("outside");
@@ -85,6 +106,7 @@ fn a_package_that_can_never_run_is_refused() {
     check("node", &[("src/package.json", "{")], "failed to read package.json");
     check("golang", &[("main.go", "")], "neither src/go.mod");
     check("ccaas", &[], "did not find connection.json");
+    check("external", &[], "did not find connection.json");
     check("external", &[("connection.json", r#"{"address":"asset"}"#)], "not host:port");
     check("ccaas", &[("connection.json", r#"{"address":"{{.peername}}:1"}"#)], "{{.peername}}");
 }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use weft_builder::{BuildError, Built};
 use weft_package::IndexFile;
 
-use crate::launcher::Launcher;
+use crate::launcher::{Launcher, Status};
 use crate::package::{Package, PackageError, PackageId, Reach, StoreError};
 use crate::shared::Shared;
 
@@ -97,17 +97,43 @@ pub(crate) fn reach(shared: &Shared, id: &PackageId) -> Result<Reach, StoreError
         return Ok(released.unwrap_or(Reach::Registers));
     }
     let values = shared.launcher.as_ref().map_or("", |launcher| launcher.builder.template_values());
-    shared.packages.package(id)?.reach_with(values).map_err(StoreError::Package)
+    let package = shared.packages.package(id)?;
+    match package.reach_with(values) {
+        // An install refuses it now, but earlier releases stored it and let its contract register.
+        Err(PackageError::Missing { .. }) if package.is_external() => Ok(Reach::Registers),
+        reach => reach.map_err(StoreError::Package),
+    }
 }
 
 /// The package's own index files and those that its builder released, by path. Blocks.
 pub(crate) fn index_files(shared: &Shared, id: &PackageId) -> Result<Vec<IndexFile>, StoreError> {
+    // In this order, so that a build which ends meanwhile is not missed.
+    let needs_build = shared.launcher.as_ref().is_some_and(|launcher| may_release(launcher, id));
+    let built = finished_build(shared, id)?;
+    if needs_build && built.is_none() {
+        // Callers ask again after this kind of error.
+        let source = std::io::Error::from(std::io::ErrorKind::NotFound);
+        return Err(StoreError::Io {
+            step: "find the build of",
+            path: id.to_string().into(),
+            source,
+        });
+    }
     let mut files = shared.packages.package(id)?.index_files().map_err(StoreError::Package)?;
-    if let Some(built) = finished_build(shared, id)? {
+    if let Some(built) = built {
         files.extend(built.released_indexes().map_err(StoreError::Build)?);
     }
     let by_path: BTreeMap<_, _> = files.into_iter().map(|file| (file.path(), file)).collect();
     Ok(by_path.into_values().collect())
+}
+
+/// Whether an external builder may release files when the package's build is repeated. Only the
+/// build records which builder took the package.
+fn may_release(launcher: &Launcher, id: &PackageId) -> bool {
+    let status = launcher.supervised.lock().get(id).map(|one| one.status.borrow().clone());
+    launcher.is_built(id)
+        && launcher.builder.has_external_builders()
+        && status != Some(Status::Elsewhere)
 }
 
 fn finished_build(shared: &Shared, id: &PackageId) -> Result<Option<Built>, StoreError> {

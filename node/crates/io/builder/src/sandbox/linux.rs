@@ -28,6 +28,8 @@ const OLDEST_ABI: ABI = ABI::V2;
 const NEWEST_ABI: ABI = ABI::V9;
 /// On x86-64, system calls have a second number with this bit.
 const X32_BIT: i64 = 0x4000_0000;
+/// The bits of a socket's type, without flags such as `SOCK_CLOEXEC`.
+const SOCKET_TYPE_MASK: u32 = 0xf;
 
 type Failure = Box<dyn Error + Send + Sync>;
 
@@ -92,6 +94,8 @@ fn filter_system_calls(group: Pid) -> Result<(), Failure> {
     let denied = vec![
         // Unix sockets lead to Docker, systemd and agents that have keys.
         (libc::SYS_socket, unless_argument(0, &families)?),
+        // A datagram socket of a pair can still send to any named Unix socket.
+        (libc::SYS_socketpair, unless_socket_type(&[libc::SOCK_STREAM, libc::SOCK_SEQPACKET])?),
         // Its operations bypass this filter.
         (libc::SYS_io_uring_setup, Vec::new()),
         // Landlock handles it only from Linux 6.2 on.
@@ -121,6 +125,19 @@ fn unless_argument(position: u8, values: &[i32]) -> Result<Vec<SeccompRule>, Fai
     Ok(vec![SeccompRule::new(values.iter().map(differs).collect::<Result<_, _>>()?)?])
 }
 
+/// Rules that match `socketpair` unless it has one of these types. A masked comparison can only
+/// test for equality, so each other type gets a rule.
+fn unless_socket_type(allowed: &[i32]) -> Result<Vec<SeccompRule>, Failure> {
+    let is_denied = |kind: &u32| allowed.iter().all(|one| one.unsigned_abs() != *kind);
+    let mut rules = Vec::new();
+    for kind in (0..=SOCKET_TYPE_MASK).filter(is_denied) {
+        let equals = SeccompCmpOp::MaskedEq(u64::from(SOCKET_TYPE_MASK));
+        let condition = SeccompCondition::new(1, SeccompCmpArgLen::Dword, equals, u64::from(kind))?;
+        rules.push(SeccompRule::new(vec![condition])?);
+    }
+    Ok(rules)
+}
+
 /// Matching calls return `errno` without running. A call without rules always matches.
 fn apply_filter(calls: Vec<(i64, Vec<SeccompRule>)>, errno: i32) -> Result<(), Failure> {
     let mut rules = BTreeMap::new();
@@ -137,4 +154,24 @@ fn apply_filter(calls: Vec<(i64, Vec<SeccompRule>)>, errno: i32) -> Result<(), F
 
 fn architecture() -> Result<TargetArch, Failure> {
     Ok(TargetArch::try_from(std::env::consts::ARCH)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::net::{UnixDatagram, UnixStream};
+
+    use super::*;
+
+    #[test]
+    fn a_pair_of_sockets_cannot_be_for_datagrams() {
+        if check_support().is_err() {
+            return;
+        }
+        let filtered = thread::spawn(|| {
+            filter_system_calls(rustix::process::getpid()).unwrap();
+            UnixStream::pair().unwrap();
+            UnixDatagram::pair().unwrap_err().raw_os_error()
+        });
+        assert_eq!(filtered.join().unwrap(), Some(libc::EPERM));
+    }
 }

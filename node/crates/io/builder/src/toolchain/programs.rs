@@ -66,12 +66,12 @@ impl Toolchain<'_> {
     }
 }
 
-/// `ROOT` for a program at `ROOT/bin/NAME`. A root such as `~` or `~/.local` also has its user's
-/// files, so only its directories for programs count.
+/// `ROOT` for a program at `ROOT/bin/NAME`. A root such as `/opt`, a home directory or `~/.local`
+/// also has other files, so only its directories for programs count.
 fn installation(program: &Path, home: Option<&Path>) -> Vec<PathBuf> {
     let root = program.parent().filter(|dir| dir.ends_with("bin")).and_then(Path::parent);
     let is_shared = |root: &Path| {
-        root.parent().is_none()
+        root.parent().is_none_or(|parent| parent == Path::new("/") || parent == Path::new("/home"))
             || root.ends_with(".local")
             || home.is_some_and(|home| home.starts_with(root))
     };
@@ -93,6 +93,9 @@ mod tests {
         assert_eq!(check("/home/a/bin/node"), ["/home/a/bin", "/home/a/lib"].map(Path::new));
         assert_eq!(check("/home/a/.local/bin/go")[0], Path::new("/home/a/.local/bin"));
         assert_eq!(check("/bin/go"), ["/bin", "/lib"].map(Path::new));
+        assert_eq!(check("/home/b/bin/node"), ["/home/b/bin", "/home/b/lib"].map(Path::new));
+        assert_eq!(check("/opt/bin/go"), ["/opt/bin", "/opt/lib"].map(Path::new));
+        assert_eq!(check("/opt/go/bin/go"), [Path::new("/opt/go")]);
         assert_eq!(check("/opt/tools/go"), [Path::new("/opt/tools/go")]);
     }
 }

@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use weft_rpc::tls::RootSet;
-use weft_runtime::package::{Label, Package, PackageStore};
+use weft_runtime::package::{Label, Package, PackageId, PackageStore, StoreError};
 use weft_runtime::{InstallError, LaunchError, Launcher, Runtime, RuntimeConfig};
 use weft_settings::{ExternalBuilder, PeerSettings};
 
+use crate::packages::archive;
 use crate::support::{config, eventually};
 
 /// A runtime whose builder takes every package. Its programs append their names to `calls`.
@@ -68,10 +69,14 @@ async fn a_contract_that_exits_is_explained_and_restarted() {
     stop(first).await;
 
     // A build survives the peer's restart, and is repeated if it is lost.
+    let package_id: PackageId = id.parse().unwrap();
     for builds in [1, 2] {
         let restarted = runtime(dir, script);
+        let indexes = restarted.index_files(&package_id);
+        assert_eq!(matches!(indexes, Err(StoreError::Io { .. })), builds == 2);
         assert_eq!(restarted.connect(&id).await.unwrap_err().to_string(), expected);
         assert_eq!(calls(dir, "build"), builds);
+        assert!(restarted.index_files(&package_id).unwrap().is_empty());
         stop(restarted).await;
         fs::remove_dir_all(dir.join("builds")).unwrap();
     }
@@ -88,4 +93,18 @@ async fn a_source_package_of_an_earlier_release_is_left_to_its_user() {
     let error = runtime.connect(&id).await.unwrap_err();
     assert!(matches!(*error, LaunchError::NotRegistered(_)), "{error}");
     assert_eq!(calls(dir.path(), "detect"), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stored_external_package_without_an_address_registers() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = PackageStore::open(dir.path().join("packages"), weft_testkit::suite()).unwrap();
+    let metadata: &[u8] = br#"{"type":"external","label":"asset"}"#;
+    let code = archive(&[("README", b"anything".as_slice())]);
+    let bytes = archive(&[("metadata.json", metadata), ("code.tar.gz", code.as_slice())]);
+    let id = store.save(&bytes).unwrap().id().to_string();
+
+    let runtime = runtime(dir.path(), "");
+    let error = runtime.connect(&id).await.unwrap_err();
+    assert!(matches!(*error, LaunchError::NotRegistered(_)), "{error}");
 }
