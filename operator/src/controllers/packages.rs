@@ -40,6 +40,9 @@ const POLL_COPYING: Duration = Duration::from_secs(2);
 /// When an organization is reconciled again whose peers cannot be asked. Their start is watched.
 const QUIET: Duration = Duration::from_secs(300);
 
+/// In the answer of a peer that cannot read a channel or a package for now.
+const UNLISTED: &str = "could not list the packages";
+
 /// A peer, and its packages if it has listed them.
 pub type Listing = (Node, Option<Vec<StoredPackage>>);
 
@@ -64,8 +67,10 @@ pub async fn reconcile(context: &Context, organization: &Organization) -> Durati
     let access = endpoints::access(context, &snapshot, network);
     let answers = weft_converge::packages::stored(&access, &asked).await;
     // Peers of a version without source packages refuse the question.
-    let is_worth_polling =
-        answers.iter().any(|answer| !matches!(answer, Err(ClientError::Proposal { .. })));
+    let is_worth_polling = answers.iter().any(|answer| match answer {
+        Err(ClientError::Proposal { message, .. }) => message.contains(UNLISTED),
+        _ => true,
+    });
     let listing = |peer: Node| {
         let answer = asked.iter().zip(&answers).find(|(node, _)| node.name == peer.name);
         let installed = answer.and_then(|(_, answer)| answer.as_ref().ok().cloned());

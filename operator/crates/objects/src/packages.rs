@@ -118,7 +118,14 @@ pub fn step<'a>(
     if package.definitions.is_empty() && !is_on_trial(package, installed, now) {
         return Step::Remove;
     }
-    live.and_then(|live| live.chaincode).map_or(Step::Run(None), Step::Stop)
+    let Some(Live { chaincode: Some(chaincode), is_stopped }) = live else {
+        return Step::Run(None);
+    };
+    if package.definitions.is_empty() || claims.iter().all(|claim| claim.object != chaincode) {
+        return Step::Stop(chaincode);
+    }
+    // Its `Chaincode` has moved on to another package, but another definition still uses this one.
+    if is_stopped { Step::Run(None) } else { Step::Keep }
 }
 
 /// Whether a package was installed recently, and no later one of the same contract replaces it.
@@ -203,6 +210,14 @@ mod tests {
         check(&[used("asset_1.0:a")], &next, None, Step::Run(Some("my-asset")));
         let committed = [package("asset_1.0:a", 60), package("asset_1.1:b", 5)];
         check(&committed, &next, Some(RUNNING), Step::Remove);
+    }
+
+    #[test]
+    fn a_package_serves_another_channel_after_its_chaincode_has_moved_on() {
+        let moved = [Claim { channel: "other".to_owned(), ..claim("asset_1.1:b") }];
+        check(&[used("asset_1.0:a")], &moved, Some(RUNNING), Step::Keep);
+        let stopped = Live { is_stopped: true, ..RUNNING };
+        check(&[used("asset_1.0:a")], &moved, Some(stopped), Step::Run(None));
     }
 
     #[test]

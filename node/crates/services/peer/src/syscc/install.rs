@@ -8,7 +8,7 @@ use bytes::Bytes;
 use tokio_util::sync::CancellationToken;
 use weft_blocking::blocking;
 use weft_committer::Channels;
-use weft_endorsing::lifecycle::Sources;
+use weft_endorsing::lifecycle::{Sources, SourcesError};
 use weft_protos::lifecycle::query_installed_chaincode_result::{Chaincode, References};
 use weft_protos::lifecycle::query_installed_chaincodes_result as list;
 use weft_protos::lifecycle::{
@@ -23,6 +23,9 @@ use weft_validation::lifecycle::definitions;
 
 /// Interval at which the peer checks which packages its definitions use.
 const USAGE_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The chaincodes that each package runs, by package and channel.
+type Usage = BTreeMap<String, BTreeMap<String, Vec<Chaincode>>>;
 
 /// A function has failed. The messages reach clients, who know Fabric's.
 #[derive(Debug, thiserror::Error)]
@@ -44,6 +47,9 @@ pub enum InstallError {
     /// The package is not installed.
     #[error("could not find chaincode with package id '{0}'")]
     NotInstalled(String),
+    /// A channel or a package cannot be read. The operator knows the message's first words.
+    #[error("could not list the packages: {0} cannot be read")]
+    Unlisted(String),
     /// The peer is shutting down.
     #[error("the peer is shutting down")]
     ShuttingDown,
@@ -136,24 +142,12 @@ impl Installed {
     }
 
     /// All packages with what the operator needs to run them in pods. Weft's own function.
-    pub async fn query_stored(&self) -> QueryStoredPackagesResult {
-        let packages = blocking(|| {
-            let mut references = self.references();
-            let describe = |package_id: String| {
-                let described = self.runtime.stored_package(&package_id.parse().ok()?);
-                let described = described.inspect_err(|error| {
-                    weft_rpc::sampled!(warn, "package", package_id, %error, "failed to read a package");
-                });
-                let used = references.remove(&package_id).unwrap_or_default();
-                let definitions = used.into_iter().flat_map(|(channel, chaincodes)| {
-                    let named = chaincodes.into_iter();
-                    named.map(move |one| Definition { channel: channel.clone(), name: one.name })
-                });
-                Some(StoredPackage { definitions: definitions.collect(), ..described.ok()? })
-            };
-            self.sources.installed().into_iter().filter_map(describe).collect()
-        });
-        QueryStoredPackagesResult { packages: packages.await }
+    ///
+    /// # Errors
+    /// [`InstallError::Unlisted`], because the operator removes the pods that a list does not need.
+    pub async fn query_stored(&self) -> Result<QueryStoredPackagesResult, InstallError> {
+        let packages = blocking(|| self.stored_packages()).await?;
+        Ok(QueryStoredPackagesResult { packages })
     }
 
     /// The bytes of a package.
@@ -204,16 +198,29 @@ impl Installed {
     }
 
     /// The chaincodes that each package runs, by package and channel. Unreadable channels are left out.
-    fn references(&self) -> BTreeMap<String, BTreeMap<String, Vec<Chaincode>>> {
-        let mut all: BTreeMap<String, BTreeMap<String, Vec<Chaincode>>> = BTreeMap::new();
-        for channel in self.channels.list() {
+    fn references(&self) -> Usage {
+        self.read_references().0
+    }
+
+    /// As [`references`](Self::references), with a channel that could not be read, if there is one.
+    fn read_references(&self) -> (Usage, Option<String>) {
+        let mut all = Usage::new();
+        let open = self.channels.list();
+        let mut closed = self.channels.names();
+        closed.retain(|name| open.iter().all(|channel| channel.id() != name));
+        let mut unread = closed.first().map(ToString::to_string);
+        for channel in open {
             let state = channel.ledger().state();
             let defined = definitions(&state).unwrap_or_else(|error| {
                 tracing::warn!(channel = %channel.id(), %error, "cannot list definitions");
+                unread = Some(channel.id().to_string());
                 Vec::new()
             });
             for definition in defined {
                 let package = self.sources.package_of(channel.id(), &state, &definition);
+                if matches!(package, Err(SourcesError::Approval(_))) {
+                    unread = Some(channel.id().to_string());
+                }
                 let Ok(package) = package else { continue };
                 let version = definition.parameters.version;
                 let chaincode = Chaincode { name: definition.name, version };
@@ -221,7 +228,34 @@ impl Installed {
                 channels.entry(channel.id().to_string()).or_default().push(chaincode);
             }
         }
-        all
+        (all, unread)
+    }
+
+    fn stored_packages(&self) -> Result<Vec<StoredPackage>, InstallError> {
+        let (mut references, unread) = self.read_references();
+        if let Some(channel) = unread {
+            return Err(InstallError::Unlisted(format!("the channel {channel}")));
+        }
+        let mut packages = Vec::new();
+        for package_id in self.sources.installed() {
+            let Ok(id) = package_id.parse::<PackageId>() else { continue };
+            let described = self.runtime.stored_package(&id).inspect_err(|error| {
+                weft_rpc::sampled!(warn, "package", package_id, %error, "failed to read a package");
+            });
+            let described = match described {
+                Ok(described) => described,
+                // No pod can run a malformed package, or fetch one whose file was removed.
+                Err(StoreError::Package(_) | StoreError::NotFound(_)) => continue,
+                Err(_) => return Err(InstallError::Unlisted(format!("the package {package_id}"))),
+            };
+            let used = references.remove(&package_id).unwrap_or_default();
+            let definitions = used.into_iter().flat_map(|(channel, chaincodes)| {
+                let named = chaincodes.into_iter();
+                named.map(move |one| Definition { channel: channel.clone(), name: one.name })
+            });
+            packages.push(StoredPackage { definitions: definitions.collect(), ..described });
+        }
+        Ok(packages)
     }
 }
 

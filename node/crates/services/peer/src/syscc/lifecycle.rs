@@ -115,7 +115,7 @@ impl SystemChaincodes {
             "InstallChaincode" => encode(installed.install(args(call)?).await),
             "QueryInstalledChaincode" => encode(installed.query(args(call)?).await),
             "QueryInstalledChaincodes" => Ok(installed.query_all().await.encode_to_vec()),
-            QUERY_STORED => Ok(installed.query_stored().await.encode_to_vec()),
+            QUERY_STORED => encode(installed.query_stored().await),
             "GetInstalledChaincodePackage" => encode(installed.package(args(call)?).await),
             _ => Err(Refused::Unknown),
         }
