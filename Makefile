@@ -193,7 +193,9 @@ crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other imp
 	WEFT_CASES=$(CASES) $(MAKE) --no-print-directory -C e2e/clients gm-campaign
 
 queries: test-tools ## compare CASES (1000000) rich queries with a real CouchDB; needs micromamba
-	CI=true WEFT_CASES=$(CASES) cargo test --locked --workspace --test couchdb -- --include-ignored --nocapture
+	CI=true WEFT_CASES=$(CASES) cargo test --locked --workspace --test couchdb \
+	  $(foreach crate,weft-query weft-ledger,--config profile.dev.package.$(crate).opt-level=2) \
+	  -- --include-ignored --nocapture
 
 # Instrumented code is built apart from all other.
 fuzz fuzz-cmin: export CARGO_TARGET_DIR := $(HOME)/.cache/weft/fuzz-target

@@ -13,6 +13,10 @@ use weft_query::Page;
 use crate::generate::Json;
 use crate::{Answer, BATCH_ROWS};
 
+/// Queries come one at a time, so more threads, and threads that spin, only cost processor time.
+const ERLANG_FLAGS: &str =
+    "-start_epmd false +S 1:1 +SDcpu 1:1 +SDio 1 +sbwt none +sbwtdcpu none +sbwtdio none";
+
 #[derive(Debug)]
 pub enum Refusal {
     Invalid(#[expect(dead_code, reason = "it is printed")] String),
@@ -66,6 +70,7 @@ impl CouchDb {
         let port = free_port();
         let settings = format!(
             "[couchdb]\ndatabase_dir = {data}\nview_index_dir = {data}\nsingle_node = true\n\
+             file_compression = none\n\
              [cluster]\nn = 1\nq = 1\n[chttpd]\nbind_address = 127.0.0.1\nport = {port}\n\
              [chttpd_auth]\niterations = 1\n[admins]\nadmin = judge\n\
              [log]\nlevel = none\n[smoosh]\nstate_dir = {data}\n"
@@ -81,7 +86,7 @@ impl CouchDb {
         let server = spawn(
             Command::new(release.join("bin/couchdb"))
                 .env("COUCHDB_INI_FILES", format!("{} {data}/test.ini", defaults.display()))
-                .env("ERL_FLAGS", "-start_epmd false +sbwt none +sbwtdcpu none +sbwtdio none"),
+                .env("ERL_ZFLAGS", ERLANG_FLAGS),
         );
         let client = reqwest::Client::builder().no_proxy().build().unwrap();
         let url = format!("http://127.0.0.1:{port}");
