@@ -126,6 +126,9 @@ fn tag(value: &Value<'_>) -> u8 {
 /// Bytes whose order is that of these values under [`Order::Collated`], cut off at
 /// [`MAX_KEY_BYTES`]. Below that length, the bytes of some values never begin with those of as many
 /// others.
+///
+/// A query's bound also ends after a number that no stored one equals: that number decides the
+/// comparison, but shares its bytes with its neighbor.
 pub(crate) fn key_of<'v>(values: impl IntoIterator<Item = &'v Value<'v>>) -> Vec<u8> {
     let mut key = Key(Vec::with_capacity(64));
     // What does not fit is left out.
@@ -135,7 +138,7 @@ pub(crate) fn key_of<'v>(values: impl IntoIterator<Item = &'v Value<'v>>) -> Vec
 
 struct Key(Vec<u8>);
 
-/// A key has its largest size.
+/// A key takes no more bytes.
 struct Full;
 
 impl Key {
@@ -152,7 +155,8 @@ impl Key {
                 let bits = number.float().to_bits();
                 let ascending = if number.float() < 0.0 { !bits } else { bits | 1 << 63 };
                 self.add(&[NUMBER])?;
-                self.add(&ascending.to_be_bytes())
+                self.add(&ascending.to_be_bytes())?;
+                if number.is_storable() { Ok(()) } else { Err(Full) }
             }
             Value::String(text) => self.add_text(text),
             Value::Array(items) => {

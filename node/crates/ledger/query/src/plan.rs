@@ -4,7 +4,7 @@
 //! The choice decides the order of the results, so it has to be CouchDB's even where another index
 //! would be faster.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use crate::collate::{self, ABOVE_ALL, Order};
@@ -178,7 +178,7 @@ impl Ranges {
             }
         }
         // CouchDB plans with the first contradiction alone.
-        if let Some((name, range)) = by_field.iter().find(|(_, range)| range.is_empty()) {
+        if let Some((name, range)) = by_field.iter().find(|(_, range)| range.is_contradictory) {
             return Self { by_field: BTreeMap::from([(name.clone(), range.clone())]) };
         }
         Self { by_field }
@@ -190,7 +190,7 @@ impl Ranges {
     }
 
     fn excludes(&self, name: &str) -> bool {
-        self.by_field.get(name).is_some_and(Range::is_empty)
+        self.by_field.get(name).is_some_and(|range| range.is_contradictory)
     }
 }
 
@@ -198,6 +198,8 @@ impl Ranges {
 struct Range {
     low: Option<Bound>,
     high: Option<Bound>,
+    /// Whether CouchDB finds it empty. It misses `$gt` after `$eq` with the same value.
+    is_contradictory: bool,
 }
 
 #[derive(Clone)]
@@ -215,16 +217,16 @@ enum Side {
 impl Range {
     fn narrow(&mut self, side: Side, new: Bound) {
         let (bound, narrower) = match side {
-            Side::Low => (&mut self.low, std::cmp::Ordering::Greater),
-            Side::High => (&mut self.high, std::cmp::Ordering::Less),
+            Side::Low => (&mut self.low, Ordering::Greater),
+            Side::High => (&mut self.high, Ordering::Less),
         };
-        let is_narrower = bound.as_ref().is_none_or(|old| {
-            let order = Order::Collated.compare(&new.value, &old.value);
-            order == narrower || order.is_eq() && new.is_strict
-        });
-        if is_narrower {
+        let order =
+            bound.as_ref().map_or(narrower, |old| Order::Collated.compare(&new.value, &old.value));
+        if order == narrower || order.is_eq() && new.is_strict {
             *bound = Some(new);
         }
+        let is_checked = order == narrower || order.is_eq() && matches!(side, Side::High);
+        self.is_contradictory |= is_checked && self.is_empty();
     }
 
     fn is_empty(&self) -> bool {

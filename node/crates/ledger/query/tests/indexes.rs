@@ -20,6 +20,28 @@ fn results_come_in_the_order_of_the_index() {
 }
 
 #[test]
+fn a_bound_that_no_float_holds_loses_no_row() {
+    // Both numbers have one float. The stored one stands for 12345678901234567000.
+    let values = [r#"{"v":[12345678901234567890,1]}"#];
+    for condition in [r#""$lte":[12345678901234567890]"#, r#""$gte":[12345678901234566999,2]"#] {
+        let query = format!(r#"{{"selector":{{"v":{{{condition}}}}}}}"#);
+        assert_eq!(keys(&ask(&values, &[], &query).unwrap()), "0");
+        assert_eq!(keys(&ask(&values, &[index("v", r#"["v"]"#)], &query).unwrap()), "0");
+    }
+}
+
+#[test]
+fn only_the_contradictions_that_couchdb_sees_give_an_empty_bookmark() {
+    let bookmark = |condition: &str| {
+        let query = format!(r#"{{"selector":{{"a":{condition},"size":{{"$gt":2,"$lt":1}}}}}}"#);
+        ask(&SIZES, &[index("size", r#"["size"]"#)], &query).unwrap().bookmark
+    };
+    // The first contradiction alone counts, and that of `a` is in no index.
+    assert_eq!(bookmark(r#"{"$gt":1,"$lt":1}"#), "nil");
+    assert_eq!(bookmark(r#"{"$eq":1,"$gt":1}"#), "");
+}
+
+#[test]
 fn the_advice_is_an_index_that_the_query_then_uses() {
     let query = r#"{"selector":{"kind":"car","size":{"$gt":0},"name":{"$regex":"a"}}}"#;
     let scan = plan(query, &[]);

@@ -61,6 +61,12 @@ impl<'a> Number<'a> {
         exact(self).cmp(&exact(other))
     }
 
+    /// Whether a stored number can equal it. A query's large integer may lie between two of them.
+    pub(crate) fn is_storable(&self) -> bool {
+        let stored = Number { literal: Cow::Borrowed(""), float: self.float, is_stored: true };
+        self.is_stored || self.compare(&stored).is_eq()
+    }
+
     /// The text that comes back from CouchDB.
     pub(crate) fn rewritten(&self) -> String {
         let float = self.float();
