@@ -59,6 +59,10 @@ pub(super) fn build(job: &Job<'_>) -> Result<Start, BuildError> {
         for option in ["audit", "fund", "update_notifier", "progress"] {
             command.env(format!("npm_config_{option}"), "false");
         }
+        // npm 6, which contracts on old shims need, ignores `--omit`. Later versions set this too.
+        if arguments.contains(&"--omit=dev") {
+            command.env("NODE_ENV", "production");
+        }
         job.run(&command)
     };
     let has = |name: &str| dir.join(name).exists();
