@@ -20,6 +20,8 @@ const MAX_INDEX_FIELDS: usize = 32;
 const MAX_FILTER_STEPS: usize = 5_000_000;
 /// What some editors put at the start of a file.
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+/// How a file in UTF-16 begins, such as one that Windows PowerShell wrote.
+const UTF_16_MARKS: [&[u8]; 2] = [b"\xff\xfe", b"\xfe\xff"];
 
 /// An index file is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -70,14 +72,20 @@ impl IndexDefinition {
             return Err(IndexError::new(format!("it is larger than {MAX_FILE_BYTES} bytes")));
         }
         let file = file.strip_prefix(BYTE_ORDER_MARK).unwrap_or(file);
+        if UTF_16_MARKS.iter().any(|mark| file.starts_with(mark)) {
+            return Err(IndexError::new("the file is in UTF-16; save it as UTF-8"));
+        }
+        if file.trim_ascii().is_empty() {
+            return Err(IndexError::new("the file is empty"));
+        }
         let options = parse_options(file, "the file").map_err(IndexError::of)?;
-        check_names(&options, &["index", "ddoc", "name", "type", "partitioned", "w"])?;
         if text_of(&options, "type")?.is_some_and(|kind| kind != "json") {
             return Err(IndexError::new("its type must be \"json\""));
         }
         let Some(Value::Object(index)) = json::get(&options, "index") else {
             return Err(IndexError::new("it needs an object \"index\" with \"fields\""));
         };
+        check_names(&options, &["index", "ddoc", "name", "type", "partitioned", "w"])?;
         check_names(index, &["fields", "partial_filter_selector"])?;
         let columns = columns_of(index)?;
         let filter = json::get(index, "partial_filter_selector").map(Selector::parse);
@@ -165,7 +173,7 @@ pub fn entries_of(indexes: &[&IndexDefinition], key: &str, value: &[u8]) -> Vec<
 }
 
 fn columns_of(index: &Fields<'_>) -> Result<Vec<Field>, IndexError> {
-    let fields = json::get(index, "fields").map(Sort::parse).transpose();
+    let fields = json::get(index, "fields").map(|list| Sort::parse("fields", list)).transpose();
     let columns = fields.map_err(IndexError::of)?.unwrap_or_default().fields;
     if !(1..=MAX_INDEX_FIELDS).contains(&columns.len()) {
         return Err(IndexError::new(format!("it needs 1 to {MAX_INDEX_FIELDS} \"fields\"")));

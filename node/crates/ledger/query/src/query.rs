@@ -69,7 +69,7 @@ impl Query {
     fn set(&mut self, option: &str, value: &Value<'_>) -> Result<(), QueryError> {
         let needs = |what| QueryError::invalid("invalid_value", format!("{option} must be {what}"));
         match (option, value) {
-            ("sort", _) => self.sort = Sort::parse(value)?,
+            ("sort", _) => self.sort = Sort::parse(option, value)?,
             ("fields", _) => {
                 let field = |name: &Value<'_>| {
                     Field::parse(name.as_str().ok_or_else(|| needs("an array of names"))?)
@@ -98,8 +98,16 @@ impl Query {
             | ("stale", Value::Bool(false)) => {}
             ("stale", Value::String(word)) if word == "ok" || word == "false" => {}
             ("partition", Value::String(name)) if name.is_empty() => {}
+            (
+                "bookmark" | "conflicts" | "update" | "stable" | "execution_stats" | "r" | "stale"
+                | "partition",
+                _,
+            ) => {
+                let reason = format!("the option {} has a wrong value", quoted(option));
+                return Err(QueryError::invalid("invalid_key", reason));
+            }
             _ => {
-                let reason = format!("{} is no option, or has a wrong value", quoted(option));
+                let reason = format!("there is no option {}", quoted(option));
                 return Err(QueryError::invalid("invalid_key", reason));
             }
         }
@@ -108,13 +116,14 @@ impl Query {
 }
 
 impl Sort {
-    /// Reads `["size", {"owner": "asc"}]`.
-    pub(crate) fn parse(json: &Value<'_>) -> Result<Self, QueryError> {
+    /// Reads `["size", {"owner": "asc"}]`; `what` names the list in errors.
+    pub(crate) fn parse(what: &str, json: &Value<'_>) -> Result<Self, QueryError> {
         let mut sort = Self::default();
-        for entry in list("a list of fields to sort by", json)? {
+        for entry in list(what, json)? {
             let (name, descends) = sort_entry(entry).ok_or_else(|| {
-                let reason = "a field to sort by must be \"name\", {\"name\": \"asc\"} or \
-                              {\"name\": \"desc\"}";
+                let reason = format!(
+                    "an entry of {what} must be FIELD, {{FIELD: \"asc\"}} or {{FIELD: \"desc\"}}"
+                );
                 QueryError::invalid("invalid_sort_field", reason)
             })?;
             if !sort.fields.is_empty() && descends != sort.descends {

@@ -87,7 +87,10 @@ fn variants_of_a_file_are_one_index() {
 #[test]
 fn invalid_files_are_refused_with_the_reason() {
     let cases = [
-        (r#"{"fields":["a"]}"#, r#""fields" is unknown"#),
+        (r#"{"fields":["a"]}"#, r#"it needs an object "index" with "fields""#),
+        (r#"{"index":{"fields":["a"]},"nam":"a"}"#, r#""nam" is unknown"#),
+        (r#"{"index":{"fields":"a"}}"#, "fields must be an array"),
+        (" \r\n", "the file is empty"),
         (r#"{"index":{"fields":[]}}"#, r#"it needs 1 to 32 "fields""#),
         (r#"{"index":{"fields":["a"]},"type":"text"}"#, r#"its type must be "json""#),
         (r#"{"index":{"fields":["_rev"]}}"#, "only CouchDB has a field _rev"),
@@ -96,6 +99,14 @@ fn invalid_files_are_refused_with_the_reason() {
     for (file, reason) in cases {
         let error = IndexDefinition::parse(file.as_bytes()).unwrap_err();
         assert_eq!(error.to_string(), format!("invalid index: {reason}"));
+    }
+}
+
+#[test]
+fn a_file_in_utf_16_is_named_as_such() {
+    for file in [b"\xff\xfe{\0}\0", b"\xfe\xff\0{\0}"] {
+        let error = IndexDefinition::parse(file).unwrap_err();
+        assert_eq!(error.to_string(), "invalid index: the file is in UTF-16; save it as UTF-8");
     }
 }
 

@@ -99,6 +99,12 @@ fn errors_say_what_is_wrong() {
         (r#"{"owner":"ada"}"#, r#"missing_required_key: the query has no "selector""#),
         (r#"{"selector":{"v":{"$in":1}}}"#, "bad_arg: $in needs an array"),
         (r#"{"selector":{"v":{"$a\nb":1}}}"#, r#"invalid_operator: there is no operator "$a\nb""#),
+        (r#"{"selector":{},"srot":[]}"#, r#"invalid_key: there is no option "srot""#),
+        (r#"{"selector":{},"stable":1}"#, r#"invalid_key: the option "stable" has a wrong value"#),
+        (
+            r#"{"selector":{},"sort":[{"a":"DESC"}]}"#,
+            r#"invalid_sort_field: an entry of sort must be FIELD, {FIELD: "asc"} or {FIELD: "desc"}"#,
+        ),
         (r#"{"selector":{"$text":"a"}}"#, "not_supported: there is no text search"),
         (
             r#"{"selector":{"a..b":1}}"#,
