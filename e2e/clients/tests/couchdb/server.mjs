@@ -23,7 +23,7 @@ if (!fs.existsSync(DEFAULTS)) {
     process.exit(0);
 }
 
-/** Starts CouchDB. Returns its process, and the variables that make a Fabric peer use it. */
+/** Starts CouchDB. Returns its process and directory, and the variables for a Fabric peer. */
 export async function startCouchDb() {
     const [port, epmdPort] = await freePorts(2);
     const data = path.join(work, 'couchdb');
@@ -55,6 +55,7 @@ export async function startCouchDb() {
     await until('CouchDB runs', answers, PATIENCE);
     return {
         process: server,
+        data,
         peerEnvironment: {
             CORE_LEDGER_STATE_STATEDATABASE: 'CouchDB',
             CORE_LEDGER_STATE_COUCHDBCONFIG_COUCHDBADDRESS: `127.0.0.1:${port}`,

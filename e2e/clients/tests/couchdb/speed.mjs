@@ -5,12 +5,13 @@
 //     make fabric-query-speed FABRIC_HOME=DIRECTORY [DOCUMENTS=200000] [FACTOR=10] [ROUNDS=3] \
 //         [SECONDS=10]
 //
-// The documents are loaded once. Rounds of queries come first, because writes add documents. Then
-// Weft alone grows to FACTOR times the documents, answers the queries again and builds indexes.
+// A second Weft peer has FACTOR times the documents. The documents are loaded once. Rounds of
+// queries come first, because writes add documents. Last, the large peer builds indexes.
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
+import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PATIENCE, scenario } from '../../lib/fabric.mjs';
 import { cpu, printTable, wipe } from '../../lib/measure.mjs';
@@ -41,6 +42,8 @@ const TIMEOUT_S = 600;
 /** Processes are idle when they use less than a tenth of a core for this long. */
 const IDLE_MS = 1000;
 const MEMORY_SAMPLE_MS = 10;
+/** RocksDB's tables, and CouchDB's databases and indexes. */
+const STATE_FILE = /\.(sst|couch|view)$/;
 
 const LARGE = `Weft, ${FACTOR} times the documents`;
 const PLAIN = 'Weft without indexes';
@@ -69,6 +72,15 @@ async function waitUntilIdle({ stores }) {
         return cpu(stores) - before < IDLE_MS / 10;
     };
     await until('the peer and its database are idle', isIdle, TIMEOUT_S * 1000);
+}
+
+/** Reads the state's files, because a machine may drop those of a waiting peer from its cache. */
+async function warmFileCache({ stateDirectory }) {
+    const names = fs.readdirSync(stateDirectory, { recursive: true });
+    for (const name of names.filter((one) => STATE_FILE.test(one))) {
+        // A compaction may have removed the file.
+        await fs.promises.readFile(path.join(stateDirectory, name)).catch(() => {});
+    }
 }
 
 /** Runs `action`. Returns its duration, and the peer's resident memory before it and at its peak. */
@@ -115,16 +127,18 @@ async function startNetwork(name, couchDb) {
         endorseOptions: patient,
         commitStatusOptions: patient,
     });
-    return { name, orderer, peer, clients, channel, stores: couchDb ? [peer, couchDb] : [peer] };
+    const stores = couchDb ? [peer, couchDb] : [peer];
+    const stateDirectory = couchDb ? couchDb.data : peer.file('data');
+    return { name, orderer, peer, clients, channel, stores, stateDirectory };
 }
 
 /** Defines a chaincode and loads its documents. */
-async function deploy(network, chaincode, contractPackage) {
+async function deploy(network, chaincode, contractPackage, documents = DOCUMENTS) {
     await define(network.orderer, [network.peer], chaincode, contractPackage);
     const contract = network.channel.getContract(chaincode);
     await until('the contract answers', () => query(contract, 'get', '', 'key'), PATIENCE);
     const target = { ...network, chaincode, contract, documents: 0 };
-    await load(target, DOCUMENTS);
+    await load(target, documents);
     return target;
 }
 
@@ -228,6 +242,7 @@ async function inRounds(title, targets, measure) {
     const reports = Object.fromEntries(Object.keys(targets).map((name) => [name, []]));
     for (let round = 1; round <= ROUNDS; round += 1) {
         for (const [name, target] of Object.entries(targets)) {
+            await warmFileCache(target);
             const report = await measure(target, round);
             reports[name].push(report);
             const figures = Object.entries(report).map(
@@ -266,7 +281,8 @@ scenario('queries and indexes of Fabric on CouchDB and of Weft', async () => {
     const indexed = await startContract('indexed', INDEXES);
     const Fabric = await deploy(await startNetwork('fabric', couchDb), 'indexed', indexed);
     const Weft = await deploy(await startNetwork('weft'), 'indexed', indexed);
-    const small = await measureQueries({ Fabric, Weft });
+    const large = await deploy(await startNetwork('large'), 'indexed', indexed, FACTOR * DOCUMENTS);
+    const { pages, scans } = await measureQueries({ Fabric, Weft, [LARGE]: large });
 
     const plain = await deploy(Weft, 'plain', await startContract('plain', {}));
     const writers = { Fabric, Weft, [PLAIN]: plain };
@@ -287,23 +303,15 @@ scenario('queries and indexes of Fabric on CouchDB and of Weft', async () => {
     await wipe([Fabric.orderer, Fabric.peer]);
     couchDb.process.kill('SIGKILL');
 
-    await load(Weft, FACTOR * DOCUMENTS);
-    const large = await measureQueries({ [LARGE]: Weft });
-    const builds = await inRounds('index build', { [LARGE]: Weft }, measureBuild);
+    const builds = await inRounds('index build', { [LARGE]: large }, measureBuild);
 
     console.log(`\n${DOCUMENTS} documents of 500 bytes, 3 indexes, ${ROUNDS} rounds`);
-    printTable(
-        `page of ${PAGE_ROWS} rows, p50, ms`,
-        { ...small.pages, ...large.pages },
-        'ms',
-        1,
-        'Weft',
-    );
-    printTable('scan, ms', { ...small.scans, ...large.scans }, 'ms', 0, 'Weft');
+    printTable(`page of ${PAGE_ROWS} rows, p50, ms`, pages, 'ms', 1, 'Weft');
+    printTable('scan, ms', scans, 'ms', 0, 'Weft');
     printTable('committed writes a second', writes, 'throughput', 0);
     printTable('CPU of peer and database a write, ms', writes, 'cpuMs', 3, PLAIN);
     printTable('install and index build, ms', builds, 'ms', 0, LARGE);
-    printMemory("Weft's memory in a scan, MiB", small.scans.Weft);
-    printMemory(`the same, ${FACTOR} times the documents`, large.scans[LARGE]);
+    printMemory("Weft's memory in a scan, MiB", scans.Weft);
+    printMemory(`the same, ${FACTOR} times the documents`, scans[LARGE]);
     printMemory("Weft's memory in an index build, MiB", builds[LARGE]);
 });
