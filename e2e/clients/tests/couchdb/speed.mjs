@@ -74,12 +74,16 @@ async function waitUntilIdle({ stores }) {
     await until('the peer and its database are idle', isIdle, TIMEOUT_S * 1000);
 }
 
-/** Reads the state's files, because a machine may drop those of a waiting peer from its cache. */
+/** Reads the state's files, because a machine may drop an idle peer's files from its cache. */
 async function warmFileCache({ stateDirectory }) {
     const names = fs.readdirSync(stateDirectory, { recursive: true });
     for (const name of names.filter((one) => STATE_FILE.test(one))) {
-        // A compaction may have removed the file.
-        await fs.promises.readFile(path.join(stateDirectory, name)).catch(() => {});
+        await fs.promises.readFile(path.join(stateDirectory, name)).catch((error) => {
+            // A compaction may have removed the file.
+            if (error.code !== 'ENOENT') {
+                throw error;
+            }
+        });
     }
 }
 
