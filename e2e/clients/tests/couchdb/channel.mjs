@@ -23,6 +23,9 @@ import { here } from '../../lib/weft.mjs';
 
 export const CHANNEL = 'queries';
 
+const CONTRACT = path.join(here, 'tests/couchdb/contract');
+const QUIET = { CORE_CHAINCODE_LOGGING_LEVEL: 'critical' };
+
 /** An election timeout of 1 s. */
 const RAFT = {
     TickInterval: '100ms',
@@ -77,13 +80,21 @@ export async function createChannel(orderer, peers) {
 
 /** Packs the contract with these indexes, and starts its process. */
 export async function startContract(label, indexes) {
-    const contract = await servicePackage(label, indexes);
-    const args = ['server', '--module-path', path.join(here, 'tests/couchdb/contract')];
-    args.push('--chaincode-id', contract.id);
-    args.push('--chaincode-address', contract.environment.CHAINCODE_SERVER_ADDRESS);
-    const program = path.join(here, 'node_modules/.bin/fabric-chaincode-node');
-    const environment = { CORE_CHAINCODE_LOGGING_LEVEL: 'critical' };
-    return { ...contract, process: start(label, program, args, environment) };
+    const contract = { ...(await servicePackage(label, indexes)), label };
+    return { ...contract, process: serveWithContractApi(contract) };
+}
+
+/** Starts the contract's index.js at the address of a package. */
+export function serveWithContractApi({ label, id, environment }) {
+    const args = ['server', '--module-path', CONTRACT, '--chaincode-id', id];
+    args.push('--chaincode-address', environment.CHAINCODE_SERVER_ADDRESS);
+    return start(label, path.join(here, 'node_modules/.bin/fabric-chaincode-node'), args, QUIET);
+}
+
+/** Starts the contract's shim.js at the address of a package. */
+export function serveWithShim({ label, environment }) {
+    const args = [path.join(CONTRACT, 'shim.js')];
+    return start(label, process.execPath, args, { ...environment, ...QUIET });
 }
 
 /** Installs a package at the peers, and commits a definition that all of them must endorse. */

@@ -13,7 +13,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PATIENCE, scenario } from '../../lib/fabric.mjs';
+import { PATIENCE, scenario, stop } from '../../lib/fabric.mjs';
 import { cpu, printTable, wipe } from '../../lib/measure.mjs';
 import { commit, Network, query, until } from '../../lib/network.mjs';
 import { Orderer, Peer, servicePackage } from '../../lib/nodes.mjs';
@@ -25,6 +25,8 @@ import {
     define,
     INDEXES,
     index,
+    serveWithContractApi,
+    serveWithShim,
     startContract,
     writeConnection,
 } from './channel.mjs';
@@ -46,6 +48,7 @@ const MEMORY_SAMPLE_MS = 10;
 const STATE_FILE = /\.(sst|couch|view)$/;
 
 const LARGE = `Weft, ${FACTOR} times the documents`;
+const RANGE = 'Weft, a key range';
 const PLAIN = 'Weft without indexes';
 
 const started = performance.now();
@@ -161,22 +164,28 @@ async function load(target, total) {
     log(`${target.name} has ${total} documents in the chaincode ${target.chaincode}`);
 }
 
-/** The median time of a page. Each begins elsewhere in an index, and its keys are scattered. */
-async function measurePages({ contract, documents }, round) {
+/** The call for a page of an index, whose keys are scattered. */
+function indexPage(seed) {
+    // The lower half of the sizes, so that every page is full.
+    const selector = { size: { $gte: seed >>> 1 } };
+    return ['page', JSON.stringify({ selector })];
+}
+
+/** The call for a page of adjacent keys. Its time is what a page takes without a query. */
+function rangePage(seed) {
+    const first = seed % (DOCUMENTS - PAGE_ROWS);
+    return ['rangePage', `doc${String(first).padStart(8, '0')}`, 'end'];
+}
+
+/** The median time of a page. Each begins elsewhere. */
+async function measurePages({ contract, documents, pageAt = indexPage }, round) {
     const times = [];
     const end = performance.now() + SECONDS * 1000;
     while (times.length < PAGES_PER_ROUND && performance.now() < end) {
         const seed = createHash('sha256').update(`${documents} ${round} ${times.length}`).digest();
-        // The lower half of the sizes, so that every page is full.
-        const selector = { size: { $gte: seed.readUInt32BE() >>> 1 } };
+        const call = pageAt(seed.readUInt32BE());
         const begin = performance.now();
-        const page = await query(
-            contract,
-            'page',
-            JSON.stringify({ selector }),
-            `${PAGE_ROWS}`,
-            '',
-        );
+        const page = await query(contract, ...call, `${PAGE_ROWS}`, '');
         times.push(performance.now() - begin);
         assert.equal(JSON.parse(page).rows.length, PAGE_ROWS);
     }
@@ -258,15 +267,18 @@ async function inRounds(title, targets, measure) {
     return reports;
 }
 
-async function measureQueries(targets) {
+/** Measures pages with the program that `serve` starts in the place of the contract's process. */
+async function measurePagesWith(serve, contractPackage, targets) {
+    await stop(contractPackage.process, 'SIGKILL');
+    contractPackage.process = serve(contractPackage);
     for (const target of Object.values(targets)) {
+        const page = () => query(target.contract, ...indexPage(0), '1', '');
+        await until('the contract answers', page, PATIENCE);
         // A round that does not count, to warm up the contract and the caches.
         await measurePages(target, 0);
         await settle(target);
     }
-    const pages = await inRounds('pages', targets, measurePages);
-    const scans = await inRounds('scan', targets, measureScan);
-    return { pages, scans };
+    return inRounds('pages', targets, measurePages);
 }
 
 function printMemory(title, reports) {
@@ -286,7 +298,11 @@ scenario('queries and indexes of Fabric on CouchDB and of Weft', async () => {
     const Fabric = await deploy(await startNetwork('fabric', couchDb), 'indexed', indexed);
     const Weft = await deploy(await startNetwork('weft'), 'indexed', indexed);
     const large = await deploy(await startNetwork('large'), 'indexed', indexed, FACTOR * DOCUMENTS);
-    const { pages, scans } = await measureQueries({ Fabric, Weft, [LARGE]: large });
+    const readers = { Fabric, Weft, [LARGE]: large };
+    const pagers = { ...readers, [RANGE]: { ...Weft, pageAt: rangePage } };
+    const shimPages = await measurePagesWith(serveWithShim, indexed, pagers);
+    const apiPages = await measurePagesWith(serveWithContractApi, indexed, pagers);
+    const scans = await inRounds('scan', readers, measureScan);
 
     const plain = await deploy(Weft, 'plain', await startContract('plain', {}));
     const writers = { Fabric, Weft, [PLAIN]: plain };
@@ -310,7 +326,8 @@ scenario('queries and indexes of Fabric on CouchDB and of Weft', async () => {
     const builds = await inRounds('index build', { [LARGE]: large }, measureBuild);
 
     console.log(`\n${DOCUMENTS} documents of 500 bytes, 3 indexes, ${ROUNDS} rounds`);
-    printTable(`page of ${PAGE_ROWS} rows, p50, ms`, pages, 'ms', 1, 'Weft');
+    printTable(`page of ${PAGE_ROWS} rows on the shim, p50, ms`, shimPages, 'ms', 1, 'Weft');
+    printTable('the same on the contract API', apiPages, 'ms', 1, 'Weft');
     printTable('scan, ms', scans, 'ms', 0, 'Weft');
     printTable('committed writes a second', writes, 'throughput', 0);
     printTable('CPU of peer and database a write, ms', writes, 'cpuMs', 3, PLAIN);
