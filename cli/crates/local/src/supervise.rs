@@ -178,6 +178,8 @@ impl Supervision<'_> {
         let last = self.pauses.get(key).copied();
         let pause = match last {
             Some(pause) if !pause.over => pause,
+            // Another `weft` is stopping or replacing the program: it has not failed.
+            _ if !self.is_left_alone(key, process) => return,
             _ => {
                 let pause = Pause::after(last, now);
                 self.pauses.insert(key.to_owned(), pause);
@@ -199,6 +201,26 @@ impl Supervision<'_> {
         }
     }
 
+    /// Whether no other `weft` is changing the network, or has changed this program since it was
+    /// `seen`. A restart reports what cannot be read.
+    fn is_left_alone(&self, key: &str, seen: Option<ProcessId>) -> bool {
+        match self.lock_if_unchanged(key, seen) {
+            Ok(locked) => locked.is_some(),
+            Err(error) => !matches!(error, LocalError::Locked { .. }),
+        }
+    }
+
+    fn lock_if_unchanged(
+        &self,
+        key: &str,
+        seen: Option<ProcessId>,
+    ) -> Result<Option<(Lock, State)>, LocalError> {
+        let lock = Lock::take_now(&self.layout)?;
+        let state = State::load(&self.layout)?.filter(is_ours);
+        let state = state.filter(|state| state.processes.get(key).copied() == seen);
+        Ok(state.map(|state| (lock, state)))
+    }
+
     /// Restarts a program, unless another `weft` has done so since it was `process`; `false` while
     /// another one changes the network.
     async fn restart(&mut self, key: &str, process: Option<ProcessId>) -> bool {
@@ -214,11 +236,7 @@ impl Supervision<'_> {
     }
 
     async fn try_restart(&self, key: &str, seen: Option<ProcessId>) -> Result<(), LocalError> {
-        let _lock = Lock::take_now(&self.layout)?;
-        let Some(mut state) = State::load(&self.layout)?.filter(is_ours) else { return Ok(()) };
-        if state.processes.get(key).copied() != seen {
-            return Ok(());
-        }
+        let Some((_lock, mut state)) = self.lock_if_unchanged(key, seen)? else { return Ok(()) };
         let Some(started) = state.programs.get(key).cloned() else { return Ok(()) };
         programs::start(&self.layout, &mut state, key, started.program).await
     }
@@ -365,6 +383,57 @@ mod tests {
         restarted(&layout, second, "two").await;
         assert_eq!(down(layout.root(), false).await.unwrap(), 1);
         assert_eq!(supervised.await.unwrap().unwrap(), End::Stopped);
+    }
+
+    #[derive(Default)]
+    struct Notes(std::sync::Mutex<Vec<String>>);
+
+    impl Progress for Notes {
+        fn done(&self, _subject: &str, _outcome: &str, _took: Duration) {}
+
+        fn note(&self, text: &str) {
+            self.0.lock().unwrap().push(text.to_owned());
+        }
+    }
+
+    #[tokio::test]
+    async fn a_program_that_another_weft_stops_is_not_reported() {
+        let dir = tempfile::tempdir().unwrap();
+        let layout = Layout::new(dir.path().join("net"));
+        let program = Program {
+            name: "chaincode asset".to_owned(),
+            command: ["sleep", "60"].map(str::to_owned).to_vec(),
+            env: Vec::new(),
+            folder: dir.path().to_owned(),
+            log: layout.root().join("chaincode.log"),
+        };
+        let own = ProcessId::current().map(|process| Supervisor { process, detached: false });
+        let mut state = State { supervisor: own, ..State::default() };
+        programs::start(&layout, &mut state, KEY, program).await.unwrap();
+        let notes = Arc::new(Notes::default());
+        let mut supervision = Supervision {
+            layout: layout.clone(),
+            weft: Path::new("weft"),
+            progress: notes.clone(),
+            pauses: BTreeMap::new(),
+            watch: None,
+            renewal: Instant::now() + RENEWAL,
+        };
+
+        let lock = Lock::take(&layout).unwrap();
+        state.processes[KEY].stop("asset", STOP_PATIENCE).await.unwrap();
+        supervision.look().await.unwrap();
+        assert_eq!(*notes.0.lock().unwrap(), [""; 0]);
+
+        drop(lock);
+        // A child of another test may hold the lock's file for a moment.
+        let mut patience = Patience::new(Duration::from_secs(20));
+        while notes.0.lock().unwrap().is_empty() {
+            assert!(patience.lasts().await);
+            supervision.look().await.unwrap();
+        }
+        down(layout.root(), false).await.unwrap();
+        assert!(notes.0.lock().unwrap()[0].starts_with("chaincode asset ended: restarts"));
     }
 
     /// What is due is issued before the nodes are started, which cannot be here.
