@@ -247,7 +247,9 @@ pub(super) fn validate_local(
 ) -> Result<(), CommandError> {
     let files = args.manifest.files()?;
     let LocalManifest { network, manifest, others } = local::read_manifest(&files)?;
-    local::check_directories(&network, &files, dir)?;
+    for note in local::check_directories(&network, &files, dir)? {
+        eprintln!("{note}");
+    }
     print_valid(&files, &[network], &manifest, &others, output)
 }
 

@@ -32,6 +32,7 @@ mod sources;
 mod starting;
 pub mod state;
 mod supervise;
+mod unused_indexes;
 mod wait;
 mod watch;
 

@@ -15,12 +15,14 @@ use weft_query::IndexDefinition;
 use super::error::LocalError;
 use super::files::FileError;
 use super::manifest::folder_of;
+use super::unused_indexes::unused_indexes;
 
 /// Where a contract's directory has its index files, as in Fabric's packages.
 const INDEXES: &str = "META-INF/statedb/couchdb";
 
 /// Checks the directories that the contracts of a manifest name, without building anything. `files`
-/// are the manifest's, and `network_dir` is where the network would run.
+/// are the manifest's, and `network_dir` is where the network would run. Returns notes about index
+/// files that will not be used.
 ///
 /// # Errors
 /// [`LocalError::Chaincode`] for the first directory that is missing, has no known language, or has
@@ -29,7 +31,7 @@ pub fn check_directories(
     network: &Network,
     files: &[PathBuf],
     network_dir: &Path,
-) -> Result<(), LocalError> {
+) -> Result<Vec<String>, LocalError> {
     let manifest_dir = folder_of(files).join(".");
     for chaincode in network.channels.iter().flat_map(|channel| &channel.chaincodes) {
         match &chaincode.program {
@@ -39,7 +41,7 @@ pub fn check_directories(
             _ => drop(indexes(chaincode, &manifest_dir)?),
         }
     }
-    Ok(())
+    Ok(unused_indexes(network, &manifest_dir))
 }
 
 /// The directory in which a contract's command runs.

@@ -28,6 +28,7 @@ use super::process::ProcessId;
 use super::programs;
 use super::progress::{Progress, Silent, Step};
 use super::state::{State, Supervisor, package_name};
+use super::unused_indexes::unused_indexes;
 
 /// What to bring up, and where.
 #[derive(Clone, Debug)]
@@ -136,6 +137,9 @@ impl Runner {
             None => absolute(&folder_of(&options.manifest).join("."))?,
         };
         state.manifest_folder.clone_from(&manifest_folder);
+        if matches!(deploy, Deploy::All) {
+            unused_indexes(&network, &manifest_folder).iter().for_each(|note| progress.note(note));
+        }
         let step = Step::begin(progress.as_ref(), "certificates");
         let now = now();
         let (nodes, organizations, issued) = certify(&network, &layout, &mut state, now)?;
