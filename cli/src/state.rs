@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use weft_client::ClientError;
 use weft_protos::inspection::StateQuery;
 
-use self::selector::GivenQuery;
+use self::selector::{GivenQuery, ignores_use_index};
 use crate::answer::{CommandError, Output, patiently, put};
 use crate::call::{Reached, Wanted};
 use crate::channel::AskArgs;
@@ -105,6 +105,12 @@ pub async fn run(
             let (reached, query) = prepare(args, 0, reach).await?;
             let peer = reached.peer();
             let found = answer(&reached, peer.explain_query(&reached.channel, &query)).await?;
+            if ignores_use_index(&query.query, found.index.as_ref()) {
+                eprintln!(
+                    "use_index is ignored: `weft index list` has no such index that is ready, or \
+                     it does not fit the selector and the sort"
+                );
+            }
             put(&show::explanation(found, &query.collection, output)?)
         }
     }

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, Read};
 
 use serde_json::Value;
+use weft_protos::inspection::Index;
 
 use crate::answer::CommandError;
 
@@ -52,6 +53,23 @@ impl GivenQuery {
     }
 }
 
+/// Whether a whole query has a `use_index` that names another index than `used`.
+pub(super) fn ignores_use_index(query: &str, used: Option<&Index>) -> bool {
+    const DESIGN_PREFIX: &str = "_design/";
+    let query: Value = serde_json::from_str(query).unwrap_or_default();
+    let names: Vec<&str> = match &query["use_index"] {
+        Value::String(design) if design.starts_with(DESIGN_PREFIX) => vec![design],
+        Value::String(both) => both.splitn(2, '/').collect(),
+        Value::Array(names) => names.iter().filter_map(Value::as_str).collect(),
+        _ => Vec::new(),
+    };
+    let Some(design) = names.first() else { return false };
+    let design = design.strip_prefix(DESIGN_PREFIX).unwrap_or(design);
+    !used.is_some_and(|index| {
+        index.design_document == design && names.get(1).is_none_or(|name| index.name == *name)
+    })
+}
+
 fn read_text(source: impl Read) -> io::Result<String> {
     let mut bytes = Vec::new();
     source.take(MAX_QUERY_BYTES + 1).read_to_end(&mut bytes)?;
@@ -80,6 +98,22 @@ mod tests {
         check(r#"{"selector":"a"}"#, r#"{"selector":{"selector":"a"}}"#, None);
         let whole = r#"{"selector":{},"sort":["n"],"limit":5}"#;
         check(whole, whole, Some(5));
+    }
+
+    #[test]
+    fn an_ignored_use_index_is_noticed() {
+        let used = Index { design_document: "d".into(), name: "n".into(), ..Index::default() };
+        let query = |choice: &str| format!(r#"{{"selector":{{}},"use_index":{choice}}}"#);
+        for choice in [r#""d""#, r#""d/n""#, r#""_design/d""#, r#"["_design/d","n"]"#] {
+            assert!(!ignores_use_index(&query(choice), Some(&used)), "{choice}");
+            assert!(ignores_use_index(&query(choice), None), "{choice}");
+        }
+        for choice in [r#""n""#, r#""d/other""#, r#"["other","n"]"#] {
+            assert!(ignores_use_index(&query(choice), Some(&used)), "{choice}");
+        }
+        for query in [query("null"), query("[]"), r#"{"selector":{"use_index":"d"}}"#.into()] {
+            assert!(!ignores_use_index(&query, None), "{query}");
+        }
     }
 
     #[test]
