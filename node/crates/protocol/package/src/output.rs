@@ -54,7 +54,26 @@ pub fn error_line(output: &str) -> Option<String> {
     let last = |test: fn(&str) -> bool| candidates.iter().copied().find(|line| test(line));
     let found = last(is_exception).or_else(|| last(mentions_error));
     let found = found.or(candidates.first().copied()).or(lines.last());
-    rust_panic.or_else(|| found.map(|line| line.trim().to_owned()))
+    let with_place = |line: &String| match syntax_error_place(&lines, line) {
+        Some(place) => format!("{} ({place})", line.trim()),
+        None => line.trim().to_owned(),
+    };
+    rust_panic.or_else(|| found.map(with_place))
+}
+
+/// `index.js:3` for a syntax error of Node, which names the place above the quoted source and not in
+/// the message. The directory is left out: it is that of a build.
+fn syntax_error_place<'a>(lines: &'a [String], error: &str) -> Option<&'a str> {
+    let position = lines.iter().rposition(|line| line == error)?;
+    let above = lines.get(..position).filter(|_| error.starts_with("SyntaxError: "))?;
+    // The source and the mark below it are blank at the end of a file.
+    let place = above.iter().rev().take(3).find(|line| is_place(line))?;
+    place.rsplit('/').next()
+}
+
+fn is_place(line: &str) -> bool {
+    let has_number = line.rsplit_once(':').is_some_and(|(_, number)| number.parse::<u32>().is_ok());
+    has_number && (line.starts_with('/') || line.starts_with("file:///"))
 }
 
 /// The lines of a failed build's output that say why: from the first error on, without progress
@@ -175,6 +194,16 @@ mod tests {
         check_exit("\u{1b}[31merror\u{1b}[39m: no peer\nbye\n", "error: no peer");
         check_exit("started\nbye\n", "bye");
         assert_eq!(error_line("\n"), None);
+    }
+
+    #[test]
+    fn a_syntax_error_of_node_has_its_place() {
+        let error = "SyntaxError: Unexpected token ';'";
+        let output = |above: &str| format!("{above}\n\n{error}\n    at wrapSafe (node:x:1:2)\n");
+        check_exit(&output("/a/b.js:3\nconst a = ;\n    ^"), &format!("{error} (b.js:3)"));
+        check_exit(&output("file:///a/b.mjs:1\n;\n^"), &format!("{error} (b.mjs:1)"));
+        check_exit(&output("/a/b.js:9\n\n"), &format!("{error} (b.js:9)"));
+        check_exit(&output("/a/b.js:9\n<anonymous_script>:1\n{x\n ^"), error);
     }
 
     #[test]
