@@ -13,7 +13,7 @@ import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PATIENCE, scenario, stop } from '../../lib/fabric.mjs';
+import { mspId, PATIENCE, scenario, stop } from '../../lib/fabric.mjs';
 import { cpu, printTable, wipe } from '../../lib/measure.mjs';
 import { commit, Network, query, until } from '../../lib/network.mjs';
 import { Orderer, Peer, servicePackage } from '../../lib/nodes.mjs';
@@ -31,11 +31,13 @@ import {
     writeConnection,
 } from './channel.mjs';
 import { startCouchDb } from './server.mjs';
+import { nativeSigning } from './signer.mjs';
 
 const SIZES = process.argv.slice(2).map(Number);
 const [DOCUMENTS = 200_000, FACTOR = 10, ROUNDS = 3, SECONDS = 10] = SIZES;
 const PAGE_ROWS = 100;
-const PAGES_PER_ROUND = 300;
+const TURNS_PER_ROUND = 10;
+const PAGES_PER_TURN = 50;
 const DOCUMENTS_PER_TRANSACTION = 1000;
 const LOADERS = 8;
 /** Fabric's gateway takes 500 calls at a time. */
@@ -129,7 +131,9 @@ async function startNetwork(name, couchDb) {
     await createChannel(orderer, [peer]);
     const clients = writeConnection([peer]);
     const patient = () => ({ deadline: Date.now() + TIMEOUT_S * 1000 });
-    const channel = new Network(clients).channel({
+    const network = new Network(clients);
+    const channel = network.channel({
+        ...nativeSigning(network.org(mspId('org1'))),
         evaluateOptions: patient,
         endorseOptions: patient,
         commitStatusOptions: patient,
@@ -177,19 +181,34 @@ function rangePage(seed) {
     return ['rangePage', `doc${String(first).padStart(8, '0')}`, 'end'];
 }
 
-/** The median time of a page. Each begins elsewhere. */
-async function measurePages({ contract, documents, pageAt = indexPage }, round) {
+/** The times of pages in one turn of a target. Each page begins elsewhere. */
+async function timePages({ contract, documents, pageAt = indexPage }, turn) {
     const times = [];
-    const end = performance.now() + SECONDS * 1000;
-    while (times.length < PAGES_PER_ROUND && performance.now() < end) {
-        const seed = createHash('sha256').update(`${documents} ${round} ${times.length}`).digest();
+    const end = performance.now() + (SECONDS * 1000) / TURNS_PER_ROUND;
+    while (times.length < PAGES_PER_TURN && performance.now() < end) {
+        const seed = createHash('sha256').update(`${documents} ${turn} ${times.length}`).digest();
         const call = pageAt(seed.readUInt32BE());
         const begin = performance.now();
         const page = await query(contract, ...call, `${PAGE_ROWS}`, '');
         times.push(performance.now() - begin);
         assert.equal(JSON.parse(page).rows.length, PAGE_ROWS);
     }
-    return { ms: times.sort((a, b) => a - b)[times.length >> 1] };
+    return times;
+}
+
+/** Each target's median time of a page. Turns are short, because a shared machine's speed drifts. */
+async function measurePages(targets, round) {
+    const all = Object.entries(targets).map(([name, target]) => ({ name, target, times: [] }));
+    for (const { target } of all) {
+        await warmFileCache(target);
+    }
+    for (let turn = 0; turn < TURNS_PER_ROUND; turn += 1) {
+        for (const { target, times } of all) {
+            times.push(...(await timePages(target, `${round}.${turn}`)));
+        }
+    }
+    const median = (times) => times.sort((a, b) => a - b)[times.length >> 1];
+    return all.map(({ name, times }) => ({ name, ms: median(times) }));
 }
 
 /** A query for the last document, by a field without an index. */
@@ -274,11 +293,18 @@ async function measurePagesWith(serve, contractPackage, targets) {
     for (const target of Object.values(targets)) {
         const page = () => query(target.contract, ...indexPage(0), '1', '');
         await until('the contract answers', page, PATIENCE);
-        // A round that does not count, to warm up the contract and the caches.
-        await measurePages(target, 0);
         await settle(target);
     }
-    return inRounds('pages', targets, measurePages);
+    // A round that does not count, to warm up the contract and the caches.
+    await measurePages(targets, 0);
+    const reports = Object.fromEntries(Object.keys(targets).map((name) => [name, []]));
+    for (let round = 1; round <= ROUNDS; round += 1) {
+        for (const { name, ms } of await measurePages(targets, round)) {
+            reports[name].push({ ms });
+            log(`pages, round ${round}, ${name}: ms ${ms.toFixed(2)}`);
+        }
+    }
+    return reports;
 }
 
 function printMemory(title, reports) {
