@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The pages of index.js, on fabric-shim alone. For a page, the contract API takes more processor
-// time than a peer: it parses the client's certificate and formats the result for its debug log.
+// The pages of index.js, on fabric-shim alone. The contract API adds work to every call: it parses
+// the client's certificate and formats the result for its debug log.
 
 const shim = require('fabric-shim');
 

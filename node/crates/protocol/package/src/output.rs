@@ -62,7 +62,7 @@ pub fn error_line(output: &str) -> Option<String> {
 }
 
 /// `index.js:3` for a syntax error of Node, which names the place above the quoted source and not in
-/// the message. The directory is left out: it is that of a build.
+/// the message. The build's directory is left out.
 fn syntax_error_place<'a>(lines: &'a [String], error: &str) -> Option<&'a str> {
     let position = lines.iter().rposition(|line| line == error)?;
     let above = lines.get(..position).filter(|_| error.starts_with("SyntaxError: "))?;
