@@ -37,7 +37,8 @@ const SIZES = process.argv.slice(2).map(Number);
 const [DOCUMENTS = 200_000, FACTOR = 10, ROUNDS = 3, SECONDS = 10] = SIZES;
 const PAGE_ROWS = 100;
 const TURNS_PER_ROUND = 10;
-const PAGES_PER_TURN = 50;
+/** The same for every target, so that all read the same pages and warm up equally. */
+const PAGES_PER_TURN = 20;
 const DOCUMENTS_PER_TRANSACTION = 1000;
 const LOADERS = 8;
 /** Fabric's gateway takes 500 calls at a time. */
@@ -184,8 +185,7 @@ function rangePage(seed) {
 /** The times of pages in one turn of a target. Each page begins elsewhere. */
 async function timePages({ contract, documents, pageAt = indexPage }, turn) {
     const times = [];
-    const end = performance.now() + (SECONDS * 1000) / TURNS_PER_ROUND;
-    while (times.length < PAGES_PER_TURN && performance.now() < end) {
+    while (times.length < PAGES_PER_TURN) {
         const seed = createHash('sha256').update(`${documents} ${turn} ${times.length}`).digest();
         const call = pageAt(seed.readUInt32BE());
         const begin = performance.now();
