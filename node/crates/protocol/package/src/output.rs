@@ -82,7 +82,9 @@ fn is_place(line: &str) -> bool {
 pub fn build_errors(output: &str) -> String {
     let mut lines = plain_lines(output);
     lines.retain(|line| !is_java_or_node_frame(line));
-    let first_error = lines.iter().position(|line| is_diagnostic(line) || mentions_error(line));
+    let first = |test: fn(&str) -> bool| lines.iter().position(|line| test(line));
+    // A native module is compiled after a failed download of its binary, which is not the cause.
+    let first_error = first(is_c_error).or_else(|| first(is_build_error));
     let start = first_error.unwrap_or(lines.len().saturating_sub(MAX_BUILD_LINES));
     let mut chosen: Vec<String> = Vec::new();
     let mut bytes = 0;
@@ -153,9 +155,17 @@ fn mentions_error(line: &str) -> bool {
     is_exception(line) || words.any(is_error)
 }
 
-/// Go's compiler and module loader do not use the word "error".
-fn is_diagnostic(line: &str) -> bool {
-    line.starts_with("go: ") || line.contains(".go:")
+fn is_c_error(line: &str) -> bool {
+    let ends_with_column = |place: &str| place.ends_with(|last: char| last.is_ascii_digit());
+    let mut splits = [": error: ", ": fatal error: "].into_iter().map(|mark| line.split_once(mark));
+    splits.any(|split| split.is_some_and(|(place, _)| ends_with_column(place)))
+}
+
+fn is_build_error(line: &str) -> bool {
+    // Go's compiler and module loader do not use the word "error".
+    let is_from_go = line.starts_with("go: ") || line.contains(".go:");
+    let is_warning = [") Warning: ", ": warning: "].iter().any(|mark| line.contains(mark));
+    is_from_go || (mentions_error(line) && !is_warning)
 }
 
 #[cfg(test)]
@@ -225,5 +235,18 @@ mod tests {
         assert_eq!(build_errors("one\ntwo\n"), "one\ntwo");
         let flood: String = (0..100).map(|line| format!("error {line}\n")).collect();
         assert_eq!(build_errors(&flood).lines().count(), MAX_BUILD_LINES);
+    }
+
+    #[test]
+    fn a_harmless_error_does_not_hide_the_cause() {
+        let progress: String = (0..100).map(|file| format!("  CXX {file}.o\n")).collect();
+        let check = |harmless: &str, cause: &str| {
+            let output = format!("{harmless}\n{progress}{cause}\nnpm ERR! errno 1\n");
+            assert_eq!(build_errors(&output), format!("{cause}\nnpm ERR! errno 1"));
+        };
+        check("(node:7) Warning: load failed: error:0B07C065", "gyp ERR! not ok");
+        check("a.cc:3:1: warning: unused label 'error'; failed", "gyp ERR! not ok");
+        check("node-pre-gyp ERR! Tried to download", "log.cc:43:13: error: no such name");
+        check("node-pre-gyp ERR! Tried to download", "a.c:1:10: fatal error: b.h: No such file");
     }
 }
