@@ -37,7 +37,7 @@ const SIZES = process.argv.slice(2).map(Number);
 const [DOCUMENTS = 200_000, FACTOR = 10, ROUNDS = 3, SECONDS = 10] = SIZES;
 const PAGE_ROWS = 100;
 const TURNS_PER_ROUND = 10;
-/** The same for every target, so that all read the same pages and warm up equally. */
+/** The same for every target, so that a cold first page weighs the same for all. */
 const PAGES_PER_TURN = 20;
 const DOCUMENTS_PER_TRANSACTION = 1000;
 const LOADERS = 8;
