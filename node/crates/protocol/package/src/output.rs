@@ -84,7 +84,7 @@ pub fn build_errors(output: &str) -> String {
     lines.retain(|line| !is_java_or_node_frame(line));
     let first = |test: fn(&str) -> bool| lines.iter().position(|line| test(line));
     // A native module is compiled after a failed download of its binary, which is not the cause.
-    let first_error = first(is_c_error).or_else(|| first(is_build_error));
+    let first_error = first(is_compiler_error).or_else(|| first(is_build_error));
     let start = first_error.unwrap_or(lines.len().saturating_sub(MAX_BUILD_LINES));
     let mut chosen: Vec<String> = Vec::new();
     let mut bytes = 0;
@@ -155,10 +155,11 @@ fn mentions_error(line: &str) -> bool {
     is_exception(line) || words.any(is_error)
 }
 
-fn is_c_error(line: &str) -> bool {
-    let ends_with_column = |place: &str| place.ends_with(|last: char| last.is_ascii_digit());
+/// `FILE:LINE: error: …`, perhaps with a column, as C compilers and `javac` write it.
+fn is_compiler_error(line: &str) -> bool {
+    let ends_with_number = |place: &str| place.ends_with(|last: char| last.is_ascii_digit());
     let mut splits = [": error: ", ": fatal error: "].into_iter().map(|mark| line.split_once(mark));
-    splits.any(|split| split.is_some_and(|(place, _)| ends_with_column(place)))
+    splits.any(|split| split.is_some_and(|(place, _)| ends_with_number(place)))
 }
 
 fn is_build_error(line: &str) -> bool {
