@@ -277,3 +277,20 @@ fn an_unknown_image_is_reported() {
     let text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(text, "error: no image is named weft-nodes\n");
 }
+
+/// `make build images` exports the directory of the RocksDB that tests use.
+#[test]
+fn programs_that_ship_are_built_without_a_prebuilt_rocksdb() {
+    let tools = tempfile::tempdir().unwrap();
+    let cargo = tools.path().join("cargo");
+    fs::write(&cargo, "#!/bin/sh\necho \"library: ${ROCKSDB_LIB_DIR-own}\" >&2\nexit 1\n").unwrap();
+    fs::set_permissions(&cargo, fs::Permissions::from_mode(0o755)).unwrap();
+    let output = Command::new("../packaging/build")
+        .env_clear()
+        .env("HOME", tools.path())
+        .env("PATH", format!("{}:/usr/bin:/bin", tools.path().display()))
+        .env("ROCKSDB_LIB_DIR", "prebuilt")
+        .output()
+        .unwrap();
+    assert_eq!(String::from_utf8_lossy(&output.stderr).lines().next(), Some("library: own"));
+}
