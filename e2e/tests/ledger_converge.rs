@@ -393,6 +393,25 @@ async fn a_channel_that_every_orderer_has_lost_is_not_begun_anew() {
     assert_eq!(refused.reason, "LedgerLost");
 }
 
+/// An MSP carries the revocations, and a consenter's entry its renewed certificate.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_setting_holds_back_no_msp_and_no_consenter() {
+    let mut case = Case::start(2, 1, &[ORDERING, "org1", "org2"]).await;
+    case.settle("the channel begins").await;
+    case.desired.batch.absolute_max_bytes = 2000;
+    case.desired.batch.preferred_max_bytes = 1000;
+    let other_roots = case.desired.orderer_msp.tls_root_certs.clone();
+    let member = case.desired.members.values_mut().next().unwrap();
+    member.msp.tls_root_certs.extend(other_roots);
+    case.want_orderers(&["orderer0", "orderer1"]);
+    let is_refused = |outcome: &ChannelOutcome| {
+        let ConfigState::Waiting(waiting) = &outcome.config else { return false };
+        waiting.reason == "UpdateRefused" && waiting.message.contains("leaves no room")
+    };
+    let (_, did) = case.until("only the batch size is left", is_refused).await;
+    order(&did, &["redefine the MSP of Org1MSP", "Added orderer1"]);
+}
+
 /// What those here may change is changed; the rest waits for a signature and takes it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_change_that_others_have_to_agree_to_waits_for_their_signature() {

@@ -17,6 +17,9 @@ use crate::LedgerError;
 use crate::access::NodeRef;
 use crate::served::config_block;
 
+/// The reason of a condition for an update that cannot be made.
+const UPDATE_REFUSED: &str = "UpdateRefused";
+
 /// The result for all differences but the consenters.
 pub(super) enum Edited {
     Nothing,
@@ -53,8 +56,8 @@ impl<'a> Run<'a> {
         Ok(self.signatories()?.check(bundle, &update)?)
     }
 
-    /// Changes everything but the consenters: all in one update if the signatures made here are
-    /// enough; otherwise the allowed part, and the rest is left to others.
+    /// Changes everything but the consenters. If that is refused, the MSPs change alone: a
+    /// revocation must not wait until somebody corrects a setting.
     pub(super) async fn edit(
         &mut self,
         bundle: &Bundle,
@@ -70,12 +73,34 @@ impl<'a> Run<'a> {
         if edits.is_empty() {
             return Ok(Edited::Withheld(Waiting::new("OrderersNotReady", message)));
         }
-        let needed = match self.check(bundle, &edits)? {
-            Verdict::Enough(envelope) => return self.send_edits(bundle, &edits, *envelope).await,
+        let refusal = match self.edit_allowed(bundle, &edits).await {
+            Ok(Edited::Withheld(refusal)) => refusal,
+            Err(LedgerError::Plan(error @ (PlanError::Config(_) | PlanError::Update { .. }))) => {
+                Waiting::new(UPDATE_REFUSED, report(&error))
+            }
+            other => return other,
+        };
+        let (msps, others): (Vec<Edit>, Vec<Edit>) =
+            edits.into_iter().partition(|edit| matches!(edit, Edit::Msp(_)));
+        if msps.is_empty() || others.is_empty() {
+            return Ok(Edited::Withheld(refusal));
+        }
+        self.edit_allowed(bundle, &msps).await
+    }
+
+    /// Makes all edits in one update if the signatures made here are enough; otherwise the allowed
+    /// part, and the rest is left to others.
+    async fn edit_allowed(
+        &mut self,
+        bundle: &Bundle,
+        edits: &[Edit],
+    ) -> Result<Edited, LedgerError> {
+        let needed = match self.check(bundle, edits)? {
+            Verdict::Enough(envelope) => return self.send_edits(bundle, edits, *envelope).await,
             Verdict::Missing(needed) => needed,
         };
         let mut able = Vec::new();
-        for edit in &edits {
+        for edit in edits {
             if matches!(self.check(bundle, std::slice::from_ref(edit))?, Verdict::Enough(_)) {
                 able.push(edit.clone());
             }
@@ -85,7 +110,7 @@ impl<'a> Run<'a> {
         {
             return self.send_edits(bundle, &able, *envelope).await;
         }
-        let message = format!("to {}: {}", list(&edits), needed.message);
+        let message = format!("to {}: {}", list(edits), needed.message);
         Ok(Edited::Needs(NeedsSignatures { message, ..needed }))
     }
 
@@ -96,7 +121,14 @@ impl<'a> Run<'a> {
         envelope: Envelope,
     ) -> Result<Edited, LedgerError> {
         let why = format!("Changed the config of channel {}: {}", self.id, list(edits));
-        Ok(Edited::Sent(self.send(bundle, envelope, why).await))
+        Ok(match self.send(bundle, envelope, why).await {
+            Progress::Settled(ConfigState::Waiting(refusal))
+                if refusal.reason == UPDATE_REFUSED =>
+            {
+                Edited::Withheld(refusal)
+            }
+            progress => Edited::Sent(progress),
+        })
     }
 
     pub(super) async fn change_consenters(
@@ -200,7 +232,7 @@ impl<'a> Run<'a> {
         if self.current.as_ref().is_some_and(moved) {
             return Progress::Changed;
         }
-        Waiting::new("UpdateRefused", format!("the orderers refuse a config update: {why}")).into()
+        Waiting::new(UPDATE_REFUSED, format!("the orderers refuse a config update: {why}")).into()
     }
 
     async fn is_on_ledger(&self, node: &NodeRef, sequence: u64) -> bool {
