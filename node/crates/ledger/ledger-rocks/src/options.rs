@@ -74,7 +74,7 @@ pub(crate) enum Absent {
 
 impl RocksOptions {
     pub(crate) fn database(&self, absent: Absent) -> Options {
-        let mut options = tracking();
+        let mut options = by_name();
         options.create_if_missing(absent == Absent::Make);
         options.create_missing_column_families(true);
         options.set_paranoid_checks(true);
@@ -129,10 +129,15 @@ impl RocksOptions {
     }
 }
 
-/// Makes every new log record the end of its predecessor, so that the loss of an older log's end is
-/// detected. The wrapper has no call for this option; RocksDB's own parser accepts it (since 10.1).
-fn tracking() -> Options {
-    Options::default().get_options_from_string("track_and_verify_wals=true").unwrap_or_default()
+/// The options that the wrapper has no call for; RocksDB's own parser accepts them (since 10.1).
+fn by_name() -> Options {
+    let options = [
+        // Every new log records the end of its predecessor, so that the loss of that end is detected.
+        "track_and_verify_wals=true",
+        // Otherwise the log and the manifest of an empty ledger reserve 20 MiB of disk.
+        "allow_fallocate=false",
+    ];
+    Options::default().get_options_from_string(options.join(";")).unwrap_or_default()
 }
 
 fn tables(cache: &Cache) -> BlockBasedOptions {
