@@ -58,8 +58,11 @@ fn a_scope_leaves_only_these_columns_readable() {
         "blocks block_hashes transactions state state_hashes",
         "missing_private purged history trees",
     );
-    assert_eq!(keys.join(" "), format!("chain {first} private_data {last} indexes index_entries"));
-    assert_eq!(values.join(" "), format!("{first} {last} index_entries"));
+    assert_eq!(
+        keys.join(" "),
+        format!("chain {first} private_data {last} indexes index_entries base_hashes")
+    );
+    assert_eq!(values.join(" "), format!("{first} {last} index_entries base_hashes"));
 }
 
 #[test]

@@ -17,11 +17,13 @@ use weft_crypto::{Digest, Suite};
 use weft_protos::common::{Block, BlockHeader};
 use weft_protos::ext::{DecodeError, decode};
 use weft_types::block::{self, BlockError};
-use weft_types::{BlockNumber, TxFilter, ValidationCode};
+use weft_types::{BlockNumber, ParsedEnvelope, TxFilter, ValidationCode};
 
-use crate::kv::column::{BLOCK_HASHES, BLOCKS, FORMAT, TIP, TRANSACTIONS, VERSION, WRITTEN_BY};
+use crate::kv::column::{
+    BASE, BLOCK_HASHES, BLOCKS, Base, FORMAT, StoredConfig, TIP, TRANSACTIONS, VERSION, WRITTEN_BY,
+};
 pub use crate::kv::column::{Tip, TransactionLocation};
-use crate::kv::{Batch, Direction, Durability, Entries, KeyRange, Kv, KvError, KvRead};
+use crate::kv::{Batch, Direction, Durability, Entries, KeyRange, Kv, KvError, KvRead, Value as _};
 
 /// Blocks that an iteration reads at once.
 const CHUNK: usize = 8;
@@ -60,6 +62,14 @@ pub enum BlockStoreError {
         number: BlockNumber,
         /// The cause.
         source: DecodeError,
+    },
+    /// A block or a transaction is before the ledger's base.
+    #[error("{what} is not on this peer, which joined by a snapshot: its first block is {first}")]
+    Gone {
+        /// What was asked for.
+        what: String,
+        /// The first block that the ledger has.
+        first: BlockNumber,
     },
     /// A newer Weft wrote the store.
     #[error("failed to open the store")]
@@ -135,8 +145,9 @@ pub struct BlockStore {
     kv: Arc<dyn Kv>,
     tip: RwLock<Tip>,
     appending: Mutex<()>,
-    /// The suite of block 0; empty before there is one.
+    /// The suite of block 0 or of the base; empty before there is one.
     suite: OnceLock<Suite>,
+    base: Option<Box<Base>>,
 }
 
 impl BlockStore {
@@ -149,8 +160,11 @@ impl BlockStore {
         check_version(&*kv)?;
         let tip = TIP.get(&*kv).map_err(store("read the end of the chain"))?.unwrap_or_default();
         let (tip, suite) = (RwLock::new(tip), OnceLock::new());
-        let chain = Self { kv, tip, appending: Mutex::new(()), suite };
-        if let Some(first) = chain.block(0)? {
+        let base = BASE.get(&*kv).map_err(store("read the base of the chain"))?.map(Box::new);
+        let chain = Self { kv, tip, appending: Mutex::new(()), suite, base };
+        if let Some(base) = &chain.base {
+            chain.suite.get_or_init(|| base.suite);
+        } else if let Some(first) = chain.block(0)? {
             chain.suite.get_or_init(|| block::suite_of(&first));
         }
         chain.check_end()?;
@@ -166,6 +180,20 @@ impl BlockStore {
     pub fn suite(&self) -> Suite {
         // An empty chain hashes nothing.
         self.suite.get().copied().unwrap_or(Suite::P256Sha256)
+    }
+
+    /// What stands for the blocks before the first one; `None` for a chain from block 0.
+    pub fn base(&self) -> Option<&Base> {
+        self.base.as_deref()
+    }
+
+    /// The first block that the store has, or will get.
+    pub fn first_block(&self) -> BlockNumber {
+        self.base.as_ref().map_or(0, |base| base.first_block)
+    }
+
+    pub(crate) fn gone(&self, what: impl Into<String>) -> BlockStoreError {
+        BlockStoreError::Gone { what: what.into(), first: self.first_block() }
     }
 
     /// The end of the chain.
@@ -191,7 +219,7 @@ impl BlockStore {
         let header = self.check_next(&tip, append.block)?;
         let suite = self.suite.get().copied().unwrap_or_else(|| block::suite_of(append.block));
         let hash = block::header_hash(suite, header);
-        let next = next_tip(&tip, header, hash, append.block);
+        let next = next_tip(&tip, header, hash, &append);
         let durability = append.durability;
         let batch = self.batch(header.number, hash, &next, append)?;
         self.kv.write(batch, durability).map_err(store("write a block"))?;
@@ -227,7 +255,7 @@ impl BlockStore {
         let encoded = append.encoded.unwrap_or_else(|| append.block.encode_to_vec().into());
         let mut batch = Batch::new();
         if number == 0 {
-            batch.put_record(FORMAT, VERSION);
+            batch.put_record(FORMAT, FIRST_VERSION);
         }
         batch.put(BLOCKS, number, encoded);
         batch.put(BLOCK_HASHES, hash, number);
@@ -269,8 +297,11 @@ impl BlockStore {
     /// The encoded block with this number.
     ///
     /// # Errors
-    /// Fails when the store cannot be read.
+    /// Fails when the store cannot be read, or the block is before the base.
     pub fn get(&self, number: BlockNumber) -> Result<Option<Bytes>, BlockStoreError> {
+        if number < self.first_block() {
+            return Err(self.gone(format!("block {number}")));
+        }
         BLOCKS.get(&*self.kv, number).map_err(store("read a block"))
     }
 
@@ -300,12 +331,35 @@ impl BlockStore {
         if tip.height == 0 { Ok(None) } else { self.block(tip.last_config) }
     }
 
+    /// The config that was in force at `tip`, also if its block is before the base.
+    ///
+    /// # Errors
+    /// Fails when the store cannot be read or has no such config.
+    pub fn config_at(&self, tip: &Tip) -> Result<StoredConfig, BlockStoreError> {
+        let block = tip.last_config;
+        if let Some(base) = self.base().filter(|base| block < base.first_block) {
+            return Ok(base.config.clone());
+        }
+        let parsed = ParsedEnvelope::parse(self.envelope(block, 0)?);
+        let parsed = parsed.map_err(|error| corrupt(format!("config block {block}: {error}")))?;
+        Ok(StoredConfig { block, envelope: parsed.payload.data })
+    }
+
     /// The position of a transaction.
     ///
     /// # Errors
-    /// Fails when the store cannot be read.
+    /// Fails when the store cannot be read, or the transaction is before the base.
     pub fn transaction(&self, id: &str) -> Result<Option<TransactionLocation>, BlockStoreError> {
-        TRANSACTIONS.get(&*self.kv, id).map_err(store("look up a transaction"))
+        let Some(stored) = self.stored_location(id)? else { return Ok(None) };
+        if stored.is_empty() && self.base.is_some() {
+            return Err(self.gone("the block of this committed transaction"));
+        }
+        let location = TransactionLocation::from_stored(stored);
+        location.map(Some).map_err(|part| corrupt(format!("the {part} of a transaction's entry")))
+    }
+
+    fn stored_location(&self, id: &str) -> Result<Option<Bytes>, BlockStoreError> {
+        self.kv.get(TRANSACTIONS.raw(), id.as_bytes()).map_err(store("look up a transaction"))
     }
 
     /// Whether a transaction with this id, valid or not, is in the chain.
@@ -313,7 +367,7 @@ impl BlockStore {
     /// # Errors
     /// Fails when the store cannot be read.
     pub fn contains_transaction(&self, id: &str) -> Result<bool, BlockStoreError> {
-        Ok(self.transaction(id)?.is_some())
+        Ok(self.stored_location(id)?.is_some())
     }
 
     /// Which of these ids are in the chain, in their order.
@@ -321,7 +375,8 @@ impl BlockStore {
     /// # Errors
     /// Fails when the store cannot be read.
     pub fn contain_transactions(&self, ids: &[&str]) -> Result<Vec<bool>, BlockStoreError> {
-        let found = TRANSACTIONS.multi_get(&*self.kv, ids);
+        let keys: Vec<&[u8]> = ids.iter().map(|id| id.as_bytes()).collect();
+        let found = self.kv.multi_get(TRANSACTIONS.raw(), &keys);
         let found = found.map_err(store("look up transactions"))?;
         Ok(found.iter().map(Option::is_some).collect())
     }
@@ -358,7 +413,10 @@ impl BlockStore {
             .map_err(store("read the newest block"))?;
         let found = newest.into_iter().next();
         let Some((key, bytes)) = found else {
-            return if tip.height == 0 { Ok(()) } else { Err(corrupt("no block".to_owned())) };
+            let is_at_base =
+                |base: &Base| base.first_block == tip.height && base.last_hash == tip.last_hash;
+            let is_empty = self.base().map_or(tip.height == 0, is_at_base);
+            return if is_empty { Ok(()) } else { Err(corrupt("no block".to_owned())) };
         };
         let number = decode_number(&key)?;
         if number.checked_add(1) != Some(tip.height) {
@@ -384,8 +442,11 @@ fn check_version(kv: &dyn KvRead) -> Result<(), BlockStoreError> {
         .map_err(BlockStoreError::Version)
 }
 
-fn next_tip(tip: &Tip, header: &BlockHeader, hash: Digest, block: &Block) -> Tip {
-    let config = header.number == 0 || block::is_config(block::transactions(block));
+fn next_tip(tip: &Tip, header: &BlockHeader, hash: Digest, append: &BlockAppend<'_>) -> Tip {
+    // A config that a peer found invalid must not come into force when its ledger is opened again.
+    let is_valid = append.transactions.is_none_or(|(_, codes)| codes.is_valid(0));
+    let config =
+        header.number == 0 || (is_valid && block::is_config(block::transactions(append.block)));
     Tip {
         height: header.number.saturating_add(1),
         last_hash: hash.into(),

@@ -29,6 +29,9 @@ pub enum HistoryError {
     /// The records cannot be read.
     #[error("failed to read the history of a key")]
     Store(#[source] KvError),
+    /// The ledger does not begin with block 0.
+    #[error(transparent)]
+    Partial(BlockStoreError),
     /// A block cannot be read.
     #[error("failed to read a block of a key's history")]
     Block(#[source] BlockStoreError),
@@ -73,6 +76,10 @@ impl HistoryQuery {
     }
 
     fn fetch(&mut self) -> Result<(), HistoryError> {
+        // Any key may have been written, and deleted, before the base.
+        if self.blocks.base().is_some() {
+            return Err(HistoryError::Partial(self.blocks.gone("the whole history of a key")));
+        }
         let found = HISTORY.scan(&*self.reader, &self.left, Direction::Reverse, CHUNK);
         let found = found.map_err(HistoryError::Store)?;
         self.done = found.len() < CHUNK;

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message as _;
 use weft_crypto::{Digest, Suite};
-use weft_protos::common::{Block, BlockchainInfo, Envelope};
+use weft_protos::common::{Block, BlockchainInfo, BootstrappingSnapshotInfo, Envelope};
 use weft_protos::ext::{DecodeError, decode};
 use weft_protos::peer::ProcessedTransaction;
 use weft_types::block::{self, BlockError, metadata};
@@ -208,7 +208,8 @@ impl Ledger {
             height,
             current_block_hash: last_hash,
             previous_block_hash: previous_hash,
-            ..BlockchainInfo::default()
+            bootstrapping_snapshot_info: (self.blocks.first_block().checked_sub(1))
+                .map(|last_block_in_snapshot| BootstrappingSnapshotInfo { last_block_in_snapshot }),
         }
     }
 
@@ -253,7 +254,7 @@ impl Ledger {
         }))
     }
 
-    /// The Merkle tree of a committed block.
+    /// The Merkle tree of a committed block. A ledger that began with a snapshot of Fabric has none.
     ///
     /// # Errors
     /// Fails when the store cannot be read.
@@ -323,9 +324,12 @@ impl Ledger {
         let mut batch = self.savepoint(number, &commit_hash);
         // Before block 0 is stored, only that block knows the suite.
         let suite = if number == 0 { block::suite_of(&block) } else { self.suite() };
-        let tree = trees::of_block(suite, &block, &codes, &commit_hash, previous.trees);
-        let hashes = Hashes { commit: commit_hash.clone(), trees: Some(tree.chain) };
-        batch.put(TREES, number, tree);
+        let mut hashes = Hashes { commit: commit_hash.clone(), trees: None };
+        if trees::are_kept(&self.blocks) {
+            let tree = trees::of_block(suite, &block, &codes, &commit_hash, previous.trees);
+            hashes.trees = Some(tree.chain);
+            batch.put(TREES, number, tree);
+        }
         updates.write_to(&mut batch);
         history.iter().for_each(|write| write.write_to(&mut batch));
         batch.extend(extra);
@@ -396,6 +400,12 @@ fn check_savepoint(
     if savepoint.height != height {
         let state = savepoint.height;
         return Err(damaged(format!("there are {height} blocks, the state is after {state}")));
+    }
+    if let Some(base) = chain.base().filter(|base| base.first_block == height) {
+        return match base.commit_hash == savepoint.commit_hash {
+            true => Ok(savepoint),
+            false => Err(damaged("the base has another commit hash".to_owned())),
+        };
     }
     let newest = chain.block(height.saturating_sub(1)).map_err(blocks("read the newest block"))?;
     let newest = newest.ok_or_else(|| damaged("the newest block is missing".to_owned()))?;

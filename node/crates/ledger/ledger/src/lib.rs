@@ -11,7 +11,8 @@
 //! - [`indexes`]: the indexes of rich queries, which a [`StateSearch`] reads;
 //! - [`history`]: the modifications of a key;
 //! - [`merkle`]: the tree over a block's transactions and their codes, for proofs;
-//! - [`ledger`]: a peer's ledger of one channel, all of the above in one store.
+//! - [`ledger`]: a peer's ledger of one channel, all of the above in one store;
+//! - [`base`]: a ledger that begins after block 0.
 //!
 //! Invariants:
 //! - A block and all data derived from it are one write. There are no two stores to reconcile after
@@ -26,6 +27,7 @@
 
 #![deny(rustdoc::broken_intra_doc_links)]
 
+pub mod base;
 pub mod block_store;
 mod cursor;
 pub mod history;

@@ -10,6 +10,11 @@ use crate::kv::column::{BlockTree, TREES};
 use crate::kv::{Batch, Direction, Durability, KeyRange};
 use crate::merkle;
 
+/// Each tree's hash continues that of the trees before it, which a base may lack.
+pub(crate) fn are_kept(blocks: &BlockStore) -> bool {
+    blocks.base().is_none_or(|base| base.tree_chain.is_some())
+}
+
 /// The tree of a validated block; `previous` is the chain's value before it.
 pub(crate) fn of_block(
     suite: Suite,
@@ -28,11 +33,14 @@ pub(crate) fn of_block(
 /// chain's newest value. What a crash loses of these writes is done again.
 pub(crate) fn complete(blocks: &BlockStore) -> Result<Option<Digest>, BlockStoreError> {
     let failed = |step| move |source| BlockStoreError::Store { step, source };
+    if !are_kept(blocks) {
+        return Ok(None);
+    }
     let kv = blocks.kv();
     let newest = TREES.scan(&**kv, &KeyRange::all(), Direction::Reverse, 1);
     let (next, mut chain) = match newest.map_err(failed("read the newest tree"))?.pop() {
         Some((key, tree)) => (decode_number(&key)?.saturating_add(1), Some(tree.chain)),
-        None => (0, None),
+        None => (blocks.first_block(), blocks.base().and_then(|base| base.tree_chain)),
     };
     for number in next..blocks.height() {
         let tree = of_stored(blocks, number, chain)?;

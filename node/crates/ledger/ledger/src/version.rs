@@ -40,6 +40,17 @@ impl Version {
             to.extend_from_slice(significant);
         }
     }
+
+    /// Reads the form of [`append_ordered`](Self::append_ordered); `None` for other bytes.
+    pub fn from_ordered(mut bytes: &[u8]) -> Option<Self> {
+        let mut number = || {
+            let length = bytes.split_off_first().filter(|length| **length <= 8)?;
+            let digits = bytes.split_off(..usize::from(*length))?;
+            Some(digits.iter().fold(0, |number, digit| number << 8 | u64::from(*digit)))
+        };
+        let version = Self::new(number()?, number()?);
+        bytes.is_empty().then_some(version)
+    }
 }
 
 impl std::fmt::Display for Version {

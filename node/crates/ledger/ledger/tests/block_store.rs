@@ -195,7 +195,7 @@ fn a_damaged_end_is_noticed() {
 fn a_store_has_a_version_and_one_without_is_of_the_first() {
     let (kv, chain) = store();
     append(&chain, vec![transaction("a")]);
-    assert_eq!(FORMAT.get(&*kv).unwrap(), Some(VERSION));
+    assert_eq!(FORMAT.get(&*kv).unwrap(), Some(1), "earlier releases open a chain from block 0");
     let set = |change: &dyn Fn(&mut Batch)| {
         let mut batch = Batch::new();
         change(&mut batch);
@@ -208,4 +208,16 @@ fn a_store_has_a_version_and_one_without_is_of_the_first() {
     assert!(!error.can_retry());
     let error = set(&|batch| batch.put_record(WRITTEN_BY, "9.0.0")).err().unwrap();
     assert!(weft_base::report(&error).contains("use Weft 9.0.0"));
+}
+
+#[test]
+fn an_invalid_config_does_not_become_the_newest() {
+    let (_, chain) = store();
+    append(&chain, vec![config()]);
+    for code in [ValidationCode::Valid, ValidationCode::InvalidConfigTransaction] {
+        let block = next(&chain, vec![config()]);
+        let codes = TxFilter::from_codes(&[code]);
+        let tip = chain.append(BlockAppend::new(&block).transactions(&[String::new()], &codes));
+        assert_eq!(tip.unwrap().last_config, 1);
+    }
 }

@@ -36,7 +36,10 @@ impl Proof {
 
     fn unsigned(ledger: &Ledger, id: &str, number: u64, index: usize) -> Result<Self, Cause> {
         let block = ledger.blocks().block(number)?.ok_or("the block is missing")?;
-        let tree = ledger.tree(number)?.ok_or("the tree is missing")?;
+        let tree = ledger.tree(number)?.ok_or(match ledger.blocks().base() {
+            Some(_) => "this peer joined by a snapshot of Fabric, and keeps no Merkle trees",
+            None => "the tree is missing",
+        })?;
         let code = metadata::filter(&block).and_then(|codes| codes.as_bytes().get(index).copied());
         let envelope = block::transactions(&block).get(index).cloned().map(Hex);
         let path = merkle::path(ledger.suite(), &tree.leaves, index);

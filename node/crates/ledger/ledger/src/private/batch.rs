@@ -11,8 +11,8 @@ use weft_types::BlockNumber;
 
 use crate::Version;
 use crate::kv::column::{
-    EXPIRY, Ending, Expiry, HashKey, KeyError, MISSING_PRIVATE, PRIVATE_DATA, PRIVATE_STATE,
-    PURGED, PrivateKey, WritesKey, ends_with, place_of,
+    BASE_HASHES, BaseHashKey, EXPIRY, Ending, Expiry, HashKey, KeyError, MISSING_PRIVATE,
+    PRIVATE_DATA, PRIVATE_STATE, PURGED, PrivateKey, WritesKey, ends_with, place_of,
 };
 use crate::kv::{Batch, Column, Direction, Entries, KeyRange, KvError, KvRead};
 use crate::rwset::is_delete;
@@ -155,7 +155,7 @@ impl<'a> PrivateBatch<'a> {
         for stored in ending {
             let expiry = Expiry::decode(stored).map_err(PrivateError::Key)?;
             match expiry.what {
-                Ending::Hash(_) => {}
+                Ending::Hash(key_hash) => self.end_base_hash(expiry, key_hash)?,
                 Ending::Value(key) => self.end_value(expiry, key)?,
                 Ending::Writes => {
                     let Expiry { namespace, collection, block, place, .. } = expiry;
@@ -254,6 +254,21 @@ impl<'a> PrivateBatch<'a> {
             let expiry = Expiry { at, namespace, collection, block, place, what };
             batch.put(EXPIRY, expiry, ());
         }
+    }
+
+    fn end_base_hash(&mut self, expiry: Expiry<'_>, key_hash: &[u8]) -> Result<(), PrivateError> {
+        let Expiry { namespace, collection, block, place, .. } = expiry;
+        let writes = WritesKey { namespace, collection, block, place };
+        let key = BaseHashKey { writes, key_hash };
+        // Most ledgers have no base, and their column stays free of deletions.
+        if BASE_HASHES
+            .get(self.state.reader().as_ref(), key)
+            .map_err(PrivateError::Store)?
+            .is_some()
+        {
+            self.batch.delete(BASE_HASHES, key);
+        }
+        Ok(())
     }
 
     /// A value expires with its hash. If only the hash was renewed, because this peer lacks those

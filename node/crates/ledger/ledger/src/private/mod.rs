@@ -12,10 +12,12 @@
 //!   are missing, until they expire.
 //! - Writes that arrive late never restore a purged value.
 
+mod base;
 mod batch;
 mod expiry;
 mod proof;
 
+pub use base::{current_base_hashes, forget_base_writes, put_base_hash};
 pub use batch::{PrivateBatch, PrivateError, has_ended, purged_since};
 pub use expiry::{ExpiryError, ending_with, expired_hashes, expiry_of_hashes};
 pub use proof::WritesProof;

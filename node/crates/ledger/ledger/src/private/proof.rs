@@ -20,7 +20,15 @@ use crate::rwset::{RwSetError, is_delete, is_hash_delete, private_writes};
 pub struct WritesProof {
     suite: Suite,
     hash: Bytes,
-    purged: Option<Arc<Purged>>,
+    by_key: Option<Arc<ByKey>>,
+}
+
+/// A proof for writes whose hash as a whole cannot match.
+#[derive(Debug, PartialEq, Eq)]
+enum ByKey {
+    Purged(Purged),
+    /// The hashes of the wanted keys, with those of their values.
+    Values(BTreeMap<Bytes, Bytes>),
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -35,7 +43,14 @@ impl WritesProof {
     /// The proof by the hash of the writes alone.
     #[must_use]
     pub fn new(suite: Suite, hash: Bytes) -> Self {
-        Self { suite, hash, purged: None }
+        Self { suite, hash, by_key: None }
+    }
+
+    /// The proof for a transaction whose block is not at hand, by the hashes of the keys and values
+    /// that the state has of it. Its other writes cannot be checked, so [`read`](Self::read) drops them.
+    #[must_use]
+    pub fn of_values(suite: Suite, hashes: BTreeMap<Bytes, Bytes>) -> Self {
+        Self { suite, hash: Bytes::new(), by_key: Some(Arc::new(ByKey::Values(hashes))) }
     }
 
     /// The proof by the hash of the writes or, without the keys with the hashes `purged`, by the
@@ -58,8 +73,8 @@ impl WritesProof {
         let metadata = hashed.metadata_writes.iter().map(|write| write.key_hash.clone());
         let metadata = metadata.filter(|hash| !purged.contains(hash));
         let (writes, metadata) = (writes.collect(), metadata.collect());
-        let purged = Some(Arc::new(Purged { keys: purged, writes, metadata }));
-        Self { suite, hash, purged }
+        let purged = Purged { keys: purged, writes, metadata };
+        Self { suite, hash, by_key: Some(Arc::new(ByKey::Purged(purged))) }
     }
 
     /// The hash of the writes as a whole.
@@ -72,7 +87,7 @@ impl WritesProof {
     #[must_use]
     pub fn accepts(&self, writes: &Bytes) -> bool {
         self.suite.hash(writes) == self.hash[..]
-            || (self.purged.is_some() && self.read("", "", writes.clone()).is_ok())
+            || (self.by_key.is_some() && self.read("", "", writes.clone()).is_ok())
     }
 
     /// Checks and decodes private writes of a namespace and a collection.
@@ -87,15 +102,37 @@ impl WritesProof {
     ) -> Result<KvrwSet, RwSetError> {
         let suite = self.suite;
         let whole = private_writes(suite, namespace, collection, &self.hash, writes.clone());
-        match (&self.purged, whole) {
-            (Some(purged), Err(differs @ RwSetError::PrivateHash { .. })) => {
+        match (self.by_key.as_deref(), whole) {
+            (Some(by_key), Err(differs @ RwSetError::PrivateHash { .. })) => {
                 let hash = suite.hash(&writes);
                 let set = private_writes(suite, namespace, collection, &hash, writes)?;
-                if purged.is_rest(suite, &set) { Ok(set) } else { Err(differs) }
+                let proven = match by_key {
+                    ByKey::Purged(purged) => purged.is_rest(suite, &set).then_some(set),
+                    ByKey::Values(hashes) => with_hashes(suite, hashes, set),
+                };
+                proven.ok_or(differs)
             }
             (_, whole) => whole,
         }
     }
+}
+
+/// The writes that have these hashes; `None` unless every key is accounted for.
+fn with_hashes(suite: Suite, hashes: &BTreeMap<Bytes, Bytes>, set: KvrwSet) -> Option<KvrwSet> {
+    let mut lacking = hashes.clone();
+    let mut writes = Vec::new();
+    for write in set.writes {
+        if let Some(value_hash) = lacking.remove(&key_hash(suite, &write.key)) {
+            if is_delete(&write) || suite.hash(&write.value) != value_hash[..] {
+                return None;
+            }
+            writes.push(write);
+        }
+    }
+    // A new key-level policy renews a key's version, but that transaction does not have the value.
+    let mut metadata_writes = set.metadata_writes;
+    metadata_writes.retain(|write| lacking.remove(&key_hash(suite, &write.key)).is_some());
+    lacking.is_empty().then(|| KvrwSet { writes, metadata_writes, ..KvrwSet::default() })
 }
 
 impl Purged {

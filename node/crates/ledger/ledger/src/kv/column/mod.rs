@@ -14,12 +14,14 @@
 //! in repeatable batches, and the version in the last of them. After a crash it runs again.
 //! `docs/reference/formats.md` has the other steps.
 
+mod base;
 mod chain;
 mod indexes;
 mod parts;
 mod private;
 mod state;
 
+use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
 use bytes::Bytes;
@@ -28,6 +30,7 @@ use weft_types::BlockNumber;
 
 use crate::Version;
 
+pub use base::{Base, BaseHashKey, DefinedCollections, StoredConfig};
 pub use chain::{BlockTree, HistoryKey, Savepoint, Tip, TransactionLocation};
 pub use indexes::{IndexKey, IndexRecord};
 pub use parts::{KeyError, place_of};
@@ -141,8 +144,16 @@ pub const FORMAT: Record<u64> = Record::new(CHAIN, "format");
 /// The version of Weft that wrote [`FORMAT`], as text. Stores of version 1 have none.
 pub const WRITTEN_BY: Record<Bytes> = Record::new(CHAIN, "written_by");
 
-/// The version that this node writes and reads.
-pub const VERSION: u64 = 1;
+/// The newest version that this node reads. Only a store with a [`BASE`] has it: all others stay at
+/// version 1, so that earlier releases open them.
+pub const VERSION: u64 = 2;
+
+/// What stands for the blocks before the first one. A chain from block 0 has none.
+pub const BASE: Record<Base> = Record::new(CHAIN, "base");
+
+/// The blocks after which a snapshot is still to be written.
+pub const SNAPSHOT_REQUESTS: Record<BTreeSet<BlockNumber>> =
+    Record::new(CHAIN, "snapshot_requests");
 
 /// The end of the chain.
 pub const TIP: Record<Tip> = Record::new(CHAIN, "tip");
@@ -157,7 +168,7 @@ pub const BLOCKS: Column<BlockNumber, Bytes> = Column::with_large_values("blocks
 /// Numbers of blocks, by the hash of the header.
 pub const BLOCK_HASHES: Column<Digest, BlockNumber> = Column::new("block_hashes");
 
-/// Positions of transactions, by their ids.
+/// Positions of transactions, by their ids. The value of a transaction before the [`BASE`] is empty.
 pub const TRANSACTIONS: Column<&str, TransactionLocation> = Column::new("transactions");
 
 /// The Merkle trees of a peer's blocks, by number. Stores from before this column get their trees when
@@ -180,6 +191,9 @@ pub const PRIVATE_DATA: Column<WritesKey<'_>, Bytes> = Column::new("private_data
 /// Missing private data: private writes of committed transactions that this peer lacks, whether its
 /// organization is a member of the collection or can still become one.
 pub const MISSING_PRIVATE: Column<WritesKey<'_>, ()> = Column::new("missing_private");
+
+/// For the [`MISSING_PRIVATE`] writes before the [`BASE`], the hashes of their values.
+pub const BASE_HASHES: Column<BaseHashKey<'_>, Bytes> = Column::new("base_hashes");
 
 /// The last purge of private keys, so that writes which arrive later do not restore their values.
 pub const PURGED: Column<HashKey<'_>, Version> = Column::new("purged");
@@ -236,6 +250,7 @@ pub const PEER_COLUMNS: &[Column] = &[
     INDEXES.raw(),
     INDEX_ENTRIES,
     PRIVATE_INDEX_ENTRIES,
+    BASE_HASHES.raw(),
 ];
 
 /// Every column of an orderer's chain.

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use bytes::Bytes;
 use prost::encoding::{decode_varint, encode_varint};
 
-use super::parts::{append_text, collection_prefix};
+use super::parts::{KeyError, append_text, collection_prefix, take_text};
 use crate::Version;
 use crate::kv::codec::{Key, Value};
 
@@ -18,7 +18,17 @@ pub struct StateKey<'a> {
     pub key: &'a str,
 }
 
-impl StateKey<'_> {
+impl<'a> StateKey<'a> {
+    /// Reads a stored key.
+    ///
+    /// # Errors
+    /// Fails when it is malformed.
+    pub fn decode(mut stored: &'a [u8]) -> Result<Self, KeyError> {
+        let namespace = take_text(&mut stored)?;
+        let key = str::from_utf8(stored).map_err(|_| KeyError { part: "key" })?;
+        Ok(Self { namespace, key })
+    }
+
     /// The prefix of all keys of a namespace.
     pub fn prefix(namespace: &str) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(2 + namespace.len());
@@ -45,6 +55,18 @@ pub struct HashKey<'a> {
     pub collection: &'a str,
     /// The hash of the key.
     pub key_hash: &'a [u8],
+}
+
+impl<'a> HashKey<'a> {
+    /// Reads a stored key.
+    ///
+    /// # Errors
+    /// Fails when it is malformed.
+    pub fn decode(mut stored: &'a [u8]) -> Result<Self, KeyError> {
+        let namespace = take_text(&mut stored)?;
+        let collection = take_text(&mut stored)?;
+        Ok(Self { namespace, collection, key_hash: stored })
+    }
 }
 
 impl Key for HashKey<'_> {

@@ -1,0 +1,78 @@
+//! Private writes of transactions before a ledger's base. Their blocks are not there, so the hashes
+//! of the state say which values are right.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::batch::PrivateError;
+use crate::kv::column::{
+    BASE_HASHES, BaseHashKey, EXPIRY, Ending, Expiry, HashKey, MISSING_PRIVATE, STATE_HASHES,
+    WritesKey, ends_with, place_of,
+};
+use crate::kv::{Batch, Direction, Entry, Key as _, KeyRange, KvRead};
+use crate::state::{KvState, StateReader as _, VersionedValue};
+
+/// Adds a hash to the state of a ledger that gets a base. Its value is missing, and both expire as
+/// at a peer that committed their block.
+pub fn put_base_hash(
+    batch: &mut Batch,
+    key: HashKey<'_>,
+    hash: VersionedValue,
+    block_to_live: u64,
+) {
+    let HashKey { namespace, collection, key_hash } = key;
+    let block = hash.version.block;
+    let place = place_of(hash.version);
+    let writes = WritesKey { namespace, collection, block, place };
+    batch.put(MISSING_PRIVATE, writes, ());
+    batch.put(BASE_HASHES, BaseHashKey { writes, key_hash }, hash.value.clone());
+    batch.put(STATE_HASHES, key, hash);
+    if let Some(at) = ends_with(block, block_to_live) {
+        for what in [Ending::Hash(key_hash), Ending::Writes] {
+            batch.put(EXPIRY, Expiry { at, namespace, collection, block, place, what }, ());
+        }
+    }
+}
+
+/// The hashes of the keys and values that a transaction before the base wrote, and that the state
+/// still has.
+///
+/// # Errors
+/// Fails when the store cannot be read.
+pub fn current_base_hashes(
+    state: &KvState,
+    writes: WritesKey<'_>,
+) -> Result<BTreeMap<Bytes, Bytes>, PrivateError> {
+    let prefix_bytes = writes.to_stored().len();
+    let mut current = BTreeMap::new();
+    for (stored, value_hash) in base_hashes(state.reader().as_ref(), writes)? {
+        let key_hash = stored.slice(prefix_bytes..);
+        let found = state.get_hash(writes.namespace, writes.collection, &key_hash);
+        if found.map_err(PrivateError::State)?.is_some_and(|found| found.value == value_hash) {
+            current.insert(key_hash, value_hash);
+        }
+    }
+    Ok(current)
+}
+
+/// The changes after which nothing of a transaction before the base is missing any more.
+///
+/// # Errors
+/// Fails when the store cannot be read.
+pub fn forget_base_writes(
+    store: &dyn KvRead,
+    writes: WritesKey<'_>,
+) -> Result<Batch, PrivateError> {
+    let mut batch = Batch::new();
+    batch.delete(MISSING_PRIVATE, writes);
+    for (stored, _) in base_hashes(store, writes)? {
+        batch.delete(BASE_HASHES.raw(), stored);
+    }
+    Ok(batch)
+}
+
+fn base_hashes(store: &dyn KvRead, writes: WritesKey<'_>) -> Result<Vec<Entry>, PrivateError> {
+    let range = KeyRange::prefix(writes.to_stored().into_owned());
+    BASE_HASHES.scan(store, &range, Direction::Forward, usize::MAX).map_err(PrivateError::Store)
+}
