@@ -15,14 +15,11 @@ use weft_ledger_rocks::{BlockCache, RocksKv, RocksOptions};
 use weft_settings::Storage;
 use weft_types::ChannelId;
 
-use crate::backup::{Content, Shelf, is_store};
+use crate::backup::{Content, Shelf, UNFINISHED, is_store};
 use crate::encryption::{Encryption, Unusable};
 
 /// The directory of the stores, in the data directory.
 pub const CHANNELS: &str = "channels";
-
-/// The mark of a store that a join has created and not kept yet.
-const UNFINISHED: &str = "UNFINISHED";
 
 /// The stores below one folder.
 pub struct RocksStores {

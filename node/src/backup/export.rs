@@ -8,7 +8,7 @@ use weft_ledger::kv::{Column, Direction, Entries, KeyRange, Kv, KvRead};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{self, End, Entry, Store};
 
-use super::shelf::{Shelf, is_store};
+use super::shelf::{Shelf, UNFINISHED, is_store};
 use crate::encryption::HEADER;
 
 /// Most entries of a record.
@@ -44,6 +44,8 @@ fn names(shelf: &Shelf) -> io::Result<Vec<String>> {
             }
         }
     }
+    // A join by a snapshot can take minutes, and its store is no ledger before the end.
+    names.retain(|name| !shelf.folder.join(name).join(UNFINISHED).exists());
     Ok(names)
 }
 

@@ -22,7 +22,7 @@ use weft_rpc::server::GrpcServer;
 use weft_rpc::tls::ReloadingTls;
 use weft_settings::{ClientAuth, Limits};
 
-pub use shelf::{Content, Shelf, is_store};
+pub use shelf::{Content, Shelf, UNFINISHED, is_store};
 
 use crate::shutdown::Signals;
 

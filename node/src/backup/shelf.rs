@@ -8,6 +8,9 @@ use parking_lot::Mutex;
 use weft_ledger::kv::Column;
 use weft_ledger_rocks::{RocksKv, RocksOptions};
 
+/// The mark of a store that a join has created and not kept yet.
+pub const UNFINISHED: &str = "UNFINISHED";
+
 /// What a copy of the stores consists of.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Content {

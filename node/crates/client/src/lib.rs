@@ -2,8 +2,8 @@
 //!
 //! - [`Connection`]: a TLS connection to one node.
 //! - [`Gateway`]: transactions and queries through a peer's Gateway service.
-//! - [`Peer`]: a peer's administration (channels, chaincode packages, ledger facts, state and
-//!   indexes) by signed proposals.
+//! - [`Peer`]: a peer's administration (channels, chaincode packages, ledger facts, state,
+//!   indexes and snapshots) by signed proposals.
 //! - [`lifecycle`]: a chaincode definition from approval to commit.
 //! - [`Orderer`]: broadcast, and blocks by Deliver, one by one or as streams ([`Answers`],
 //!   [`Blocks`]); [`Participation`]: joining channels.
@@ -24,6 +24,7 @@ mod operations;
 mod orderer;
 mod participation;
 mod peer;
+mod snapshots;
 mod state;
 mod streams;
 mod suite;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message;
-use weft_protos::common::{Block, BlockchainInfo};
+use weft_protos::common::{Block, BlockchainInfo, Config};
 use weft_protos::discovery::discovery_client::DiscoveryClient;
 use weft_protos::discovery::{
     AuthInfo, ChaincodeQuery, PeerMembershipQuery, Peers, Query, Request, SignedRequest, query,
@@ -89,6 +89,25 @@ impl Peer {
         let name = Bytes::from(channel.to_string());
         let answer = self.call(Some(channel), "cscc", "GetConfigBlock", name).await?;
         self.read(answer)
+    }
+
+    /// The config of a channel, also from a peer that joined by a snapshot and lacks its block.
+    ///
+    /// # Errors
+    /// [`ClientError::Proposal`].
+    pub async fn config(&self, channel: &ChannelId) -> Result<Config, ClientError> {
+        // The two functions have ACLs of their own, and either one is enough.
+        match self.config_block(channel).await {
+            Ok(block) => weft_config::block::config_from_block(&block)
+                .map(|(_, config)| config)
+                .map_err(|error| ClientError::answer(self.address(), error)),
+            Err(refusal @ ClientError::Proposal { .. }) => {
+                let name = Bytes::from(channel.to_string());
+                let answer = self.call(Some(channel), "cscc", "GetChannelConfig", name).await;
+                self.read(answer.or(Err(refusal))?)
+            }
+            Err(other) => Err(other),
+        }
     }
 
     /// A block by number; [`u64::MAX`] stands for the newest one.
@@ -285,6 +304,10 @@ impl Peer {
             });
         }
         Ok(response)
+    }
+
+    pub(crate) fn connection(&self) -> &Connection {
+        &self.connection
     }
 
     pub(crate) fn signer(&self) -> &Arc<dyn Signer> {

@@ -44,6 +44,7 @@ impl Config {
         }
         let own = [
             &settings.data_dir,
+            &settings.ledger.snapshot_dir,
             &settings.msp.dir,
             &settings.tls.key,
             &settings.operations.tls.key,

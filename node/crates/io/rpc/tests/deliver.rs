@@ -294,7 +294,6 @@ async fn seeks_reach_the_blocks_they_name() {
         (0, 0, Newest, Newest, Fail, vec![], Some(Status::NotFound)),
         // A ledger made from a snapshot after block 6.
         (7, 9, Oldest, Newest, Wait, vec![7, 8], Some(Status::Success)),
-        (7, 9, At(3), At(8), Wait, vec![], Some(Status::NotFound)),
         (7, 7, Newest, At(9), Wait, vec![], None),
     ];
     for (first, height, start, stop, behavior, blocks, end) in cases {
@@ -309,6 +308,15 @@ async fn seeks_reach_the_blocks_they_name() {
             None => call.is_waiting().await,
         }
     }
+}
+
+#[tokio::test]
+async fn a_seek_before_the_first_block_names_it() {
+    let mut call = call(chain(7, 9));
+    call.ask(sign(seek(At(3), At(8), Wait).to_info())).await;
+    let refusal = call.responses.next().await.unwrap().unwrap_err();
+    assert_eq!(refusal.code(), tonic::Code::NotFound);
+    assert_eq!(refusal.message(), "block 3 is not on this node: its first block is 7");
 }
 
 #[tokio::test]

@@ -132,6 +132,11 @@ mod wire {
         package!("weft.signer");
     }
 
+    /// Snapshots of a peer's ledgers (package `weft.snapshots`).
+    pub mod snapshots {
+        package!("weft.snapshots");
+    }
+
     /// Private data between endorsement and commit (package `transientstore`).
     pub mod transientstore {
         package!("transientstore");
@@ -142,5 +147,5 @@ pub use wire::orderer::{evidence, listed, smartbft, stake};
 pub use wire::protos as peer;
 pub use wire::{
     backup, common, discovery, etcdraft, gateway, gossip, inspection, kvrwset, lifecycle, msp,
-    orderer, packages, queryresult, rwset, signer, transientstore,
+    orderer, packages, queryresult, rwset, signer, snapshots, transientstore,
 };

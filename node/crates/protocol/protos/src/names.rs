@@ -13,3 +13,14 @@ pub const QUERY_STATE: &str = "QueryState";
 pub const EXPLAIN_QUERY: &str = "ExplainQuery";
 /// The function of `qscc` that lists the indexes of rich queries.
 pub const LIST_INDEXES: &str = "ListIndexes";
+
+/// The function of `qscc` that lists a peer's snapshots; see [`snapshots`](crate::snapshots).
+pub const LIST_SNAPSHOTS: &str = "ListSnapshots";
+/// The function of `qscc` that returns a part of a snapshot's file.
+pub const READ_SNAPSHOT: &str = "ReadSnapshot";
+/// The function of `cscc` that deletes a snapshot, by channel and block.
+pub const DELETE_SNAPSHOT: &str = "DeleteSnapshot";
+/// The function of `cscc` that joins a channel by another peer's snapshot.
+pub const JOIN_FROM_PEER: &str = "JoinChainFromPeer";
+/// The function of `cscc` that says how a channel's join by a snapshot goes.
+pub const GET_SNAPSHOT_JOIN: &str = "GetSnapshotJoin";

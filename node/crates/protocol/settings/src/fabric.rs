@@ -355,6 +355,7 @@ impl FromFabric for PeerSettings {
                 ("CHAINCODE_STARTUPTIMEOUT", "chaincode.launchTimeout"),
                 ("LEDGER_STATE_TOTALQUERYLIMIT", "ledger.totalQueryLimit"),
                 ("LEDGER_HISTORY_ENABLEHISTORYDATABASE", "ledger.history"),
+                ("LEDGER_SNAPSHOTS_ROOTDIR", "ledger.snapshotDir"),
                 ("OPERATIONS_TLS_CERT_FILE", "operations.tls.cert"),
                 ("OPERATIONS_TLS_KEY_FILE", "operations.tls.key"),
             ],

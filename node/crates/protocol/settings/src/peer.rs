@@ -378,6 +378,9 @@ pub struct LedgerOptions {
     /// fields that begin with `_` cannot be written. What is stored does not change. Rich queries work
     /// either way. Default false.
     pub couchdb_compatibility: bool,
+    /// Where snapshots are written; `snapshots` in the data directory when empty. They are not
+    /// encrypted, so a peer that encrypts its state writes none without this setting.
+    pub snapshot_dir: PathBuf,
     /// Deprecated, and without effect: contracts get results in batches of 100, as from Fabric's
     /// peers.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -393,6 +396,7 @@ impl Default for LedgerOptions {
             max_query_bytes: 256 * 1024,
             query_timeout: Duration::from_secs(20),
             couchdb_compatibility: false,
+            snapshot_dir: PathBuf::new(),
             query_page_size: None,
         }
     }

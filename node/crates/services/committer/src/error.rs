@@ -50,13 +50,13 @@ pub enum OpenError {
         #[source]
         source: Box<weft_config::block::BlockError>,
     },
-    /// A thread could not be started.
-    #[error("failed to start the commit pipeline of channel {channel}")]
-    Thread {
+    /// The snapshot that the ledger begins with cannot be used.
+    #[error("failed to begin the ledger of channel {channel} with a snapshot")]
+    Snapshot {
         /// The channel.
         channel: ChannelId,
         /// The cause.
-        source: std::io::Error,
+        source: weft_snapshot::SnapshotError,
     },
     /// The ledger has no block, not even the first.
     #[error("failed to open the ledger of channel {channel}: it has no block")]

@@ -2,9 +2,9 @@
 //!
 //! | Module | Owns |
 //! | --- | --- |
-//! | [`channel`] | one channel: its ledger, its configuration, the newest blocks, calls that wait for commits |
+//! | [`channel`] | one channel: its ledger, its configuration, the newest blocks, calls that wait for commits, snapshots |
 //! | [`private`] | private data from endorsement to commit: the transient store, the exchange with other peers |
-//! | [`commit`] | the pipeline: three threads a channel that validate blocks and write them |
+//! | [`commit`] | the pipeline: three threads of a busy channel that validate blocks and write them |
 //! | [`receive`] | where blocks come from: the choice of a source, and the verification of what it sends |
 //! | [`registry`] | all channels: joining, opening at start, opening again after a failure |
 //! | [`reconcile`] | private data that was missing at commit and is found later |
@@ -15,7 +15,9 @@
 pub mod channel;
 pub mod commit;
 mod error;
+mod joins;
 pub mod metrics;
+mod origin;
 pub mod private;
 pub mod receive;
 pub mod reconcile;
@@ -24,5 +26,6 @@ pub mod registry;
 pub use channel::{Channel, CommitStatus, Fault, PublishedBlock, SourceStatus, StatusError};
 pub use commit::{Pool, PoolError};
 pub use error::{JoinError, OpenError};
+pub use joins::SnapshotJoin;
 pub use metrics::CommitMetrics;
 pub use registry::{ChannelDeps, Channels};

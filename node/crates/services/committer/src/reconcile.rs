@@ -11,7 +11,8 @@
 //! block to live has passed are removed from the record, as no peer has them any more.
 //!
 //! Where keys of a transaction's writes were purged since, the remaining ones are accepted: other
-//! peers do not have more.
+//! peers do not have more. Of a transaction before the ledger's base, only the values that the state
+//! still has are verified and kept.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use prost::Message as _;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 use weft_base::report;
@@ -26,7 +28,8 @@ use weft_ledger::BlockStoreError;
 use weft_ledger::kv::column::MISSING_PRIVATE;
 use weft_ledger::kv::{Batch, Direction, Durability, Entries, KeyRange, KvError};
 use weft_ledger::private::{
-    KeyError, PrivateBatch, PrivateError, WritesKey, WritesProof, has_ended, purged_since,
+    KeyError, PrivateBatch, PrivateError, WritesKey, WritesProof, current_base_hashes,
+    forget_base_writes, has_ended, purged_since,
 };
 use weft_ledger::rwset::CollectionRwSet;
 use weft_msp::{Authenticated, CurrentIdentity};
@@ -266,6 +269,14 @@ fn wanted(channel: &Channel, list: &List, from: usize) -> Result<Vec<Wanted>, Re
     let mut wanted = Vec::with_capacity(batch.len());
     let mut read: Option<(BlockNumber, Vec<Bytes>)> = None;
     for Missing { place: (number, index), namespace, collection: name } in batch {
+        let Some(collection) = list.collections.get(&(namespace.clone(), name.clone())) else {
+            continue;
+        };
+        let key = WritesKey { namespace, collection: name, block: *number, place: *index };
+        if *number < channel.ledger().blocks().first_block() {
+            wanted.extend(wanted_before_base(channel, key, collection)?);
+            continue;
+        }
         if read.as_ref().is_none_or(|(known, _)| known != number) {
             let found = channel.ledger().blocks().block(*number).map_err(ReconcileError::Block)?;
             read = Some((
@@ -275,10 +286,8 @@ fn wanted(channel: &Channel, list: &List, from: usize) -> Result<Vec<Wanted>, Re
         }
         let raw = read.as_ref().and_then(|(_, raw)| raw.get(usize::try_from(*index).ok()?));
         let recorded = raw.cloned().and_then(|raw| Recorded::read(channel.ledger().suite(), raw));
-        let collection = list.collections.get(&(namespace.clone(), name.clone()));
-        let (Some(recorded), Some(collection)) = (recorded, collection) else { continue };
+        let Some(recorded) = recorded else { continue };
         let Some(part) = recorded.collection(namespace, name) else { continue };
-        let key = WritesKey { namespace, collection: name, block: *number, place: *index };
         let proof = proof(channel, key, part).map_err(ReconcileError::Merge)?;
         wanted.push(Wanted {
             id: WritesId {
@@ -294,6 +303,31 @@ fn wanted(channel: &Channel, list: &List, from: usize) -> Result<Vec<Wanted>, Re
         });
     }
     Ok(wanted)
+}
+
+/// Writes that a snapshot has hashes of; `None` once all of them are overwritten.
+fn wanted_before_base(
+    channel: &Channel,
+    key: WritesKey<'_>,
+    collection: &Collection,
+) -> Result<Option<Wanted>, ReconcileError> {
+    let ledger = channel.ledger();
+    let hashes = current_base_hashes(&ledger.state(), key).map_err(ReconcileError::Merge)?;
+    if hashes.is_empty() {
+        let batch = forget_base_writes(&**ledger.kv(), key).map_err(ReconcileError::Merge)?;
+        ledger.kv().write(batch, Durability::Buffered).map_err(ReconcileError::Store)?;
+        return Ok(None);
+    }
+    // Peers find committed writes by their position.
+    let id = WritesId {
+        block: key.block,
+        index: key.place,
+        tx_id: String::new(),
+        namespace: key.namespace.to_owned(),
+        collection: key.collection.to_owned(),
+    };
+    let proof = WritesProof::of_values(ledger.suite(), hashes);
+    Ok(Some(Wanted { id, collection: collection.clone(), proof, endorsers: Vec::new() }))
 }
 
 /// The hashes that the writes of a transaction must match, without keys that were purged since.
@@ -335,11 +369,16 @@ fn store(channel: &Channel, asked: &[Wanted], sent: Vec<Found>) -> Result<u64, R
             continue;
         }
         let state = ledger.state();
+        let is_before_base = id.block < ledger.blocks().first_block();
+        let writes = if is_before_base { set.encode_to_vec().into() } else { writes };
         let mut batch = PrivateBatch::for_earlier(&state);
         batch
             .writes(key, writes, set, wanted.collection.block_to_live)
             .map_err(ReconcileError::Merge)?;
-        let batch = batch.finish().map_err(ReconcileError::Merge)?;
+        let mut batch = batch.finish().map_err(ReconcileError::Merge)?;
+        if is_before_base {
+            batch.extend(forget_base_writes(&**ledger.kv(), key).map_err(ReconcileError::Merge)?);
+        }
         ledger.write_late(batch).map_err(ReconcileError::Store)?;
         stored += 1;
     }

@@ -11,13 +11,15 @@ fn channel(missing: &[(&str, &str, u64, u32)]) -> (Channel, Authenticated) {
     let network = Network::new(2, 1);
     let bundle = network.bundle("supply");
     let id = bundle.channel_id().clone();
-    let ledger = Ledger::open(Arc::new(MemoryKv::new()), id.clone()).unwrap();
+    let ledger = Ledger::open(Arc::new(MemoryKv::new()), id).unwrap();
     let mut batch = Batch::new();
     for (namespace, collection, block, place) in missing.iter().copied() {
         batch.put(MISSING_PRIVATE, WritesKey { namespace, collection, block, place }, ());
     }
     ledger.kv().write(batch, Durability::Buffered).unwrap();
-    (Channel::new(id, Arc::new(ledger), bundle, 1), network.org(1).peer.authenticated())
+    let ledger = Arc::new(ledger);
+    let snapshots = crate::channel::Snapshots::new(Arc::clone(&ledger), None);
+    (Channel::new(ledger, bundle, snapshots, 1), network.org(1).peer.authenticated())
 }
 
 fn places(list: &List) -> Vec<(&str, Place)> {

@@ -5,6 +5,7 @@
 //! read, and it is reopened automatically, since only that shows what is on its disk.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -16,24 +17,24 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use weft_base::report;
 use weft_channels::{
-    Aftermath, Backoff, Channels as States, Created, Cure, JoinRefused, Left, Run, State, Stores,
+    Aftermath, Backoff, Channels as States, Cure, JoinRefused, Left, Run, State, Stores,
 };
 use weft_config::Bundle;
-use weft_config::block as config_block;
-use weft_ledger::kv::Batch;
+use weft_ledger::Ledger;
 use weft_ledger::simulator::QueryLimits;
-use weft_ledger::{CommitInput, Ledger, LedgerError, UpdateBatch};
 use weft_msp::CurrentIdentity;
 use weft_protos::common::Block;
 use weft_rpc::tls::{ReloadingTls, certificates_from_pem};
-use weft_types::block;
-use weft_types::{ChannelId, ParsedEnvelope, TxFilter, ValidationCode};
+use weft_snapshot::Snapshot;
+use weft_types::ChannelId;
 use weft_validation::Progress;
 
-use crate::channel::Channel;
-use crate::commit::{ConfigListener, Pipeline, PipelineParts, Pool};
+use crate::channel::{Channel, Snapshots};
+use crate::commit::{ConfigListener, Pipeline, Pool};
 use crate::error::{JoinError, OpenError};
+use crate::joins::SnapshotJoin;
 use crate::metrics::{CommitMetrics, field};
+use crate::origin::{Origin, check_genesis, newest_config};
 use crate::private::LateBound;
 use crate::private::members::Members;
 use crate::receive::{BlockReceiver, BlockSource, ReceiverParts};
@@ -68,6 +69,8 @@ pub struct ChannelDeps {
     pub exchange: LateBound,
     /// Longest wait of a block for private data from other peers; zero does not wait.
     pub pull_timeout: Duration,
+    /// Where snapshots are written; without it, requests for them are refused.
+    pub snapshot_dir: Option<PathBuf>,
 }
 
 /// The channels of a peer.
@@ -75,6 +78,7 @@ pub struct Channels {
     deps: ChannelDeps,
     states: Mutex<States>,
     serving: RwLock<BTreeMap<ChannelId, Serving>>,
+    snapshot_joins: Mutex<BTreeMap<ChannelId, Arc<SnapshotJoin>>>,
     missing: Arc<Notify>,
     shutdown: CancellationToken,
     /// Notified of each change of a state.
@@ -115,6 +119,7 @@ impl Channels {
             deps,
             states: Mutex::new(States::new(Backoff::default())),
             serving: RwLock::default(),
+            snapshot_joins: Mutex::default(),
             missing: Arc::new(Notify::new()),
             shutdown: CancellationToken::new(),
             changed: watch::Sender::new(()),
@@ -173,15 +178,55 @@ impl Channels {
     /// # Errors
     /// [`JoinError`]; then nothing has changed.
     pub async fn join(self: &Arc<Self>, genesis: Block) -> Result<Arc<Channel>, JoinError> {
-        let bundle = check_genesis(&genesis)?;
-        bundle.check_node(&*self.deps.identity.current()).map_err(JoinError::Suite)?;
-        let channel = bundle.channel_id().clone();
-        let run = self.change(|states| states.join(&channel));
-        let run = run.map_err(|refused| match refused {
+        let bundle = check_genesis(&genesis, &self.deps.identity.current())?;
+        let run = self.begin_join(bundle.channel_id().clone())?;
+        self.work(run, Origin::Genesis(genesis)).await.map_err(JoinError::Open)
+    }
+
+    /// Joins a channel after the last block of a snapshot, which comes from `source`. Otherwise as
+    /// [`join`](Self::join).
+    ///
+    /// # Errors
+    /// [`JoinError`]; then nothing of the snapshot is kept.
+    pub async fn join_by_snapshot(
+        self: &Arc<Self>,
+        snapshot: Snapshot,
+        source: String,
+    ) -> Result<Arc<Channel>, JoinError> {
+        let channel = snapshot.metadata().channel.clone();
+        let join = Arc::new(SnapshotJoin::new(source, snapshot.metadata().last_block));
+        let run = {
+            // Under one lock, so that a shutdown finds every join that it waits for.
+            let mut joins = self.snapshot_joins.lock();
+            let run = self.begin_join(channel.clone())?;
+            joins.insert(channel.clone(), Arc::clone(&join));
+            run
+        };
+        let work = self.work(run, Origin::Snapshot(Box::new(snapshot), Arc::clone(&join)));
+        let recorded = self.runtime.spawn(async move {
+            let joined = work.await;
+            join.end(joined.as_ref().err().map(|error| report(error)));
+            joined.inspect(|channel| {
+                tracing::info!(
+                    { field::CHANNEL } = %channel.id(), { field::BLOCK } = join.block,
+                    source = join.source, "joined a channel by a snapshot"
+                );
+            })
+        });
+        recorded.await.unwrap_or(Err(OpenError::Broken { channel })).map_err(JoinError::Open)
+    }
+
+    /// For each channel, its latest join by a snapshot since the peer started.
+    #[must_use]
+    pub fn snapshot_joins(&self) -> BTreeMap<ChannelId, Arc<SnapshotJoin>> {
+        self.snapshot_joins.lock().clone()
+    }
+
+    fn begin_join(&self, channel: ChannelId) -> Result<Run, JoinError> {
+        self.change(|states| states.join(&channel)).map_err(|refused| match refused {
             JoinRefused::Exists => JoinError::AlreadyJoined { channel },
             JoinRefused::Stopping => JoinError::ShuttingDown { channel },
-        })?;
-        self.work(run, Some(genesis)).await.map_err(JoinError::Open)
+        })
     }
 
     /// Opens the channels of earlier runs concurrently. One that cannot be opened is listed as failed
@@ -190,7 +235,7 @@ impl Channels {
         let runs = self.change(|states| {
             ids.iter().filter_map(|channel| states.found(channel)).collect::<Vec<_>>()
         });
-        let opening = runs.into_iter().map(|run| self.work(run, None));
+        let opening = runs.into_iter().map(|run| self.work(run, Origin::Stored));
         futures::future::join_all(opening).await;
     }
 
@@ -209,6 +254,7 @@ impl Channels {
         let mut changed = self.changed.subscribe();
         self.change(States::stop);
         self.shutdown.cancel();
+        self.snapshot_joins().values().for_each(|join| join.progress.stop());
         while self.states.lock().is_busy() {
             let _ = changed.changed().await;
         }
@@ -240,11 +286,11 @@ impl Channels {
     fn work(
         self: &Arc<Self>,
         run: Run,
-        genesis: Option<Block>,
+        origin: Origin,
     ) -> impl Future<Output = Result<Arc<Channel>, OpenError>> + use<> {
         let channel = run.channel().clone();
         let attempt = Attempt { channels: Arc::clone(self), run, reported: false };
-        let work = self.runtime.spawn_blocking(move || attempt.open(genesis));
+        let work = self.runtime.spawn_blocking(move || attempt.open(origin));
         async move { work.await.unwrap_or(Err(OpenError::Broken { channel })) }
     }
 
@@ -304,11 +350,11 @@ impl Channels {
             drop(channel);
             wait_for_last(&ledger).await;
         }
-        let _ = self.work(run, None).await;
+        let _ = self.work(run, Origin::Stored).await;
     }
 
     /// Opens a channel's ledger and starts its tasks. The first value is what a failure leaves behind.
-    fn open(&self, id: &ChannelId, genesis: Option<Block>) -> (Left, Result<Serving, OpenError>) {
+    fn open(&self, id: &ChannelId, origin: Origin) -> (Left, Result<Serving, OpenError>) {
         let (store, created) = match self.deps.stores.open(id) {
             Ok(opened) => opened.into_parts(),
             Err(source) => {
@@ -317,44 +363,16 @@ impl Channels {
                 return (left, Err(OpenError::Store { channel: id.clone(), source }));
             }
         };
-        let failed = |source| OpenError::Ledger { channel: id.clone(), source };
-        let started = Ledger::open(store, id.clone()).map_err(failed).and_then(|ledger| {
-            let ledger = ledger.with_query_limits(self.deps.query_limits);
-            let bundle = self.prepare(&ledger, genesis, created.as_ref())?;
-            self.start(ledger, bundle)
+        let opened = origin.open(id, store, created.is_some(), &self.deps.identity.current());
+        let started = opened.and_then(|ledger| {
+            if let Some(created) = &created {
+                let kept = self.deps.stores.keep(created);
+                kept.map_err(|source| OpenError::Store { channel: id.clone(), source })?;
+            }
+            let bundle = newest_config(&ledger)?;
+            self.start(ledger.with_query_limits(self.deps.query_limits), bundle)
         });
         (created.into(), started)
-    }
-
-    /// Ensures that a ledger has its genesis block, and returns the newest configuration.
-    fn prepare(
-        &self,
-        ledger: &Ledger,
-        genesis: Option<Block>,
-        created: Option<&Created>,
-    ) -> Result<Bundle, OpenError> {
-        let channel = ledger.channel_id().clone();
-        let read = |source| OpenError::ConfigBlock { channel: channel.clone(), source };
-        match (ledger.height(), genesis) {
-            (0, None) => return Err(OpenError::Empty { channel }),
-            (0, Some(genesis)) => store_genesis(ledger, genesis)
-                .map_err(|source| OpenError::Genesis { channel: channel.clone(), source })?,
-            (_, None) => {}
-            (_, Some(genesis)) => {
-                let first = ledger.blocks().block(0).map_err(read)?;
-                if first.is_none_or(|first| first.header != genesis.header) {
-                    return Err(OpenError::OtherGenesis { channel });
-                }
-            }
-        }
-        if let Some(created) = created {
-            let kept = self.deps.stores.keep(created);
-            kept.map_err(|source| OpenError::Store { channel: channel.clone(), source })?;
-        }
-        let newest = ledger.blocks().last_config_block().map_err(read)?;
-        let newest = newest.ok_or_else(|| OpenError::NoConfig { channel: channel.clone() })?;
-        config_block::bundle_from_block(&newest)
-            .map_err(|source| OpenError::Config { channel, source: Box::new(source) })
     }
 
     /// Starts a channel's pipeline and receiver.
@@ -366,13 +384,17 @@ impl Channels {
         let stop = self.shutdown.child_token();
         let roots = Arc::new(ChannelRoots(deps.tls.clone()));
         roots.configured(&bundle);
-        let channel = Channel::new(id.clone(), Arc::new(ledger), bundle, deps.max_waiters);
+        let ledger = Arc::new(ledger);
+        let snapshots = Snapshots::new(Arc::clone(&ledger), deps.snapshot_dir.as_deref());
+        snapshots.resume().map_err(|source| OpenError::Store { channel: id.clone(), source })?;
+        let channel = Channel::new(ledger, bundle, Arc::clone(&snapshots), deps.max_waiters);
         let channel = Arc::new(channel);
         if let Some(metrics) = &deps.metrics {
             metrics.height(&id, tip.height);
         }
-        let (queue, blocks) = mpsc::channel(deps.receive.buffer_blocks.max(1));
-        let parts = PipelineParts {
+        let (queue, blocks) = mpsc::channel(1);
+        let pipeline = Pipeline {
+            buffer_blocks: deps.receive.buffer_blocks.max(1),
             channel: Arc::clone(&channel),
             pool: deps.pool.clone(),
             metrics: deps.metrics.clone(),
@@ -387,8 +409,6 @@ impl Channels {
                 missing: Arc::clone(&self.missing),
             },
         };
-        let pipeline = Pipeline::start(parts, blocks)
-            .map_err(|source| OpenError::Thread { channel: id.clone(), source })?;
         let receiver = BlockReceiver::new(ReceiverParts {
             channel: Arc::clone(&channel),
             settings: deps.receive.clone(),
@@ -399,8 +419,8 @@ impl Channels {
         });
         let stopped = stop.clone();
         let work = self.runtime.spawn(async move {
-            receiver.run(stopped).await;
-            pipeline.done().await;
+            tokio::join!(receiver.run(stopped), pipeline.run(blocks));
+            let _ = tokio::task::spawn_blocking(move || snapshots.close()).await;
         });
         Ok(Serving { channel, work, stop })
     }
@@ -429,9 +449,9 @@ impl Channels {
 }
 
 impl Attempt {
-    fn open(mut self, genesis: Option<Block>) -> Result<Arc<Channel>, OpenError> {
+    fn open(mut self, origin: Origin) -> Result<Arc<Channel>, OpenError> {
         let (channels, run) = (Arc::clone(&self.channels), self.run.clone());
-        let (mut left, opened) = channels.open(run.channel(), genesis);
+        let (mut left, opened) = channels.open(run.channel(), origin);
         let served = opened.and_then(|serving| {
             let served = channels.serve(&run, serving);
             served.ok_or_else(|| {
@@ -478,42 +498,4 @@ impl ConfigListener for ChannelRoots {
             }
         }
     }
-}
-
-fn check_genesis(genesis: &Block) -> Result<Bundle, JoinError> {
-    let header = block::header(genesis).map_err(JoinError::Block)?;
-    if header.number != 0 || !header.previous_hash.is_empty() {
-        return Err(JoinError::NotGenesis { number: header.number });
-    }
-    block::check_config_block(genesis).map_err(JoinError::Block)?;
-    let bundle = config_block::bundle_from_block(genesis)
-        .map_err(|source| JoinError::Config(Box::new(source)))?;
-    if bundle.application().is_none() {
-        return Err(JoinError::NoApplication { channel: bundle.channel_id().clone() });
-    }
-    bundle
-        .check_peer_support()
-        .map_err(|source| JoinError::Idemix { channel: bundle.channel_id().clone(), source })?;
-    Ok(bundle)
-}
-
-fn store_genesis(ledger: &Ledger, genesis: Block) -> Result<(), LedgerError> {
-    let (suite, transactions) = (block::suite_of(&genesis), block::transactions(&genesis));
-    let ids: Vec<String> = transactions
-        .iter()
-        .map(|raw| {
-            let envelope = ParsedEnvelope::parse(raw.clone());
-            envelope.map_or_else(|_| String::new(), |envelope| envelope.header().tx_id_text(suite))
-        })
-        .collect();
-    let codes = TxFilter::from_codes(&vec![ValidationCode::Valid; transactions.len()]);
-    let input = CommitInput {
-        block: genesis,
-        codes,
-        tx_ids: &ids,
-        updates: &UpdateBatch::new(),
-        history: &[],
-        extra: Batch::new(),
-    };
-    ledger.commit(input).map(drop)
 }

@@ -13,4 +13,5 @@ pub mod gateway;
 pub mod gossip;
 mod indexer;
 pub mod peer;
+mod snapshots;
 pub mod syscc;

@@ -33,10 +33,9 @@ use weft_protos::gateway::gateway_client::GatewayClient;
 use weft_protos::peer::chaincode_support_client::ChaincodeSupportClient;
 use weft_protos::peer::deliver_client::DeliverClient;
 use weft_protos::peer::endorser_client::EndorserClient;
-use weft_protos::peer::snapshot_client::SnapshotClient;
 use weft_protos::peer::{
-    ChaincodeId, ChaincodeMessage, ChannelQueryResponse, ProposalResponse, SignedSnapshotRequest,
-    chaincode_message, deliver_response,
+    ChaincodeId, ChaincodeMessage, ChannelQueryResponse, ProposalResponse, chaincode_message,
+    deliver_response,
 };
 use weft_rpc::clock;
 use weft_rpc::connect::{
@@ -320,10 +319,6 @@ async fn missing_services_say_what_there_is_instead() {
     let (stores, health) = (Arc::new(MemoryStores::default()), Health::new());
     let peer = world.start(&[], stores, &health, |s| s.gateway.enabled = false).await;
     let transport = world.connect(&peer).await;
-    let mut snapshots = SnapshotClient::new(transport.clone());
-    let answer = snapshots.generate(SignedSnapshotRequest::default()).await.unwrap_err();
-    assert_eq!(answer.code(), Code::Unimplemented);
-    assert!(answer.message().contains("joins a channel by its genesis block"), "{answer}");
     let answer = GatewayClient::new(transport.clone()).evaluate(EvaluateRequest::default()).await;
     let answer = answer.unwrap_err();
     assert_eq!(answer.code(), Code::Unimplemented);

@@ -38,6 +38,7 @@ pub mod parts;
 pub mod peer;
 mod proof;
 mod query;
+mod snapshot;
 
 /// A target: its name and function.
 pub type Target = (&'static str, fn(&[u8]));
@@ -71,6 +72,7 @@ pub const TARGETS: &[Target] = &[
     ("proof", proof::proof),
     ("proposal", messages::proposal),
     ("query", query::query),
+    ("snapshot", snapshot::snapshot),
     ("work", engines::work),
 ];
 

@@ -184,6 +184,7 @@ fn open(runtime: &Runtime, msp: &NodeMsp, store: Arc<dyn Kv>) -> Arc<Channels> {
         metrics: None,
         exchange: LateBound::new(),
         pull_timeout: Duration::ZERO,
+        snapshot_dir: None,
     };
     let _guard = runtime.enter();
     let channels = Channels::new(deps);

@@ -149,7 +149,13 @@ impl<S: DeliverSource, R: Reply<S::Channel>> Session<S, R> {
                 Some(self.client.enter(request).map_err(|full| Ended::Refused(Box::new(full)))?);
         }
         let height = *watched.height.borrow_and_update();
-        let range = resolve(&seek, channel.first_block(), height)?;
+        let first = channel.first_block();
+        let range = resolve(&seek, first, height)?;
+        if range.start < first {
+            let text =
+                format!("block {} is not on this node: its first block is {first}", range.start);
+            return Err(Ended::Refused(tonic::Status::not_found(text).into()));
+        }
         let mut number = range.start;
         loop {
             watched.wait_for(channel, number, range, &mut access).await?;
@@ -194,7 +200,8 @@ impl<S: DeliverSource, R: Reply<S::Channel>> Session<S, R> {
 /// The reason for the end of a request.
 enum Ended {
     Status(Status),
-    /// A refusal in words: there is no slot for the client, or its key does not fit the channel.
+    /// A refusal in words: there is no slot for the client, its key does not fit the channel, or the
+    /// node no longer has the block.
     Refused(Box<tonic::Status>),
     Gone,
 }

@@ -4,6 +4,7 @@
 
 mod published;
 mod recent;
+mod snapshots;
 mod waiters;
 
 use std::sync::Arc;
@@ -21,6 +22,7 @@ use weft_types::{BlockNumber, ChannelId};
 
 pub use published::PublishedBlock;
 use recent::RecentBlocks;
+pub use snapshots::{RequestError, Snapshots};
 pub use waiters::CommitStatus;
 use waiters::Waiters;
 
@@ -33,6 +35,7 @@ pub struct Channel {
     watches: RwLock<Option<Watches>>,
     waiters: Waiters,
     recent: RecentBlocks,
+    snapshots: Arc<Snapshots>,
     source: watch::Sender<SourceStatus>,
     fault: watch::Sender<Option<Arc<Fault>>>,
     writes_private: Mutex<()>,
@@ -91,10 +94,16 @@ pub enum StatusError {
 }
 
 impl Channel {
-    pub(crate) fn new(id: ChannelId, ledger: Arc<Ledger>, bundle: Bundle, waiters: usize) -> Self {
+    pub(crate) fn new(
+        ledger: Arc<Ledger>,
+        bundle: Bundle,
+        snapshots: Arc<Snapshots>,
+        waiters: usize,
+    ) -> Self {
         let height = ledger.height();
         Self {
-            id,
+            id: ledger.channel_id().clone(),
+            snapshots,
             watches: RwLock::new(Some(Watches {
                 config: watch::Sender::new(bundle.sequence()),
                 height: watch::Sender::new(height),
@@ -133,6 +142,12 @@ impl Channel {
     #[must_use]
     pub fn ledger(&self) -> &Arc<Ledger> {
         &self.ledger
+    }
+
+    /// The snapshots of the ledger, and the requests for them.
+    #[must_use]
+    pub fn snapshots(&self) -> &Arc<Snapshots> {
+        &self.snapshots
     }
 
     /// The number of committed blocks, which is also the number of the next one.

@@ -26,6 +26,7 @@
 //! the updates of its transactions: later blocks see them in a layer of their own.
 //!
 //! Dropping the sender of the first stage ends all three, after they have written what they hold.
+//! They also end when no block has come for a while, so an idle channel has no thread.
 
 mod in_flight;
 mod pipeline;
@@ -33,6 +34,6 @@ mod pool;
 mod stage;
 mod writer;
 
-pub(crate) use pipeline::{Pipeline, PipelineParts};
+pub(crate) use pipeline::Pipeline;
 pub use pool::{Pool, PoolError};
 pub(crate) use stage::{ConfigListener, Received};

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 use weft_base::report;
 use weft_channels::Cure;
 use weft_ledger::kv::KvError;
@@ -28,9 +29,14 @@ use crate::private::members::Members;
 const BETWEEN: usize = 8;
 /// Transactions from which on no further block is verified together with those before it.
 const MAX_VERIFIED_TOGETHER: usize = 128;
+/// Time without a block after which the threads end.
+const IDLE: Duration = Duration::from_secs(5);
 
 /// The parts that the stages share.
-pub(crate) struct PipelineParts {
+#[derive(Clone)]
+pub(crate) struct Pipeline {
+    /// Blocks that may wait for the first stage.
+    pub(crate) buffer_blocks: usize,
     pub(crate) channel: Arc<Channel>,
     pub(crate) pool: Pool,
     pub(crate) metrics: Option<CommitMetrics>,
@@ -39,21 +45,45 @@ pub(crate) struct PipelineParts {
     pub(crate) members: Members,
 }
 
-/// The running stages.
-pub(crate) struct Pipeline {
-    threads: Vec<JoinHandle<()>>,
-}
-
 impl Pipeline {
-    /// Starts the stages.
-    ///
-    /// # Errors
-    /// Fails when the system refuses a thread.
-    pub(crate) fn start(
-        parts: PipelineParts,
-        blocks: mpsc::Receiver<Received>,
-    ) -> std::io::Result<Self> {
-        let PipelineParts { channel, pool, metrics, history, listener, members } = parts;
+    /// Commits blocks until their sender is dropped or a stage fails. When this returns, all stages
+    /// have released the channel: a store that is closed while the process exits crashes it.
+    pub(crate) async fn run(self, mut blocks: mpsc::Receiver<Received>) {
+        while self.channel.fault().is_none()
+            && let Some(first) = blocks.recv().await
+        {
+            self.run_until_idle(first, &mut blocks).await;
+        }
+        self.channel.waiters().close();
+    }
+
+    async fn run_until_idle(&self, first: Received, blocks: &mut mpsc::Receiver<Received>) {
+        let (queue, queued) = mpsc::channel(self.buffer_blocks);
+        let threads = match self.clone().start(queued) {
+            Ok(threads) => threads,
+            Err(error) => {
+                let reason = format!("failed to start a thread: {error}");
+                return self.channel.stop(first.block.number, reason);
+            }
+        };
+        let mut next = Some(first);
+        while let Some(block) = next
+            && queue.send(block).await.is_ok()
+        {
+            next = timeout(IDLE, blocks.recv()).await.ok().flatten();
+        }
+        drop(queue);
+        let joined = tokio::task::spawn_blocking(move || {
+            for thread in threads {
+                // A stage that panicked has been logged.
+                let _ = thread.join();
+            }
+        });
+        let _ = joined.await;
+    }
+
+    fn start(self, blocks: mpsc::Receiver<Received>) -> std::io::Result<[JoinHandle<()>; 3]> {
+        let Self { channel, pool, metrics, history, listener, members, .. } = self;
         let in_flight = Arc::new(InFlight::default());
         let (to_validate, verified) = sync_channel(BETWEEN);
         let (to_write, ready) = sync_channel(BETWEEN);
@@ -68,19 +98,7 @@ impl Pipeline {
             let in_flight = &in_flight;
             Writer { channel, in_flight, metrics, history, listener, members }.run(&ready);
         })?;
-        Ok(Self { threads: vec![first, second, third] })
-    }
-
-    /// Resolves when all stages have ended and released the channel: a store that is closed while the
-    /// process exits crashes it.
-    pub(crate) async fn done(self) {
-        let joined = tokio::task::spawn_blocking(move || {
-            for thread in self.threads {
-                // A stage that panicked has been logged.
-                let _ = thread.join();
-            }
-        });
-        let _ = joined.await;
+        Ok([first, second, third])
     }
 }
 

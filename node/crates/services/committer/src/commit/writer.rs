@@ -68,8 +68,6 @@ impl Writer<'_> {
     pub(super) fn run(self, blocks: &Receiver<Ready>) {
         if let Err((block, error)) = self.write_all(blocks) {
             self.channel.stop(block, report(&error));
-        } else {
-            self.channel.waiters().close();
         }
     }
 
@@ -152,6 +150,7 @@ impl Writer<'_> {
         let committed = ledger.commit_with(input, durability).map_err(WriteError::Ledger)?;
         debug_assert_eq!(committed.tip.height, number + 1, "blocks are written in order");
         drop(writing);
+        self.channel.snapshots().written(number);
         timing.write = took + started.elapsed();
         self.in_flight.written(number);
         // The block's share of the receive buffer is free now.

@@ -14,6 +14,7 @@ use crate::channel::Channel;
 
 /// The peers of other members, for the writing stage. That stage is a plain thread, so pulls run on
 /// the runtime while it waits.
+#[derive(Clone)]
 pub(crate) struct Members {
     /// This peer's identity.
     pub(crate) identity: CurrentIdentity,

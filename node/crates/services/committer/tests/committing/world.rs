@@ -119,6 +119,7 @@ impl World {
             metrics: Some(CommitMetrics::register(&prometheus::Registry::new()).unwrap()),
             exchange: LateBound::new(),
             pull_timeout: Duration::from_secs(5),
+            snapshot_dir: None,
         })
     }
 

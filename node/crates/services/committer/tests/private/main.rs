@@ -8,4 +8,5 @@ mod support;
 mod commit;
 mod ending;
 mod later;
+mod snapshots;
 mod world;

@@ -58,6 +58,10 @@ pub struct World {
     registry: prometheus::Registry,
     metrics: CommitMetrics,
     sequence: i64,
+    /// The block of the newest definition.
+    defined_in: Option<u64>,
+    /// The next peer writes its snapshots to the last one.
+    pub snapshot_dirs: Vec<tempfile::TempDir>,
 }
 
 /// The answers of other members.
@@ -97,6 +101,11 @@ impl Script {
         self.answers.lock().insert((tx.draft.id(), tx.collection.clone()), bytes);
     }
 
+    /// Answers a peer that lacks the transaction's block.
+    pub fn answer_without_id(&self, collection: &str, bytes: Bytes) {
+        self.answers.lock().insert((String::new(), collection.to_owned()), bytes);
+    }
+
     /// The number of writes that were requested.
     pub fn asked(&self) -> usize {
         self.asked.lock().iter().map(Vec::len).sum()
@@ -131,6 +140,8 @@ impl World {
             script: Script::new(),
             pull_timeout: SOON,
             sequence: 0,
+            defined_in: None,
+            snapshot_dirs: vec![tempfile::tempdir().unwrap()],
         };
         world.define(&[(BOTH, &[1, 2], 0), (ONE, &[1], 0), (SHORT, &[1, 2], 1)]);
         world
@@ -164,6 +175,8 @@ impl World {
         let writes = entries(&definition).into_iter();
         let writes = writes.map(|(key, value)| KvWrite { key, value, is_delete: false });
         draft.set.namespace(NAMESPACE).1.writes.extend(writes);
+        let earlier = self.defined_in.replace(self.chain.len() as u64).map(|block| (block, 0));
+        draft.set.read(NAMESPACE, &format!("namespaces/fields/{CHAINCODE}/Sequence"), earlier);
         self.order(&[draft.envelope()]);
     }
 
@@ -236,6 +249,7 @@ impl World {
             metrics: Some(self.metrics.clone()),
             exchange,
             pull_timeout: self.pull_timeout,
+            snapshot_dir: self.snapshot_dirs.last().map(|directory| directory.path().to_owned()),
         })
     }
 

@@ -85,6 +85,10 @@ impl DeliverSource for PeerBlocks {
 }
 
 impl DeliverChannel for ChannelBlocks {
+    fn first_block(&self) -> BlockNumber {
+        self.channel.ledger().blocks().first_block()
+    }
+
     fn height(&self) -> watch::Receiver<BlockNumber> {
         self.channel.height_watch()
     }

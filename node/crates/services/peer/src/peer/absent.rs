@@ -38,9 +38,6 @@ impl<B> Service<http::Request<B>> for Absent {
 /// The reason why a service is missing, with the way around.
 fn explanation(service: &str) -> String {
     let text = match service {
-        "protos.Snapshot" => {
-            "this peer makes no ledger snapshots: a new peer joins a channel by its genesis block and gets all blocks from the orderers"
-        }
         "gateway.Gateway" => {
             "the gateway of this peer is turned off: use another peer, or set gateway.enabled to true"
         }

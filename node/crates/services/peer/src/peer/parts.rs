@@ -1,6 +1,7 @@
 //! The parts of a peer, and the routes of its listeners.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use prometheus::Registry;
@@ -21,6 +22,7 @@ use weft_protos::gateway::gateway_server::GatewayServer;
 use weft_protos::gossip::gossip_server::GossipServer;
 use weft_protos::peer::deliver_server::DeliverServer;
 use weft_protos::peer::endorser_server::EndorserServer;
+use weft_protos::peer::snapshot_server::SnapshotServer;
 use weft_query::Dialect;
 use weft_rpc::budget::{Budget, Refusals};
 use weft_rpc::connect::{ChannelPool, ConnectOptions, Connector};
@@ -33,7 +35,7 @@ use weft_runtime::package::PackageStore;
 use weft_runtime::{
     ChaincodeSupport, Launcher, PackageService, Runtime, RuntimeConfig, RuntimeMetrics,
 };
-use weft_settings::{ClientAuth, PeerSettings};
+use weft_settings::{ClientAuth, EncryptionScope, PeerSettings};
 use weft_types::MspId;
 
 use super::absent;
@@ -46,10 +48,13 @@ use crate::discovery::{self, Discovery};
 use crate::endorser::{Endorser, EndorserMetrics, EndorserParts};
 use crate::gateway::{self, Gateway};
 use crate::gossip::{self, Gossip, GossipService};
+use crate::snapshots::SnapshotRequests;
 use crate::syscc::{Installed, SystemChaincodes};
 
 /// Below the data directory: installed chaincode packages.
 const PACKAGES: &str = "chaincodes";
+/// Below the data directory: snapshots, unless the settings name another place.
+const SNAPSHOTS: &str = "snapshots";
 
 /// Listeners that are bound and do not serve yet.
 pub(super) struct Listeners {
@@ -93,6 +98,14 @@ fn contract_auth(settings: &PeerSettings) -> ClientAuth {
          can register as any contract and has its answers endorsed; never use it with real data"
     );
     if settings.chaincode.allows_anonymous() { ClientAuth::Optional } else { ClientAuth::Required }
+}
+
+/// A peer that encrypts its state does not put it beside the ledger in plain.
+fn snapshot_dir(settings: &PeerSettings) -> Option<PathBuf> {
+    let is_plain = settings.encryption.scope != EncryptionScope::All;
+    let named =
+        Some(settings.ledger.snapshot_dir.clone()).filter(|path| !path.as_os_str().is_empty());
+    named.or_else(|| is_plain.then(|| settings.data_dir.join(SNAPSHOTS)))
 }
 
 impl Listeners {
@@ -143,6 +156,7 @@ pub(super) struct Parts {
     gossip: Gossip,
     gateway: Gateway,
     discovery: Discovery,
+    snapshots: SnapshotRequests,
     stop: CancellationToken,
 }
 
@@ -201,6 +215,7 @@ impl Parts {
         let endorsers = Endorsers::new(gossip.clone());
         let gateway = common.gateway(&channels, &endorsers, &endorser, pool);
         let discovery = common.discovery(&channels, endorsers);
+        let snapshots = SnapshotRequests::new(Arc::clone(&channels), common.acl.clone());
         let identity = common.identity.clone();
         Ok(Self {
             settings,
@@ -214,6 +229,7 @@ impl Parts {
             gossip,
             gateway,
             discovery,
+            snapshots,
             stop,
         })
     }
@@ -259,7 +275,10 @@ impl Parts {
         let gossip = GossipServer::new(gossip)
             .max_decoding_message_size(gossip_limit)
             .max_encoding_message_size(gossip_limit);
-        let mut routes = Routes::new(deliver).add_service(endorser).add_service(gossip);
+        let mut routes = Routes::new(deliver)
+            .add_service(endorser)
+            .add_service(gossip)
+            .add_service(SnapshotServer::new(self.snapshots.clone()));
         if self.settings.gateway.enabled {
             let gateway = GatewayServer::new(self.gateway.clone().counted(refusals))
                 .max_decoding_message_size(limit)
@@ -321,6 +340,7 @@ impl Common<'_> {
             metrics: Some(metrics),
             exchange: self.exchange.clone(),
             pull_timeout: settings.private_data.pull_timeout,
+            snapshot_dir: snapshot_dir(settings),
         }))
     }
 
@@ -343,6 +363,7 @@ impl Common<'_> {
         let settings = self.settings;
         let (acl, identity) = (self.acl.clone(), self.identity.clone());
         let system = SystemChaincodes::new(Arc::clone(channels), acl, installed, identity)
+            .with_connector(self.pool().connector().clone())
             .with_message_limit(settings.limits.max_message_bytes);
         let endorser = Endorser::new(EndorserParts {
             channels: Arc::clone(channels),

@@ -5,6 +5,7 @@ use weft_base::report;
 use weft_committer::JoinError;
 use weft_protos::common::Block;
 use weft_protos::ext::decode;
+use weft_protos::names::{DELETE_SNAPSHOT, GET_SNAPSHOT_JOIN, JOIN_FROM_PEER};
 use weft_protos::peer::{ChannelInfo, ChannelQueryResponse, Response};
 
 use super::{Named, SystemCall, SystemChaincodes, error, success};
@@ -18,17 +19,13 @@ impl SystemChaincodes {
         }
         match function.as_str() {
             "JoinChain" => self.join_chain(call).await,
-            "GetConfigBlock" => self.config(call, |newest, _| newest.encode_to_vec()).await,
-            "GetChannelConfig" => self.config(call, |_, config| config).await,
+            "GetConfigBlock" | "GetChannelConfig" => self.config(call).await,
             "GetChannels" => self.channels(call),
-            "JoinChainBySnapshot" | "JoinBySnapshotStatus" => {
-                if let Err(denied) = self.check(call, None) {
-                    return error(format!("access denied for [{function}]: [{denied}]"));
-                }
-                error(format!(
-                    "{function} is not supported, as this peer has no ledger snapshots: join the channel by its genesis block (JoinChain)"
-                ))
-            }
+            "JoinChainBySnapshot"
+            | "JoinBySnapshotStatus"
+            | JOIN_FROM_PEER
+            | GET_SNAPSHOT_JOIN
+            | DELETE_SNAPSHOT => self.manage_snapshots(call).await.map_or_else(error, success),
             _ => error(format!("Requested function {function} not found.")),
         }
     }
@@ -55,12 +52,8 @@ impl SystemChaincodes {
         }
     }
 
-    /// Answers from the newest config block and the encoded configuration.
-    async fn config(
-        &self,
-        call: &SystemCall<'_>,
-        answer: impl FnOnce(Block, Vec<u8>) -> Vec<u8>,
-    ) -> Response {
+    /// Answers with the configuration, or with its block if the peer has that.
+    async fn config(&self, call: &SystemCall<'_>) -> Response {
         let (function, name) = (call.function(), call.text(1).unwrap_or_default());
         if name.is_empty() {
             return error("empty channel name provided");
@@ -71,8 +64,11 @@ impl SystemChaincodes {
         if let Err(denied) = self.check(call, Some(&bundle)) {
             return error(format!("access denied for [{function}][{name}]: {denied}"));
         }
+        if function == "GetChannelConfig" {
+            return success(bundle.config().encode_to_vec());
+        }
         match stored.run(|channel| channel.ledger().blocks().last_config_block()).await {
-            Ok(Some(newest)) => success(answer(newest, bundle.config().encode_to_vec())),
+            Ok(Some(newest)) => success(newest.encode_to_vec()),
             Ok(None) => error(format!("channel {name} has no config block")),
             Err(failed) => error(report(&failed)),
         }

@@ -16,6 +16,7 @@ mod install;
 mod lifecycle;
 mod lscc;
 mod qscc;
+mod snapshots;
 mod state;
 
 use std::sync::Arc;
@@ -27,6 +28,7 @@ use weft_config::Bundle;
 use weft_endorsing::syscc::{CSCC, LSCC, QSCC};
 use weft_msp::{Authenticated, CurrentIdentity};
 use weft_protos::peer::Response;
+use weft_rpc::connect::Connector;
 use weft_runtime::{BlockingState, LedgerState};
 use weft_types::Timestamp;
 use weft_validation::lifecycle::NAMESPACE;
@@ -42,6 +44,7 @@ pub struct SystemChaincodes {
     installed: Installed,
     identity: CurrentIdentity,
     answer_bytes: usize,
+    connector: Option<Connector>,
 }
 
 /// Largest answer of `qscc` by default, bytes. A proposal response contains it twice: for the client,
@@ -81,7 +84,13 @@ impl SystemChaincodes {
         installed: Installed,
         identity: CurrentIdentity,
     ) -> Self {
-        Self { channels, acl, installed, identity, answer_bytes: ANSWER_BYTES }
+        Self { channels, acl, installed, identity, answer_bytes: ANSWER_BYTES, connector: None }
+    }
+
+    /// Lets the peer join channels by the snapshots of other peers.
+    #[must_use]
+    pub fn with_connector(self, connector: Connector) -> Self {
+        Self { connector: Some(connector), ..self }
     }
 
     /// Limits answers according to the peer's largest message, bytes.

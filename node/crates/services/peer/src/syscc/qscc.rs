@@ -9,9 +9,11 @@ use weft_committer::Channel;
 use weft_endorsing::syscc::QSCC;
 use weft_msp::SigningIdentity;
 use weft_proof::Proof;
+use weft_protos::names::{LIST_SNAPSHOTS, READ_SNAPSHOT};
 use weft_protos::peer::Response;
 use weft_types::BlockNumber;
 
+use super::snapshots;
 use super::state::{self, Inspection};
 use super::{Named, SystemCall, SystemChaincodes, error, success};
 
@@ -25,7 +27,7 @@ impl SystemChaincodes {
         }
         let function = call.function();
         let id = call.text(1).unwrap_or_default();
-        if function != "GetChainInfo" && call.args.len() < 3 {
+        if !matches!(&*function, "GetChainInfo" | LIST_SNAPSHOTS) && call.args.len() < 3 {
             return error(format!("missing 3rd argument for {function}"));
         }
         let Some(Named { bundle, stored }) = self.named(&id) else {
@@ -33,7 +35,13 @@ impl SystemChaincodes {
         };
         // A proof shows a transaction, so it has that ACL; configs need no entry that Fabric lacks.
         let is_proof = function == weft_proof::FUNCTION;
-        let guarded = if is_proof { "GetTransactionByID" } else { &*function };
+        let guarded = match &*function {
+            weft_proof::FUNCTION => "GetTransactionByID",
+            LIST_SNAPSHOTS => "GetChainInfo",
+            // A snapshot has nothing that the blocks do not show.
+            READ_SNAPSHOT => "GetBlockByNumber",
+            other => other,
+        };
         if let Err(denied) = self.check_resource(call, &format!("{QSCC}/{guarded}"), Some(&bundle))
         {
             return error(format!("access denied for [{guarded}][{id}]: [{denied}]"));
@@ -44,6 +52,15 @@ impl SystemChaincodes {
             // The peer's key may be in a token or on another machine.
             let proof = stored.run(|channel| wait(|| proof(channel, &argument, &peer))).await;
             return self.answer(proof);
+        }
+        if function == LIST_SNAPSHOTS {
+            let is_own = call.creator.claimed_msp_id() == self.acl.msp_id();
+            return self
+                .answer(stored.run(|channel| wait(|| snapshots::list(channel, is_own))).await);
+        }
+        if function == READ_SNAPSHOT {
+            let read = |channel: &Channel| snapshots::read(channel, argument, self.answer_bytes);
+            return self.answer(stored.run(|channel| wait(|| read(channel))).await);
         }
         if state::has_function(&function) {
             let peer = self.identity.current().authenticated();

@@ -57,7 +57,7 @@ async fn channels_are_joined_and_listed() {
         (&[b"GetConfigBlock", b"none"], "Unknown channel ID, none"),
         (&[b"GetChannelConfig", b""], "empty channel name provided"),
         (&[b"Nothing", b""], "Requested function Nothing not found."),
-        (&[b"JoinChainBySnapshot", b"/dir"], "JoinChainBySnapshot is not supported"),
+        (&[b"JoinChainBySnapshot", b"/dir"], "failed to open the snapshot"),
     ];
     for (args, text) in cases {
         let response = one.call_local(admin, "cscc", args).await;

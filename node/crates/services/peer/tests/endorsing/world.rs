@@ -138,6 +138,7 @@ impl World {
             metrics: None,
             exchange: exchange.clone(),
             pull_timeout: Duration::from_secs(5),
+            snapshot_dir: None,
         });
         let acl = Acl::new(msp.msps().clone(), of.msp_id.clone());
         let sources = Sources::new(packages.list().unwrap(), of.msp_id.clone());

@@ -1,4 +1,4 @@
-//! The inputs that the corpora of engines, proofs, coins and backups begin with.
+//! The inputs that the corpora of engines, proofs, snapshots, coins and backups begin with.
 
 use prost::Message as _;
 use weft_coin::{
@@ -15,7 +15,7 @@ use crate::streams::Seed;
 
 pub fn seeds() -> Vec<Seed> {
     let edits = [(9, vec![0, 0, 4, 0xff]), (20, vec![1, 0, 9, 1, 2]), (40, vec![2, 0, 7])];
-    let edited = ["paxos", "kafka", "work", "proof"]
+    let edited = ["paxos", "kafka", "work", "proof", "snapshot"]
         .into_iter()
         .flat_map(|target| [(target, "whole", join(0, &[])), (target, "edited", join(1, &edits))]);
     edited.chain(coins()).chain(backups()).collect()

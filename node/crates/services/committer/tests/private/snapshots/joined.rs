@@ -1,0 +1,127 @@
+use std::fs;
+
+use serde_json::{Value, json};
+use weft_base::report;
+use weft_ledger::kv::column::{BASE_HASHES, FORMAT, MISSING_PRIVATE};
+use weft_testkit::draft::CHAINCODE;
+use weft_types::ValidationCode::{
+    DuplicateTxid, EndorsementPolicyFailure, MvccReadConflict, Valid,
+};
+
+use super::open;
+use crate::world::{BOTH, ONE, SHORT, World};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn later_blocks_are_validated_as_by_a_peer_with_all_blocks() {
+    weft_testkit::rerun_on_gm();
+    let mut world = World::new().await;
+    let mut early = world.draft();
+    early.set.write(CHAINCODE, "read", "1");
+    early.set.write(CHAINCODE, "guarded", "1");
+    early.set.write_policy(CHAINCODE, "guarded", "OR('Org2MSP.peer')");
+    world.order(&[early.envelope(), world.tx(SHORT, &[("brief", Some("1"))]).envelope()]);
+    let whole = world.peer(1).await;
+    let directory = whole.snapshot(&world).await;
+    world.join_by(&directory).await.unwrap().channels.shutdown().await;
+    let joined = world.peer_again(1).await;
+    assert_eq!(open(&joined.snapshot(&world).await).metadata(), open(&directory).metadata());
+
+    let mut unendorsed = world.draft();
+    unendorsed.set.write(CHAINCODE, "guarded", "2");
+    let [stale, fresh] = [(1, 0), (2, 0)].map(|version| {
+        let mut draft = world.draft();
+        draft.set.read(CHAINCODE, "read", Some(version));
+        draft.set.write(CHAINCODE, "read", "2");
+        draft
+    });
+    world.order(&[early, unendorsed, stale, fresh].map(|draft| draft.envelope()));
+    joined.reaches(4).await;
+    assert_eq!(joined.codes(3), [DuplicateTxid, EndorsementPolicyFailure, MvccReadConflict, Valid]);
+    assert_eq!(joined.hash(SHORT, "brief"), Some(2));
+
+    joined.channels.shutdown().await;
+    world.define(&[(BOTH, &[1, 2], 0), (ONE, &[1, 2], 0), (SHORT, &[1, 2], 1)]);
+    let joined = world.peer_again(1).await;
+    let own = open(&joined.snapshot(&world).await);
+    assert!(own.metadata().commit_hash.is_some() && own.metadata().tree_chain.is_some());
+    assert_eq!(own.metadata(), open(&whole.snapshot(&world).await).metadata());
+    assert_eq!(joined.hash(SHORT, "brief"), None);
+    assert_eq!(joined.count(BASE_HASHES) + joined.count(MISSING_PRIVATE), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_is_before_the_snapshot_fails_with_the_first_block() {
+    let mut world = World::new().await;
+    let early = world.draft();
+    world.order(&[early.envelope()]);
+    let directory = world.peer(1).await.snapshot(&world).await;
+    let joined = world.join_by(&directory).await.unwrap();
+    world.order_other();
+    joined.reaches(4).await;
+
+    let ledger = joined.channel.ledger();
+    for error in [
+        report(&joined.channel.block(2).unwrap_err()),
+        report(&joined.channel.commit_status(&early.id()).await.unwrap_err()),
+        report(&ledger.transaction(&early.id()).unwrap_err()),
+        report(&ledger.history(CHAINCODE, "public").next().unwrap().unwrap_err()),
+    ] {
+        assert!(error.ends_with("joined by a snapshot: its first block is 3"), "{error}");
+    }
+    assert_eq!(ledger.info().bootstrapping_snapshot_info.unwrap().last_block_in_snapshot, 2);
+    assert_eq!(FORMAT.get(&**ledger.kv()).unwrap(), Some(2), "earlier releases refuse it");
+    let again = joined.channels.join_by_snapshot(open(&directory), String::new()).await;
+    assert!(again.unwrap_err().to_string().ends_with("has joined it already"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_the_fields_of_weft_a_peer_commits_alike_and_keeps_no_trees() {
+    let mut world = World::new().await;
+    let whole = world.peer(1).await;
+    let directory = whole.snapshot(&world).await;
+    let path = directory.join("_snapshot_additional_metadata.json");
+    let all: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    let of_fabric = json!({
+        "snapshot_hash": all["snapshot_hash"],
+        "last_block_commit_hash": all["last_block_commit_hash"],
+    });
+    fs::write(&path, of_fabric.to_string()).unwrap();
+    let joined = world.join_by(&directory).await.unwrap();
+    world.order_other();
+    joined.reaches(3).await;
+    whole.reaches(3).await;
+    joined.channels.shutdown().await;
+
+    let joined = world.peer_again(1).await;
+    assert_eq!(joined.channel.block(2).unwrap(), whole.channel.block(2).unwrap());
+    assert_eq!(joined.channel.ledger().tree(2).unwrap(), None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn private_values_are_fetched_and_only_proven_ones_are_kept() {
+    let mut world = World::new().await;
+    let first = world.tx(BOTH, &[("a", Some("1")), ("b", Some("1")), ("purged", Some("1"))]);
+    world.order(&[first.envelope(), world.tx(ONE, &[("c", Some("1"))]).envelope()]);
+    world.order(&[world.purge(BOTH, "purged").envelope()]);
+    let directory = world.peer(1).await.snapshot(&world).await;
+    let joined = world.join_by(&directory).await.unwrap();
+    world.order(&[world.tx(ONE, &[("c", None)]).envelope()]);
+    joined.reaches(5).await;
+
+    let incomplete = world.tx(BOTH, &[("a", Some("1"))]);
+    let forged = world.tx(BOTH, &[("a", Some("1")), ("b", Some("2"))]);
+    for wrong in [incomplete, forged] {
+        world.script.answer_without_id(BOTH, wrong.bytes);
+        world.script.asked.lock().clear();
+        world.reconcile_until(&joined, || world.script.asked.lock().len() > 2).await;
+        assert!(joined.is_missing(BOTH, 2, 0) && joined.value(BOTH, "a").is_none());
+    }
+    assert!(!joined.is_missing(ONE, 2, 1), "a value that was deleted since is not wanted");
+
+    world.script.answer_without_id(BOTH, first.bytes);
+    world.reconcile_until(&joined, || !joined.is_missing(BOTH, 2, 0)).await;
+    assert_eq!(joined.value(BOTH, "b"), Some(("1".to_owned(), 2)));
+    let proven = world.tx(BOTH, &[("a", Some("1")), ("b", Some("1"))]);
+    assert_eq!(joined.writes(BOTH, 2, 0), Some(proven.bytes));
+    assert_eq!(joined.count(BASE_HASHES), 0);
+}
