@@ -184,6 +184,7 @@ impl Case {
             genesis: &self.genesis,
             orderers: &orderers,
             peers: &peers,
+            snapshot_joins: &Default::default(),
             ordering: ORDERING,
             signers: &signers,
             known_height: self.known_height,

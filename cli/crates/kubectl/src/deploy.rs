@@ -29,11 +29,12 @@ use super::pods;
 use super::secret::Identity;
 
 /// Reasons that pass by themselves. The package that was missing has just been installed.
-const UNDER_WAY: [&str; 7] = [
+const UNDER_WAY: [&str; 8] = [
     "Starting",
     "Waiting",
     "PeersNotReady",
     "CatchingUp",
+    "JoiningBySnapshot",
     "EndorsersUnknown",
     "NodesUnreachable",
     "PackageMissing",

@@ -84,7 +84,7 @@ impl Runner {
     ) -> Result<(), LocalError> {
         let asked = nodes.iter().map(|node| self.block_at(channel, node, number));
         for (node, block) in nodes.iter().zip(try_join_all(asked).await?) {
-            let found = fingerprint(&block);
+            let Some(found) = block.as_ref().map(fingerprint) else { continue };
             let (name, expected) = expected.get_or_insert_with(|| (&node.name, found.clone()));
             if *expected != found {
                 return Err(LocalError::Apart {
@@ -100,12 +100,13 @@ impl Runner {
         Ok(())
     }
 
+    /// `None` at a peer that joined by a later snapshot.
     async fn block_at(
         &self,
         channel: &Channel,
         node: &Node,
         number: u64,
-    ) -> Result<Block, LocalError> {
+    ) -> Result<Option<Block>, LocalError> {
         let mut patience = Patience::new(PATIENCE);
         loop {
             match self.ask_for_block(channel, node, number).await {
@@ -125,11 +126,19 @@ impl Runner {
         channel: &Channel,
         node: &Node,
         number: u64,
-    ) -> Result<Block, ClientError> {
+    ) -> Result<Option<Block>, ClientError> {
         if node.kind == NodeKind::Peer {
-            return self.access.peer(node)?.block(&channel.id, number).await;
+            let peer = self.access.peer(node)?;
+            let refusal = match peer.block(&channel.id, number).await {
+                Ok(block) => return Ok(Some(block)),
+                Err(refusal) => refusal,
+            };
+            return match peer.chain_info(&channel.id).await?.bootstrapping_snapshot_info {
+                Some(snapshot) if number <= snapshot.last_block_in_snapshot => Ok(None),
+                _ => Err(refusal),
+            };
         }
         let orderer = self.access.orderer(node, ORDERING)?;
-        orderer.block(&channel.id, Position::Block(number)).await
+        orderer.block(&channel.id, Position::Block(number)).await.map(Some)
     }
 }

@@ -10,9 +10,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::{StreamExt as _, stream};
 use prost::Message;
+use tokio::sync::Mutex;
 use weft_config::{AnchorPeer, genesis};
-use weft_converge::channel::{self, ChannelInput, ChannelOutcome, ConfigState};
+use weft_converge::channel::{
+    self, ChannelInput, ChannelOutcome, ConfigState, JOINING_BY_SNAPSHOT,
+};
 use weft_converge::{Access, Connections, NodeRef};
 use weft_model::channel_config::{self, DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::text::{counted, report};
@@ -26,13 +30,25 @@ use super::files;
 use super::layout::ORDERING;
 use super::material::{OrgMaterial, pinned_certificate};
 use super::nodes::{HOST, Node};
+use super::progress::Step;
 use super::runner::Runner;
-use super::state::ChannelRecord;
+use super::state::{ChannelRecord, State};
 use super::wait::Patience;
 
 /// How long a channel may take for one step towards what it should be, such as the election of a
 /// leader or the catching up of an orderer.
 const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Channels that are worked on at once. Most of a channel's time is spent waiting for its nodes.
+const AT_ONCE: usize = 16;
+
+/// A channel whose genesis block is on disk.
+struct Founded {
+    desired: DesiredChannel,
+    genesis: Block,
+    /// Whether the block was made now.
+    made: bool,
+}
 
 /// What was changed of a channel.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -68,26 +84,70 @@ impl ChannelChanges {
 }
 
 impl Runner {
-    /// Brings a channel to what the manifest says: genesis, members, config. Every orderer and
-    /// peer of it has the same chain when this returns.
-    pub(super) async fn ensure_channel(
+    /// Brings channels to what the manifest says, several at a time. Reports and returns their
+    /// results in their order.
+    pub(super) async fn ensure_channels(
         &mut self,
-        channel: &Channel,
-    ) -> Result<ChannelChanges, LocalError> {
+        channels: &[Channel],
+    ) -> Vec<Result<(), LocalError>> {
+        let founded: Vec<_> = channels.iter().map(|channel| self.found(channel)).collect();
+        let state = Mutex::new(self.state.clone());
+        let access = self.ledger_access();
+        let mut work = Vec::new();
+        for (channel, founded) in channels.iter().zip(founded) {
+            work.push(async {
+                let step = Step::begin(self.progress.as_ref(), format!("channel {}", channel.id));
+                let ensured =
+                    async { self.ensure_channel(&access, channel, founded?, &state).await };
+                (step, ensured.await)
+            });
+        }
+        let mut results = Vec::new();
+        let mut ensured = stream::iter(work).buffered(AT_ONCE);
+        while let Some((step, result)) = ensured.next().await {
+            step.end(
+                result.as_ref().map_or_else(|_| "not ready".to_owned(), ChannelChanges::summary),
+            );
+            results.push(result.map(drop));
+        }
+        drop(ensured);
+        self.state = state.into_inner();
+        results
+    }
+
+    fn found(&mut self, channel: &Channel) -> Result<Founded, LocalError> {
         let desired = self.desired_channel(channel)?;
         let (genesis, made) = self.genesis(channel, &desired)?;
-        let mut changes = ChannelChanges { made, ..ChannelChanges::default() };
-        let access = self.ledger_access();
+        Ok(Founded { desired, genesis, made })
+    }
+
+    /// Brings a channel to what the manifest says: genesis, members, config. Every orderer and
+    /// peer of it has the same chain when this returns.
+    async fn ensure_channel(
+        &self,
+        access: &Access,
+        channel: &Channel,
+        founded: Founded,
+        state: &Mutex<State>,
+    ) -> Result<ChannelChanges, LocalError> {
+        let mut changes = ChannelChanges { made: founded.made, ..ChannelChanges::default() };
         let mut patience = Patience::new(PATIENCE + 2 * access.delay());
+        let mut known_height =
+            self.state.channels.get(channel.id.as_str()).map_or(0, |it| it.height);
+        let mut last_wait = None;
         loop {
-            let lacks = match self.converge(&access, channel, &desired, &genesis, made).await {
+            let lacks = match self.converge(access, channel, &founded, known_height).await {
                 Ok(outcome) => {
                     changes.add(&outcome);
-                    let height = outcome.heights.values().copied().max().unwrap_or(0);
-                    self.record_height(channel, height)?;
-                    if !outcome.did.is_empty() {
+                    known_height = outcome.heights.values().copied().fold(known_height, u64::max);
+                    state.lock().await.record_height(&self.layout, &channel.id, known_height)?;
+                    // The message has the bytes that are written or read so far.
+                    let wait =
+                        outcome.peers.clone().filter(|wait| wait.reason == JOINING_BY_SNAPSHOT);
+                    if !outcome.did.is_empty() || (wait.is_some() && wait != last_wait) {
                         patience.renew();
                     }
+                    last_wait = wait.or(last_wait);
                     self.lacks(channel, &outcome)?
                 }
                 Err(LocalError::Ledger(error)) if error.can_retry() => Some(report(&error)),
@@ -98,7 +158,7 @@ impl Runner {
                 return Err(LocalError::Channel { channel: channel.id.clone(), what: lacks });
             }
         }
-        self.await_agreement(channel, &genesis).await?;
+        self.await_agreement(channel, &founded.genesis).await?;
         Ok(changes)
     }
 
@@ -107,9 +167,8 @@ impl Runner {
         &self,
         access: &Access,
         channel: &Channel,
-        desired: &DesiredChannel,
-        genesis: &Block,
-        never_created: bool,
+        founded: &Founded,
+        known_height: u64,
     ) -> Result<ChannelOutcome, LocalError> {
         // Surplus orderers take part until they are removed.
         let orderers = self.nodes_of(NodeKind::Orderer).chain(&self.leaving);
@@ -118,14 +177,15 @@ impl Runner {
         let current = channel::current_config(access, &orderers, &channel.id).await.ok();
         let (access, signers) = self.signers(access.clone(), channel, current.as_ref());
         let input = ChannelInput {
-            desired,
-            genesis,
+            desired: &founded.desired,
+            genesis: &founded.genesis,
             orderers: &orderers,
             peers: &peers,
+            snapshot_joins: &self.network.snapshot_joins(),
             ordering: ORDERING,
             signers: &signers,
-            known_height: self.state.channels.get(channel.id.as_str()).map_or(0, |it| it.height),
-            never_created,
+            known_height,
+            never_created: founded.made,
         };
         Ok(channel::converge(&access, &input).await?)
     }
@@ -169,20 +229,6 @@ impl Runner {
                 access.with_organization(name, material.msp_id.clone(), roots, admin)
             },
         )
-    }
-
-    /// Records the greatest height of a channel, so that it is not created again when every orderer
-    /// has lost it.
-    pub(super) fn record_height(
-        &mut self,
-        channel: &Channel,
-        height: u64,
-    ) -> Result<(), LocalError> {
-        match self.state.channels.get_mut(channel.id.as_str()) {
-            Some(record) if record.height < height => record.height = height,
-            _ => return Ok(()),
-        }
-        Ok(self.state.save(&self.layout)?)
     }
 
     /// Peers of the channel's members.

@@ -335,16 +335,10 @@ impl Runner {
         let keys: Vec<String> = begun.iter().flat_map(|(.., one)| one.keys()).collect();
         let _watch = programs::report_exits(&self.state, &keys, &progress);
         let mut failed = BTreeSet::new();
-        for channel in &channels {
-            let subject = format!("channel {}", channel.id);
-            let step = Step::begin(progress.as_ref(), subject.clone());
-            match self.ensure_channel(channel).await {
-                Ok(changes) => step.end(changes.summary()),
-                Err(error) => {
-                    step.end("not ready");
-                    unready.push(Unready::because(&subject, &error));
-                    failed.insert(&channel.id);
-                }
+        for (channel, result) in channels.iter().zip(self.ensure_channels(&channels).await) {
+            if let Err(error) = result {
+                unready.push(Unready::because(&format!("channel {}", channel.id), &error));
+                failed.insert(&channel.id);
             }
         }
         // Those that leave may be needed until every channel does without them.
@@ -371,7 +365,8 @@ impl Runner {
         self.stop_removed_chaincodes(&deployed).await?;
         for channel in &channels {
             let heights = self.heights(channel, &self.channel_peers(channel)).await;
-            self.record_height(channel, heights.into_iter().flatten().max().unwrap_or(0))?;
+            let height = heights.into_iter().flatten().max().unwrap_or(0);
+            self.state.record_height(&self.layout, &channel.id, height)?;
         }
         Ok(unready)
     }

@@ -207,6 +207,21 @@ impl State {
         files::write(&path, &text).map_err(StateError::File)
     }
 
+    /// Records the greatest height of a channel, so that it is not created again when every orderer
+    /// has lost it.
+    pub(crate) fn record_height(
+        &mut self,
+        layout: &Layout,
+        channel: &weft_types::ChannelId,
+        height: u64,
+    ) -> Result<(), StateError> {
+        match self.channels.get_mut(channel.as_str()) {
+            Some(record) if record.height < height => record.height = height,
+            _ => return Ok(()),
+        }
+        self.save(layout)
+    }
+
     /// The port for `purpose`, chosen when first asked for.
     ///
     /// # Errors

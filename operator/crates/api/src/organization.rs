@@ -98,16 +98,49 @@ pub struct PeersSpec {
     /// does not start after this was added or removed, or with another scope.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<EncryptionSpec>,
+    /// How a peer without a ledger joins a channel; from the genesis block when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub join: Option<JoinSpec>,
 }
 
 impl Default for PeersSpec {
     fn default() -> Self {
-        PeersSpec { replicas: default_peers(), node: NodeSpec::default(), encryption: None }
+        PeersSpec {
+            replicas: default_peers(),
+            node: NodeSpec::default(),
+            encryption: None,
+            join: None,
+        }
     }
 }
 
 fn default_peers() -> u32 {
     1
+}
+
+/// How peers join a channel.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
+pub struct JoinSpec {
+    /// What the ledger begins with. After `Snapshot` a peer has no earlier blocks and no history of
+    /// keys. Where no peer can give a snapshot, it begins with the genesis block.
+    pub from: JoinFrom,
+    /// While no peer of this organization has the channel, a snapshot of another one is used if the
+    /// organizations that report its hash satisfy this signature policy, such as
+    /// `AND('Org1MSP.peer', 'Org2MSP.peer')`. Only own snapshots are used when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 4096))]
+    pub policy: Option<String>,
+}
+
+/// What a peer's ledger begins with.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum JoinFrom {
+    /// Block 0. The peer validates every block.
+    Genesis,
+    /// The state of another peer. The peer validates the blocks after it.
+    Snapshot,
 }
 
 /// Encryption of ledgers on disk.

@@ -15,7 +15,7 @@ use futures::future::{join, join_all};
 use tokio::time::{Instant, sleep};
 use weft_client::lifecycle::{self, Definition};
 use weft_client::{ClientError, Orderer, Peer};
-use weft_config::{Bundle, block as config_block, keys};
+use weft_config::{Bundle, keys};
 use weft_model as model;
 use weft_model::text::report;
 use weft_plan::chaincode::{PackageFile, Packages};
@@ -446,12 +446,11 @@ impl Run<'_> {
             what: "no peer returns its config".to_owned(),
         };
         for view in views {
-            let call = view.peer.config_block(self.input.channel);
+            let call = view.peer.config(self.input.channel);
             let bundle =
-                self.access.within(&view.node, "the config", call).await.and_then(|block| {
-                    config_block::bundle_from_block(&block).map_err(|error| ClientError::Answer {
-                        node: view.node.name.clone(),
-                        what: report(&error),
+                self.access.within(&view.node, "the config", call).await.and_then(|config| {
+                    Bundle::new(self.input.channel.clone(), config).map_err(|error| {
+                        ClientError::Answer { node: view.node.name.clone(), what: report(&error) }
                     })
                 });
             match bundle.and_then(|bundle| policy_of(&bundle)) {

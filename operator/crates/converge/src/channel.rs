@@ -7,6 +7,7 @@
 mod elsewhere;
 mod peers;
 mod run;
+mod snapshots;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -21,6 +22,7 @@ use peers::first_blocks;
 pub(crate) use run::read_config;
 pub use run::{ChannelInput, ChannelOutcome, ConfigState};
 use run::{Progress, Run, hash_of, members_of};
+pub use snapshots::JOINING_BY_SNAPSHOT;
 use tokio::time::Instant;
 use updates::Edited;
 use weft_config::{Bundle, Endpoint, block as config_block};
@@ -95,6 +97,7 @@ pub async fn keep_consenters(
         genesis: channel.genesis,
         orderers: channel.orderers,
         peers: &[],
+        snapshot_joins: &BTreeMap::new(),
         ordering: channel.ordering,
         signers: &signers,
         known_height: 1,
@@ -217,6 +220,7 @@ impl<'a> Run<'a> {
             newly_joined: Vec::new(),
             deadline,
             consenters_only: false,
+            joining: BTreeMap::new(),
         };
         run.set_aside();
         run.read().await;

@@ -25,7 +25,7 @@ pub use changes::{Fixed, changes, fixed};
 pub use consensus::{Bft, Consensus, Kafka, Quorum, Raft, Stake};
 pub use network::{
     Batch, Certificates, Chaincode, Channel, Collection, Endorsement, Network, NodeKind, Ordering,
-    Organization, Program, crypto_of, suite_of,
+    Organization, Program, SnapshotJoin, crypto_of, suite_of,
 };
 pub use place::{Place, SOURCE_NEEDS_MACHINE, misplaced};
 pub use problem::{ObjectId, Problem, Problems, Remedy};

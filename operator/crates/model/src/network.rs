@@ -117,10 +117,28 @@ pub struct Organization {
     pub node: NodeSpec,
     /// How its peers encrypt their ledgers.
     pub encryption: Option<EncryptionSpec>,
+    /// How its peers join channels by snapshots, if they do.
+    pub snapshot_join: Option<SnapshotJoin>,
     /// Whether it runs elsewhere.
     pub external: Option<ExternalOrganization>,
     /// Where its CAs come from.
     pub ca: CaSpec,
+}
+
+/// How an organization's peers join channels by snapshots.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SnapshotJoin {
+    /// Who must report the hash of another organization's snapshot; none is used without it.
+    pub policy: Option<SignaturePolicyEnvelope>,
+    /// The MSP ids that the policy names.
+    pub reporters: Vec<String>,
+}
+
+impl SnapshotJoin {
+    /// Whether the policy names an organization.
+    pub fn names(&self, msp_id: &MspId) -> bool {
+        self.reporters.iter().any(|reporter| reporter == msp_id.as_str())
+    }
 }
 
 /// When blocks are cut, parsed.
@@ -235,6 +253,12 @@ pub enum Endorsement {
 }
 
 impl Network {
+    /// The organizations whose peers join channels by snapshots.
+    pub fn snapshot_joins(&self) -> BTreeMap<MspId, SnapshotJoin> {
+        let all = self.organizations.iter();
+        all.filter_map(|one| Some((one.msp_id.clone(), one.snapshot_join.clone()?))).collect()
+    }
+
     /// The suite of its nodes' identities.
     pub fn suite(&self) -> Suite {
         self.ordering.certificates.suite

@@ -27,6 +27,7 @@ use crate::problem::{
 mod checker;
 mod collections;
 mod indexes;
+mod join;
 mod nodes;
 mod ordering;
 mod policies;
@@ -277,7 +278,9 @@ impl Checker {
         let above = Level { object: &above, field: "spec.node", spec: &network.spec.node };
         let own = Level { object: &object, field: "spec.peers.node", spec: &spec.peers.node };
         let node = self.node(NodeKind::Peer, &above, &own);
+        let snapshot_join = self.snapshot_join(&object, &spec.peers);
         Some(Organization {
+            snapshot_join,
             name,
             msp_id: msp_id?,
             peers: spec.peers.replicas,

@@ -5,6 +5,7 @@
 //! | [`facts`] | what nodes report, and what follows for a channel |
 //! | [`exposition`] | reading Prometheus' text format |
 //! | [`joining`] | which orderers join a channel with which block |
+//! | [`snapshots`] | which snapshot a new peer joins by |
 //! | [`consenters`] | which change of a channel's consenters comes next |
 //! | [`signatures`] | whether the signatures made here suffice for a config update, and which are missing |
 //! | [`chaincode`] | a chaincode's package and policies |
@@ -23,6 +24,7 @@ pub mod joining;
 pub mod preview;
 pub mod revision;
 pub mod signatures;
+pub mod snapshots;
 
 pub use error::PlanError;
 

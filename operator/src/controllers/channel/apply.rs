@@ -51,6 +51,7 @@ pub(super) async fn apply(
         genesis: &genesis.block,
         orderers: &found.orderer_refs,
         peers: &found.peer_refs,
+        snapshot_joins: &network.snapshot_joins(),
         ordering: &planned.ordering,
         signers: &planned.signers,
         known_height: known_height(object),

@@ -9,6 +9,7 @@ use weft_plan::facts::{Observation, OrdererChannel};
 use weft_types::ChannelId;
 
 use super::run::{POLL, Run, SETTLE, hash_of, members_of};
+use super::snapshots::Joining;
 use crate::access::{Access, NodeRef};
 use crate::observe::again;
 
@@ -38,19 +39,34 @@ impl Run<'_> {
     }
 
     async fn join_missing(&mut self, peers: &[&NodeRef]) -> bool {
-        let missing = peers.iter().filter(|node| {
+        let missing = peers.iter().copied().filter(|node| {
             let Some(facts) = self.seen.peers.get(&node.name) else { return false };
             let joined = |heights: &BTreeMap<String, u64>| heights.contains_key(self.id.as_str());
             let foreign = facts.foreign.contains_key(self.id.as_str());
             facts.heights.as_ref().is_some_and(|heights| !joined(heights) && !foreign)
         });
+        let mut any = false;
+        let mut from_genesis = Vec::new();
+        // One after the other, so that they share one snapshot.
+        for node in Vec::from_iter(missing) {
+            match self.join_by_snapshot(node).await {
+                Joining::FromGenesis => from_genesis.push(node),
+                Joining::Begun => {
+                    any = true;
+                    self.did.push(format!("Gave {} a snapshot of channel {}", node.name, self.id));
+                    self.newly_joined.push(node.name.clone());
+                }
+                Joining::Waiting(waiting) => {
+                    self.joining.insert(node.name.clone(), waiting);
+                }
+            }
+        }
         let (access, genesis) = (self.access, self.input.genesis);
-        let joining = missing.map(|node| async move {
+        let joining = from_genesis.into_iter().map(|node| async move {
             let call = async { access.peer(node)?.join(genesis).await };
             (node.name.clone(), access.within(node, "joining the channel", call).await)
         });
         let joined = join_all(joining).await;
-        let mut any = false;
         for (name, result) in joined {
             match result {
                 Ok(()) => {
@@ -83,6 +99,9 @@ impl Run<'_> {
             }
             match heights.get(self.id.as_str()) {
                 None => {
+                    if let Some(waiting) = self.joining.get(name) {
+                        return Some((waiting.reason, waiting.message.clone()));
+                    }
                     let why = facts.problem.as_deref().unwrap_or("it is about to join");
                     Some(("PeersNotReady", format!("{name} has not joined: {why}")))
                 }

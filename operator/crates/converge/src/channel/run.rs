@@ -7,13 +7,14 @@ use futures::future::join_all;
 use tokio::time::Instant;
 use weft_client::ClientError;
 use weft_config::{Bundle, Endpoint, block};
+use weft_model::SnapshotJoin;
 use weft_model::channel_config::DesiredChannel;
 use weft_model::text::report;
 use weft_plan::facts::{Observation, OrdererChannel};
 use weft_plan::signatures::NeedsSignatures;
 use weft_plan::{Refused, Waiting};
 use weft_protos::common::Block;
-use weft_types::ChannelId;
+use weft_types::{ChannelId, MspId};
 
 use crate::access::{Access, NodeRef};
 use crate::observe::again;
@@ -36,6 +37,8 @@ pub struct ChannelInput<'a> {
     pub orderers: &'a [NodeRef],
     /// Peers of the members that are run here.
     pub peers: &'a [NodeRef],
+    /// The members whose peers join by snapshots.
+    pub snapshot_joins: &'a BTreeMap<MspId, SnapshotJoin>,
     /// Name of the ordering service, as [`Access`] has it.
     pub ordering: &'a str,
     /// Organizations whose administrators sign: the ordering service and the members that run here.
@@ -171,6 +174,8 @@ pub(super) struct Run<'a> {
     pub(super) deadline: Instant,
     /// Whether nothing but the set of consenters is changed.
     pub(super) consenters_only: bool,
+    /// What the peers that join by a snapshot wait for.
+    pub(super) joining: BTreeMap<String, Waiting>,
 }
 
 impl Run<'_> {

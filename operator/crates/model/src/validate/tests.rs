@@ -450,3 +450,15 @@ fn suites_follow_from_the_network_and_gm_needs_a_network_of_gm() {
     let issued = problems(&gm.replace("Org1MSP\n", "Org1MSP\n  ca: {issuerRef: {name: a}}\n"));
     assert!(issued[0].contains("spec.ca.issuerRef.kind: cert-manager does not"), "{issued:?}");
 }
+
+#[test]
+fn a_join_by_snapshot_is_checked() {
+    let encrypted = "encryption: {secretRef: {name: keys}, scope: All}, join: {from: Snapshot}";
+    for (fields, expected) in [
+        ("join: {from: Snapshot, policy: 'AND('}", "spec.peers.join.policy"),
+        ("join: {from: Genesis, policy: \"OR('Org2MSP.peer')\"}", "it applies to snapshots"),
+        (encrypted, "has the state in plain"),
+    ] {
+        check("  users:", &format!("  peers: {{{fields}}}\n  users:"), expected);
+    }
+}
