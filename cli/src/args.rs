@@ -23,6 +23,7 @@ use crate::peer::JoinArgs;
 pub use crate::peer::{ChaincodeCommand, DeployArgs};
 use crate::profile::ProfileArgs;
 use crate::proof::{ProofCommand, VerifyArgs};
+use crate::snapshot::SnapshotCommand;
 use crate::state::{IndexCommand, StateCommand};
 use crate::verbs::Verb;
 use crate::wallet::WalletArgs;
@@ -148,6 +149,9 @@ pub enum Command {
     /// Show a channel's config, sign a change of it, or have a peer join.
     #[command(subcommand)]
     Channel(ChannelCommand),
+    /// Write, list, check and compare snapshots of a ledger.
+    #[command(subcommand)]
+    Snapshot(SnapshotCommand),
     /// Print what an SDK needs to use the network.
     ConnectionProfile(ProfileArgs),
     /// Deploy a contract's source to a cluster, or define a chaincode by hand.

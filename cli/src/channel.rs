@@ -1,7 +1,7 @@
 //! `weft channel inspect`: a channel's config as text.
 
 use clap::Args;
-use weft_config::{block, inspect};
+use weft_config::inspect;
 
 use crate::answer::{CommandError, Output, patiently, put};
 use crate::call::{Reached, Wanted};
@@ -53,11 +53,10 @@ pub async fn inspect(
 ) -> Result<(), CommandError> {
     let reached = reach(&args.ask.about(args.channel)).await?;
     let peer = reached.peer();
-    let asking = peer.config_block(&reached.channel);
+    let asking = peer.config(&reached.channel);
     let found = patiently("asking the peer", asking).await;
     let found = found.map_err(|error| reached.error(error))?;
-    let (channel, config) = block::config_from_block(&found)?;
-    let view = inspect::view(&channel, &config);
+    let view = inspect::view(&reached.channel, &found);
     match output {
         Output::Json => put(&format!("{}\n", view.to_json()?)),
         Output::Text | Output::Yaml => put(&view.to_yaml()?),

@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 9] = [
         "Inspect a network",
         &["status", "logs", "state", "index", "block", "tx", "proof", "verify-proof"],
     ),
-    ("Manage channels and chaincodes", &["channel", "approve", "chaincode", "genesis"]),
+    ("Manage channels and chaincodes", &["channel", "approve", "chaincode", "genesis", "snapshot"]),
     ("Manage identities and keys", &["identity", "key", "ca", "rollover"]),
     (
         "Operate a network in a cluster",

@@ -37,6 +37,7 @@ pub mod offline;
 mod peer;
 pub mod profile;
 pub mod proof;
+pub mod snapshot;
 pub mod state;
 mod status;
 pub mod table;
@@ -117,6 +118,7 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Key(command) => key::run(command),
         Command::Lab(command) => lab::run(command, output),
         Command::Proof(command) => proof::run(command, reach).await,
+        Command::Snapshot(command) => snapshot::run(command, output, reach).await,
         Command::VerifyProof(args) => proof::verify(args, output),
         Command::Genesis(args) => genesis::genesis(args),
         Command::Channel(ChannelCommand::Join(args)) => peer::join(args).await,

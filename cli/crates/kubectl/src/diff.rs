@@ -13,7 +13,7 @@ use weft_cli::call::Wanted;
 use weft_cli::network::DiffArgs;
 use weft_cli::{CommandError, Output, put};
 use weft_client::lifecycle;
-use weft_config::block::bundle_from_block;
+use weft_config::Bundle;
 use weft_model::manifest::{Manifest, Object};
 use weft_model::text::report;
 use weft_model::{Channel, Network};
@@ -117,7 +117,7 @@ async fn ledger(context: &Context, channel: &Channel) -> Result<Ledger, CommandE
     // It keeps the way to the peer open.
     let reached = invoke::reach(context, &wanted).await?;
     let peer = reached.peer();
-    let config = bundle_from_block(&peer.config_block(&channel.id).await?)?;
+    let config = Bundle::new(channel.id.clone(), peer.config(&channel.id).await?)?;
     let mut ledger = Ledger { config, definitions: Default::default() };
     for chaincode in &channel.chaincodes {
         let committed = lifecycle::committed(&peer, &channel.id, &chaincode.name).await?;

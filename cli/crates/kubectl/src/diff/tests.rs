@@ -58,8 +58,10 @@ fn running() -> Facts {
     let mut desired = words::desired(&network, channel, &facts).unwrap();
     let any = facts.admins[&network.ordering.msp_id].certificate().pem();
     (desired.orderers[0].tls_cert, desired.orderers[0].identity) = (any.clone().into(), any.into());
-    let config =
-        bundle_from_block(&genesis::block(&desired.profile(now).unwrap()).unwrap()).unwrap();
+    let config = weft_config::block::bundle_from_block(
+        &genesis::block(&desired.profile(now).unwrap()).unwrap(),
+    )
+    .unwrap();
     let first = weft_plan::revision::revision(&channel.chaincodes[0], None).unwrap();
     let committed = QueryChaincodeDefinitionResult {
         sequence: 1,
