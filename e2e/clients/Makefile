@@ -21,7 +21,7 @@ MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
-.PHONY: fabric-couchdb fabric-query-speed
+.PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -60,6 +60,12 @@ fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric
 
 fabric-load: node_modules/.installed ## compare whole networks of Fabric and of weft under load
 	@node fabric-load.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10)
+
+fabric-snapshots: node_modules/.installed ## join peers of Fabric and of Weft by each other's snapshots
+	@node tests/growth/snapshots.mjs
+
+fabric-snapshot-speed: node_modules/.installed ## measure joins and exports of Fabric and of Weft
+	@node tests/growth/speed.mjs $(or $(KEYS),1000000) $(or $(ROUNDS),3)
 
 # These also need CouchDB; see tests/couchdb/server.mjs.
 fabric-couchdb: node_modules/.installed ## compare the endorsements of a Fabric peer on CouchDB and of a Weft peer

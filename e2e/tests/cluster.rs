@@ -23,6 +23,7 @@ mod cluster_release;
 mod cluster_renewal;
 mod cluster_scale;
 mod cluster_size;
+mod cluster_snapshots;
 mod cluster_source;
 mod cluster_upgrade;
 mod cluster_volumes;
