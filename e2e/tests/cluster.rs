@@ -12,6 +12,7 @@ mod cluster_helm;
 mod cluster_identity;
 mod cluster_invalid;
 mod cluster_kafka;
+mod cluster_leaders;
 mod cluster_lifetime;
 mod cluster_machines;
 mod cluster_members;

@@ -38,6 +38,7 @@ mod identities;
 mod idle_channels;
 mod init;
 mod keys;
+mod leaders;
 mod learn;
 mod ledger_converge;
 mod listen_hosts;

@@ -250,6 +250,14 @@ spec:
                   replicas: 1
                 description: The organization's peers.
                 properties:
+                  blockSource:
+                    description: Where an organization's peers take blocks from.
+                    enum:
+                    - Orderers
+                    - ElectedLeader
+                    - StaticLeader
+                    nullable: true
+                    type: string
                   encryption:
                     description: |-
                       The peers encrypt their ledgers on disk with SM4-GCM; not when absent. A peer that has ledgers
@@ -279,6 +287,29 @@ spec:
                         type: object
                     required:
                     - secretRef
+                    type: object
+                  join:
+                    description: How a peer without a ledger joins a channel; from the genesis block when absent.
+                    nullable: true
+                    properties:
+                      from:
+                        description: |-
+                          What the ledger begins with. After `Snapshot` a peer has no earlier blocks and no history of
+                          keys. Where no peer can give a snapshot, it begins with the genesis block.
+                        enum:
+                        - Genesis
+                        - Snapshot
+                        type: string
+                      policy:
+                        description: |-
+                          While no peer of this organization has the channel, a snapshot of another one is used if the
+                          organizations that report its hash satisfy this signature policy, such as
+                          `AND('Org1MSP.peer', 'Org2MSP.peer')`. Only own snapshots are used when absent.
+                        maxLength: 4096
+                        nullable: true
+                        type: string
+                    required:
+                    - from
                     type: object
                   node:
                     default: {}

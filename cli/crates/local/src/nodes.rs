@@ -344,7 +344,7 @@ fn peer(
     state: &mut State,
 ) -> Result<Node, StateError> {
     let name = format!("peer{index}.{}", organization.name);
-    let spec = &organization.node;
+    let spec = organization.peer_spec(index);
     let mut ports = Ports { overrides: spec.config.clone(), node: &name, index, state };
     Ok(Node {
         kind: NodeKind::Peer,

@@ -47,8 +47,8 @@ pub use network::{
     StakeOptions,
 };
 pub use organization::{
-    EncryptionScope, EncryptionSpec, ExternalOrganization, JoinFrom, JoinSpec, OrganizationSpec,
-    PeersSpec, UserRole, UserSpec,
+    BlockSource, EncryptionScope, EncryptionSpec, ExternalOrganization, JoinFrom, JoinSpec,
+    OrganizationSpec, PeersSpec, UserRole, UserSpec,
 };
 pub use pod::{PodOptions, PullPolicy, PullSecret, Verbatim};
 pub use rules::{NUMBER_OR_TEXT, RULES, Transition, transition};

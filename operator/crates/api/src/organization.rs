@@ -101,6 +101,9 @@ pub struct PeersSpec {
     /// How a peer without a ledger joins a channel; from the genesis block when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<JoinSpec>,
+    /// Where the peers take blocks from; each from the orderers when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub block_source: Option<BlockSource>,
 }
 
 impl Default for PeersSpec {
@@ -110,12 +113,25 @@ impl Default for PeersSpec {
             node: NodeSpec::default(),
             encryption: None,
             join: None,
+            block_source: None,
         }
     }
 }
 
 fn default_peers() -> u32 {
     1
+}
+
+/// Where an organization's peers take blocks from.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum BlockSource {
+    /// Each from the orderers.
+    #[default]
+    Orderers,
+    /// From the peer that they elect for each channel.
+    ElectedLeader,
+    /// From the first peer, and from the orderers while it is away.
+    StaticLeader,
 }
 
 /// How peers join a channel.

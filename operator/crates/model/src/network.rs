@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use weft_api::{
-    CaSpec, CryptoSuite, EncryptionSpec, ExternalOrdering, ExternalOrganization, NodeSpec,
-    PolicyOverrides, UserSpec,
+    BlockSource, CaSpec, CryptoSuite, EncryptionSpec, ExternalOrdering, ExternalOrganization,
+    NodeSpec, PolicyOverrides, UserSpec,
 };
 use weft_crypto::Suite;
 use weft_package::IndexFile;
@@ -119,10 +119,27 @@ pub struct Organization {
     pub encryption: Option<EncryptionSpec>,
     /// How its peers join channels by snapshots, if they do.
     pub snapshot_join: Option<SnapshotJoin>,
+    /// Where its peers take blocks from.
+    pub block_source: BlockSource,
     /// Whether it runs elsewhere.
     pub external: Option<ExternalOrganization>,
     /// Where its CAs come from.
     pub ca: CaSpec,
+}
+
+impl Organization {
+    /// How one of its peers runs. A mode in its own `config` comes before that of the block source.
+    pub fn peer_spec(&self, index: u32) -> NodeSpec {
+        let mut spec = self.node.clone();
+        let mode = match self.block_source {
+            BlockSource::Orderers => return spec,
+            BlockSource::ElectedLeader => "elected",
+            BlockSource::StaticLeader if index == 0 => "leader",
+            BlockSource::StaticLeader => "follower",
+        };
+        spec.config.entry("deliverClient.mode".to_owned()).or_insert_with(|| mode.to_owned());
+        spec
+    }
 }
 
 /// How an organization's peers join channels by snapshots.

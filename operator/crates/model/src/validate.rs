@@ -281,6 +281,7 @@ impl Checker {
         let snapshot_join = self.snapshot_join(&object, &spec.peers);
         Some(Organization {
             snapshot_join,
+            block_source: spec.peers.block_source.unwrap_or_default(),
             name,
             msp_id: msp_id?,
             peers: spec.peers.replicas,

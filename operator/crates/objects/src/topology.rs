@@ -71,7 +71,7 @@ impl Node {
             network: network.to_owned(),
             group,
             msp_id: organization.msp_id.clone(),
-            spec: organization.node.clone(),
+            spec: organization.peer_spec(index),
             overrides: Vec::new(),
             credentials: Credentials {
                 encryption: organization.encryption.clone(),

@@ -316,6 +316,9 @@ impl Ledger {
             commit_hash =
                 block::commit_hash(self.suite(), &codes, &updates, &previous.commit).into();
             metadata::set_commit_hash(&mut block, &commit_hash);
+        } else if number > 0 && !metadata::commit_hash(&block).is_ok_and(|hash| hash.is_empty()) {
+            // A block from another peer has that peer's, and no signature covers it.
+            metadata::set_commit_hash(&mut block, &[]);
         }
         debug_assert!(
             history.iter().all(|write| write.version.block == number),

@@ -45,8 +45,8 @@ pub use orderer::{
     Participation, RaftOverrides, Replication, SaslMechanism,
 };
 pub use peer::{
-    Chaincode, DeliverClient, Discovery, Encryption, EncryptionScope, Gateway, KnownPeer,
-    LedgerOptions, PeerLimits, PeerSettings, PrivateData, Validation,
+    Chaincode, DeliverClient, DeliverMode, Discovery, Encryption, EncryptionScope, Gateway,
+    KnownPeer, LedgerOptions, PeerLimits, PeerSettings, PrivateData, Validation,
 };
 pub use shared::{
     Backup, ClientAuth, Keepalive, Limits, LogFile, LogFormat, Logging, Msp, Operations,

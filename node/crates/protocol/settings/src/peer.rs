@@ -275,6 +275,9 @@ pub struct KnownPeer {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct DeliverClient {
+    /// Whether one peer takes the blocks from the orderers for its whole organization. Default
+    /// `direct`.
+    pub mode: DeliverMode,
     /// First wait after a failed connection; it doubles up to `maxBackoff`. Default 100 ms.
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
@@ -302,6 +305,7 @@ pub struct DeliverClient {
 impl Default for DeliverClient {
     fn default() -> Self {
         Self {
+            mode: DeliverMode::Direct,
             min_backoff: Duration::from_millis(100),
             max_backoff: Duration::from_secs(10),
             dial_timeout: Duration::from_secs(3),
@@ -310,6 +314,20 @@ impl Default for DeliverClient {
             buffer_bytes: 64 * 1024 * 1024,
         }
     }
+}
+
+/// A peer's part in bringing blocks to its organization.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum DeliverMode {
+    /// It takes its own blocks from the orderers.
+    Direct,
+    /// It follows the elected leader of each channel, and may be elected.
+    Elected,
+    /// It always leads.
+    Leader,
+    /// It follows a leader, and goes to the orderers while there is none.
+    Follower,
 }
 
 /// Validation of blocks.

@@ -131,7 +131,13 @@ fn authored(by: &SigningIdentity, mut message: GossipMessage) -> Envelope {
         Some(Content::MemReq(request)) => request.self_information.iter_mut().for_each(sign(by)),
         Some(Content::MemRes(response)) => response.alive.iter_mut().for_each(sign(by)),
         Some(Content::StateSnapshot(snapshot)) => snapshot.elements.iter_mut().for_each(sign(by)),
-        Some(Content::PrivateData(_) | Content::PrivateReq(_)) => {
+        Some(
+            Content::PrivateData(_)
+            | Content::PrivateReq(_)
+            | Content::StateRequest(_)
+            | Content::DataMsg(_)
+            | Content::LeadershipMsg(_),
+        ) => {
             fill(&mut message.channel, Bytes::from_static(CHANNEL.as_bytes()));
         }
         _ => {}

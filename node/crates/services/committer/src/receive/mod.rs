@@ -10,6 +10,8 @@
 //! Endpoints are those of the configuration *as of the last block received*, which can be ahead of
 //! what is committed, so that new orderers are known as soon as their block is.
 //!
+//! While [`Routed`] names a peer to follow, that peer is the only endpoint.
+//!
 //! # When an endpoint is left for another
 //!
 //! - it cannot be reached, ends the stream or answers with a status;
@@ -24,9 +26,11 @@
 mod endpoints;
 mod orderers;
 mod receiver;
+mod routed;
 mod source;
 mod witness;
 
 pub use orderers::Orderers;
 pub(crate) use receiver::{BlockReceiver, ReceiverParts};
-pub use source::{BlockSource, BlockStream, ServerEndpoint, SourceError};
+pub use routed::Routed;
+pub use source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};

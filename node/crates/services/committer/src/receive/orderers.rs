@@ -6,12 +6,14 @@ use futures::stream::{StreamExt, unfold};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::client::Grpc;
+use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel as Transport;
 use weft_config::Bundle;
 use weft_msp::CurrentIdentity;
+use weft_protos::codec::BoundedCodec;
 use weft_protos::common::{Block, Envelope, Status};
-use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
-use weft_protos::orderer::deliver_response;
+use weft_protos::orderer::{DeliverResponse, deliver_response};
 use weft_rpc::clock;
 use weft_rpc::connect::{Connector, Endpoint};
 use weft_rpc::tls::ReloadingTls;
@@ -35,6 +37,29 @@ pub struct Orderers {
     pub max_message_bytes: usize,
 }
 
+/// A service that sends blocks. Both take the same request, and their answers have the same form.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Service {
+    Orderer,
+    Peer,
+}
+
+impl Service {
+    fn method(self) -> PathAndQuery {
+        PathAndQuery::from_static(match self {
+            Self::Orderer => "/orderer.AtomicBroadcast/Deliver",
+            Self::Peer => "/protos.Deliver/Deliver",
+        })
+    }
+
+    fn node(self) -> &'static str {
+        match self {
+            Self::Orderer => "orderer",
+            Self::Peer => "peer",
+        }
+    }
+}
+
 /// The reason for which an orderer's stream has failed.
 #[derive(Debug, thiserror::Error)]
 enum StreamError {
@@ -44,12 +69,12 @@ enum StreamError {
     Sign(#[source] SignError),
     #[error("{}: {}", .0.code(), .0.message())]
     Call(Box<tonic::Status>),
-    #[error("the orderer answered {}", status_name(*.0))]
-    Status(i32),
-    #[error("the orderer ended the stream")]
-    Ended,
-    #[error("the orderer sent an empty response")]
-    Empty,
+    #[error("the {} answered {}", .0.node(), status_name(*.1))]
+    Status(Service, i32),
+    #[error("the {} ended the stream", .0.node())]
+    Ended(Service),
+    #[error("the {} sent an empty response", .0.node())]
+    Empty(Service),
 }
 
 impl From<StreamError> for SourceError {
@@ -74,19 +99,30 @@ impl BlockSource for Orderers {
         orderer: &ServerEndpoint,
         seek: Seek,
     ) -> Result<BlockStream, SourceError> {
+        self.open_at(Service::Orderer, channel, orderer, seek).await
+    }
+}
+
+impl Orderers {
+    pub(super) async fn open_at(
+        &self,
+        service: Service,
+        channel: &ChannelId,
+        server: &ServerEndpoint,
+        seek: Seek,
+    ) -> Result<BlockStream, SourceError> {
         // A peer that is behind has a config from before the orderers' roots were rolled over.
-        let roots = [orderer.roots.clone(), self.connector.tls().roots_of_files()].concat();
-        let endpoint = Endpoint::with_roots(&orderer.address, roots);
+        let roots = [server.roots.clone(), self.connector.tls().roots_of_files()].concat();
+        let endpoint = Endpoint::with_roots(&server.address, roots);
         let transport = self.connector.connect(&endpoint).await;
         let transport = transport.map_err(|error| SourceError::Connect(error.into()))?;
         let request = self.request(channel, seek)?;
-        let client =
-            AtomicBroadcastClient::new(transport).max_decoding_message_size(self.max_message_bytes);
+        let client = Grpc::new(transport).max_decoding_message_size(self.max_message_bytes);
         let (found, blocks) = mpsc::channel(AHEAD);
         // The stream has a task of its own: gRPC in Go sends the head of an answer only together with
         // its first message.
         let reader = Reader(tokio::spawn(async move {
-            let Err(end) = read(client, request, &found).await else { return };
+            let Err(end) = read(client, service, request, &found).await else { return };
             // The caller can have dropped the stream.
             let _ = found.send(Err(end.into())).await;
         }));
@@ -96,9 +132,7 @@ impl BlockSource for Orderers {
         });
         Ok(blocks.boxed())
     }
-}
 
-impl Orderers {
     /// A signed request. Identity and certificate are those of the moment, as both can be renewed.
     fn request(&self, channel: &ChannelId, seek: Seek) -> Result<Envelope, StreamError> {
         let hash = self.tls.identity().map(|shown| Bytes::copy_from_slice(&shown.leaf_sha256()));
@@ -120,7 +154,8 @@ impl Drop for Reader {
 
 /// Passes blocks on until the stream ends, or is dropped (which is no error).
 async fn read(
-    mut client: AtomicBroadcastClient<Transport>,
+    mut client: Grpc<Transport>,
+    service: Service,
     request: Envelope,
     found: &mpsc::Sender<Result<Block, SourceError>>,
 ) -> Result<(), StreamError> {
@@ -129,19 +164,22 @@ async fn read(
     // The queue is empty, so there is room.
     let _ = requests.try_send(request);
     let call = |status| StreamError::Call(Box::new(status));
-    let answer = client.deliver(ReceiverStream::new(outgoing)).await.map_err(call)?;
+    client.ready().await.map_err(|error| call(tonic::Status::unavailable(error.to_string())))?;
+    let outgoing = tonic::Request::new(ReceiverStream::new(outgoing));
+    let codec = BoundedCodec::<Envelope, DeliverResponse>::default();
+    let answer = client.streaming(outgoing, service.method(), codec).await.map_err(call)?;
     let mut responses = answer.into_inner();
     while let Some(response) = responses.message().await.map_err(call)? {
         let block = match response.r#type {
             Some(deliver_response::Type::Block(block)) => block,
             Some(deliver_response::Type::Status(status)) => {
-                return Err(StreamError::Status(status));
+                return Err(StreamError::Status(service, status));
             }
-            None => return Err(StreamError::Empty),
+            None => return Err(StreamError::Empty(service)),
         };
         if found.send(Ok(block)).await.is_err() {
             return Ok(());
         }
     }
-    Err(StreamError::Ended)
+    Err(StreamError::Ended(service))
 }

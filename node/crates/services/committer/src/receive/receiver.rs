@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use prost::Message as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use weft_base::report;
 use weft_protos::common::Block;
@@ -15,7 +15,7 @@ use weft_types::seek::{Position, Seek};
 use weft_validation::{BlockRefused, ConfigVerdict, Progress, VerifiedBlock};
 
 use super::endpoints::{Endpoints, Next, Severity};
-use super::source::{BlockSource, BlockStream, ServerEndpoint, SourceError};
+use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
 use super::witness::Witness;
 use crate::channel::Channel;
 use crate::commit::Received;
@@ -38,6 +38,9 @@ pub(crate) struct BlockReceiver {
     budget: Arc<Semaphore>,
     budget_kib: u32,
     endpoints: Endpoints,
+    followed: Followed,
+    /// Whether the one endpoint is a peer.
+    follows_peer: bool,
     witness: Witness,
     /// Endpoints left in a row because they were silent.
     stalls: u32,
@@ -67,6 +70,9 @@ enum Leave {
     Stalled { stalled: Duration, ahead: String },
     #[error("the orderer is no longer in the channel's configuration")]
     Removed,
+    /// No failure: the channel follows another peer now, or none.
+    #[error("the source of blocks has changed")]
+    Rerouted,
     /// The pipeline has stopped.
     #[error("the channel takes no more blocks")]
     Closed,
@@ -88,7 +94,7 @@ impl Leave {
             Self::Refused(_) => "refused_block",
             Self::Broken(_) => "internal",
             Self::Stalled { .. } => "stalled",
-            Self::Removed => "removed",
+            Self::Removed | Self::Rerouted => "removed",
             Self::Closed => "closed",
         }
     }
@@ -99,8 +105,8 @@ impl BlockReceiver {
         let ReceiverParts { channel, settings, source, metrics, queue, progress } = parts;
         // Without randomness every peer begins with the same endpoint, which works as well.
         let seed = weft_crypto::random_bytes().map_or(0, u64::from_le_bytes);
-        let mut endpoints = Endpoints::new(settings.min_backoff, settings.max_backoff, seed);
-        endpoints.update(source.endpoints(progress.bundle()));
+        let endpoints = Endpoints::new(settings.min_backoff, settings.max_backoff, seed);
+        let followed = source.followed(channel.id());
         let budget_kib = kib(settings.buffer_bytes);
         let budget = Arc::new(Semaphore::new(budget_kib as usize));
         Self {
@@ -112,6 +118,8 @@ impl BlockReceiver {
             budget,
             budget_kib,
             endpoints,
+            followed,
+            follows_peer: false,
             witness: Witness::default(),
             stalls: 0,
             progress,
@@ -129,15 +137,16 @@ impl BlockReceiver {
 
     async fn work(&mut self) {
         loop {
+            self.update_endpoints();
             match self.endpoints.next(Instant::now()) {
-                Next::Ask(endpoint) => {
-                    let leave = self.follow(&endpoint).await;
-                    if matches!(leave, Leave::Closed) {
-                        return;
+                Next::Ask(endpoint) => match self.follow(&endpoint).await {
+                    Leave::Closed => return,
+                    Leave::Rerouted => {
+                        self.channel.source().send_modify(|status| status.endpoint = None)
                     }
-                    self.note_left(&endpoint, &leave);
-                }
-                Next::Wait(time) => sleep(time).await,
+                    leave => self.note_left(&endpoint, &leave),
+                },
+                Next::Wait(time) => drop(timeout(time, rerouted(self.followed.clone())).await),
                 Next::None => {
                     tracing::warn!(
                         { field::CHANNEL } = %self.channel.id(),
@@ -147,6 +156,23 @@ impl BlockReceiver {
                 }
             }
         }
+    }
+
+    fn update_endpoints(&mut self) {
+        let followed = self.followed.borrow_and_update().clone();
+        self.follows_peer = followed.is_some();
+        match followed {
+            Some(peer) => {
+                self.witness = Witness::default();
+                self.endpoints.update(vec![peer]);
+            }
+            None => self.endpoints.update(self.source.endpoints(self.progress.bundle())),
+        }
+    }
+
+    /// The kind of the endpoints, for logs.
+    fn kind(&self) -> &'static str {
+        if self.follows_peer { "a peer" } else { "an orderer" }
     }
 
     fn note_left(&mut self, endpoint: &ServerEndpoint, leave: &Leave) {
@@ -159,17 +185,17 @@ impl BlockReceiver {
         if severity == Severity::Distrust {
             tracing::error!(
                 { field::CHANNEL } = %self.channel.id(), { field::ORDERER } = endpoint.address,
-                { field::BLOCK } = self.progress.next(), error, "left an orderer"
+                { field::BLOCK } = self.progress.next(), error, "left {}", self.kind()
             );
         } else if failures <= LOUD_FAILURES {
             tracing::warn!(
                 { field::CHANNEL } = %self.channel.id(), { field::ORDERER } = endpoint.address,
-                { field::BLOCK } = self.progress.next(), error, "left an orderer"
+                { field::BLOCK } = self.progress.next(), error, "left {}", self.kind()
             );
         } else {
             tracing::debug!(
                 { field::CHANNEL } = %self.channel.id(), { field::ORDERER } = endpoint.address,
-                { field::BLOCK } = self.progress.next(), error, "left an orderer"
+                { field::BLOCK } = self.progress.next(), error, "left {}", self.kind()
             );
         }
         if let Some(metrics) = &self.metrics {
@@ -195,7 +221,7 @@ impl BlockReceiver {
         self.channel.source().send_modify(|status| status.endpoint = Some(address));
         tracing::info!(
             { field::CHANNEL } = %self.channel.id(), { field::ORDERER } = endpoint.address,
-            { field::BLOCK } = self.progress.next(), "taking blocks from an orderer"
+            { field::BLOCK } = self.progress.next(), "taking blocks from {}", self.kind()
         );
         loop {
             let block = match self.receive(&mut stream, endpoint).await {
@@ -214,8 +240,10 @@ impl BlockReceiver {
         stream: &mut BlockStream,
         endpoint: &ServerEndpoint,
     ) -> Result<Block, Leave> {
+        let followed = self.followed.clone();
         tokio::select! {
             biased;
+            () = rerouted(followed) => Err(Leave::Rerouted),
             block = stream.next() => {
                 block.unwrap_or(Err(SourceError::Ended)).map_err(Leave::Source)
             }
@@ -257,7 +285,7 @@ impl BlockReceiver {
         let changed = matches!(block.config, Some(ConfigVerdict::Next(_)));
         self.queue.send(Received { block, share }).await.map_err(|_| Leave::Closed)?;
         self.note_progress(&endpoint.address);
-        if changed {
+        if changed && !self.follows_peer {
             self.endpoints.update(self.source.endpoints(self.progress.bundle()));
             if !self.endpoints.contains(endpoint) {
                 return Err(Leave::Removed);
@@ -301,6 +329,13 @@ impl BlockReceiver {
             status.last_error = None;
             failed
         });
+    }
+}
+
+/// Resolves when the followed peer is another one than was last seen.
+async fn rerouted(mut followed: Followed) {
+    if followed.changed().await.is_err() {
+        pending().await
     }
 }
 

@@ -2,6 +2,7 @@
 
 use async_trait::async_trait;
 use futures::stream::BoxStream;
+use tokio::sync::watch;
 use weft_config::Bundle;
 use weft_protos::common::Block;
 use weft_rpc::tls::{CertificateDer, certificates_from_pem};
@@ -11,6 +12,9 @@ use weft_types::seek::Seek;
 /// Blocks in the order of their numbers. The end of the stream is a failure of the endpoint.
 pub type BlockStream = BoxStream<'static, Result<Block, SourceError>>;
 
+/// The peer that a channel takes its blocks from, if any, and its changes.
+pub type Followed = watch::Receiver<Option<ServerEndpoint>>;
+
 /// Where the blocks of channels come from.
 ///
 /// A source only opens streams. The caller chooses the endpoint, decides when to leave it, and verifies all
@@ -19,6 +23,11 @@ pub type BlockStream = BoxStream<'static, Result<Block, SourceError>>;
 pub trait BlockSource: Send + Sync + 'static {
     /// The endpoints that have the blocks of a channel with this configuration.
     fn endpoints(&self, config: &Bundle) -> Vec<ServerEndpoint>;
+
+    /// The peer that takes the place of those endpoints; never any by default.
+    fn followed(&self, _channel: &ChannelId) -> Followed {
+        watch::channel(None).1
+    }
 
     /// Opens a stream of a channel's blocks from one endpoint. There may be no answer until there is a
     /// block.

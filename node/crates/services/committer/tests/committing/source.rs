@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures::{StreamExt, stream};
 use tokio::sync::watch;
 use weft_channels::memory::MemoryStores;
-use weft_committer::receive::{BlockSource, BlockStream, ServerEndpoint, SourceError};
+use weft_committer::receive::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
 use weft_committer::{Channel, Channels};
 use weft_config::Bundle;
 use weft_protos::common::{Block, BlockMetadataIndex};
@@ -17,14 +17,19 @@ use weft_types::seek::{Position, Seek};
 
 use crate::world::{World, define, reaches, source_error};
 
-/// Two endpoints in memory, each with blocks of its own; one without blocks is not available.
-struct MemorySource([watch::Sender<Vec<Block>>; 2]);
+/// Two endpoints in memory, each with blocks of its own; one without blocks is not available. Then
+/// the one that is followed as a peer.
+struct MemorySource([watch::Sender<Vec<Block>>; 2], watch::Sender<Option<ServerEndpoint>>);
 
 #[async_trait]
 impl BlockSource for MemorySource {
     fn endpoints(&self, _: &Bundle) -> Vec<ServerEndpoint> {
         let endpoint = |index: usize| ServerEndpoint { address: index.to_string(), roots: vec![] };
         (0..self.0.len()).map(endpoint).collect()
+    }
+
+    fn followed(&self, _: &ChannelId) -> Followed {
+        self.1.subscribe()
     }
 
     async fn open(
@@ -68,7 +73,7 @@ async fn an_endpoint_with_unsigned_blocks_is_left_for_another() {
     let mut unsigned = block.clone();
     metadata::set_slot(&mut unsigned, BlockMetadataIndex::Signatures, Bytes::new());
     let blocks = [vec![genesis.clone(), unsigned], Vec::new()];
-    let source = Arc::new(MemorySource(blocks.map(watch::Sender::new)));
+    let source = Arc::new(MemorySource(blocks.map(watch::Sender::new), Default::default()));
     let (channels, channel) = join(&world, &source).await;
     source_error(&channel, "failed to verify block 1").await;
     assert_eq!(channel.height(), 1);
@@ -82,8 +87,33 @@ async fn an_endpoint_that_is_behind_is_left_for_one_that_is_ahead() {
     let mut world = World::new(1).await;
     world.order_many(3);
     let (behind, ahead) = (world.chain[..2].to_vec(), world.chain.clone());
-    let source = Arc::new(MemorySource([behind, ahead].map(watch::Sender::new)));
+    let source =
+        Arc::new(MemorySource([behind, ahead].map(watch::Sender::new), Default::default()));
     let (channels, channel) = join(&world, &source).await;
     reaches(&channel, 4).await;
+    channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_blocks_of_a_followed_peer_are_verified_and_validated_again() {
+    let mut world = World::new(1).await;
+    world.order_many(2);
+    let mut forged = world.chain.clone();
+    metadata::set_slot(&mut forged[1], BlockMetadataIndex::TransactionsFilter, vec![11].into());
+    metadata::set_commit_hash(&mut forged[1], &[7; 32]);
+    metadata::set_slot(&mut forged[2], BlockMetadataIndex::Signatures, Bytes::new());
+    let liar = watch::Sender::new(Some(ServerEndpoint { address: "0".to_owned(), roots: vec![] }));
+    let source =
+        Arc::new(MemorySource([forged, world.chain.clone()].map(watch::Sender::new), liar));
+    let (channels, channel) = join(&world, &source).await;
+    source_error(&channel, "failed to verify block 2").await;
+    reaches(&channel, 2).await;
+    let committed = channel.block(1).unwrap().unwrap();
+    assert!(metadata::filter(&committed).unwrap().is_valid(0));
+    assert_ne!(metadata::commit_hash(&committed).unwrap(), [7; 32][..]);
+    assert_eq!(channel.height(), 2);
+
+    source.1.send_replace(None);
+    reaches(&channel, 3).await;
     channels.shutdown().await;
 }

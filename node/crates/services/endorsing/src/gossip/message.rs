@@ -7,10 +7,11 @@ use weft_crypto::sha256_parts;
 use weft_protos::ext::{DecodeError, decode, decode_bounded};
 use weft_protos::gossip::gossip_message::{Content, Tag};
 use weft_protos::gossip::{
-    Acknowledgement, AliveMessage, Chaincode, ConnEstablish, Envelope, GossipMessage, Member,
-    MembershipRequest, MembershipResponse, PeerTime, PrivateDataMessage, PrivatePayload,
-    Properties, PvtDataDigest, PvtDataElement, RemotePvtDataRequest, RemotePvtDataResponse,
-    StateInfo, StateInfoPullRequest, StateInfoSnapshot,
+    Acknowledgement, AliveMessage, Chaincode, ConnEstablish, DataMessage, Envelope, GossipMessage,
+    LeadershipMessage, Member, MembershipRequest, MembershipResponse, Payload, PeerTime,
+    PrivateDataMessage, PrivatePayload, Properties, PvtDataDigest, PvtDataElement,
+    RemotePvtDataRequest, RemotePvtDataResponse, RemoteStateResponse, StateInfo,
+    StateInfoPullRequest, StateInfoSnapshot,
 };
 use weft_protos::msp::SerializedIdentity;
 use weft_types::{ChannelId, SignError, Signer};
@@ -203,8 +204,11 @@ pub fn state_snapshot(elements: Vec<Envelope>) -> Envelope {
 /// A message about a channel, or the answer to one, identified by its nonce. The stream authenticates
 /// the sender.
 fn in_channel(nonce: u64, channel: Bytes, content: Content) -> Envelope {
-    let tag = Tag::ChanOnly.into();
-    let message = GossipMessage { nonce, channel, tag, content: Some(content) };
+    tagged(Tag::ChanOnly, nonce, channel, content)
+}
+
+fn tagged(tag: Tag, nonce: u64, channel: Bytes, content: Content) -> Envelope {
+    let message = GossipMessage { nonce, channel, tag: tag.into(), content: Some(content) };
     Envelope { payload: message.encode_to_vec().into(), ..Envelope::default() }
 }
 
@@ -239,4 +243,40 @@ pub fn private_request(nonce: u64, channel: &ChannelId, digests: Vec<PvtDataDige
 pub fn private_response(nonce: u64, channel: Bytes, elements: Vec<PvtDataElement>) -> Envelope {
     let content = RemotePvtDataResponse { elements };
     in_channel(nonce, channel, Content::PrivateRes(content))
+}
+
+/// Declares that a peer takes a channel's blocks from the orderers for its organization.
+///
+/// # Errors
+/// Fails when the signer does.
+pub fn declaration(
+    signer: &dyn Signer,
+    id: PkiId,
+    channel: &ChannelId,
+    time: Time,
+) -> Result<Envelope, SignError> {
+    let claim = LeadershipMessage {
+        pki_id: id.bytes(),
+        timestamp: Some(time.into()),
+        is_declaration: true,
+    };
+    let unsigned = tagged(Tag::ChanAndOrg, 0, name_of(channel), Content::LeadershipMsg(claim));
+    Ok(Envelope { signature: signer.sign(&unsigned.payload)?, ..unsigned })
+}
+
+/// A block that a leader passes on.
+#[must_use]
+pub fn block(channel: &ChannelId, block: Payload) -> Envelope {
+    tagged(
+        Tag::ChanAndOrg,
+        0,
+        name_of(channel),
+        Content::DataMsg(DataMessage { payload: Some(block) }),
+    )
+}
+
+/// Blocks that were requested.
+#[must_use]
+pub fn blocks_response(nonce: u64, channel: Bytes, payloads: Vec<Payload>) -> Envelope {
+    tagged(Tag::ChanOrOrg, nonce, channel, Content::StateResponse(RemoteStateResponse { payloads }))
 }

@@ -1,4 +1,5 @@
-//! Messages between peers ([`message`]), and who takes part ([`table`]).
+//! Messages between peers ([`message`]), who takes part ([`table`]), and who leads ([`election`]).
 
+pub mod election;
 pub mod message;
 pub mod table;

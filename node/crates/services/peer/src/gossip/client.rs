@@ -59,10 +59,10 @@ impl Gossip {
                 () = shutdown.cancelled() => return,
             }
             self.follow_identity();
-            for channel in self.0.deps.channels.list() {
-                // Looks up definitions in the state. What it finds serves the calls in between.
-                blocking(|| self.refresh_if_due(&channel)).await;
-            }
+            // Looks up definitions in the state. What it finds serves the calls in between.
+            let channels = self.0.deps.channels.list();
+            blocking(move || channels.iter().for_each(|channel| self.refresh_if_due(channel)))
+                .await;
             if self.0.table.lock().expire(Instant::now()) {
                 self.changed();
             }

@@ -15,7 +15,7 @@ use weft_msp::Identity;
 use super::limits::Limits;
 use super::links::Links;
 use super::options::{Deps, GossipError, Options};
-use super::remote::Refusal;
+use super::remote::{Refusal, Remote};
 use super::scope::Scope;
 use super::self_info::{GossipSigner, SelfInfo};
 
@@ -74,11 +74,14 @@ impl Gossip {
     }
 
     /// Largest message from another peer, bytes: one collection's writes of a transaction and their
-    /// names.
+    /// names, or a block.
     #[must_use]
     pub fn message_limit(&self) -> usize {
         let options = &self.0.options;
-        options.max_message_bytes.saturating_add(options.private_data.max_bytes)
+        options
+            .max_message_bytes
+            .saturating_add(options.private_data.max_bytes)
+            .max(options.max_block_bytes)
     }
 
     /// This peer.
@@ -119,6 +122,12 @@ impl Gossip {
         let scope = Scope::of(channel);
         let peers: Vec<_> = self.0.table.lock().peers_of(channel.id()).collect();
         peers.into_iter().filter(|peer| scope.includes(&peer.member.identity)).collect()
+    }
+
+    /// The channel of a message, if both peers are in it now.
+    pub(super) fn common_channel(&self, remote: &Remote, name: &[u8]) -> Option<Arc<Channel>> {
+        let channel = self.0.deps.channels.get_str(std::str::from_utf8(name).ok()?)?;
+        Scope::of(&channel).includes(&remote.identity).then_some(channel)
     }
 
     pub(super) fn signer(&self) -> GossipSigner {

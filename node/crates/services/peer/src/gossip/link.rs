@@ -5,7 +5,7 @@
 //! identity of this peer. A request on behalf of a channel goes only to a peer that the channel's MSPs
 //! accept at that moment.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -13,6 +13,7 @@ use tokio::sync::oneshot;
 use weft_endorsing::gossip::message::PkiId;
 use weft_protos::gossip::gossip_message::Content;
 use weft_protos::gossip::{Envelope, GossipMessage};
+use weft_types::ChannelId;
 
 use super::remote::Remote;
 use super::scope::Scope;
@@ -60,6 +61,18 @@ pub(super) struct Link {
     pub(super) opened_here: bool,
     outbox: Outbox,
     state: Mutex<State>,
+    pub(super) signs: Mutex<Signs>,
+}
+
+/// What the other side has shown on a link of its part in passing on blocks.
+#[derive(Default)]
+pub(super) struct Signs {
+    /// When it last declared itself the leader of each channel.
+    pub(super) declared: BTreeMap<ChannelId, Instant>,
+    /// The channels of which it has pushed a block.
+    pub(super) pushes: BTreeSet<ChannelId>,
+    /// Whether it has begun one of the periodic pulls that only Fabric's peers make.
+    pub(super) wants_pushes: bool,
 }
 
 struct State {
@@ -86,7 +99,14 @@ impl Link {
     pub(super) fn new(remote: Remote, own_id: PkiId, opened_here: bool, outbox: Outbox) -> Self {
         let now = Instant::now();
         let state = State { pending: BTreeMap::new(), open: true, used: now, heard: now };
-        Self { remote, own_id, opened_here, outbox, state: Mutex::new(state) }
+        Self {
+            remote,
+            own_id,
+            opened_here,
+            outbox,
+            state: Mutex::new(state),
+            signs: Mutex::default(),
+        }
     }
 
     pub(super) fn is_open(&self) -> bool {

@@ -12,7 +12,7 @@
 //! # Where this differs from Fabric
 //!
 //! - Every peer keeps a link to every other one (bounded by [`Options::max_streams`]) and sends its
-//!   requests on it; nothing is spread at random. Blocks are not relayed.
+//!   requests on it; nothing is spread at random. For blocks, see `blocks`.
 //! - Where an MSP assigns roles by organizational unit, only identities with the role `peer` are
 //!   accepted, so that no client can attract proposals.
 //! - An `AliveMessage` always has the identity.
@@ -20,6 +20,7 @@
 //! - The peer that accepts a stream authenticates itself after the caller; Fabric's does so before.
 
 mod announce;
+mod blocks;
 mod client;
 mod inner;
 mod limits;

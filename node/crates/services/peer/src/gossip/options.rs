@@ -55,6 +55,8 @@ pub struct Options {
     pub max_streams: usize,
     /// Largest message without private data, bytes.
     pub max_message_bytes: usize,
+    /// Largest message with a block, bytes, where that is more.
+    pub max_block_bytes: usize,
     /// Settings of the exchange of private data.
     pub private_data: weft_settings::PrivateData,
 }
@@ -71,6 +73,7 @@ impl Options {
             max_members: 1024,
             max_streams: 256,
             max_message_bytes: 4 * 1024 * 1024,
+            max_block_bytes: 0,
             private_data: weft_settings::PrivateData::default(),
         }
     }

@@ -62,10 +62,16 @@ impl Gossip {
         message: GossipMessage,
         room: OwnedSemaphorePermit,
     ) {
-        if private::is_request(&message) {
+        self.note_signs(link, &message);
+        let wants_blocks = matches!(message.content, Some(Content::StateRequest(_)));
+        if wants_blocks || private::is_request(&message) {
             let (gossip, link) = (self.clone(), Arc::clone(link));
             tokio::spawn(async move {
-                if let Some(answer) = gossip.answer_private(&link.remote, message).await
+                let answer = match wants_blocks {
+                    true => gossip.answer_blocks(&link.remote, message).await,
+                    false => gossip.answer_private(&link.remote, message).await,
+                };
+                if let Some(answer) = answer
                     && gossip.keeps(&link)
                 {
                     gossip.answer(&link, answer, room);
@@ -94,7 +100,12 @@ impl Gossip {
 fn permits(units: usize, message: &GossipMessage, envelope: &Envelope) -> u32 {
     let is_long = matches!(
         message.content,
-        Some(Content::PrivateReq(_) | Content::MemReq(_) | Content::StateInfoPullReq(_))
+        Some(
+            Content::PrivateReq(_)
+                | Content::MemReq(_)
+                | Content::StateRequest(_)
+                | Content::StateInfoPullReq(_)
+        )
     );
     let answer = if is_long { units / LARGE_ANSWERS } else { 1 };
     let permits = (envelope.payload.len() / UNIT).max(answer).min(units);

@@ -11,6 +11,7 @@
 //! [`weft_committer::Channels`] reopens it.
 
 mod absent;
+mod blocks;
 mod chaincodes;
 mod error;
 mod health;

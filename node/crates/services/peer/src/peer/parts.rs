@@ -4,13 +4,14 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use futures::future::OptionFuture;
 use prometheus::Registry;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 use weft_channels::Stores;
 use weft_committer::private::LateBound;
-use weft_committer::receive::Orderers;
+use weft_committer::receive::Routed;
 use weft_committer::{ChannelDeps, Channels, CommitMetrics, Pool, reconcile};
 use weft_endorsing::acl::Acl;
 use weft_endorsing::gossip::table::PeerAddress;
@@ -38,10 +39,10 @@ use weft_runtime::{
 use weft_settings::{ClientAuth, EncryptionScope, PeerSettings};
 use weft_types::MspId;
 
-use super::absent;
 use super::chaincodes::Runnable;
 use super::error::StartError;
 use super::options::PeerOptions;
+use super::{absent, blocks};
 use crate::deliver::{PeerBlocks, PeerDeliver};
 use crate::discovery::endorsers::Endorsers;
 use crate::discovery::{self, Discovery};
@@ -157,6 +158,7 @@ pub(super) struct Parts {
     gateway: Gateway,
     discovery: Discovery,
     snapshots: SnapshotRequests,
+    block_source: Arc<Routed>,
     stop: CancellationToken,
 }
 
@@ -200,7 +202,8 @@ impl Parts {
             stop: &stop,
             exchange: LateBound::new(),
         };
-        let channels = common.channels(stores)?;
+        let block_source = blocks::source(&settings, &common.tls, &common.identity);
+        let channels = common.channels(stores, Arc::clone(&block_source))?;
         let deliver = common.deliver(&channels)?;
         let installed = Installed::new(
             Arc::clone(&sources),
@@ -230,6 +233,7 @@ impl Parts {
             gateway,
             discovery,
             snapshots,
+            block_source,
             stop,
         })
     }
@@ -255,8 +259,12 @@ impl Parts {
             self.runtime.clone(),
             self.stop.clone(),
         );
+        let steering = OptionFuture::from(blocks::candidacy(&self.settings).map(|candidacy| {
+            let steering = self.gossip.clone().steer(Arc::clone(&self.block_source), candidacy);
+            tokio::spawn(self.stop.clone().run_until_cancelled_owned(steering))
+        }));
         tokio::spawn(async {
-            tokio::join!(contracts, gossip, reconciler, indexer);
+            tokio::join!(contracts, gossip, reconciler, indexer, steering);
         })
     }
 
@@ -302,24 +310,19 @@ impl Parts {
 }
 
 impl Common<'_> {
-    fn channels(&self, stores: Arc<dyn Stores>) -> Result<Arc<Channels>, StartError> {
+    fn channels(
+        &self,
+        stores: Arc<dyn Stores>,
+        source: Arc<Routed>,
+    ) -> Result<Arc<Channels>, StartError> {
         let settings = self.settings;
-        let connecting =
-            ConnectOptions::new(settings.deliver_client.dial_timeout, &settings.limits);
         let metrics = CommitMetrics::register(self.registry).map_err(StartError::Metrics)?;
-        let orderers = Orderers {
-            connector: Connector::new(self.tls.clone(), connecting)
-                .overriding(&settings.address_overrides),
-            tls: self.tls.clone(),
-            identity: self.identity.clone(),
-            max_message_bytes: settings.limits.max_message_bytes,
-        };
         Ok(Channels::new(ChannelDeps {
             stores,
             pool: Pool::new(settings.validation.workers).map_err(StartError::Pool)?,
             identity: self.identity.clone(),
             tls: self.tls.clone(),
-            source: Arc::new(orderers),
+            source,
             receive: settings.deliver_client.clone(),
             query_limits: QueryLimits {
                 entries: settings.ledger.total_query_limit,
@@ -405,6 +408,9 @@ impl Common<'_> {
         options.known = known.collect::<Result<_, _>>()?;
         options.interval = settings.discovery.refresh_interval;
         options.private_data = settings.private_data.clone();
+        if blocks::candidacy(settings).is_some() {
+            options.max_block_bytes = settings.limits.max_message_bytes;
+        }
         let deps = gossip::Deps {
             channels: Arc::clone(channels),
             acl: self.acl.clone(),

@@ -6,6 +6,7 @@ mod support;
 #[path = "../endorsing/world.rs"]
 mod world;
 
+mod blocks;
 mod broadcast;
 mod calls;
 mod discovery;

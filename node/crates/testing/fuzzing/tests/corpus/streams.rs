@@ -10,9 +10,9 @@ use weft_protos::discovery::{
 };
 use weft_protos::gossip::gossip_message::Content;
 use weft_protos::gossip::{
-    AliveMessage, Chaincode, Envelope, GossipMessage, Member, MembershipRequest,
+    AliveMessage, Chaincode, Envelope, GossipMessage, LeadershipMessage, Member, MembershipRequest,
     MembershipResponse, PeerTime, PrivateDataMessage, PrivatePayload, Properties, PvtDataDigest,
-    RemotePvtDataRequest, StateInfo, StateInfoPullRequest, StateInfoSnapshot,
+    RemotePvtDataRequest, RemoteStateRequest, StateInfo, StateInfoPullRequest, StateInfoSnapshot,
 };
 use weft_protos::kvrwset::{KvWrite, KvrwSet};
 use weft_protos::peer::chaincode_message::Type;
@@ -70,7 +70,13 @@ fn gossip() -> Vec<Seed> {
     let told = [alive(), Content::MemRes(told)].map(authored);
     let opening = authored(Content::Conn(Default::default()));
     let opened = [opening, (1, message(Content::Empty(Default::default())))];
+    let blocks = [
+        Content::StateRequest(RemoteStateRequest { start_seq_num: 0, end_seq_num: u64::MAX }),
+        Content::LeadershipMsg(LeadershipMessage { is_declaration: true, ..Default::default() }),
+        Content::DataMsg(Default::default()),
+    ];
     vec![
+        ("gossip", "blocks", join(1, &blocks.map(authored))),
         ("gossip", "membership", join(2, &membership)),
         ("gossip", "told", join(1, &told)),
         ("gossip", "opened", join(0, &opened)),

@@ -125,3 +125,22 @@ async fn private_values_are_fetched_and_only_proven_ones_are_kept() {
     assert_eq!(joined.writes(BOTH, 2, 0), Some(proven.bytes));
     assert_eq!(joined.count(BASE_HASHES), 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_chain_without_commit_hashes_drops_that_of_another_peer() {
+    let mut world = World::new().await;
+    let directory = world.peer(1).await.snapshot(&world).await;
+    let hash = open(&directory).metadata().hash.to_string();
+    let additional = json!({"snapshot_hash": hash, "last_block_commit_hash": ""});
+    fs::write(directory.join("_snapshot_additional_metadata.json"), additional.to_string())
+        .unwrap();
+    let joined = world.join_by(&directory).await.unwrap();
+    let signer = &world.network.orderers[0].identity;
+    let mut block =
+        weft_testkit::tx::next_block(&world.chain[1], 0, &[world.draft().envelope()], signer);
+    weft_types::block::metadata::set_commit_hash(&mut block, &[7; 32]);
+    world.orderer.push(block);
+    joined.reaches(3).await;
+    joined.channels.shutdown().await;
+    assert_eq!(world.peer_again(1).await.channel.height(), 3);
+}

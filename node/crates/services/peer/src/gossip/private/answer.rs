@@ -5,7 +5,6 @@
 //! sender may not have is answered as if they did not exist.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use bytes::Bytes;
 use tokio::time::timeout;
@@ -31,7 +30,6 @@ use weft_validation::lifecycle::DefinitionError;
 use super::plan;
 use crate::gossip::inner::Gossip;
 use crate::gossip::remote::Remote;
-use crate::gossip::scope::Scope;
 
 /// Most digests of one request that are answered.
 const MAX_DIGESTS: usize = 512;
@@ -239,12 +237,6 @@ impl Gossip {
             elements.push(PvtDataElement { digest: Some(plan::encode(asked)), payload });
         }
         elements
-    }
-
-    /// The channel of a message, if both peers are in it now.
-    fn common_channel(&self, remote: &Remote, name: &[u8]) -> Option<Arc<Channel>> {
-        let channel = self.0.deps.channels.get_str(std::str::from_utf8(name).ok()?)?;
-        Scope::of(&channel).includes(&remote.identity).then_some(channel)
     }
 }
 

@@ -1,0 +1,84 @@
+//! Another peer as a source of blocks, with the orderers in its place while there is none to follow.
+
+use std::collections::BTreeMap;
+
+use async_trait::async_trait;
+use futures::stream::{self, BoxStream, StreamExt as _};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use weft_config::{Bundle, block as config_block};
+use weft_msp::ValidAt;
+use weft_types::seek::{Position, Seek};
+use weft_types::{ChannelId, block};
+
+use super::orderers::{Orderers, Service};
+use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
+
+/// For each channel, the peer that it is told to follow, or else the orderers.
+pub struct Routed {
+    orderers: Orderers,
+    followed: Mutex<BTreeMap<ChannelId, watch::Sender<Option<ServerEndpoint>>>>,
+}
+
+impl Routed {
+    /// All channels begin with the orderers.
+    #[must_use]
+    pub fn new(orderers: Orderers) -> Self {
+        Self { orderers, followed: Mutex::default() }
+    }
+
+    /// Takes a channel's blocks from this peer from now on; from the orderers without one.
+    pub fn follow(&self, channel: &ChannelId, peer: Option<ServerEndpoint>) {
+        let mut all = self.followed.lock();
+        let followed = all.entry(channel.clone()).or_default();
+        if *followed.borrow() != peer {
+            followed.send_replace(peer);
+        }
+    }
+
+    /// A peer's height after each of its commits from block `from` on, until its stream fails.
+    pub async fn peer_heights(
+        &self,
+        channel: &ChannelId,
+        peer: &ServerEndpoint,
+        from: u64,
+    ) -> BoxStream<'static, u64> {
+        let seek = Seek { start: Position::Block(from), ..Seek::headers() };
+        let Ok(headers) = self.orderers.open_at(Service::Peer, channel, peer, seek).await else {
+            return stream::empty().boxed();
+        };
+        headers.filter_map(|block| async { block.ok()?.header?.number.checked_add(1) }).boxed()
+    }
+
+    /// The height of one orderer, which `turn` chooses; `None` unless it shows a validly signed header.
+    pub async fn ordered_height(&self, config: &Bundle, turn: usize) -> Option<u64> {
+        let orderers = self.orderers.endpoints(config);
+        let orderer = orderers.get(turn.checked_rem(orderers.len())?)?;
+        let headers = self.orderers.open(config.channel_id(), orderer, Seek::headers()).await;
+        let newest = headers.ok()?.next().await?.ok()?;
+        config_block::verify_signatures(config, &newest, ValidAt::Issuance).ok()?;
+        block::header(&newest).ok()?.number.checked_add(1)
+    }
+}
+
+#[async_trait]
+impl BlockSource for Routed {
+    fn endpoints(&self, config: &Bundle) -> Vec<ServerEndpoint> {
+        self.orderers.endpoints(config)
+    }
+
+    fn followed(&self, channel: &ChannelId) -> Followed {
+        self.followed.lock().entry(channel.clone()).or_default().subscribe()
+    }
+
+    async fn open(
+        &self,
+        channel: &ChannelId,
+        endpoint: &ServerEndpoint,
+        seek: Seek,
+    ) -> Result<BlockStream, SourceError> {
+        let is_peer = self.followed(channel).borrow().as_ref() == Some(endpoint);
+        let service = if is_peer { Service::Peer } else { Service::Orderer };
+        self.orderers.open_at(service, channel, endpoint, seek).await
+    }
+}
