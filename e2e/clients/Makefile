@@ -21,7 +21,7 @@ MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
-.PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed
+.PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed fabric-leaders idle-channels
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -30,6 +30,9 @@ test: install ## run every suite
 
 gm-campaign: install ## compare SM2, SM3 and SM4 with BouncyCastle's in WEFT_CASES (1000000) random cases
 	@WEFT_CAMPAIGN=1 node tests/gm-agreement.test.mjs
+
+idle-channels: ## measure the CPU, memory and disk of empty channels
+	@node tests/growth/idle.mjs $(or $(CHANNELS),100)
 
 # These two take built programs from FABRIC_SAMPLES; see README.md.
 go: node_modules/.installed ## run contracts in Go of fabric-samples
@@ -66,6 +69,9 @@ fabric-snapshots: node_modules/.installed ## join peers of Fabric and of Weft by
 
 fabric-snapshot-speed: node_modules/.installed ## measure joins and exports of Fabric and of Weft
 	@node tests/growth/speed.mjs $(or $(KEYS),1000000) $(or $(ROUNDS),3)
+
+fabric-leaders: node_modules/.installed ## pass blocks between peers of Fabric and of Weft
+	@node tests/growth/leaders.mjs
 
 # These also need CouchDB; see tests/couchdb/server.mjs.
 fabric-couchdb: node_modules/.installed ## compare the endorsements of a Fabric peer on CouchDB and of a Weft peer
