@@ -88,7 +88,7 @@ async fn ask_orderer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) 
     let channels = access.within(node, "its channels", orderer_channels(access, node, only));
     let served = access.within(node, "its certificate", access.served_tls(node));
     let (channels, operations, served) =
-        join3(channels, ask_operations(access, node), served).await;
+        join3(channels, ask_operations(access, node, only), served).await;
     let mut problem = Problem::default();
     let mut channels = problem.ok(channels);
     let (healthy, samples) = operations;
@@ -127,10 +127,15 @@ async fn ask_peer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) -> 
 type Failures = BTreeMap<String, String>;
 type Operational = (Result<Failures, ClientError>, Result<Vec<Sample>, ClientError>);
 
-async fn ask_operations(access: &Access, node: &NodeRef) -> Operational {
+async fn ask_operations(access: &Access, node: &NodeRef, only: Option<&ChannelId>) -> Operational {
+    // Every channel is observed by itself, and the text grows with their number.
+    let label = only.map(|channel| format!("channel=\"{channel}\"")).unwrap_or_default();
+    let read = |text: String| {
+        text.lines().filter(|line| line.contains(&label)).flat_map(exposition::read).collect()
+    };
     let metrics = async {
         match access.operations(node) {
-            Some(operations) => operations.metrics().await.map(|text| exposition::read(&text)),
+            Some(operations) => operations.metrics().await.map(read),
             None => Ok(Vec::new()),
         }
     };

@@ -64,7 +64,9 @@ pub fn decide(holders: &[Holder], chain: Chain, suffice: impl Fn(&[String]) -> b
             return Step::Join(*index, (*offer).clone());
         }
     }
-    if let Some(trouble) = disagreement(holders, &offers).or_else(|| failure(holders, oldest)) {
+    let works = |listing: &Listing| listing.failed.iter().all(|failed| failed.block < oldest);
+    let blocking_failure = failure(holders, oldest).filter(|_| !enough(&works));
+    if let Some(trouble) = disagreement(holders, &offers).or(blocking_failure) {
         return Step::Stuck(trouble);
     }
     let heights = holders.iter().map(|holder| holder.listing.height);
@@ -88,7 +90,7 @@ pub fn decide(holders: &[Holder], chain: Chain, suffice: impl Fn(&[String]) -> b
             }
         }
     }
-    request(holders, target)
+    request(holders, target, works)
 }
 
 fn agree(one: &Completed, other: &Completed) -> bool {
@@ -116,15 +118,16 @@ fn failure(holders: &[Holder], oldest: u64) -> Option<String> {
     holders.iter().find_map(|holder| {
         let failed = holder.listing.failed.iter().find(|failed| failed.block >= oldest)?;
         Some(format!(
-            "the snapshot of {} at block {} has failed: {}; `weft snapshot create` tries again",
+            "the snapshot of {} at block {} has failed: {}; `weft snapshot create` with its --org and --peer tries again",
             holder.name, failed.block, failed.reason
         ))
     })
 }
 
 /// Asks the peer with most blocks in each organization.
-fn request(holders: &[Holder], block: u64) -> Step {
-    let mut chosen: Vec<usize> = (0..holders.len()).collect();
+fn request(holders: &[Holder], block: u64, works: impl Fn(&Listing) -> bool) -> Step {
+    let mut chosen: Vec<usize> =
+        (0..holders.len()).filter(|index| works(&holders[*index].listing)).collect();
     chosen.sort_by_key(|index| std::cmp::Reverse(holders[*index].listing.height));
     let mut organizations = BTreeSet::new();
     chosen.retain(|index| organizations.insert(&holders[*index].msp_id));

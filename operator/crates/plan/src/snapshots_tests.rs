@@ -70,5 +70,9 @@ fn a_busy_channel_is_asked_ahead_until_it_falls_idle() {
 fn a_failed_export_is_reported_and_not_repeated() {
     let mut failed = holder("a", &[], &[]);
     failed.listing.failed.push(Failed { block: 99, reason: "no space".to_owned() });
+    assert_eq!(
+        decide(&[failed.clone(), holder("b", &[], &[])], IDLE, any),
+        Step::Request(vec![1], 0)
+    );
     assert!(matches!(decide(&[failed], IDLE, any), Step::Stuck(why) if why.contains("no space")));
 }

@@ -13,6 +13,9 @@ use super::snapshots::Joining;
 use crate::access::{Access, NodeRef};
 use crate::observe::again;
 
+const NO_SOURCE: &str =
+    " (from block 0: the peers that have the channel do not satisfy peers.join)";
+
 impl Run<'_> {
     /// Has the members' peers join; returns what is still missing then.
     pub(super) async fn join_peers(&mut self) -> Option<Waiting> {
@@ -50,11 +53,11 @@ impl Run<'_> {
         // One after the other, so that they share one snapshot.
         for node in Vec::from_iter(missing) {
             match self.join_by_snapshot(node).await {
-                Joining::FromGenesis => from_genesis.push(node),
-                Joining::Begun => {
+                Joining::FromGenesis => from_genesis.push((node, "")),
+                Joining::NoSource => from_genesis.push((node, NO_SOURCE)),
+                Joining::Begun(block) => {
                     any = true;
-                    self.did.push(format!("Gave {} a snapshot of channel {}", node.name, self.id));
-                    self.newly_joined.push(node.name.clone());
+                    self.has_joined(format!("{} (by a snapshot at block {block})", node.name));
                 }
                 Joining::Waiting(waiting) => {
                     self.joining.insert(node.name.clone(), waiting);
@@ -62,16 +65,16 @@ impl Run<'_> {
             }
         }
         let (access, genesis) = (self.access, self.input.genesis);
-        let joining = from_genesis.into_iter().map(|node| async move {
+        let joining = from_genesis.into_iter().map(|(node, remark)| async move {
             let call = async { access.peer(node)?.join(genesis).await };
-            (node.name.clone(), access.within(node, "joining the channel", call).await)
+            (node.name.clone(), remark, access.within(node, "joining the channel", call).await)
         });
         let joined = join_all(joining).await;
-        for (name, result) in joined {
+        for (name, remark, result) in joined {
             match result {
                 Ok(()) => {
                     any = true;
-                    self.has_joined(name);
+                    self.has_joined(name + remark);
                 }
                 Err(error) => self.note(&name, &error),
             }

@@ -90,7 +90,7 @@ pub struct ChannelOutcome {
     pub term: Option<u64>,
     /// Nodes that have joined.
     pub joined: BTreeSet<String>,
-    /// Those of them that did so now.
+    /// Those of them that did so now, each with a remark if it was to use a snapshot.
     pub newly_joined: Vec<String>,
     /// Surplus orderers that are no longer consenters: this channel does not need them.
     pub removable: Vec<String>,

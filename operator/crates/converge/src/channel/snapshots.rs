@@ -9,7 +9,7 @@ use weft_model::SnapshotJoin;
 use weft_model::text::report;
 use weft_plan::Waiting;
 use weft_plan::snapshots::{Chain, Holder, Step, decide};
-use weft_protos::snapshots::{Completed, JoinRequest};
+use weft_protos::snapshots::{Completed, JoinRequest, JoinStatus};
 
 use super::run::{Current, Run};
 use crate::access::NodeRef;
@@ -26,10 +26,12 @@ const WATCH: Duration = Duration::from_millis(500);
 
 /// How far a peer's join has come.
 pub(super) enum Joining {
-    /// There is no snapshot to be had, so the peer begins with the genesis block.
+    /// No snapshot is wanted, or the channel is new.
     FromGenesis,
-    /// The peer has begun to read a snapshot.
-    Begun,
+    /// One is wanted and not to be had, so the peer begins with the genesis block.
+    NoSource,
+    /// The peer has begun to read the snapshot at this block.
+    Begun(u64),
     Waiting(Waiting),
 }
 
@@ -69,7 +71,11 @@ impl Run<'_> {
             return Ok(waits(node, &why));
         }
         if !status.failure.is_empty() && status.failed_seconds_ago < RETRY_SECONDS {
-            return Ok(stuck(node, &status.failure));
+            let JoinStatus { failure, source, block, .. } = status;
+            let why = format!(
+                "{failure}; after `weft snapshot delete {block}` at {source}, a new one is written"
+            );
+            return Ok(stuck(node, &why));
         }
         if status.block > 0 && status.failure.is_empty() {
             return Ok(waits(node, "it has read all of it"));
@@ -84,7 +90,7 @@ impl Run<'_> {
             .filter(|other| self.has_channel(other) != Some(false))
             .collect();
         if !suffice(&msp_ids(&sources)) {
-            return Ok(Joining::FromGenesis);
+            return Ok(Joining::NoSource);
         }
         // A join from the genesis block cannot be taken back, so a silent peer is waited for.
         let silent = sources.iter().copied().find(|other| self.has_channel(other).is_none());
@@ -97,7 +103,13 @@ impl Run<'_> {
         } else {
             sleep(WATCH).await;
         }
-        let holders = self.holders(&sources).await?;
+        // The source of a failed join comes last.
+        sources.sort_by_key(|other| other.endpoint.to_string() == status.source);
+        let (holders, refusal) = self.holders(&sources).await;
+        sources.retain(|other| holders.iter().any(|holder| holder.name == other.name));
+        if let Some(refusal) = refusal.filter(|_| !suffice(&msp_ids(&sources))) {
+            return Err(refusal);
+        }
         let chain = Chain {
             height: self.height(),
             config_block: current.block.header.as_ref().map_or(0, |header| header.number),
@@ -111,11 +123,12 @@ impl Run<'_> {
                 waits(node, &self.request_snapshots(&asked, block).await)
             }
             Step::Join(index, snapshot) => {
+                let block = snapshot.block;
                 let request = join_request(current, sources[index], snapshot);
                 self.access
                     .within(node, "joining the channel", peer.join_from_peer(&request))
                     .await?;
-                Joining::Begun
+                Joining::Begun(block)
             }
         })
     }
@@ -126,13 +139,22 @@ impl Run<'_> {
         Some(heights.get(self.id.as_str()).is_some_and(|height| *height > 0))
     }
 
-    async fn holders(&self, nodes: &[&NodeRef]) -> Result<Vec<Holder>, ClientError> {
+    /// Those that list their snapshots, and the error of one that does not.
+    async fn holders(&self, nodes: &[&NodeRef]) -> (Vec<Holder>, Option<ClientError>) {
         let asked = nodes.iter().map(|node| async move {
             let call = async { self.access.peer(node)?.snapshots(self.id).await };
             let listing = self.access.within(node, "its snapshots", call).await?;
             Ok(Holder { name: node.name.clone(), msp_id: node.msp_id.to_string(), listing })
         });
-        join_all(asked).await.into_iter().collect()
+        let mut holders = Vec::new();
+        let mut refusal = None;
+        for answer in join_all(asked).await {
+            match answer {
+                Ok(holder) => holders.push(holder),
+                Err(error) => refusal = Some(error),
+            }
+        }
+        (holders, refusal)
     }
 
     /// Says what came of it. A peer refuses if it has passed the block meanwhile, which the next
