@@ -16,6 +16,8 @@ use crate::answer::CommandError;
 pub struct Wanted {
     /// Organization to act for: its name or MSP id.
     pub org: Option<String>,
+    /// One of its peers, by its number.
+    pub peer: Option<u32>,
     /// One of its users.
     pub user: Option<String>,
     /// Whether its administrator is the default user.

@@ -23,6 +23,10 @@ pub struct AskArgs {
     /// Organization whose peer is asked, by name or MSP id; any member when absent.
     #[arg(long, value_name = "MSP_ID")]
     pub(crate) org: Option<String>,
+    /// Which of the organization's peers is asked, from 0. When absent, the first one; in a cluster,
+    /// the one with most blocks.
+    #[arg(long, value_name = "NUMBER")]
+    peer: Option<u32>,
     /// The organization's user to act as; its administrator when absent.
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,
@@ -33,6 +37,7 @@ impl AskArgs {
     pub(crate) fn about(self, channel: Option<String>) -> Wanted {
         Wanted {
             org: self.org,
+            peer: self.peer,
             user: self.user,
             as_admin: true,
             channel,

@@ -107,6 +107,7 @@ pub(crate) async fn prepare(
         chaincode: args.chaincode,
         needs_chaincode: true,
         any_member: false,
+        peer: None,
     };
     let reached = reach(&wanted).await?;
     let mut call = Call::new(&reached.chaincode, &args.function, args.args);

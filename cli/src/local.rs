@@ -50,8 +50,18 @@ pub(super) fn reach(dir: &Path, wanted: &Wanted) -> Result<Reached, CommandError
     };
     let user = user(&org, wanted)?;
     let directory = dir.to_owned();
+    let address = match wanted.peer {
+        None => &org.peer,
+        Some(number) => org.peers.get(number as usize).ok_or_else(|| {
+            format!(
+                "{} has no peer {number}: it has {}, counted from 0",
+                org.msp_id,
+                org.peers.len()
+            )
+        })?,
+    };
     Ok(Reached {
-        connection: connection(&org, &org.peer, &user)?,
+        connection: connection(&org, address, &user)?,
         signer: Arc::new(signer(MspId::new(&org.msp_id)?, &user)?),
         channel: ChannelId::new(&channel)?,
         chaincode,

@@ -45,7 +45,7 @@ async fn a_new_peer_and_a_new_member_join_by_snapshots() {
 
     load.progress(10).await.unwrap();
     let created =
-        namespace.shell().unwrap().run("kubectl weft snapshot create --org org2").unwrap();
+        namespace.shell().unwrap().run("kubectl weft snapshot create --org org1 --peer 1").unwrap();
     assert!(created.contains("is written"), "{created}");
     load.finish(&[("org1", 0), ("org1", 1), ("org2", 0)]).await.unwrap();
 }

@@ -111,6 +111,10 @@ async fn a_new_peer_joins_by_a_snapshot_of_its_organization() {
     assert_eq!(joined_after(&network, 0, 0).await, None);
     assert!(joined_after(&network, 0, 1).await >= Some(height - 1));
 
+    answer(&network, &["block", "1"]);
+    refused(&network, &["block", "1", "--peer", "1"], "joined by a snapshot");
+    refused(&network, &["snapshot", "list", "--peer", "2"], "Org1MSP has no peer 2");
+
     let gateway = network.gateway_at(0, 1).unwrap();
     let price =
         async || gateway.evaluate(Call::new("asset", "GetPrivate", ["prices", "oil"])).await;

@@ -19,6 +19,8 @@ use crate::answer::{CommandError, Output, put};
 use crate::call::Reached;
 use crate::table::Table;
 
+const WRITING: &str = "writing the snapshot";
+
 /// One snapshot of one organization's peer.
 #[derive(Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -83,7 +85,9 @@ pub(super) async fn create(
     let before = listing(reached).await?;
     let earliest = block.unwrap_or(before.height.saturating_sub(1));
     let is_there = |row: &Row| row.block == earliest && row.state != State::Failed;
-    if !rows(own, &before).iter().any(is_there) {
+    if rows(own, &before).iter().any(is_there) {
+        eprintln!("the peer was asked for this snapshot before");
+    } else {
         let requested = reached.peer().request_snapshot(channel, block.unwrap_or(0)).await;
         requested.map_err(|error| reached.error(error))?;
     }
@@ -93,7 +97,7 @@ pub(super) async fn create(
             before.height.saturating_sub(1)
         );
     }
-    let bar = bar("writing the snapshot", None);
+    let bar = bar(WRITING, None);
     let row = loop {
         let now = listing(reached).await?;
         // The peer does not say which block was its newest when the request came.
@@ -103,6 +107,7 @@ pub(super) async fn create(
         if no_wait || row.state != State::Pending {
             break row;
         }
+        bar.set_message(if row.block < now.height { WRITING } else { "waiting for the block" });
         bar.set_position(row.bytes);
         sleep(TICK).await;
     };
@@ -135,7 +140,7 @@ pub(super) async fn list(
         return put(&structured);
     }
     if all.is_empty() {
-        eprintln!("no snapshot of {}; `weft snapshot create` writes one", reached.channel);
+        eprintln!("this peer has no snapshot of {}; --peer asks another one", reached.channel);
     }
     let mut table = Table::new(&[">BLOCK", "ORGANIZATION", "STATE", ">SIZE", "HASH"]);
     for row in all {
@@ -161,7 +166,13 @@ async fn rows_of_others(reached: &Reached) -> Result<Vec<Row>, CommandError> {
         let answer = reached.gateway().evaluate(call.endorsed_by([member.as_str()])).await;
         let answer = answer.map_err(|error| reached.error(error));
         match answer.and_then(|answer| Ok(Listing::decode(answer)?)) {
-            Ok(listing) => rows(member.as_str(), &listing),
+            Ok(listing) => {
+                let found = rows(member.as_str(), &listing);
+                if found.is_empty() {
+                    eprintln!("the peer of {member} that answered has no snapshot");
+                }
+                found
+            }
             Err(error) => {
                 eprintln!("warning: no answer of {member}: {error}");
                 Vec::new()
@@ -195,10 +206,9 @@ pub(super) async fn download(
         return Err(format!("{} exists: name a new directory", directory.display()).into());
     }
     let completed = listing(reached).await?.completed;
-    let snapshot = completed
-        .iter()
-        .find(|one| one.block == block)
-        .ok_or_else(|| format!("there is no snapshot of {} at block {block}", reached.channel))?;
+    let snapshot = completed.iter().find(|one| one.block == block).ok_or_else(|| {
+        format!("this peer has no completed snapshot of {} at block {block}", reached.channel)
+    })?;
     let target = std::path::absolute(directory).map_err(not_created)?;
     let parent = target.parent().unwrap_or(&target);
     fs::create_dir_all(parent).map_err(not_created)?;

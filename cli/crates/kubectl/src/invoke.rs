@@ -31,7 +31,14 @@ pub(crate) async fn reach(context: &Context, wanted: &Wanted) -> Result<Reached,
     }
     let choice = objects.choose(wanted)?;
     let identity = Identity::read(context, &choice.organization, &choice.user).await?;
-    let pods = pods::ours(context).await?;
+    let mut pods = pods::ours(context).await?;
+    if let Some(number) = wanted.peer {
+        let node = names::Group::Organization(choice.organization.name_any()).node(number);
+        pods.retain(|pod| pods::node(pod) == Some(&node));
+        if pods.is_empty() {
+            return Err(format!("there is no pod of {node}").into());
+        }
+    }
     let pod = ready_peer(&pods, &choice, &context.namespace)?;
     reach_pod(context, &choice, &identity, pod).await
 }
