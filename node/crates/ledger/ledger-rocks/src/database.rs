@@ -13,7 +13,7 @@ pub(crate) struct Database {
 }
 
 impl Database {
-    fn family(&self, column: Column) -> Result<&ColumnFamily, KvError> {
+    pub(crate) fn family(&self, column: Column) -> Result<&ColumnFamily, KvError> {
         self.db.cf_handle(column.name()).ok_or(KvError::UnknownColumn { column })
     }
 

@@ -22,6 +22,7 @@
 mod database;
 mod error;
 mod folder;
+mod ingest;
 mod options;
 mod snapshot;
 mod store;

@@ -99,7 +99,7 @@ impl RocksOptions {
         columns.iter().map(descriptor).collect()
     }
 
-    fn column(&self, column: Column) -> Options {
+    pub(crate) fn column(&self, column: Column) -> Options {
         let mut options = Options::default();
         options.set_block_based_table_factory(&tables(&self.block_cache.0));
         options.set_compression_type(DBCompressionType::Lz4);

@@ -7,17 +7,20 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::RwLock;
 use rocksdb::{DB, Options, ReadOptions, WriteBatch, WriteOptions};
-use weft_ledger::kv::{Batch, Column, Direction, Durability, Entry, KeyRange, Kv, KvError, KvRead};
+use weft_ledger::kv::{
+    Batch, Bulk, Column, Direction, Durability, Entry, KeyRange, Kv, KvError, KvRead,
+};
 
 use crate::database::Database;
 use crate::options::{Absent, RocksOptions};
 use crate::snapshot::RocksSnapshot;
 use crate::synced::{self, Synced};
-use crate::{error, folder};
+use crate::{error, folder, ingest};
 
 /// A database in a folder.
 pub struct RocksKv {
     database: Arc<Database>,
+    options: RocksOptions,
     /// The record of the last synced write.
     synced: Synced,
     /// The first failed write, which stopped the store.
@@ -73,7 +76,7 @@ impl RocksKv {
         folder::check_tables(path, &db)?;
         let synced = check_synced(path, &db, record)?;
         let database = Arc::new(Database { db });
-        Ok(Arc::new(Self { database, synced, stopped: RwLock::new(None) }))
+        Ok(Arc::new(Self { database, options, synced, stopped: RwLock::new(None) }))
     }
 
     /// Checks that this program reads the format of the store in `path`, without opening the store
@@ -186,6 +189,17 @@ impl Kv for RocksKv {
         let batch = self.database.batch(&batch)?;
         self.check_running()?;
         weft_blocking::wait(|| self.write_batch(batch, durability))
+    }
+
+    fn load(&self, bulk: &Bulk) -> Result<(), KvError> {
+        if !ingest::fits(bulk) {
+            return self.write(bulk.to_batch(), Durability::Buffered);
+        }
+        let family = self.database.family(bulk.column())?;
+        let options = self.options.column(bulk.column());
+        self.check_running()?;
+        weft_blocking::wait(|| ingest::ingest(&self.database.db, family, &options, bulk))
+            .map_err(|failure| self.stop(failure.to_string(), error::write(failure)))
     }
 }
 

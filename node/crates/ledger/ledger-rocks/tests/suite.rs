@@ -53,3 +53,37 @@ async fn a_worker_reads_what_is_not_in_memory() {
         assert_eq!(reading(|| snapshot.get(column, name.as_bytes())).await.unwrap(), expected);
     }
 }
+
+#[test]
+fn loaded_entries_outlast_the_store_sorted_or_not() {
+    use weft_ledger::kv::column::{CHAIN, PEER_COLUMNS, STATE};
+    use weft_ledger::kv::{Batch, Bulk, Direction, Durability, KeyRange, Kv, KvRead};
+
+    let directory = tempfile::tempdir().unwrap();
+    let open =
+        || RocksKv::open(directory.path().join("store"), PEER_COLUMNS, RocksOptions::default());
+    let store = open().unwrap();
+    let mut expected = std::collections::BTreeMap::new();
+    let loads: [Vec<u32>; 5] = [
+        (0..2000).rev().collect(),
+        (1000..3000).collect(),
+        vec![7; 2000],
+        (5000..7000).collect(),
+        vec![],
+    ];
+    for (value, keys) in (0_u8..).zip(loads) {
+        let mut bulk = Bulk::new(STATE);
+        for key in keys {
+            bulk.push(&key.to_be_bytes(), &[value; 600]);
+            expected.insert(key.to_be_bytes().to_vec(), value);
+        }
+        store.load(&bulk).unwrap();
+    }
+    let mut last = Batch::new();
+    last.put(CHAIN, "end", "end");
+    store.write(last, Durability::Synced).unwrap();
+    drop(store);
+
+    let found = open().unwrap().scan(STATE.raw(), &KeyRange::all(), Direction::Forward, usize::MAX);
+    assert!(found.unwrap().into_iter().map(|(key, value)| (key.to_vec(), value[0])).eq(expected));
+}

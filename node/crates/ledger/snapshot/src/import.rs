@@ -6,7 +6,7 @@ use bytes::Bytes;
 use weft_config::Bundle;
 use weft_ledger::base::{Base, DefinedCollections, StoredConfig, begin_at};
 use weft_ledger::kv::column::{HashKey, STATE, TRANSACTIONS};
-use weft_ledger::kv::{Batch, Durability, Kv};
+use weft_ledger::kv::{Durability, Key as _, Kv, Value as _};
 use weft_ledger::private::put_base_hash;
 use weft_protos::common::ConfigEnvelope;
 use weft_protos::ext::decode_bounded;
@@ -16,12 +16,9 @@ use weft_types::ChannelId;
 
 use crate::error::SnapshotError;
 use crate::layout::{COLLECTIONS, PUBLIC};
+use crate::loader::Loader;
 use crate::progress::Progress;
 use crate::read::{Contents, Item, Snapshot};
-
-/// A batch is written when it has this many changes, or this many bytes of the snapshot.
-const BATCH_CHANGES: usize = 4096;
-const BATCH_BYTES: u64 = 1024 * 1024;
 
 /// Makes `store` the ledger of a snapshot's channel. `admit` can refuse the channel by its config,
 /// with a reason.
@@ -38,30 +35,26 @@ pub fn import(
     let metadata = snapshot.metadata();
     let mut admitted = None;
     let mut collections = Collections::default();
-    let mut batch = Batch::new();
-    let mut batch_start = progress.bytes();
-    let contents = snapshot.read(progress, |item| {
-        match item {
-            Item::Config(config) => {
-                let bundle = bundle_of(&metadata.channel, &config)?;
-                admit(&bundle).map_err(SnapshotError::Refused)?;
-                admitted = Some((bundle.suite(), config));
-            }
-            Item::Public(key, value) => batch.put(STATE, key, value),
-            Item::Collections(defined) => collections.add(defined)?,
-            Item::Hash(key, hash) => {
-                put_base_hash(&mut batch, key, hash, collections.block_to_live(key));
-            }
-            // A ledger does not index transactions without an id.
-            Item::Transaction(id) if id.is_empty() => {}
-            Item::Transaction(id) => batch.put(TRANSACTIONS.raw(), id, Bytes::new()),
+    let mut take = |loader: &mut Loader, item: Item<'_>| match item {
+        Item::Config(config) => {
+            let bundle = bundle_of(&metadata.channel, &config)?;
+            admit(&bundle).map_err(SnapshotError::Refused)?;
+            admitted = Some((bundle.suite(), config));
+            Ok(())
         }
-        if batch.len() >= BATCH_CHANGES || progress.bytes() - batch_start >= BATCH_BYTES {
-            store.write(std::mem::take(&mut batch), Durability::Buffered)?;
-            batch_start = progress.bytes();
+        Item::Public(key, value) => loader.put(STATE.raw(), &key.to_stored(), &value.to_stored()),
+        Item::Collections(defined) => collections.add(defined),
+        Item::Hash(key, hash) => {
+            let batch =
+                loader.batch(key.to_stored().len() + hash.value.len() + hash.metadata.len())?;
+            put_base_hash(batch, key, hash, collections.block_to_live(key));
+            Ok(())
         }
-        Ok(())
-    })?;
+        // A ledger does not index transactions without an id.
+        Item::Transaction(id) if id.is_empty() => Ok(()),
+        Item::Transaction(id) => loader.put(TRANSACTIONS.raw(), &id, &[]),
+    };
+    let contents = Loader::run(store, |loader| snapshot.read(progress, |item| take(loader, item)))?;
     let (suite, config) =
         admitted.ok_or_else(|| SnapshotError::damaged(PUBLIC.data, "it has no config"))?;
     let base = Base {
@@ -74,8 +67,7 @@ pub fn import(
         collections: collections.history,
     };
     let previous_hash = metadata.previous_hash.map(Bytes::from).unwrap_or_default();
-    batch.extend(begin_at(&metadata.channel, base, previous_hash));
-    store.write(batch, Durability::Synced)?;
+    store.write(begin_at(&metadata.channel, base, previous_hash), Durability::Synced)?;
     Ok(contents)
 }
 

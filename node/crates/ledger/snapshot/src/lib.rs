@@ -19,6 +19,7 @@ mod export;
 mod file;
 mod import;
 mod layout;
+mod loader;
 mod metadata;
 mod progress;
 mod read;

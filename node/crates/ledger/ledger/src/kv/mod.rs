@@ -12,6 +12,7 @@
 //! A failed read is an error, never "no data".
 
 mod batch;
+mod bulk;
 mod codec;
 pub mod column;
 mod entries;
@@ -24,6 +25,7 @@ mod store;
 pub mod suite;
 
 pub use batch::{Batch, Operation};
+pub use bulk::Bulk;
 pub use codec::{Key, Value};
 pub use column::{Column, Record};
 pub use entries::Entries;

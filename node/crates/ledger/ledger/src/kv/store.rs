@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::batch::Batch;
+use super::bulk::Bulk;
 use super::column::Column;
 use super::error::KvError;
 use super::range::{Direction, KeyRange};
@@ -67,4 +68,13 @@ pub trait Kv: KvRead {
     /// Fails when a column was not opened or the batch cannot be stored. After a failure to store,
     /// every later write is refused with [`KvError::Stopped`]: open the store again.
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), KvError>;
+
+    /// Adds many entries to a store that is being filled. They are on disk with the next synced write
+    /// at the latest; before that, a crash may keep them and lose earlier writes.
+    ///
+    /// # Errors
+    /// As [`Kv::write`].
+    fn load(&self, bulk: &Bulk) -> Result<(), KvError> {
+        self.write(bulk.to_batch(), Durability::Buffered)
+    }
 }
