@@ -13,8 +13,9 @@ use super::message::PkiId;
 /// How long a declaration counts. Fabric's leaders repeat theirs every 5 s.
 pub const DECLARATION_LASTS: Duration = Duration::from_secs(7);
 
-/// Time for a peer that has just started to hear of a leader.
-const START_GRACE: Duration = Duration::from_secs(4);
+/// Time for a peer that has just started to hear of a leader. One of Fabric needs up to 5 s to learn
+/// of the peer, and as long until its next declaration.
+const START_GRACE: Duration = Duration::from_secs(12);
 
 /// A candidate waits this long for each one with a smaller id, up to [`MAX_RANK`] of them.
 const TURN: Duration = Duration::from_millis(500);
@@ -116,8 +117,10 @@ impl Election {
         let highest = usable().max_by_key(|neighbor| neighbor.height);
         let ahead = followed.into_iter().chain(highest).find(|neighbor| neighbor.height > height);
         let rank = usable().filter(|neighbor| neighbor.id < own).take(MAX_RANK).count() as u32;
-        if leader.is_some() || is_behind {
+        if leader.is_some() {
             self.vacant_since = now;
+        } else if is_behind {
+            self.vacant_since = self.vacant_since.max(now);
         }
         let stays =
             self.role == Role::Leader && !is_behind && leader.is_none_or(|other| own < other);

@@ -61,7 +61,7 @@ impl Organization {
 #[test]
 fn one_leads_and_the_next_takes_over_and_stays() {
     let mut org = Organization::of(&[Candidacy::Elected; 3]);
-    assert_eq!(org.after(1), [Alone; 3]);
+    assert_eq!(org.after(11), [Alone; 3]);
     assert_eq!(org.after(4), [Leader, Follower(id(0)), Follower(id(0))]);
     let mut killed = org.peers.remove(0);
     assert_eq!(org.after(1), [Leader, Follower(id(1))]);
@@ -74,7 +74,7 @@ fn one_leads_and_the_next_takes_over_and_stays() {
 fn the_leaders_of_a_partition_become_one() {
     let mut org = Organization::of(&[Candidacy::Elected; 3]);
     org.peers[0].side = 1;
-    assert_eq!(org.after(5), [Leader, Leader, Follower(id(1))]);
+    assert_eq!(org.after(13), [Leader, Leader, Follower(id(1))]);
     org.peers[0].side = 0;
     assert_eq!(org.after(1), [Leader, Follower(id(0)), Follower(id(0))]);
 }
@@ -82,7 +82,7 @@ fn the_leaders_of_a_partition_become_one() {
 #[test]
 fn a_leader_that_withholds_is_replaced_and_follows_once_it_is_behind() {
     let mut org = Organization::of(&[Candidacy::Elected; 3]);
-    org.after(5);
+    org.after(13);
     for peer in &mut org.peers[1..] {
         peer.election.complain(id(0), Complaint::Withholds, org.now);
     }
@@ -95,7 +95,7 @@ fn a_leader_that_withholds_is_replaced_and_follows_once_it_is_behind() {
 fn a_false_height_leaves_every_peer_with_the_orderers() {
     let mut org = Organization::of(&[Candidacy::Elected, Candidacy::Never]);
     org.peers[1].height = u64::MAX;
-    assert_eq!(org.after(5)[0], Follower(id(1)));
+    assert_eq!(org.after(13)[0], Follower(id(1)));
     org.peers[0].election.complain(id(1), Complaint::Withholds, org.now);
     assert_eq!(org.after(60)[0], Alone);
 }
