@@ -5,6 +5,7 @@ local held = {
 local passing = {}
 for _, reason in ipairs({
   "Starting", "Waiting", "RollingOut", "ScalingDown", "PeersNotReady", "OrderersNotReady", "ChannelNotReady",
+  "JoiningBySnapshot",
   "CatchingUp", "ChangingConfig", "NodesUnreachable", "OrderersUnreachable", "EndorsersUnknown", "Running",
   "Restoring", "MovingVolumes", "Sent", "RevocationsUnread",
 }) do
