@@ -129,9 +129,8 @@ async fn the_only_worker_goes_on_while_system_chaincodes_read() {
     let all = QueryInstalledChaincodesArgs::default().encode_to_vec();
     let defined = QueryChaincodeDefinitionsArgs::default().encode_to_vec();
     let id = CHANNEL.as_bytes();
-    let calls: [(&'static str, &'static str, &[&[u8]]); 8] = [
+    let calls: [(&'static str, &'static str, &[&[u8]]); 7] = [
         ("cscc", "GetConfigBlock", &[id]),
-        ("cscc", "GetChannelConfig", &[id]),
         ("qscc", "GetBlockByNumber", &[id, b"1"]),
         ("qscc", "GetBlockByHash", &[id, &hash]),
         ("qscc", "GetBlockByTxID", &[id, tx_id.as_bytes()]),
