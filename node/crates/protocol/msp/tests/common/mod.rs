@@ -174,7 +174,7 @@ pub fn assert_valid(identity: &Identity) {
 pub fn with_other_s(certificate: &Certificate) -> Certificate {
     let der = certificate.der();
     // The signature is the last element: BIT STRING { 0, SEQUENCE { r, s } }.
-    let start = (0..der.len())
+    let start = (0..der.len() - 2)
         .rev()
         .find(|at| {
             der[*at] == 0x03 && der[at + 1] as usize == der.len() - at - 2 && der[at + 2] == 0
