@@ -112,7 +112,8 @@ fn check_config(bundle: &Bundle, peer: &SigningIdentity) -> Result<(), JoinError
 }
 
 fn store_genesis(ledger: &Ledger, genesis: Block) -> Result<(), LedgerError> {
-    let (suite, transactions) = (block::suite_of(&genesis), block::transactions(&genesis));
+    let suite = block::suite_of(&genesis);
+    let transactions = block::transactions(&genesis);
     let ids: Vec<String> = transactions
         .iter()
         .map(|raw| {

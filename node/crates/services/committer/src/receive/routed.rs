@@ -14,7 +14,7 @@ use weft_types::{ChannelId, block};
 use super::orderers::{Orderers, Service};
 use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
 
-/// For each channel, the peer that it is told to follow, or else the orderers.
+/// For each channel, the peer that it follows, or else the orderers.
 pub struct Routed {
     orderers: Orderers,
     followed: Mutex<BTreeMap<ChannelId, watch::Sender<Option<ServerEndpoint>>>>,

@@ -102,9 +102,9 @@ async fn the_blocks_of_a_followed_peer_are_verified_and_validated_again() {
     metadata::set_slot(&mut forged[1], BlockMetadataIndex::TransactionsFilter, vec![11].into());
     metadata::set_commit_hash(&mut forged[1], &[7; 32]);
     metadata::set_slot(&mut forged[2], BlockMetadataIndex::Signatures, Bytes::new());
-    let liar = watch::Sender::new(Some(ServerEndpoint { address: "0".to_owned(), roots: vec![] }));
+    let peer = watch::Sender::new(Some(ServerEndpoint { address: "0".to_owned(), roots: vec![] }));
     let source =
-        Arc::new(MemorySource([forged, world.chain.clone()].map(watch::Sender::new), liar));
+        Arc::new(MemorySource([forged, world.chain.clone()].map(watch::Sender::new), peer));
     let (channels, channel) = join(&world, &source).await;
     source_error(&channel, "failed to verify block 2").await;
     reaches(&channel, 2).await;

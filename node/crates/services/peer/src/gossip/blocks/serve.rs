@@ -28,7 +28,7 @@ const WINDOW: u64 = 10;
 /// Pushed blocks that may wait to be sent to one peer.
 const QUEUED: usize = 4;
 
-/// How often a push looks for a new announced height, and when it begins anew without one.
+/// How often a push looks for a new announced height, and when it restarts without one.
 const LOOK: Duration = Duration::from_millis(200);
 const REPEAT: Duration = Duration::from_secs(15);
 
