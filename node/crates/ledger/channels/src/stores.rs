@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use weft_ledger::archive::Archive;
 use weft_ledger::kv::{Kv, KvError};
 use weft_types::ChannelId;
 
@@ -34,6 +35,11 @@ pub trait Stores: Send + Sync {
     /// # Errors
     /// [`KvError`] of the database.
     fn remove(&self, removal: &Removal) -> Result<(), KvError>;
+
+    /// Where the stores' pruned blocks are.
+    fn archive(&self) -> Option<Arc<Archive>> {
+        None
+    }
 }
 
 /// An open store.

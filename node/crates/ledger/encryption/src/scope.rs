@@ -2,8 +2,8 @@
 
 use weft_ledger::kv::Column;
 use weft_ledger::kv::column::{
-    BLOCK_HASHES, BLOCKS, CHAIN, EXPIRY, INDEXES, PRIVATE_DATA, PRIVATE_INDEX_ENTRIES,
-    PRIVATE_STATE, TRANSACTIONS, TRANSIENT, TREES,
+    BLOCK_HASHES, BLOCKS, CHAIN, EXPIRY, INDEXES, PINNED_BLOCKS, PRIVATE_DATA,
+    PRIVATE_INDEX_ENTRIES, PRIVATE_STATE, SPANS, TRANSACTIONS, TRANSIENT, TREES,
 };
 
 /// What is encrypted in a peer's store. It is fixed when the store is created: a change for a
@@ -32,8 +32,15 @@ const PRIVATE_KEYS: [Column; 4] =
 /// The record of an index that is being built names a key.
 const PRIVATE_VALUES: [Column; 3] = [PRIVATE_DATA.raw(), CHAIN, INDEXES.raw()];
 /// Keys that no contract chooses.
-const NEUTRAL_KEYS: [Column; 5] =
-    [CHAIN, BLOCKS.raw(), BLOCK_HASHES.raw(), TRANSACTIONS.raw(), TREES.raw()];
+const NEUTRAL_KEYS: [Column; 7] = [
+    CHAIN,
+    BLOCKS.raw(),
+    BLOCK_HASHES.raw(),
+    TRANSACTIONS.raw(),
+    TREES.raw(),
+    PINNED_BLOCKS.raw(),
+    SPANS.raw(),
+];
 
 impl Scope {
     pub(crate) fn protection(self, column: Column) -> Protection {

@@ -45,7 +45,7 @@ impl EncryptedKv {
     fn encrypt(&self, batch: Batch) -> Result<Batch, KvError> {
         let (view, mut stored, mut indexes) = (&self.present, Batch::new(), HashMap::new());
         for operation in batch.into_operations() {
-            let column = column_of(&operation);
+            let column = operation.column();
             let new = || Index::new(&*view.below, &view.cipher, column);
             let index = self.hides_keys(column).then(|| indexes.entry(column).or_insert_with(new));
             match (operation, index) {
@@ -76,13 +76,6 @@ impl EncryptedKv {
     }
 }
 
-fn column_of(operation: &Operation) -> Column {
-    let (Operation::Put { column, .. }
-    | Operation::Delete { column, .. }
-    | Operation::DeleteRange { column, .. }) = operation;
-    *column
-}
-
 impl Kv for EncryptedKv {
     fn snapshot(&self) -> Arc<dyn KvRead> {
         let View { scope, cipher, below } = &self.present;
@@ -90,9 +83,13 @@ impl Kv for EncryptedKv {
     }
 
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), KvError> {
-        let has_index = batch.operations().iter().any(|one| self.hides_keys(column_of(one)));
+        let has_index = batch.operations().iter().any(|one| self.hides_keys(one.column()));
         let _indexes = has_index.then(|| self.indexes.lock());
         self.present.below.write(self.encrypt(batch)?, durability)
+    }
+
+    fn reclaim(&self, column: Column, end: &[u8]) {
+        self.present.below.reclaim(column, end);
     }
 }
 

@@ -51,7 +51,7 @@ fn readable(scope: Scope) -> [Vec<&'static str>; 2] {
 #[test]
 fn a_scope_leaves_only_these_columns_readable() {
     let [keys, values] = readable(Scope::All);
-    assert_eq!(keys.join(" "), "chain blocks block_hashes transactions trees");
+    assert_eq!(keys.join(" "), "chain blocks block_hashes transactions trees pinned_blocks spans");
     assert_eq!(values.join(" "), "");
     let [keys, values] = readable(Scope::PrivateData);
     let (first, last) = (
@@ -60,9 +60,14 @@ fn a_scope_leaves_only_these_columns_readable() {
     );
     assert_eq!(
         keys.join(" "),
-        format!("chain {first} private_data {last} indexes index_entries base_hashes")
+        format!(
+            "chain {first} private_data {last} indexes index_entries base_hashes pinned_blocks spans"
+        )
     );
-    assert_eq!(values.join(" "), format!("{first} {last} index_entries base_hashes"));
+    assert_eq!(
+        values.join(" "),
+        format!("{first} {last} index_entries base_hashes pinned_blocks spans")
+    );
 }
 
 #[test]

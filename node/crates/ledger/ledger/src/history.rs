@@ -16,8 +16,8 @@ use weft_types::transaction::ParsedTransaction;
 
 use crate::Version;
 use crate::block_store::{BlockStore, BlockStoreError};
-use crate::kv::column::{HISTORY, HistoryKey};
-use crate::kv::{Direction, KeyRange, KvError, KvRead};
+use crate::kv::column::{HISTORY, HistoryKey, PRUNED, Pruned};
+use crate::kv::{Direction, Key as _, KeyRange, KvError, KvRead};
 use crate::rwset::{TxRwSet, is_delete};
 
 /// How many records are read at once.
@@ -29,7 +29,7 @@ pub enum HistoryError {
     /// The records cannot be read.
     #[error("failed to read the history of a key")]
     Store(#[source] KvError),
-    /// The ledger does not begin with block 0.
+    /// The ledger lacks the beginning of the history.
     #[error(transparent)]
     Partial(BlockStoreError),
     /// A block cannot be read.
@@ -56,6 +56,8 @@ pub struct HistoryQuery {
     left: KeyRange,
     ready: VecDeque<Version>,
     done: bool,
+    /// How far `reader` is pruned; `None` before the first read.
+    pruned: Option<Pruned>,
     /// The block of the last modification, cached because a key is often written several times in
     /// one block.
     block: Option<(BlockNumber, Block)>,
@@ -72,13 +74,43 @@ impl HistoryQuery {
         let left = KeyRange::prefix(HistoryKey::prefix(namespace, key));
         let (namespace, key) = (namespace.to_owned(), key.to_owned());
         let ready = VecDeque::new();
-        Self { blocks, reader, namespace, key, left, ready, done: false, block: None }
+        Self { blocks, reader, namespace, key, left, ready, done: false, pruned: None, block: None }
+    }
+
+    /// Refuses a history without its beginning before any of it is returned.
+    fn begin(&self) -> Result<Pruned, HistoryError> {
+        let pruned = PRUNED.get(&*self.reader).map_err(HistoryError::Store)?.unwrap_or_default();
+        let first_readable = Version::new(pruned.first_readable, 0);
+        let end =
+            HistoryKey { namespace: &self.namespace, key: &self.key, version: first_readable };
+        let discarded =
+            KeyRange { end: Some(end.to_stored().into_owned().into()), ..self.left.clone() };
+        let discarded = HISTORY.scan(&*self.reader, &discarded, Direction::Reverse, 1);
+        // Any key may have been written, and deleted, before the base.
+        if self.blocks.base().is_some() || !discarded.map_err(HistoryError::Store)?.is_empty() {
+            return Err(HistoryError::Partial(self.blocks.gone("the whole history of a key")));
+        }
+        Ok(pruned)
+    }
+
+    /// The store has only the last of a key's pruned writes. In the archive, each names the one before.
+    fn follow(&mut self, version: Version) -> Result<(), HistoryError> {
+        if version.block >= self.pruned.unwrap_or_default().first_kept {
+            return Ok(());
+        }
+        let earlier = self.blocks.archived(version.block, |block| {
+            let mut own = block.overwrites.iter().filter(|write| write.tx == version.tx);
+            let found =
+                own.find(|write| write.key == self.key && write.namespace == self.namespace)?;
+            found.earlier.as_ref().map(Version::from_proto)
+        });
+        self.ready.extend(earlier.map_err(HistoryError::Block)?.flatten());
+        Ok(())
     }
 
     fn fetch(&mut self) -> Result<(), HistoryError> {
-        // Any key may have been written, and deleted, before the base.
-        if self.blocks.base().is_some() {
-            return Err(HistoryError::Partial(self.blocks.gone("the whole history of a key")));
+        if self.pruned.is_none() {
+            self.pruned = Some(self.begin()?);
         }
         let found = HISTORY.scan(&*self.reader, &self.left, Direction::Reverse, CHUNK);
         let found = found.map_err(HistoryError::Store)?;
@@ -87,12 +119,13 @@ impl HistoryQuery {
             self.left.end = Some(key.clone());
         }
         let versions = found.iter().map(|(key, _)| decode_version(key));
-        self.ready = versions.collect::<Result<_, _>>()?;
+        self.ready = versions.collect::<Result<_, _>>().map_err(HistoryError::Store)?;
         Ok(())
     }
 
     fn modification(&mut self, version: Version) -> Result<KeyModification, HistoryError> {
         let corrupt = |reason: &str| HistoryError::Corrupt { version, reason: reason.to_owned() };
+        self.follow(version)?;
         let raw = self.envelope(version)?.ok_or_else(|| corrupt("it is not in its block"))?;
         let envelope = ParsedEnvelope::parse(raw).map_err(|error| corrupt(&error.to_string()))?;
         let transaction = ParsedTransaction::parse(self.blocks.suite(), &envelope.payload)
@@ -144,14 +177,28 @@ impl Iterator for HistoryQuery {
     }
 }
 
+/// The write of a key before this one; `None` also if the history does not record this one.
+pub(crate) fn write_before(
+    store: &dyn KvRead,
+    write: HistoryKey<'_>,
+) -> Result<Option<Version>, KvError> {
+    let stored = write.to_stored();
+    let up_to =
+        KeyRange::new(HistoryKey::prefix(write.namespace, write.key), [&*stored, &[0]].concat());
+    match HISTORY.scan(store, &up_to, Direction::Reverse, 2)?.as_slice() {
+        [(own, ()), (earlier, ())] if **own == *stored => decode_version(earlier).map(Some),
+        _ => Ok(None),
+    }
+}
+
 /// The block and the position at the end of a record's key.
-fn decode_version(key: &[u8]) -> Result<Version, HistoryError> {
+fn decode_version(key: &[u8]) -> Result<Version, KvError> {
     let parts = key.split_last_chunk::<4>().and_then(|(rest, place)| {
         let (_, block) = rest.split_last_chunk::<8>()?;
         Some(Version::new(u64::from_be_bytes(*block), u32::from_be_bytes(*place).into()))
     });
     parts.ok_or_else(|| {
         let what = "a history record is cut short".to_owned();
-        HistoryError::Store(KvError::Corrupt { what })
+        KvError::Corrupt { what }
     })
 }

@@ -208,7 +208,7 @@ impl Ledger {
             height,
             current_block_hash: last_hash,
             previous_block_hash: previous_hash,
-            bootstrapping_snapshot_info: (self.blocks.first_block().checked_sub(1))
+            bootstrapping_snapshot_info: (self.blocks.first_committed().checked_sub(1))
                 .map(|last_block_in_snapshot| BootstrappingSnapshotInfo { last_block_in_snapshot }),
         }
     }
@@ -258,8 +258,8 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails when the store cannot be read.
-    pub fn tree(&self, block: BlockNumber) -> Result<Option<BlockTree>, KvError> {
-        TREES.get(&*self.kv, block)
+    pub fn tree(&self, block: BlockNumber) -> Result<Option<BlockTree>, BlockStoreError> {
+        trees::read(&self.blocks, block)
     }
 
     /// The private writes of a committed transaction in a collection, as the encoded
@@ -373,6 +373,12 @@ impl Ledger {
         let mut batch = Batch::new();
         batch.put_record(SAVEPOINT, savepoint);
         batch
+    }
+}
+
+impl AsRef<BlockStore> for Ledger {
+    fn as_ref(&self) -> &BlockStore {
+        &self.blocks
     }
 }
 

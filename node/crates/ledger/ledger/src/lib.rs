@@ -12,7 +12,8 @@
 //! - [`history`]: the modifications of a key;
 //! - [`merkle`]: the tree over a block's transactions and their codes, for proofs;
 //! - [`ledger`]: a peer's ledger of one channel, all of the above in one store;
-//! - [`base`]: a ledger that begins after block 0.
+//! - [`base`]: a ledger that begins after block 0;
+//! - [`pruning`]: moves old blocks to an [`archive`], or deletes them.
 //!
 //! Invariants:
 //! - A block and all data derived from it are one write. There are no two stores to reconcile after
@@ -27,6 +28,7 @@
 
 #![deny(rustdoc::broken_intra_doc_links)]
 
+pub mod archive;
 pub mod base;
 pub mod block_store;
 mod cursor;
@@ -37,6 +39,7 @@ pub mod ledger;
 pub mod merkle;
 pub mod mvcc;
 pub mod private;
+pub mod pruning;
 pub mod rwset;
 mod search;
 pub mod simulator;

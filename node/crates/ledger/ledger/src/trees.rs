@@ -5,7 +5,7 @@ use weft_protos::common::Block;
 use weft_types::block::{self, metadata};
 use weft_types::{BlockNumber, TxFilter};
 
-use crate::block_store::{BlockStore, BlockStoreError, decode_number};
+use crate::block_store::{BlockStore, BlockStoreError, decode_number, store};
 use crate::kv::column::{BlockTree, TREES};
 use crate::kv::{Batch, Direction, Durability, KeyRange};
 use crate::merkle;
@@ -50,6 +50,19 @@ pub(crate) fn complete(blocks: &BlockStore) -> Result<Option<Digest>, BlockStore
         kv.write(batch, Durability::Buffered).map_err(failed("write a tree"))?;
     }
     Ok(chain)
+}
+
+/// The tree of a committed block. For an archived block it is computed again.
+pub(crate) fn read(
+    blocks: &BlockStore,
+    number: BlockNumber,
+) -> Result<Option<BlockTree>, BlockStoreError> {
+    if let Some(kept) = TREES.get(&**blocks.kv(), number).map_err(store("read a tree"))? {
+        return Ok(Some(kept));
+    }
+    let chain = blocks.archived(number, |block| Digest::try_from(&*block.tree_chain).ok())?;
+    let Some(chain) = chain.flatten() else { return Ok(None) };
+    Ok(Some(BlockTree { chain, ..of_stored(blocks, number, None)? }))
 }
 
 fn of_stored(

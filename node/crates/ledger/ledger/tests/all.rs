@@ -12,6 +12,7 @@ mod memory;
 mod model;
 mod mvcc;
 mod private;
+mod pruning;
 mod rwset;
 mod simulator;
 mod state;

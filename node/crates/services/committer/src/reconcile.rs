@@ -278,7 +278,15 @@ fn wanted(channel: &Channel, list: &List, from: usize) -> Result<Vec<Wanted>, Re
             continue;
         }
         if read.as_ref().is_none_or(|(known, _)| known != number) {
-            let found = channel.ledger().blocks().block(*number).map_err(ReconcileError::Block)?;
+            let found = match channel.ledger().blocks().block(*number) {
+                // The newer writes of the batch do not depend on the archive.
+                Err(BlockStoreError::Archive { .. } | BlockStoreError::NoArchive { .. })
+                    if !wanted.is_empty() =>
+                {
+                    break;
+                }
+                found => found.map_err(ReconcileError::Block)?,
+            };
             read = Some((
                 *number,
                 found.map(|b| block::transactions(&b).to_vec()).unwrap_or_default(),

@@ -369,6 +369,7 @@ impl Channels {
                 let kept = self.deps.stores.keep(created);
                 kept.map_err(|source| OpenError::Store { channel: id.clone(), source })?;
             }
+            ledger.blocks().use_archive(self.deps.stores.archive());
             let bundle = newest_config(&ledger)?;
             self.start(ledger.with_query_limits(self.deps.query_limits), bundle)
         });

@@ -93,6 +93,7 @@ pub fn open_store<T>(
         }
     };
     let started = ChainStore::open(kv).map_err(OpenError::Store).and_then(|store| {
+        store.as_ref().use_archive(stores.archive());
         keep(&store, join_block)?;
         if let Some(created) = &created {
             stores.keep(created).map_err(OpenError::Kv)?;

@@ -112,6 +112,12 @@ pub struct ChainStore {
     cache: Mutex<Cache>,
 }
 
+impl AsRef<BlockStore> for ChainStore {
+    fn as_ref(&self) -> &BlockStore {
+        &self.blocks
+    }
+}
+
 impl ChainStore {
     /// Opens the store in this database.
     ///

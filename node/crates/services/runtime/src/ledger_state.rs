@@ -237,7 +237,7 @@ impl StateAccess for LedgerState {
             Some(Query::History(history)) => {
                 let next = history.next().transpose().map_err(|source| StateError::Store {
                     step: "read a key's history",
-                    source: source.into(),
+                    source: weft_base::report(&source).into(),
                 })?;
                 Ok(next.map(QueryResult::History))
             }

@@ -149,13 +149,7 @@ impl<S: DeliverSource, R: Reply<S::Channel>> Session<S, R> {
                 Some(self.client.enter(request).map_err(|full| Ended::Refused(Box::new(full)))?);
         }
         let height = *watched.height.borrow_and_update();
-        let first = channel.first_block();
-        let range = resolve(&seek, first, height)?;
-        if range.start < first {
-            let text =
-                format!("block {} is not on this node: its first block is {first}", range.start);
-            return Err(Ended::Refused(tonic::Status::not_found(text).into()));
-        }
+        let range = resolve(&seek, channel.first_block(), height)?;
         let mut number = range.start;
         loop {
             watched.wait_for(channel, number, range, &mut access).await?;
@@ -180,8 +174,15 @@ impl<S: DeliverSource, R: Reply<S::Channel>> Session<S, R> {
         number: BlockNumber,
         headers_only: bool,
     ) -> Result<Block, Ended> {
-        let read = channel.block(number).await.map_err(|error| {
-            warn!(%error, number, "failed to read a block for Deliver");
+        let read = channel.block(number).await;
+        // After the read: pruning can overtake a reader, and leaves config blocks.
+        let first = channel.first_block();
+        if number < first && !matches!(read, Ok(Some(_))) {
+            let text = format!("block {number} is not on this node: its first block is {first}");
+            return Err(Ended::Refused(tonic::Status::not_found(text).into()));
+        }
+        let read = read.map_err(|error| {
+            warn!(error = weft_base::report(&*error), number, "failed to read a block for Deliver");
             Status::ServiceUnavailable
         })?;
         let mut read = read.ok_or(Status::NotFound)?;

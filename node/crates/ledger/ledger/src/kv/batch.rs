@@ -37,6 +37,16 @@ pub enum Operation {
     },
 }
 
+impl Operation {
+    /// The column that it changes.
+    pub fn column(&self) -> Column {
+        let (Self::Put { column, .. }
+        | Self::Delete { column, .. }
+        | Self::DeleteRange { column, .. }) = self;
+        *column
+    }
+}
+
 fn stored(key: &impl Key) -> Bytes {
     match key.to_stored() {
         Cow::Borrowed(bytes) => Bytes::copy_from_slice(bytes),

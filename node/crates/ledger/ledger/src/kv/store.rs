@@ -77,4 +77,7 @@ pub trait Kv: KvRead {
     fn load(&self, bulk: &Bulk) -> Result<(), KvError> {
         self.write(bulk.to_batch(), Durability::Buffered)
     }
+
+    /// Frees the disk space of a column's deleted keys before `end` now. It changes no data.
+    fn reclaim(&self, _column: Column, _end: &[u8]) {}
 }

@@ -79,7 +79,7 @@ fn commits(
     let package_key = field_key(NAMESPACES, chaincode, layout::COLLECTIONS);
     let mut commits = Vec::new();
     let mut next = Some(newest);
-    while let Some(version) = next.filter(|version| version.block >= blocks.first_block()) {
+    while let Some(version) = next.filter(|version| version.block >= blocks.first_committed()) {
         let envelope = blocks.envelope(version.block, place_of(version))?;
         let recorded = Recorded::read(blocks.suite(), envelope);
         let part = recorded.as_ref().and_then(|recorded| recorded.rwset.namespace(NAMESPACE));

@@ -19,6 +19,7 @@ mod chain;
 mod indexes;
 mod parts;
 mod private;
+mod pruned;
 mod state;
 
 use std::collections::BTreeSet;
@@ -35,6 +36,7 @@ pub use chain::{BlockTree, HistoryKey, Savepoint, Tip, TransactionLocation};
 pub use indexes::{IndexKey, IndexRecord};
 pub use parts::{KeyError, place_of};
 pub use private::{Ending, Expiry, WritesKey, ends_with};
+pub use pruned::{Pruned, SegmentRef, Span};
 pub use state::{HashKey, PrivateKey, StateKey, VersionedValue};
 
 /// A named part of a store, with one type of keys and one of values. Without types it is the
@@ -144,12 +146,15 @@ pub const FORMAT: Record<u64> = Record::new(CHAIN, "format");
 /// The version of Weft that wrote [`FORMAT`], as text. Stores of version 1 have none.
 pub const WRITTEN_BY: Record<Bytes> = Record::new(CHAIN, "written_by");
 
-/// The newest version that this node reads. Only a store with a [`BASE`] has it: all others stay at
-/// version 1, so that earlier releases open them.
+/// The newest version that this node reads. Only a store with a [`BASE`] or with [`PRUNED`] has it:
+/// all others stay at version 1, so that earlier releases open them.
 pub const VERSION: u64 = 2;
 
 /// What stands for the blocks before the first one. A chain from block 0 has none.
 pub const BASE: Record<Base> = Record::new(CHAIN, "base");
+
+/// How far the chain is pruned.
+pub const PRUNED: Record<Pruned> = Record::new(CHAIN, "pruned");
 
 /// The blocks after which a snapshot is still to be written.
 pub const SNAPSHOT_REQUESTS: Record<BTreeSet<BlockNumber>> =
@@ -164,6 +169,12 @@ pub const SAVEPOINT: Record<Savepoint> = Record::new(CHAIN, "savepoint");
 
 /// Blocks, by number: the encoded `common.Block`.
 pub const BLOCKS: Column<BlockNumber, Bytes> = Column::with_large_values("blocks");
+
+/// The blocks that stay after they are pruned. In [`BLOCKS`] each would keep a whole file of others.
+pub const PINNED_BLOCKS: Column<BlockNumber, Bytes> = Column::new("pinned_blocks");
+
+/// The archived spans, then the measured ones that are still kept, by their first blocks.
+pub const SPANS: Column<BlockNumber, Span> = Column::new("spans");
 
 /// Numbers of blocks, by the hash of the header.
 pub const BLOCK_HASHES: Column<Digest, BlockNumber> = Column::new("block_hashes");
@@ -251,8 +262,18 @@ pub const PEER_COLUMNS: &[Column] = &[
     INDEX_ENTRIES,
     PRIVATE_INDEX_ENTRIES,
     BASE_HASHES.raw(),
+    PINNED_BLOCKS.raw(),
+    SPANS.raw(),
 ];
 
 /// Every column of an orderer's chain.
-pub const ORDERER_COLUMNS: &[Column] =
-    &[CHAIN, BLOCKS.raw(), BLOCK_HASHES.raw(), TRANSACTIONS.raw(), CONSENSUS_LOG, CONSENSUS_STATE];
+pub const ORDERER_COLUMNS: &[Column] = &[
+    CHAIN,
+    BLOCKS.raw(),
+    BLOCK_HASHES.raw(),
+    TRANSACTIONS.raw(),
+    CONSENSUS_LOG,
+    CONSENSUS_STATE,
+    PINNED_BLOCKS.raw(),
+    SPANS.raw(),
+];

@@ -2,6 +2,7 @@
 
 mod files;
 mod joined;
+mod pruned;
 mod requests;
 
 use std::path::{Path, PathBuf};

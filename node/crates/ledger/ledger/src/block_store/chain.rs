@@ -1,10 +1,4 @@
-//! The chain of blocks, with its indexes by hash and by transaction. Orderers and peers share it.
-//!
-//! A block and all data derived from it are one write: the caller adds its own changes (state,
-//! history, an applied index) with [`BlockAppend::extend`]. A crash leaves all of a block or
-//! nothing of it, so stores never need to be reconciled.
-//!
-//! Blocks are stored and returned as encoded bytes; decode them where needed.
+//! Appends and reads the blocks that a store keeps.
 
 use std::collections::HashSet;
 use std::sync::{Arc, OnceLock};
@@ -12,86 +6,23 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use prost::Message as _;
-use weft_base::format::{FIRST_VERSION, Format, FormatError};
+use weft_base::format::{FIRST_VERSION, Format};
 use weft_crypto::{Digest, Suite};
 use weft_protos::common::{Block, BlockHeader};
-use weft_protos::ext::{DecodeError, decode};
+use weft_protos::ext::decode;
 use weft_types::block::{self, BlockError};
 use weft_types::{BlockNumber, ParsedEnvelope, TxFilter, ValidationCode};
 
+use super::error::{BlockStoreError, corrupt, store};
+use crate::archive::Archive;
 use crate::kv::column::{
-    BASE, BLOCK_HASHES, BLOCKS, Base, FORMAT, StoredConfig, TIP, TRANSACTIONS, VERSION, WRITTEN_BY,
+    BASE, BLOCK_HASHES, BLOCKS, Base, FORMAT, PRUNED, Pruned, StoredConfig, TIP, TRANSACTIONS, Tip,
+    TransactionLocation, VERSION, WRITTEN_BY,
 };
-pub use crate::kv::column::{Tip, TransactionLocation};
-use crate::kv::{Batch, Direction, Durability, Entries, KeyRange, Kv, KvError, KvRead, Value as _};
+use crate::kv::{Batch, Direction, Durability, Entries, KeyRange, Kv, KvRead, Value as _};
 
 /// Blocks that an iteration reads at once.
 const CHUNK: usize = 8;
-
-/// A failure of the block store.
-#[derive(Debug, thiserror::Error)]
-pub enum BlockStoreError {
-    /// The store below failed.
-    #[error("failed to {step}")]
-    Store {
-        /// The failed step.
-        step: &'static str,
-        /// The cause.
-        source: KvError,
-    },
-    /// The block does not continue the chain.
-    #[error("failed to append a block")]
-    Refused {
-        /// The broken rule.
-        source: BlockError,
-    },
-    /// The list of transactions does not match the block.
-    #[error("failed to append block {number}: {given} transactions named, the block has {actual}")]
-    Transactions {
-        /// The block's number.
-        number: BlockNumber,
-        /// The number of given transactions.
-        given: usize,
-        /// The number of transactions in the block.
-        actual: usize,
-    },
-    /// A stored block cannot be decoded.
-    #[error("failed to decode stored block {number}")]
-    Decode {
-        /// The block's number.
-        number: BlockNumber,
-        /// The cause.
-        source: DecodeError,
-    },
-    /// A block or a transaction is before the ledger's base.
-    #[error("{what} is not on this peer, which joined by a snapshot: its first block is {first}")]
-    Gone {
-        /// What was asked for.
-        what: String,
-        /// The first block that the ledger has.
-        first: BlockNumber,
-    },
-    /// A newer Weft wrote the store.
-    #[error("failed to open the store")]
-    Version(#[source] FormatError),
-    /// The stored data contradicts itself.
-    #[error("failed to read the chain: it is corrupt: {what}")]
-    Corrupt {
-        /// The contradiction.
-        what: String,
-    },
-}
-
-impl BlockStoreError {
-    /// Whether the same call can succeed later without a repair of the data.
-    pub fn can_retry(&self) -> bool {
-        matches!(self, Self::Store { source, .. } if source.can_retry())
-    }
-}
-
-fn store(step: &'static str) -> impl FnOnce(KvError) -> BlockStoreError {
-    move |source| BlockStoreError::Store { step, source }
-}
 
 /// A block to append, with everything that is written together with it.
 pub struct BlockAppend<'a> {
@@ -148,6 +79,8 @@ pub struct BlockStore {
     /// The suite of block 0 or of the base; empty before there is one.
     suite: OnceLock<Suite>,
     base: Option<Box<Base>>,
+    pub(super) pruned: RwLock<Pruned>,
+    pub(super) archive: RwLock<Option<Arc<Archive>>>,
 }
 
 impl BlockStore {
@@ -161,7 +94,10 @@ impl BlockStore {
         let tip = TIP.get(&*kv).map_err(store("read the end of the chain"))?.unwrap_or_default();
         let (tip, suite) = (RwLock::new(tip), OnceLock::new());
         let base = BASE.get(&*kv).map_err(store("read the base of the chain"))?.map(Box::new);
-        let chain = Self { kv, tip, appending: Mutex::new(()), suite, base };
+        let pruned = PRUNED.get(&*kv).map_err(store("read the first kept block"))?;
+        let pruned = RwLock::new(pruned.unwrap_or_default());
+        let archive = RwLock::default();
+        let chain = Self { kv, tip, appending: Mutex::new(()), suite, base, pruned, archive };
         if let Some(base) = &chain.base {
             chain.suite.get_or_init(|| base.suite);
         } else if let Some(first) = chain.block(0)? {
@@ -185,15 +121,6 @@ impl BlockStore {
     /// What stands for the blocks before the first one; `None` for a chain from block 0.
     pub fn base(&self) -> Option<&Base> {
         self.base.as_deref()
-    }
-
-    /// The first block that the store has, or will get.
-    pub fn first_block(&self) -> BlockNumber {
-        self.base.as_ref().map_or(0, |base| base.first_block)
-    }
-
-    pub(crate) fn gone(&self, what: impl Into<String>) -> BlockStoreError {
-        BlockStoreError::Gone { what: what.into(), first: self.first_block() }
     }
 
     /// The end of the chain.
@@ -297,12 +224,19 @@ impl BlockStore {
     /// The encoded block with this number.
     ///
     /// # Errors
-    /// Fails when the store cannot be read, or the block is before the base.
+    /// Fails when the store or its archive cannot be read, or the block is gone.
     pub fn get(&self, number: BlockNumber) -> Result<Option<Bytes>, BlockStoreError> {
-        if number < self.first_block() {
-            return Err(self.gone(format!("block {number}")));
+        match BLOCKS.get(&*self.kv, number).map_err(store("read a block"))? {
+            None if number < self.height() => self.earlier(number),
+            kept => Ok(kept),
         }
-        BLOCKS.get(&*self.kv, number).map_err(store("read a block"))
+    }
+
+    /// A block below the height, encoded and decoded.
+    pub(crate) fn existing(&self, number: BlockNumber) -> Result<(Bytes, Block), BlockStoreError> {
+        let encoded =
+            self.get(number)?.ok_or_else(|| corrupt(format!("block {number} is missing")))?;
+        Ok((encoded.clone(), decode_block(number, encoded)?))
     }
 
     /// The block with this number.
@@ -394,7 +328,7 @@ impl BlockStore {
             .ok_or_else(|| corrupt(format!("transaction {index} of block {block} is missing")))
     }
 
-    /// The encoded blocks from `start` on, in order, up to the newest one at the time of reading.
+    /// The kept blocks from `start` on, in order, up to the newest one at the time of reading.
     pub fn iter(
         &self,
         start: BlockNumber,
@@ -462,8 +396,4 @@ fn decode_block(number: BlockNumber, bytes: Bytes) -> Result<Block, BlockStoreEr
 pub(crate) fn decode_number(bytes: &[u8]) -> Result<BlockNumber, BlockStoreError> {
     let bytes = bytes.try_into().map_err(|_| corrupt("a block's number is not 8 bytes".into()))?;
     Ok(u64::from_be_bytes(bytes))
-}
-
-fn corrupt(what: String) -> BlockStoreError {
-    BlockStoreError::Corrupt { what }
 }
