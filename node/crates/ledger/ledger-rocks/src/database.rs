@@ -1,38 +1,58 @@
 //! Reads and writes an open database. Whatever may need the disk runs in [`wait`].
 
 use bytes::Bytes;
-use rocksdb::{ColumnFamily, DB, DBRawIterator, ErrorKind, ReadOptions, ReadTier, WriteBatch};
+use rocksdb::{
+    BottommostLevelCompaction, CompactOptions, DBRawIteratorWithThreadMode, ErrorKind, ReadOptions,
+    ReadTier, WriteBatch,
+};
 use weft_blocking::{is_on_worker, wait};
 use weft_ledger::kv::{Batch, Column, Direction, Entry, KeyRange, KvError, Operation};
 
 use crate::error;
+use crate::families::{Db, Family, LateFamilies};
 
 /// The open database, which snapshots keep open.
 pub(crate) struct Database {
-    pub(crate) db: DB,
+    pub(crate) db: Db,
+    pub(crate) late: LateFamilies,
 }
 
 impl Database {
-    pub(crate) fn family(&self, column: Column) -> Result<&ColumnFamily, KvError> {
-        self.db.cf_handle(column.name()).ok_or(KvError::UnknownColumn { column })
+    pub(crate) fn family(&self, column: Column) -> Result<Option<Family<'_>>, KvError> {
+        self.late.find(&self.db, column)
     }
 
     pub(crate) fn batch(&self, batch: &Batch) -> Result<WriteBatch, KvError> {
         let mut writes = WriteBatch::default();
-        for operation in batch.operations() {
-            match operation {
-                Operation::Put { column, key, value } => {
-                    writes.put_cf(self.family(*column)?, key, value);
-                }
-                Operation::Delete { column, key } => {
-                    writes.delete_cf(self.family(*column)?, key);
-                }
-                Operation::DeleteRange { column, start, end } => {
-                    writes.delete_range_cf(self.family(*column)?, start, end);
+        for run in batch.operations().chunk_by(|one, next| one.column() == next.column()) {
+            let family = self.family(run[0].column())?;
+            for operation in run {
+                match (operation, &family) {
+                    (Operation::Put { key, value, .. }, Some(family)) => {
+                        writes.put_cf(family, key, value)
+                    }
+                    (Operation::Delete { key, .. }, Some(family)) => writes.delete_cf(family, key),
+                    (Operation::DeleteRange { start, end, .. }, Some(family)) => {
+                        writes.delete_range_cf(family, start, end);
+                    }
+                    (Operation::Put { column, .. }, None) => {
+                        return Err(KvError::UnknownColumn { column: *column });
+                    }
+                    (_, None) => {}
                 }
             }
         }
         Ok(writes)
+    }
+
+    /// A blob file is deleted once a compaction has dropped all keys of its values.
+    pub(crate) fn compact(&self, column: Column, end: &[u8]) {
+        let Ok(Some(family)) = &self.family(column) else { return };
+        let mut options = CompactOptions::default();
+        options.set_exclusive_manual_compaction(false);
+        // A snapshot may have kept deleted keys from an earlier compaction there.
+        options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
+        wait(|| self.db.compact_range_cf_opt(family, None::<&[u8]>, Some(end), &options));
     }
 
     pub(crate) fn get(
@@ -41,7 +61,7 @@ impl Database {
         key: &[u8],
         mut options: ReadOptions,
     ) -> Result<Option<Bytes>, KvError> {
-        let family = self.family(column)?;
+        let Some(family) = &self.family(column)? else { return Ok(None) };
         let mut read = |tier| {
             options.set_read_tier(tier);
             let found = self.db.get_pinned_cf_opt(family, key, &options)?;
@@ -61,7 +81,7 @@ impl Database {
         keys: &[&[u8]],
         options: &ReadOptions,
     ) -> Result<Vec<Option<Bytes>>, KvError> {
-        let family = self.family(column)?;
+        let Some(family) = &self.family(column)? else { return Ok(vec![None; keys.len()]) };
         // Never from memory alone: of several keys, RocksDB reports those that it cannot reach as found.
         let keys = keys.iter().copied();
         let found = wait(|| self.db.batched_multi_get_cf_opt(family, keys, false, options));
@@ -80,7 +100,7 @@ impl Database {
         limit: usize,
         mut options: ReadOptions,
     ) -> Result<Vec<Entry>, KvError> {
-        let family = self.family(column)?;
+        let Some(family) = &self.family(column)? else { return Ok(Vec::new()) };
         if range.is_empty() || limit == 0 {
             return Ok(Vec::new());
         }
@@ -96,7 +116,7 @@ impl Database {
 }
 
 fn collect(
-    mut rows: DBRawIterator<'_>,
+    mut rows: DBRawIteratorWithThreadMode<'_, Db>,
     direction: Direction,
     limit: usize,
 ) -> Result<Vec<Entry>, rocksdb::Error> {

@@ -6,9 +6,10 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use rocksdb::{DB, Options};
+use rocksdb::Options;
 use weft_ledger::kv::KvError;
 
+use crate::families::Db;
 use crate::{error, wal};
 
 /// Prefix of the name of an incomplete database. No channel's name has upper case.
@@ -74,7 +75,7 @@ pub(crate) fn stored_columns(path: &Path) -> Result<Vec<String>, KvError> {
         }
         Err(error) => return Err(error::folder(&current, error)),
     }
-    DB::list_cf(&Options::default(), path).map_err(|source| error::open(path, source))
+    Db::list_cf(&Options::default(), path).map_err(|source| error::open(path, source))
 }
 
 /// Checks the logs for headers that would trap RocksDB in an endless loop. RocksDB itself checks
@@ -96,7 +97,7 @@ pub(crate) fn check_logs(path: &Path) -> Result<(), KvError> {
 
 /// Checks that no table is missing. RocksDB opens only a few at first, and would miss the others
 /// when they are read, perhaps years later.
-pub(crate) fn check_tables(path: &Path, db: &DB) -> Result<(), KvError> {
+pub(crate) fn check_tables(path: &Path, db: &Db) -> Result<(), KvError> {
     let tables = || -> Result<BTreeSet<PathBuf>, KvError> {
         let live = db.live_files().map_err(|source| error::open(path, source))?;
         Ok(live.iter().map(|table| path.join(table.name.trim_start_matches('/'))).collect())

@@ -2,8 +2,10 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use rocksdb::{ColumnFamily, DB, IngestExternalFileOptions, Options, SstFileWriter};
+use rocksdb::{IngestExternalFileOptions, Options, SstFileWriter};
 use weft_ledger::kv::Bulk;
+
+use crate::families::{Db, Family};
 
 /// Fewer bytes are not worth a file and its syncs.
 const MIN_BYTES: usize = 1024 * 1024;
@@ -15,8 +17,8 @@ pub(crate) fn fits(bulk: &Bulk) -> bool {
 
 /// Adds the table to a column whose settings are `options`. It is on disk when this returns.
 pub(crate) fn ingest(
-    db: &DB,
-    family: &ColumnFamily,
+    db: &Db,
+    family: &Family<'_>,
     options: &Options,
     bulk: &Bulk,
 ) -> Result<(), rocksdb::Error> {

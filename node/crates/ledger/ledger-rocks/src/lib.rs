@@ -21,6 +21,7 @@
 
 mod database;
 mod error;
+mod families;
 mod folder;
 mod ingest;
 mod options;

@@ -2,7 +2,7 @@
 
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType,
-    DBRecoveryMode, LogLevel, Options,
+    DBRecoveryMode, InfoLogger, LogLevel, Options,
 };
 use weft_ledger::kv::Column;
 use weft_ledger::kv::column::{CONSENSUS_LOG, STATE, TRANSACTIONS};
@@ -21,6 +21,9 @@ const BLOOM_BITS: f64 = 10.0;
 
 /// Columns in which most look-ups are of keys that are not there yet.
 const MOSTLY_MISSED: [Column; 2] = [TRANSACTIONS.raw(), STATE.raw()];
+
+/// The log of their blocks is full, and flushed, long before ids fill their write buffer.
+const ID_BLOOM_RATIO: f64 = 0.0025;
 
 /// A cache of the uncompressed blocks of tables, with their indexes and filters. Clones share it.
 #[derive(Clone)]
@@ -83,11 +86,13 @@ impl RocksOptions {
         options.set_db_write_buffer_size(self.write_buffer_bytes);
         options.set_max_total_wal_size(self.wal_bytes);
         options.set_max_open_files(self.open_files);
+        options.set_table_cache_num_shard_bits(2);
         options.set_max_background_jobs(self.background_jobs);
-        // Bounds the database's own text log.
+        // By default each column starts 15 threads to open its tables.
+        options.set_max_file_opening_threads(1);
+        // A text log of its own would keep the options of every column in memory.
         options.set_log_level(LogLevel::Warn);
-        options.set_max_log_file_size(MIB);
-        options.set_keep_log_file_num(2);
+        options.set_info_logger(InfoLogger::new_callback_logger(LogLevel::Warn, log));
         options.set_stats_dump_period_sec(0);
         options.set_stats_persist_period_sec(0);
         options
@@ -113,7 +118,11 @@ impl RocksOptions {
         options.set_target_file_size_base(self.write_buffer_bytes as u64);
         if MOSTLY_MISSED.contains(&column) {
             options.set_memtable_whole_key_filtering(true);
-            options.set_memtable_prefix_bloom_ratio(0.01);
+            options.set_memtable_prefix_bloom_ratio(if column == STATE.raw() {
+                0.01
+            } else {
+                ID_BLOOM_RATIO
+            });
         }
         if column == CONSENSUS_LOG {
             // Its entries are deleted within seconds, and read only at a start.
@@ -126,6 +135,15 @@ impl RocksOptions {
             options.set_blob_compression_type(DBCompressionType::Lz4);
         }
         options
+    }
+}
+
+/// RocksDB also warns of what is routine, such as writes that it slows down.
+fn log(level: LogLevel, text: &str) {
+    match level {
+        LogLevel::Error | LogLevel::Fatal => tracing::warn!(text, "RocksDB reports an error"),
+        LogLevel::Warn => tracing::debug!(text, "RocksDB warns"),
+        _ => {}
     }
 }
 

@@ -3,11 +3,14 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rocksdb::{ReadOptions, Snapshot};
+use rocksdb::{ReadOptions, SnapshotWithThreadMode};
 use self_cell::self_cell;
 use weft_ledger::kv::{Column, Direction, Entry, KeyRange, KvError, KvRead};
 
 use crate::database::Database;
+use crate::families::Db;
+
+type Snapshot<'a> = SnapshotWithThreadMode<'a, Db>;
 
 self_cell!(
     /// A database with a snapshot of it.

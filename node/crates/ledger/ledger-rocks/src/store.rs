@@ -2,16 +2,18 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use bytes::Bytes;
 use parking_lot::RwLock;
-use rocksdb::{DB, Options, ReadOptions, WriteBatch, WriteOptions};
+use rayon::{ThreadPool, ThreadPoolBuilder};
+use rocksdb::{Options, ReadOptions, WriteBatch, WriteOptions};
 use weft_ledger::kv::{
     Batch, Bulk, Column, Direction, Durability, Entry, KeyRange, Kv, KvError, KvRead,
 };
 
 use crate::database::Database;
+use crate::families::{Db, LateFamilies};
 use crate::options::{Absent, RocksOptions};
 use crate::snapshot::RocksSnapshot;
 use crate::synced::{self, Synced};
@@ -51,19 +53,31 @@ impl RocksKv {
         path: impl AsRef<Path>,
         columns: &[Column],
         options: RocksOptions,
-        mark: impl FnOnce(&Path) -> io::Result<()>,
+        mark: impl FnOnce(&Path) -> io::Result<()> + Send,
     ) -> Result<Arc<Self>, KvError> {
         let path = path.as_ref();
-        if folder::is_absent(path)? {
+        if !folder::is_absent(path)? {
+            return Self::open_existing(path, columns, options);
+        }
+        on_creating_thread(|| {
             folder::make(path, |beside| {
-                make(beside, columns, &options)?;
+                make(beside, &options)?;
                 mark(beside).map_err(|source| error::folder(beside, source))
             })?;
-        }
+            Self::open_existing(path, columns, options)
+        })
+    }
+
+    fn open_existing(
+        path: &Path,
+        columns: &[Column],
+        options: RocksOptions,
+    ) -> Result<Arc<Self>, KvError> {
         Self::check_format(path)?;
         let stored = folder::stored_columns(path)?;
         folder::check_logs(path)?;
-        let mut families = options.columns(columns);
+        let (late, early) = LateFamilies::split(columns, &stored);
+        let mut families = options.columns(&early);
         for name in stored {
             if !columns.iter().any(|column| column.name() == name) {
                 families.push(rocksdb::ColumnFamilyDescriptor::new(name, Options::default()));
@@ -71,11 +85,12 @@ impl RocksKv {
         }
         // Read first, as opening a database writes to its folder.
         let record = Synced::open(path).map_err(|source| error::record(path, source))?;
-        let db = DB::open_cf_descriptors(&options.database(Absent::Refuse), path, families)
+        let db = Db::open_cf_descriptors(&options.database(Absent::Refuse), path, families)
             .map_err(|source| error::open(path, source))?;
         folder::check_tables(path, &db)?;
         let synced = check_synced(path, &db, record)?;
-        let database = Arc::new(Database { db });
+        late.check(&db)?;
+        let database = Arc::new(Database { db, late });
         Ok(Arc::new(Self { database, options, synced, stopped: RwLock::new(None) }))
     }
 
@@ -97,6 +112,12 @@ impl RocksKv {
             Some(reason) => Err(KvError::Stopped { reason }),
             None => Ok(()),
         }
+    }
+
+    fn create_family(&self, column: Column) -> Result<(), KvError> {
+        self.check_running()?;
+        weft_blocking::wait(|| self.database.late.create(&self.database.db, column, &self.options))
+            .map_err(|failure| self.stop(failure.to_string(), error::write(failure)))
     }
 
     fn stop(&self, reason: String, failure: KvError) -> KvError {
@@ -124,33 +145,44 @@ impl RocksKv {
     }
 }
 
+/// Creating a database briefly takes more memory than the database keeps, and the allocator retains
+/// that for each thread. So many joins at once share two threads.
+fn on_creating_thread<T: Send>(create: impl FnOnce() -> T + Send) -> T {
+    static THREADS: LazyLock<Option<ThreadPool>> = LazyLock::new(|| {
+        ThreadPoolBuilder::new().num_threads(2).thread_name(|_| "new-store".to_owned()).build().ok()
+    });
+    match &*THREADS {
+        Some(threads) => threads.install(create),
+        None => create(),
+    }
+}
+
 /// Marks a database that has a record of synced writes.
 const HAS_RECORD: &[u8] = b"weft/synced";
 
-/// Creates a database in a new folder.
-fn make(path: &Path, columns: &[Column], options: &RocksOptions) -> Result<(), KvError> {
+/// Creates a database in a new folder. It gets its columns when it is opened.
+fn make(path: &Path, options: &RocksOptions) -> Result<(), KvError> {
     let database = options.database(Absent::Make);
-    let db = DB::open_cf_descriptors(&database, path, options.columns(columns))
-        .map_err(|source| error::open(path, source))?;
+    let db = Db::open(&database, path).map_err(|source| error::open(path, source))?;
     begin_record(path, &db)
 }
 
 /// A new database, or one of an earlier version, gets its record first and its mark second.
-fn begin_record(path: &Path, db: &DB) -> Result<(), KvError> {
+fn begin_record(path: &Path, db: &Db) -> Result<(), KvError> {
     Synced::create(path, db.latest_sequence_number())
         .map_err(|source| error::record(path, source))?;
     mark(db)
 }
 
 /// From now on a database without a record is damaged.
-fn mark(db: &DB) -> Result<(), KvError> {
+fn mark(db: &Db) -> Result<(), KvError> {
     let mut options = WriteOptions::default();
     options.set_sync(true);
     db.put_opt(HAS_RECORD, [], &options).map_err(error::write)
 }
 
 /// Compares the recovered sequence number with the last synced one.
-fn check_synced(path: &Path, db: &DB, record: Option<Synced>) -> Result<Synced, KvError> {
+fn check_synced(path: &Path, db: &Db, record: Option<Synced>) -> Result<Synced, KvError> {
     let marked = db.get(HAS_RECORD).map_err(|source| error::open(path, source))?.is_some();
     let store = path.display();
     let record = match record {
@@ -186,18 +218,26 @@ impl Kv for RocksKv {
     }
 
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), KvError> {
+        for column in self.database.late.needed_by(&self.database.db, &batch) {
+            self.create_family(column)?;
+        }
         let batch = self.database.batch(&batch)?;
         self.check_running()?;
         weft_blocking::wait(|| self.write_batch(batch, durability))
+    }
+
+    fn reclaim(&self, column: Column, end: &[u8]) {
+        self.database.compact(column, end);
     }
 
     fn load(&self, bulk: &Bulk) -> Result<(), KvError> {
         if !ingest::fits(bulk) {
             return self.write(bulk.to_batch(), Durability::Buffered);
         }
-        let family = self.database.family(bulk.column())?;
-        let options = self.options.column(bulk.column());
-        self.check_running()?;
+        let column = bulk.column();
+        self.create_family(column)?;
+        let family = &self.database.family(column)?.ok_or(KvError::UnknownColumn { column })?;
+        let options = self.options.column(column);
         weft_blocking::wait(|| ingest::ingest(&self.database.db, family, &options, bulk))
             .map_err(|failure| self.stop(failure.to_string(), error::write(failure)))
     }

@@ -87,3 +87,62 @@ fn loaded_entries_outlast_the_store_sorted_or_not() {
     let found = open().unwrap().scan(STATE.raw(), &KeyRange::all(), Direction::Forward, usize::MAX);
     assert!(found.unwrap().into_iter().map(|(key, value)| (key.to_vec(), value[0])).eq(expected));
 }
+
+#[test]
+fn blob_files_go_with_their_values_once_no_snapshot_has_them() {
+    use weft_ledger::kv::column::{BLOCKS, PEER_COLUMNS};
+
+    let directory = TempDir::new().unwrap();
+    let store = RocksKv::open(directory.path(), PEER_COLUMNS, RocksOptions::default()).unwrap();
+    let mebibyte =
+        Vec::from_iter((0..1_u32 << 15).flat_map(|seed| sha256(&seed.to_be_bytes()).to_vec()));
+    for number in 0..32_u64 {
+        let mut batch = Batch::new();
+        batch.put(BLOCKS, number, mebibyte.clone());
+        store.write(batch, Durability::Buffered).unwrap();
+    }
+    let snapshot = store.snapshot();
+    let end = 28_u64.to_be_bytes();
+    let mut batch = Batch::new();
+    batch.delete_range(BLOCKS.raw(), vec![0], end.to_vec());
+    store.write(batch, Durability::Synced).unwrap();
+    let reclaimed = || {
+        store.reclaim(BLOCKS.raw(), &end);
+        let files = std::fs::read_dir(directory.path()).unwrap().map(|file| file.unwrap().path());
+        let blobs = files.filter(|file| file.extension().is_some_and(|end| end == "blob"));
+        blobs.filter_map(|file| Some(file.metadata().ok()?.len())).sum::<u64>() >> 20
+    };
+    assert_eq!(reclaimed(), 32);
+    drop(snapshot);
+    // RocksDB deletes the files just after a compaction has ended.
+    assert!((0..1000).any(|_| reclaimed() <= 8));
+    assert_eq!(BLOCKS.get(&*store, 28).unwrap().unwrap(), mebibyte);
+}
+
+#[test]
+fn a_column_gets_its_family_with_its_first_value_and_its_loss_is_detected() {
+    use weft_ledger::kv::KvRead as _;
+    use weft_ledger::kv::column::{PEER_COLUMNS, TRANSIENT};
+
+    let directory = TempDir::new().unwrap();
+    let open = || RocksKv::open(directory.path(), PEER_COLUMNS, RocksOptions::default());
+    let families = || rocksdb::DB::list_cf(&Default::default(), directory.path()).unwrap();
+    let store = open().unwrap();
+    let before = store.snapshot();
+    assert_eq!(store.multi_get(TRANSIENT, &[b"key"]).unwrap(), [None]);
+    assert_eq!(families().len(), 6);
+    let mut batch = Batch::new();
+    batch.delete(STATE.raw(), "key");
+    batch.put(TRANSIENT, "key", "value");
+    store.write(batch, Durability::Synced).unwrap();
+    assert_eq!(families().len(), 7);
+    assert_eq!(before.get(TRANSIENT, b"key").unwrap(), None);
+    drop((before, store));
+    assert_eq!(open().unwrap().get(TRANSIENT, b"key").unwrap().unwrap(), "value");
+
+    rocksdb::DB::open_cf(&Default::default(), directory.path(), families())
+        .unwrap()
+        .drop_cf("transient")
+        .unwrap();
+    assert!(open().err().unwrap().to_string().ends_with("has lost its column transient"));
+}
