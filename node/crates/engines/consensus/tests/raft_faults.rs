@@ -250,3 +250,29 @@ fn a_lossy_network_is_slow_but_right() {
     world.heal_all();
     settle(&mut world);
 }
+
+#[test]
+fn a_leader_without_work_rests_and_is_still_replaced() {
+    let mut world = raft_world(3, 9);
+    load(&mut world, 3);
+    world.run(3 * ELECTION_MS).unwrap();
+    let old = leader(&world);
+    let before = term(&world, old);
+    world.transcript = Some(Vec::new());
+    world.run(50 * ELECTION_MS).unwrap();
+    // Two heartbeats in a timeout, to two followers, with their answers.
+    let messages = world.transcript.take().unwrap().len();
+    assert!((396..=404).contains(&messages), "{messages}");
+
+    // A heartbeat that is lost is repeated before the followers campaign.
+    for _ in 0..20 {
+        world.partition(&[old].into());
+        world.run(ELECTION_MS * 3 / 10).unwrap();
+        world.heal();
+        world.run(ELECTION_MS + 77).unwrap();
+    }
+    assert_eq!((leader(&world), term(&world, old)), (old, before));
+    world.crash(old);
+    world.run(2 * ELECTION_MS).unwrap();
+    assert_ne!(leader(&world), old);
+}

@@ -16,7 +16,9 @@ impl RaftEngine {
 
     pub(super) fn advance_time(&mut self, now: Millis) {
         self.now = self.now.max(now);
+        let queued = self.raw.raft.msgs.len();
         self.tick_raft();
+        self.thin_heartbeats(queued);
         self.campaign_early();
     }
 

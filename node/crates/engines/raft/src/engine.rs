@@ -63,6 +63,9 @@ pub struct RaftEngine {
     /// The time of the last event, and the time up to which the `raft` crate has ticked.
     pub(super) now: Millis,
     pub(super) ticked: Millis,
+    /// When this node last had work, and when it last sent a heartbeat while resting.
+    pub(super) worked: Millis,
+    pub(super) beat: Millis,
     pub(super) timeout: Timeout,
     pub(super) early: Option<EarlyCampaign>,
     pub(super) lateness: Lateness,
@@ -334,7 +337,7 @@ impl RaftEngine {
             .map(|(id, _)| *id)
     }
 
-    fn is_active(&self, node: NodeId) -> bool {
+    pub(super) fn is_active(&self, node: NodeId) -> bool {
         let timeout = self.options.election_timeout_ms();
         node == self.node || self.heard.get(&node).is_some_and(|at| self.now.since(*at) <= timeout)
     }
@@ -397,6 +400,7 @@ impl Engine for RaftEngine {
         }
         self.advance_time(now);
         let taken = self.handle(event);
+        self.note_work();
         self.note_leader();
         taken
     }
@@ -423,6 +427,7 @@ impl Engine for RaftEngine {
             _ => self.timeout.ticks().saturating_sub(raft.election_elapsed),
         };
         let tick = self.ticked.plus(self.options.fine_tick_ms() * ticks.max(1) as u64);
+        let tick = self.next_resting_beat().map_or(tick, |beat| beat.max(self.now.plus(1)));
         let campaign = self.early.as_ref().map(EarlyCampaign::next);
         Some(campaign.map_or(tick, |campaign| campaign.min(tick)))
     }

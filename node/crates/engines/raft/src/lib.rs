@@ -15,6 +15,7 @@
 //! | `engine` | events: what each does ([`RaftEngine`]) |
 //! | `membership` | changes of the voters: when they are proposed, counted and obeyed |
 //! | `clock` | time: ticks, and what is due without an event |
+//! | `rest` | the heartbeats of a leader without work |
 //! | `ready` | actions: what follows from decisions, in order |
 //! | `trace` | the log lines of the `raft` crate |
 //! | `testing` | Raft as a subject of the simulation (feature `sim`) |
@@ -115,6 +116,7 @@
 //! * A leader whose entries are not committed for two election timeouts steps down; etcd's stays.
 //! * The random part of the election timeout is half as wide, the tick ten times as fine, and a
 //!   split vote is repeated sooner.
+//! * A leader without work sends two heartbeats in an election timeout.
 //! * Log and hard state are in the orderer's key-value store; there is no separate WAL and no
 //!   snapshot file, and a missing log is an error.
 //! * A node without a leader counts the votes of the consenters in its newest block. Fabric's keeps
@@ -139,6 +141,7 @@ mod engine;
 mod format1;
 mod membership;
 mod ready;
+mod rest;
 mod start;
 mod trace;
 mod voters;

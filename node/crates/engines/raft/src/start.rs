@@ -108,6 +108,8 @@ impl RaftEngine {
             ticked: now,
             timeout: Timeout::new(seed),
             early,
+            worked: now,
+            beat: now,
             lateness: Lateness::default(),
             leaderless_since: Some(now),
             heard: BTreeMap::new(),
