@@ -22,6 +22,10 @@ fn router() -> Router {
     Router::new()
         .route("/who", get(who))
         .route("/echo", post(|body: String| async move { body }).put(|body: String| async { body }))
+        .route(
+            "/from",
+            get(|Extension(peer): Extension<PeerInfo>| async move { peer.remote.to_string() }),
+        )
         .route("/big", get(|| async { "x".repeat(100_000) }))
         .route("/slow", get(|| async { tokio::time::sleep(Duration::from_secs(60)).await }))
         .route("/soon", get(|| async { tokio::time::sleep(Duration::from_millis(300)).await }))
@@ -152,4 +156,20 @@ async fn shutdown_lets_open_requests_end() {
     assert_eq!(call.await.unwrap().unwrap().status, 200);
     server.task.await.unwrap();
     assert!(matches!(client.get(&url).await, Err(ClientError::Connect { .. })));
+}
+
+#[tokio::test]
+async fn a_client_reuses_connections_only_if_asked_and_only_for_their_server() {
+    let servers = [start(Security::Plain).await, start(Security::Plain).await];
+    let from = async |client: &Client, server: usize| {
+        client.get(&format!("{}/from", servers[server].url)).await.unwrap().text()
+    };
+    let client = Client::new(Ca::new("ca").anonymous(), ClientOptions::default());
+    assert_ne!(from(&client, 0).await, from(&client, 0).await);
+    let client = client.reusing_connections();
+    let mut sockets = std::collections::BTreeSet::new();
+    for _ in 0..10 {
+        sockets.insert(from(&client, 0).await);
+    }
+    assert!(sockets.len() < 10 && !sockets.contains(&from(&client, 1).await), "{sockets:?}");
 }

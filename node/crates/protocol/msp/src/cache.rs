@@ -22,7 +22,7 @@ impl IdentityCache {
     /// Room for about `capacity` identities, at least one a shard.
     pub(crate) fn new(capacity: usize) -> Self {
         let each = NonZeroUsize::new(capacity / SHARDS).unwrap_or(NonZeroUsize::MIN);
-        Self { shards: (0..SHARDS).map(|_| Mutex::new(LruCache::new(each))).collect() }
+        Self { shards: (0..SHARDS).map(|_| Mutex::new(LruCache::sparse(each))).collect() }
     }
 
     pub(crate) fn get(&self, serialized: &[u8]) -> Option<Arc<Identity>> {

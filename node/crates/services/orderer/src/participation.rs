@@ -8,6 +8,7 @@
 //! | `/participation/v1/channels/{id}` | GET | 200 with the channel; 404 |
 //! | | DELETE | 204, also for a failed channel; 404 |
 //! | `/participation/v1/channels/{id}/blocks/{block}` | GET | 200, the block's bytes; `block` is a number, `oldest`, `newest` or `config`; 404; 503 while the channel is out of service |
+//! | `/participation/v1/channels/{id}/consensus` | GET | 200 `{"role","term"}`, as in the metrics; 404. Not in Fabric |
 //!
 //! A channel is `{"name","url","consensusRelation","status","height"}`, with `genesisHash` (the hash
 //! of the header of block 0, hexadecimal) once it has that block, and `failure` (why) when its
@@ -68,6 +69,10 @@ pub fn router(registrar: Arc<Registrar>, max_body: usize) -> Router {
             "/participation/v1/channels/{id}/blocks/{block}",
             get(block).fallback(|method| not_allowed(method, "GET")),
         )
+        .route(
+            "/participation/v1/channels/{id}/consensus",
+            get(consensus).fallback(|method| not_allowed(method, "GET")),
+        )
         .layer(from_fn(negotiate))
         .layer(DefaultBodyLimit::max(max_body))
         .with_state(registrar)
@@ -101,6 +106,14 @@ fn accepts_json(headers: &HeaderMap) -> bool {
         let kind = range.split(';').next().unwrap_or_default().trim();
         kind.is_empty() || ["application/json", "application/*", "*/*"].contains(&kind)
     })
+}
+
+/// The metrics `consensus_role` and `consensus_term` of one channel. All metrics grow with the channels.
+async fn consensus(State(registrar): State<Arc<Registrar>>, Path(id): Path<String>) -> Response {
+    match registrar.find(&id).map(|channel| channel.role_and_term()) {
+        Some((role, term)) => Json(json!({ "role": role, "term": term })).into_response(),
+        None => failure(StatusCode::NOT_FOUND, "channel does not exist"),
+    }
 }
 
 fn url(name: &str) -> String {

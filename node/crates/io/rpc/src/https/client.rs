@@ -1,7 +1,8 @@
-//! A small HTTP client for the participation and operations APIs: one connection for each request,
-//! limits on time and size, no redirects and no retries.
+//! A small HTTP client for the participation and operations APIs: limits on time and size, no
+//! redirects, and by default one connection for each request.
 
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HOST};
@@ -9,10 +10,16 @@ use http::{Method, Request, StatusCode, Uri};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use weft_crypto::Suite;
 
 use crate::connect::{ConnectError, ConnectOptions, Connector, Endpoint, EndpointTls};
 use crate::tls::{Alpn, HandshakeFailure, ReloadingTls};
+
+/// A connection is used again only this soon: later, another server may have the address.
+const REUSE_WITHIN: Duration = Duration::from_secs(1);
+/// Most connections that are kept between requests.
+const MAX_IDLE: usize = 16;
 
 /// Errors of a request without a response.
 #[derive(Debug, thiserror::Error)]
@@ -141,6 +148,16 @@ pub struct Client {
     connector: Connector,
     options: ClientOptions,
     server_name: Option<String>,
+    idle: Option<Arc<Mutex<Vec<Open>>>>,
+}
+
+/// A connection. It is dropped with its request, so that a timeout closes it.
+#[derive(Debug)]
+struct Open {
+    endpoint: Endpoint,
+    sender: http1::SendRequest<Full<Bytes>>,
+    driver: Driver,
+    used: Instant,
 }
 
 impl Client {
@@ -151,7 +168,14 @@ impl Client {
             keepalive_interval: Duration::ZERO,
             keepalive_timeout: Duration::ZERO,
         };
-        Self { connector: Connector::new(tls, connect), options, server_name: None }
+        Self { connector: Connector::new(tls, connect), options, server_name: None, idle: None }
+    }
+
+    /// Sends a GET on the connection of a request just before it. Clones share the connections.
+    #[must_use]
+    pub fn reusing_connections(mut self) -> Self {
+        self.idle = Some(Arc::default());
+        self
     }
 
     /// Expects this name in servers' certificates instead of the URL's host.
@@ -219,13 +243,6 @@ impl Client {
     ) -> Result<Response, ClientError> {
         let here = || url.to_owned();
         let (endpoint, host, target) = self.locate(url)?;
-        let dialer = self.connector.dialer(&endpoint, Alpn::Http1)?;
-        let io = dialer.dial().await?;
-        let broken = |source: hyper::Error| match HandshakeFailure::behind(&source) {
-            Some(failure) => dialer.refused(failure.clone()).into(),
-            None => ClientError::Http { url: here(), source },
-        };
-        let (mut sender, connection) = http1::handshake(TokioIo::new(io)).await.map_err(broken)?;
         let mut request = Request::builder().method(method).uri(target).header(HOST, host);
         let content = body.map(|(content_type, content)| {
             request = std::mem::take(&mut request).header(CONTENT_TYPE, content_type);
@@ -234,7 +251,21 @@ impl Client {
         let request = request
             .body(Full::new(content.unwrap_or_default()))
             .map_err(|source| ClientError::Request { url: here(), source })?;
-        // Dropped with the request, so that a timeout closes the connection.
+        // The server may have closed the connection, and only a GET can safely be sent again.
+        if request.method() == Method::GET
+            && let Some(mut open) = self.take_idle(&endpoint)
+            && open.sender.ready().await.is_ok()
+            && let Ok(response) = open.sender.send_request(request.clone()).await
+        {
+            return self.finish(url, response, open).await;
+        }
+        let dialer = self.connector.dialer(&endpoint, Alpn::Http1)?;
+        let io = dialer.dial().await?;
+        let broken = |source: hyper::Error| match HandshakeFailure::behind(&source) {
+            Some(failure) => dialer.refused(failure.clone()).into(),
+            None => ClientError::Http { url: here(), source },
+        };
+        let (mut sender, connection) = http1::handshake(TokioIo::new(io)).await.map_err(broken)?;
         let mut driver = Driver(tokio::spawn(connection));
         let response = match sender.send_request(request).await {
             Ok(response) => response,
@@ -246,10 +277,35 @@ impl Client {
                 return Err(broken(ended.unwrap_or(error)));
             }
         };
+        self.finish(url, response, Open { endpoint, sender, driver, used: Instant::now() }).await
+    }
+
+    fn take_idle(&self, endpoint: &Endpoint) -> Option<Open> {
+        let mut idle = self.idle.as_ref()?.lock();
+        idle.retain(|open| open.used.elapsed() < REUSE_WITHIN && !open.driver.0.is_finished());
+        idle.pop_if(|open| {
+            open.endpoint.address == endpoint.address
+                && open.endpoint.tls.is_some() == endpoint.tls.is_some()
+        })
+    }
+
+    async fn finish(
+        &self,
+        url: &str,
+        response: http::Response<hyper::body::Incoming>,
+        open: Open,
+    ) -> Result<Response, ClientError> {
         let status = response.status();
         let body = Limited::new(response.into_body(), self.options.max_response_bytes);
-        let body =
-            body.collect().await.map_err(|source| ClientError::Body { url: here(), source })?;
+        let body = body
+            .collect()
+            .await
+            .map_err(|source| ClientError::Body { url: url.to_owned(), source })?;
+        if let Some(mut idle) = self.idle.as_ref().map(|idle| idle.lock())
+            && idle.len() < MAX_IDLE
+        {
+            idle.push(Open { used: Instant::now(), ..open });
+        }
         Ok(Response { status, body: body.to_bytes() })
     }
 
@@ -276,6 +332,7 @@ impl Client {
     }
 }
 
+#[derive(Debug)]
 struct Driver(tokio::task::JoinHandle<Result<(), hyper::Error>>);
 
 impl Driver {

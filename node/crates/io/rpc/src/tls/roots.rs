@@ -148,8 +148,13 @@ impl RootSet {
         let (good, refused) = sort_out(certificates);
         let mut sources = self.shared.sources.lock();
         if sources.roots.get(source) != Some(&good) {
+            let before: Vec<CertificateDer<'static>> =
+                distinct(&sources).into_iter().cloned().collect();
             sources.roots.insert(source.to_owned(), good);
-            self.rebuild(&sources);
+            // Most channels bring no new CA, and a change has every open connection verified again.
+            if !before.iter().eq(distinct(&sources)) {
+                self.rebuild(&sources);
+            }
         }
         refused
     }

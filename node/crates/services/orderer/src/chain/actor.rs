@@ -2,7 +2,7 @@
 //! core, and executes the effects with the channel's store, links and tasks.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,7 +13,7 @@ use tracing::{debug, error, warn};
 use weft_consensus::{Millis, NodeId, Role};
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::carry;
-use weft_ordering::chain::{Answer, Check, Core, Effect, Input, Now, Submit, Ticket};
+use weft_ordering::chain::{Answer, Check, Core, Effect, Input, Now, Submit, Ticket, View};
 use weft_ordering::consenters::ClusterView;
 use weft_ordering::msgprocessor::{self, Processor, Rejection};
 use weft_ordering::outcome::{Loss, Outcome};
@@ -39,8 +39,10 @@ const ROUNDS: usize = 32;
 pub(super) struct Clock(Instant);
 
 impl Clock {
+    /// All channels have one origin, so that their engines can choose the same moments.
     pub fn start() -> Self {
-        Self(Instant::now())
+        static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+        Self(*ORIGIN)
     }
 
     pub fn now(self) -> Now {
@@ -86,6 +88,8 @@ pub(super) struct Actor {
     partition: Partition,
     waiters: Waiters,
     links: LinkOptions,
+    /// The height and the state that were published last.
+    shown: Option<(u64, View)>,
 }
 
 /// What woke the actor.
@@ -114,6 +118,7 @@ impl Actor {
             inbox,
             answers: VecDeque::new(),
             waiters: Waiters::default(),
+            shown: None,
         }
     }
 
@@ -389,8 +394,12 @@ impl Actor {
     }
 
     /// Publishes the core's state.
-    fn publish(&self) {
-        let view = self.core.view();
+    fn publish(&mut self) {
+        let present = (self.channel.store.height(), self.core.view());
+        if self.shown.as_ref() == Some(&present) {
+            return;
+        }
+        let (_, view) = self.shown.insert(present);
         let Published { id, context, store, status, .. } = &*self.channel;
         context.metrics.show_engine(id.as_str(), store.height(), view.engine.as_ref());
         if let Some(mining) = &view.mining {
@@ -403,7 +412,7 @@ impl Actor {
             warn!(channel = %id, reason = view.status.trouble, "orders nothing");
         }
         if *status.borrow() != view.status {
-            status.send_replace(view.status);
+            status.send_replace(view.status.clone());
         }
         self.channel.set_available(view.available);
     }

@@ -88,6 +88,12 @@ impl Channel {
         self.published.status.borrow().clone()
     }
 
+    /// The engine's role and term, as the metrics show them.
+    pub(crate) fn role_and_term(&self) -> (i64, u64) {
+        let role = self.published.context.metrics.role.with_label_values(&[self.id().as_str()]);
+        (role.get(), self.published.status.borrow().term)
+    }
+
     /// The status as it changes.
     pub fn watch_status(&self) -> watch::Receiver<ChannelStatus> {
         self.published.status.subscribe()

@@ -138,7 +138,8 @@ impl Task {
     async fn run(mut self) {
         let mut backoff = BACKOFF.0;
         while let Some(first) = self.queue.recv().await {
-            match self.stream(first).await {
+            // Boxed, because most links never open their stream.
+            match Box::pin(self.stream(first)).await {
                 Ended::Closed => return,
                 Ended::Broken(after) if after > BACKOFF.1 => backoff = BACKOFF.0,
                 Ended::Broken(_) => backoff = (backoff * 2).min(BACKOFF.1),

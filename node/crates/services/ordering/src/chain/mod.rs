@@ -54,6 +54,6 @@ mod watch;
 pub use cores::{Check, Cores};
 pub use error::ChainError;
 pub use io::{Answer, Effect, Input, Loaded, Now, Submit, Ticket};
-pub use state::Core;
+pub use state::{Core, View};
 pub use status::ChannelStatus;
 pub use stored::Stored;

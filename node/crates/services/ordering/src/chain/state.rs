@@ -31,6 +31,7 @@ use crate::protocol::{NodeIdentity, Protocol};
 const HAND_OVER: u64 = 1000;
 
 /// The published state of a channel.
+#[derive(PartialEq)]
 pub struct View {
     /// The status; without a failure, which the runner adds.
     pub status: ChannelStatus,

@@ -1,16 +1,20 @@
 //! The state of gossip, and the questions that the rest of the peer asks it.
 
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
+use lru::LruCache;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use weft_committer::Channel;
+use weft_crypto::Digest;
 use weft_endorsing::gossip::message::{PkiId, Time};
 use weft_endorsing::gossip::table::{ChannelPeer, ChannelState, Member, Table};
 use weft_msp::Identity;
+use weft_types::ChannelId;
 
 use super::limits::Limits;
 use super::links::Links;
@@ -21,6 +25,9 @@ use super::self_info::{GossipSigner, SelfInfo};
 
 /// Interval of announcements of a new height, and of lookups of the chaincodes without a new block.
 pub(super) const REFRESH: Duration = Duration::from_millis(500);
+
+/// Most pairs of a peer and a channel whose hashes are remembered.
+const MAX_NAMED: NonZeroUsize = NonZeroUsize::MIN.saturating_add(16_383);
 /// Largest age of the list of this peer's chaincodes in a query.
 const TOLERATED: Duration = Duration::from_secs(2);
 /// Largest age of the list when a chaincode is missing in it.
@@ -36,6 +43,8 @@ pub(super) struct Inner {
     started: u64,
     sequence: AtomicU64,
     pub(super) table: Mutex<Table>,
+    /// The channels that peers have named by these hashes.
+    pub(super) named: Mutex<LruCache<(PkiId, Digest), ChannelId>>,
     pub(super) own: Mutex<SelfInfo>,
     generation: AtomicU64,
     /// Counts the changes of this peer's announcements.
@@ -55,6 +64,7 @@ impl Gossip {
         let own = SelfInfo::new(&deps, &options, Time { started, sequence: 0 })?;
         Ok(Self(Arc::new(Inner {
             table: Mutex::new(Table::new(options.max_members, options.expiry)),
+            named: Mutex::new(LruCache::sparse(MAX_NAMED)),
             own: Mutex::new(own),
             deps,
             options,

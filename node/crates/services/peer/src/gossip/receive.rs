@@ -190,8 +190,15 @@ impl Gossip {
 
     /// The channel that a peer's message names.
     fn named_channel(&self, peer: PkiId, mac: &[u8]) -> Option<Arc<Channel>> {
-        let channels = self.0.deps.channels.list();
-        channels.into_iter().find(|channel| message::channel_mac(peer, channel.id()) == *mac)
+        let key = (peer, mac.try_into().ok()?);
+        if let Some(known) = self.0.named.lock().get(&key) {
+            return self.0.deps.channels.get(known);
+        }
+        // The search costs a hash for each channel.
+        let mut channels = self.0.deps.channels.list().into_iter();
+        let found = channels.find(|channel| message::channel_mac(peer, channel.id()) == *mac)?;
+        self.0.named.lock().put(key, found.id().clone());
+        Some(found)
     }
 
     /// The `AliveMessage`s that another peer may see: those of its own organization, where that is this
