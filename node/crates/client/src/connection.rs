@@ -81,6 +81,7 @@ fn connector() -> Connector {
 pub struct Connection {
     address: String,
     tls_cert_hash: Option<weft_crypto::Digest>,
+    client: Option<TlsIdentity>,
     channel: Channel,
     suites: Arc<Mutex<HashMap<ChannelId, Suite>>>,
 }
@@ -96,9 +97,19 @@ impl Connection {
         Ok(Connection {
             address: spec.address.clone(),
             tls_cert_hash: spec.client.as_ref().map(TlsIdentity::leaf_sha256),
+            client: spec.client.clone(),
             channel,
             suites: Arc::default(),
         })
+    }
+
+    /// A connection to another node, with the same client certificate.
+    ///
+    /// # Errors
+    /// As [`Connection::new`].
+    pub fn to(&self, address: &str, roots: Vec<Certificate>) -> Result<Connection, ClientError> {
+        let client = self.client.clone();
+        Self::new(&ConnectionSpec { address: address.to_owned(), server_name: None, roots, client })
     }
 
     /// `host:port` of the node.

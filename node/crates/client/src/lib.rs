@@ -16,6 +16,7 @@
 
 mod connection;
 mod copies;
+mod deliver;
 mod error;
 mod gateway;
 pub mod inspect;

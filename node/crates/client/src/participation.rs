@@ -49,6 +49,12 @@ struct ChannelName {
 }
 
 #[derive(Deserialize)]
+struct Consensus {
+    role: u64,
+    term: u64,
+}
+
+#[derive(Deserialize)]
 struct Refusal {
     error: String,
 }
@@ -70,7 +76,7 @@ impl Participation {
         let roots =
             RootSet::fixed(roots).map_err(|error| ClientError::answer(&spec.address, error))?;
         let tls = ReloadingTls::from_parts(spec.client.clone(), roots, RootSet::new());
-        let mut client = Client::new(tls, ClientOptions::default());
+        let mut client = Client::new(tls, ClientOptions::default()).reusing_connections();
         if let Some(name) = &spec.server_name {
             client = client.with_server_name(name);
         }
@@ -98,6 +104,17 @@ impl Participation {
             return Ok(None);
         }
         self.read(response, 200).map(Some)
+    }
+
+    /// The values of the metrics `consensus_role` and `consensus_term` for one channel.
+    ///
+    /// # Errors
+    /// [`ClientError::Https`]; [`ClientError::Participation`] also from an orderer without this path.
+    pub async fn role_and_term(&self, channel: &ChannelId) -> Result<(u64, u64), ClientError> {
+        let url = self.url(&format!("/{channel}/consensus"));
+        let response = self.client.get(&url).await.map_err(self.failed())?;
+        let Consensus { role, term } = self.read(response, 200)?;
+        Ok((role, term))
     }
 
     /// Joins the channel whose genesis (or later config) block this is.

@@ -33,7 +33,7 @@ use crate::gateway::Gateway;
 #[derive(Clone)]
 pub struct Peer {
     connection: Connection,
-    signer: Arc<dyn Signer>,
+    pub(crate) signer: Arc<dyn Signer>,
 }
 
 impl Peer {
