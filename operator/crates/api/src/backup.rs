@@ -59,6 +59,9 @@ pub struct LedgerBackupStatus {
     /// Its size at the destination, in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<u64>,
+    /// The part of `bytes` that was uploaded. The destination had the rest from an earlier backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uploaded_bytes: Option<u64>,
     /// Number of blocks that it has of each channel.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub heights: BTreeMap<String, u64>,

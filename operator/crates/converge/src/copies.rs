@@ -48,6 +48,45 @@ pub fn highest(seen: &Observation, nodes: &[NodeRef]) -> Highest {
     highest
 }
 
+/// The first of these nodes that serves all of these blocks. A peer may lack the earlier ones.
+///
+/// # Errors
+/// When a peer that may have them does not answer, and no other node has them.
+pub async fn serving<'a>(
+    access: &Access,
+    seen: &Observation,
+    nodes: &'a [NodeRef],
+    channel: &ChannelId,
+    numbers: Range<u64>,
+) -> Result<Option<&'a NodeRef>, ClientError> {
+    let mut outcome = Ok(None);
+    for node in nodes {
+        if highest(seen, std::slice::from_ref(node))
+            .get(channel)
+            .is_none_or(|(_, height)| *height < numbers.end)
+        {
+            continue;
+        }
+        if node.kind == NodeKind::Orderer {
+            return Ok(Some(node));
+        }
+        let first = async { access.peer(node)?.first_block(channel).await };
+        match access.limited(SILENCE, node, "its first block", first).await {
+            Ok(first) if first <= numbers.start => {
+                // Only a read shows that its archive has them.
+                let read = blocks(access, node, channel, numbers.clone()).map_ok(drop);
+                match read.try_collect().await {
+                    Ok(()) => return Ok(Some(node)),
+                    Err(error) => outcome = Err(error),
+                }
+            }
+            Ok(_) => {}
+            Err(error) => outcome = Err(error),
+        }
+    }
+    outcome
+}
+
 /// A whole copy of the stores of a peer or CA server, whose `address` is that of its port for copies.
 pub fn stores(access: &Access, node: &NodeRef) -> Records {
     let copies = access.copies(node);

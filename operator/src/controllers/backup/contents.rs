@@ -32,6 +32,9 @@ pub(super) struct Contents {
     pub heights: BTreeMap<String, u64>,
     /// What identifies each chain of that height.
     pub tips: BTreeMap<String, String>,
+    /// The peer that each organization's copy is of.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub sources: BTreeMap<String, String>,
     /// The network's spec. It and the objects have the fields of newer definitions, too.
     network: Value,
     pub organizations: Vec<Stored<Organization>>,
@@ -78,6 +81,7 @@ impl Contents {
             namespaces: snapshot.restore.formerly.iter().chain([namespace]).cloned().collect(),
             heights: BTreeMap::new(),
             tips: BTreeMap::new(),
+            sources: BTreeMap::new(),
             network: whole(context, object).await?.spec,
             organizations: all_whole(context, &organizations).await?,
             channels: all_whole(context, &channels).await?,

@@ -10,12 +10,13 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use tokio_stream::wrappers::ReceiverStream;
 use weft_api::{LedgerNetwork, Organization, RestoreFrom};
 use weft_archive::{Backup, Index};
-use weft_converge::Access;
 use weft_converge::copies::{self, Highest};
 use weft_converge::observe::observe;
+use weft_converge::{Access, NodeRef};
 use weft_model::{Network, NodeKind};
 use weft_objects::restore::filling::{self, Found, Plan};
 use weft_objects::restore::{Phase, Record};
+use weft_plan::facts::Observation;
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{self, End};
 
@@ -92,7 +93,16 @@ pub(super) async fn advance(restore: Restore<'_>, record: &mut Record) -> Result
             record.heights = Some(filling::heights(wanted, &index.contents.heights, &seen));
             return Ok(());
         }
-        later = copies::highest(&seen, &peers);
+        let wanted = record.heights.clone().unwrap_or_default();
+        later = tail_sources(
+            &access,
+            &seen,
+            &peers,
+            &index.contents.heights,
+            &wanted,
+            BackupError::Waiting,
+        )
+        .await?;
     }
     let heights = record.heights.clone().unwrap_or_default();
     let mut transfers = Vec::new();
@@ -159,6 +169,31 @@ async fn finish(restore: Restore<'_>, record: &mut Record) -> Result<(), BackupE
     }
     record.phase = Phase::Done;
     Ok(())
+}
+
+/// For each channel, a peer that has all blocks from the backup's height to the wanted one.
+pub(super) async fn tail_sources(
+    access: &Access,
+    seen: &Observation,
+    peers: &[NodeRef],
+    has: &BTreeMap<String, u64>,
+    wanted: &BTreeMap<String, u64>,
+    refusal: fn(String) -> BackupError,
+) -> Result<Highest, BackupError> {
+    let mut sources = Highest::new();
+    for channel in copies::highest(seen, peers).into_keys() {
+        let [start, end] =
+            [has, wanted].map(|heights| heights.get(channel.as_str()).copied().unwrap_or(0));
+        if start >= end {
+            continue;
+        }
+        let peer = copies::serving(access, seen, peers, &channel, start..end).await?;
+        let peer = peer.ok_or_else(|| refusal(format!(
+            "no peer has all blocks of {channel} from {start} to {}: use a newer backup, or replace the peers too", end - 1
+        )))?;
+        sources.insert(channel, (peer.clone(), end));
+    }
+    Ok(sources)
 }
 
 /// For each channel, the blocks between those of the backup and those that are wanted.

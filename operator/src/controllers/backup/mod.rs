@@ -6,6 +6,7 @@
 
 mod contents;
 mod destination;
+mod earlier;
 mod error;
 mod fill;
 mod holders;
@@ -20,8 +21,8 @@ use kube::ResourceExt;
 use weft_api::{LedgerBackup, LedgerBackupStatus};
 use weft_archive::{Backup, Repository, new_id};
 use weft_objects::conditions::{Finding, is_true, kind};
-use weft_objects::names::annotation;
-use weft_objects::resources::labels::is_set;
+use weft_objects::names::{annotation, label};
+use weft_objects::resources::labels::{is_set, label_of};
 
 use super::context::Context;
 use super::error::ReconcileError;
@@ -150,6 +151,7 @@ async fn forget_unless_whole(
         return Ok(());
     }
     (status.id, status.taken_at, status.bytes) = (None, None, None);
+    status.uploaded_bytes = None;
     status.heights.clear();
     status.undeleted.push(id);
     if status.undeleted.len() > MOST_UNDELETED {
@@ -202,7 +204,10 @@ async fn attempt(
         Ok(())
     };
     let snapshot = Snapshot::of_network(&context.stores, &namespace, &object.spec.network_ref);
-    let index = take::take(context, &snapshot, &backup, record_id).await?;
+    let is_scheduled = label_of(object, label::SCHEDULE).is_some();
+    let index = take::take(context, &snapshot, &backup, is_scheduled, record_id).await?;
+    let uploaded = index.copies.values().flatten().filter(|segment| segment.is_uploaded());
+    status.uploaded_bytes = Some(uploaded.map(|segment| segment.bytes).sum());
     status.bytes = Some(index.copies.values().flatten().map(|segment| segment.bytes).sum());
     (status.taken_at, status.heights) = (Some(began), index.contents.heights);
     Ok(())

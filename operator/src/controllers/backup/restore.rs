@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
 use kube::ResourceExt;
 use weft_api::LedgerNetwork;
 use weft_archive::Index;
-use weft_converge::copies::{highest, tip};
+use weft_converge::copies::{highest, serving, tip};
 use weft_converge::observe::observe;
 use weft_converge::{Access, NodeRef};
 use weft_model::NodeKind;
@@ -149,9 +149,22 @@ impl Restore<'_> {
         let mut seen = Observation::default();
         if selection.replaces_orderers() {
             let orderers = holders::nodes(&holders, NodeKind::Orderer);
-            seen = observe(&access, &[orderers, witnesses].concat()).await;
+            seen = observe(&access, &[orderers, witnesses.clone()].concat()).await;
         }
         let next = selection.approve(&chains, &seen, record, context.now().seconds())?;
+        if selection.replaces_orderers() {
+            let channels = network.channels.iter().map(|channel| channel.id.to_string());
+            let wanted = filling::heights(channels, &summary.heights, &seen);
+            fill::tail_sources(
+                &access,
+                &seen,
+                &witnesses,
+                &summary.heights,
+                &wanted,
+                BackupError::Declined,
+            )
+            .await?;
+        }
         if selection.creates_objects() {
             index.contents.create(context, &snapshot.namespace).await?;
         }
@@ -169,9 +182,17 @@ impl Restore<'_> {
         let volumes = &self.context.stores.volumes;
         nodes.retain(|node| find(volumes, &self.snapshot.namespace, &node.name).is_some());
         let mut chains = Vec::new();
-        for (channel, (node, height)) in highest(&observe(access, &nodes).await, &nodes) {
+        let seen = observe(access, &nodes).await;
+        for (channel, (mut node, height)) in highest(&seen, &nodes) {
             let tip = match backup.heights.get(channel.as_str()) {
-                Some(at) if *at <= height => Some(tip(access, &node, &channel, *at).await?),
+                Some(at) if *at <= height => {
+                    // Peers that lack the block cannot contradict it. An orderer refuses a tail of another chain.
+                    let found =
+                        serving(access, &seen, &nodes, &channel, at.saturating_sub(1)..*at).await?;
+                    let Some(found) = found else { continue };
+                    node = found.clone();
+                    Some(tip(access, &node, &channel, *at).await?)
+                }
                 _ => None,
             };
             chains.push(Chain { channel: channel.to_string(), node: node.name, height, tip });

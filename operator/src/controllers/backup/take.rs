@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::{TryStreamExt, stream};
 use kube::ResourceExt;
-use weft_archive::{Backup, Index};
-use weft_converge::copies;
+use weft_archive::{Backup, CopyWriter, Index, Segment};
 use weft_converge::observe::observe;
+use weft_converge::{Access, copies};
 use weft_model::{Network, NodeKind};
 use weft_objects::names::Group;
 use weft_plan::facts::Observation;
@@ -17,6 +17,7 @@ use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record};
 
 use super::contents::Contents;
+use super::earlier::Earlier;
 use super::error::BackupError;
 use super::holders::{self, Holder};
 use crate::controllers::context::Context;
@@ -29,6 +30,7 @@ pub(super) async fn take(
     context: &Context,
     snapshot: &Snapshot,
     backup: &Backup,
+    is_incremental: bool,
     before_writing: impl Future<Output = Result<(), BackupError>>,
 ) -> Result<Index<Contents>, BackupError> {
     let (Some(object), Some(network)) = (&snapshot.object, &snapshot.network) else {
@@ -56,12 +58,23 @@ pub(super) async fn take(
     let seen = observe(&access, &[peers, orderers.clone()].concat()).await;
     // Before any ledger is moved in vain.
     ordered(network, &copies::highest(&seen, &orderers), &BTreeMap::new())?;
-    let sources = sources(network, &holders, &seen)?;
+    let mut sources = sources(network, &holders, &seen)?;
+    let earlier = if is_incremental {
+        Earlier::find(backup, &network.name).await
+    } else {
+        Earlier::default()
+    };
+    for source in &mut sources {
+        *source = earlier.source(&access, &holders, source, &seen).await;
+        index.contents.sources.insert(source.copy.clone(), source.node.name.clone());
+    }
     before_writing.await?;
     let servers = holders.iter().filter(|one| one.kind.is_none());
     for source in sources.iter().copied().chain(servers) {
         let records = copies::stores(&access, &source.for_copies()).err_into::<BackupError>();
-        backup.add(&mut index, source.copy.clone(), records).await?;
+        let mut writer = earlier.under(&source.copy, backup.writer(&index));
+        writer.extend(records).await?;
+        index.copies.insert(source.copy.clone(), writer.finish().await?);
     }
 
     // What the peers have now is at least what their copies have.
@@ -80,21 +93,27 @@ pub(super) async fn take(
     } else {
         let highest = copies::highest(&observe(&access, &orderers).await, &orderers);
         ordered(network, &highest, &committed)?;
-        let chains = highest.iter().map(|(channel, (node, height))| {
-            stream::iter([Ok(copies::heading(channel))])
-                .chain(copies::blocks(&access, node, channel, 0..*height))
-                .boxed()
-        });
-        let end = stream::iter([Ok(Record { kind: Some(Kind::End(End {})) })]);
-        let records =
-            stream::iter(chains.collect::<Vec<_>>()).flatten().chain(end).err_into::<BackupError>();
-        backup
-            .add(&mut index, Group::Ordering(object.name_any()).service(), records.boxed())
-            .await?;
+        let copy = Group::Ordering(object.name_any()).service();
+        let writer = earlier.under(&copy, backup.writer(&index));
+        index.copies.insert(copy, write_chains(&access, &highest, &earlier, writer).await?);
         index.contents.heights = heights(&highest);
         last = highest;
     }
     for (channel, (node, height)) in &last {
+        // A peer that has just joined by a snapshot has no block.
+        if node.kind == NodeKind::Peer
+            && copies::serving(
+                &access,
+                &seen,
+                std::slice::from_ref(node),
+                channel,
+                height - 1..*height,
+            )
+            .await?
+            .is_none()
+        {
+            continue;
+        }
         index
             .contents
             .tips
@@ -102,6 +121,27 @@ pub(super) async fn take(
     }
     backup.finish(&index).await?;
     Ok(index)
+}
+
+/// The orderers' copy has all blocks, archived ones too.
+async fn write_chains(
+    access: &Access,
+    highest: &copies::Highest,
+    earlier: &Earlier,
+    mut writer: CopyWriter<'_>,
+) -> Result<Vec<Segment>, BackupError> {
+    let only = |record: Record| stream::iter([Ok::<_, BackupError>(record)]);
+    for (channel, (node, height)) in highest {
+        let first = match earlier.is_continued(access, node, channel, *height).await {
+            true => writer.resume_chain(channel.as_str()).await?,
+            false => writer.extend(only(copies::heading(channel))).await.map(|()| 0)?,
+        };
+        writer
+            .extend(copies::blocks(access, node, channel, first..*height).err_into::<BackupError>())
+            .await?;
+    }
+    writer.extend(only(Record { kind: Some(Kind::End(End {})) })).await?;
+    Ok(writer.finish().await?)
 }
 
 /// For each organization, of the peers that serve all its channels the one with most blocks.

@@ -61,13 +61,30 @@ impl Artifacts {
 
     pub(crate) async fn put(&self, id: &str, digest: &str, bytes: Bytes) -> Result<(), Failure> {
         self.tag_part(id).await?;
-        let layer = Segment { digest: digest.to_owned(), bytes: bytes.len() as u64 };
+        let layer =
+            Segment { digest: digest.to_owned(), bytes: bytes.len() as u64, ..Segment::default() };
         self.registry.put_blob(digest, bytes).await?;
+        self.add_layer(id, layer);
+        Ok(())
+    }
+
+    /// Makes a blob of an earlier backup a layer of this one. A manifest must name no missing blob.
+    pub(crate) async fn carry(
+        &self,
+        id: &str,
+        segment: &Segment,
+    ) -> Result<Option<Bytes>, Failure> {
+        let found = self.get(id, &segment.digest, segment.bytes).await?;
+        Ok(found
+            .filter(|sealed| segment.matches(sealed))
+            .inspect(|_| self.add_layer(id, segment.clone())))
+    }
+
+    fn add_layer(&self, id: &str, layer: Segment) {
         let mut writing = self.writing.lock();
         let untagged = writing.entry(id.to_owned()).or_default();
         untagged.layers.push(layer);
         untagged.since.get_or_insert_with(Instant::now);
-        Ok(())
     }
 
     pub(crate) async fn get(

@@ -30,7 +30,7 @@ pub enum ArchiveError {
     #[error("the keys must be lines of 32 or more hexadecimal digits")]
     Keys,
     /// No reader would take it.
-    #[error("backup {0} is too large: the limits are 1.25 TiB of ledgers and 32 MiB for the index")]
+    #[error("backup {0} is too large: the limits are 1.25 TiB of ledgers and 64 MiB for the index")]
     TooLarge(String),
     /// A later version wrote it.
     #[error("failed to read backup {id}: {source}")]

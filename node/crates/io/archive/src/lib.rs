@@ -1,4 +1,5 @@
-//! Backups at their destination: written, checked, read and deleted.
+//! Backups at their destination: written, checked, read and deleted. A [`BlockArchive`] keeps a
+//! node's pruned blocks at the same kinds of destination.
 //!
 //! A backup is an [`Index`] and the segments that it names. A segment has whole records of a node's
 //! copy (`weft.backup.Record`, each behind its length), compressed with LZ4 and sealed; it is named by its
@@ -13,7 +14,10 @@
 mod artifacts;
 mod backup;
 mod bucket;
+mod check;
+mod cutter;
 mod error;
+mod pruned;
 mod registry;
 mod remote;
 mod repository;
@@ -22,11 +26,14 @@ mod seal;
 mod segment;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 pub use backup::{Backup, Index, new_id};
 pub use bucket::{Bucket, Credentials};
 pub use error::ArchiveError;
+pub use pruned::BlockArchive;
 pub use remote::Login;
 pub use repository::Repository;
 pub use seal::Keys;
 pub use segment::Segment;
+pub use writer::CopyWriter;

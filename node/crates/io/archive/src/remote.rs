@@ -9,7 +9,7 @@ use futures::{Stream, TryStreamExt};
 pub type Login = (String, String);
 
 /// Bytes of the largest index that is read.
-pub(crate) const LARGEST_INDEX: u64 = 32 << 20;
+pub(crate) const LARGEST_INDEX: u64 = 64 << 20;
 
 /// A failure of a destination.
 pub(crate) type Failure = Box<dyn std::error::Error + Send + Sync>;

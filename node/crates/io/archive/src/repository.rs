@@ -26,6 +26,8 @@ const REQUEST: Duration = Duration::from_secs(120);
 
 const INDEX: &str = "index";
 
+const ONLY_BACKUPS: &str = "a registry has only backups";
+
 /// A place for backups. Cheap to clone.
 #[derive(Clone)]
 pub struct Repository(Kind);
@@ -142,10 +144,7 @@ impl Repository {
     ) -> Result<(), ArchiveError> {
         let written = match &self.0 {
             Kind::Registry(artifacts) => artifacts.put(id, digest, bytes).await,
-            Kind::Objects(_, Some(s3)) => s3.put(&key(id, digest), bytes).await,
-            Kind::Objects(store, None) => {
-                store.put(&key(id, digest), bytes.into()).await.map(drop).map_err(Into::into)
-            }
+            Kind::Objects(..) => self.put_object(&key(id, digest), bytes).await,
         };
         written.map_err(ArchiveError::at(format!("write backup {id}")))
     }
@@ -161,6 +160,37 @@ impl Repository {
             Kind::Objects(store, _) => get(store, &key(id, digest), most).await,
         };
         read.map_err(ArchiveError::at(format!("read backup {id}")))
+    }
+
+    pub(crate) async fn put_object(&self, key: &Key, bytes: Bytes) -> Result<(), Failure> {
+        match &self.0 {
+            Kind::Objects(_, Some(s3)) => s3.put(key, bytes).await,
+            Kind::Objects(store, None) => Ok(store.put(key, bytes.into()).await.map(drop)?),
+            Kind::Registry(_) => Err(ONLY_BACKUPS.into()),
+        }
+    }
+
+    pub(crate) async fn get_object(&self, key: &Key, most: u64) -> Result<Option<Bytes>, Failure> {
+        let Kind::Objects(store, _) = &self.0 else { return Err(ONLY_BACKUPS.into()) };
+        get(store, key, most).await
+    }
+
+    /// Gives the backup `to` a segment of the backup `from` without an upload, and reads it back. A
+    /// bucket copies it, a directory links it, and a registry shares it.
+    pub(crate) async fn carry(
+        &self,
+        from: &str,
+        to: &str,
+        segment: &Segment,
+    ) -> Result<Option<Bytes>, Failure> {
+        match &self.0 {
+            Kind::Registry(artifacts) => artifacts.carry(to, segment).await,
+            Kind::Objects(store, _) => {
+                let target = key(to, &segment.digest);
+                store.copy(&key(from, &segment.digest), &target).await?;
+                get(store, &target, segment.bytes).await
+            }
+        }
     }
 
     pub(crate) async fn put_index(

@@ -4,6 +4,7 @@
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use aws_lc_rs::error::Unspecified;
 use aws_lc_rs::hkdf::{HKDF_SHA256, Salt};
+use aws_lc_rs::hmac;
 use zeroize::Zeroizing;
 
 use crate::error::ArchiveError;
@@ -34,7 +35,14 @@ impl Keys {
         Ok([&salt[..], &sealed].concat())
     }
 
-    /// The reverse; `None` if no key fits.
+    /// Names content under the first key, hexadecimal. Without the key, nobody finds two contents of one name.
+    pub(crate) fn fingerprint(&self, content: &[u8]) -> String {
+        let key =
+            hmac::Key::new(hmac::HMAC_SHA256, self.0.first().map_or(&[], |key| key.as_slice()));
+        hex::encode(&hmac::sign(&key, content).as_ref()[..16])
+    }
+
+    /// The reverse of sealing; `None` if no key fits.
     pub(crate) fn open(&self, id: &str, sealed: &[u8]) -> Option<Vec<u8>> {
         let (salt, sealed) = sealed.split_at_checked(SALT)?;
         self.0.iter().find_map(|key| {

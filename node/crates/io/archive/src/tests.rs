@@ -2,6 +2,8 @@
 //! in a cluster.
 
 mod buckets;
+mod increments;
+mod pruned;
 mod registries;
 mod servers;
 
@@ -183,12 +185,12 @@ async fn an_answer_without_end_is_not_read_to_it() {
 async fn a_newer_backup_is_refused_with_the_release_that_wrote_it() {
     let top = tempfile::tempdir().unwrap();
     let newer = backup(top.path(), ID, KEY);
-    let sealed = newer.keys.seal(ID, br#"{"version": 2, "writtenBy": "9.0.0"}"#).unwrap();
-    let stored = [&[2][..], &weft_crypto::sha256(&sealed)[..], &sealed].concat();
+    let sealed = newer.keys.seal(ID, br#"{"version": 3, "writtenBy": "9.0.0"}"#).unwrap();
+    let stored = [&[3][..], &weft_crypto::sha256(&sealed)[..], &sealed].concat();
     newer.repository.put_index(ID, stored.into(), None).await.unwrap();
     assert!(read(&newer).await.unwrap_err().contains("use Weft 9.0.0"));
     let without_key = read(&backup(top.path(), ID, OTHER_KEY)).await.unwrap_err();
-    assert!(without_key.contains("format version 2"), "{without_key}");
+    assert!(without_key.contains("format version 3"), "{without_key}");
 }
 
 #[tokio::test]
@@ -196,9 +198,11 @@ async fn a_backup_stops_at_the_segment_that_makes_it_too_large() {
     let top = tempfile::tempdir().unwrap();
     let backup = backup(top.path(), ID, KEY);
     let earlier = vec![Segment::of(b"earlier"); segment::MOST_SEGMENTS - 2];
-    let mut index = Index { contents: (), copies: [("earlier".to_owned(), earlier)].into() };
+    let index = Index { contents: (), copies: [("earlier".to_owned(), earlier)].into() };
     let records = stream::iter(chain()).map(Ok::<_, ArchiveError>);
-    let refusal = backup.add(&mut index, "next".to_owned(), records).await.unwrap_err();
+    let mut writer = backup.writer(&index);
+    writer.extend(records).await.unwrap();
+    let refusal = writer.finish().await.unwrap_err();
     assert!(matches!(refusal, ArchiveError::TooLarge(_)), "{refusal}");
     assert_eq!(std::fs::read_dir(top.path().join("a/b").join(ID)).unwrap().count(), 2);
 }

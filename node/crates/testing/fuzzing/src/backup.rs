@@ -27,7 +27,8 @@ pub(crate) fn backup(data: &[u8]) {
         _ => seal(&lz4_flex::compress_prepend_size(rest)),
     };
     let digest = sha256(&stored);
-    let segment = Segment { digest: digest.to_string(), bytes: stored.len() as u64 };
+    let segment =
+        Segment { digest: digest.to_string(), bytes: stored.len() as u64, ..Segment::default() };
     let top = TempDir::new().expect("a directory");
     let directory = top.path().join("backups").join(ID);
     fs::create_dir_all(&directory).expect("a directory");

@@ -1,0 +1,97 @@
+//! Backups that build on earlier ones.
+
+use parking_lot::Mutex;
+use weft_protos::backup::{Entries, Entry};
+
+use super::servers::{MemoryRegistry, serve};
+use super::*;
+
+/// Backs [`chain`] up after `earlier`. Also returns the number of blocks that were not fetched.
+async fn resumed(earlier: &Backup, keys: &str) -> (Backup, u64) {
+    let keys = Keys::parse(keys).unwrap().into();
+    let next = Backup { id: format!("{}0", earlier.id), keys, ..earlier.clone() };
+    let mut index: Index<String> = earlier.index().await.unwrap();
+    let known = index.copies.remove("all").unwrap();
+    let mut writer = next.writer(&index).after(&earlier.id, &known);
+    let height = writer.resume_chain("").await.unwrap();
+    writer
+        .extend(stream::iter(chain()).skip(1 + height as usize).map(Ok::<_, ArchiveError>))
+        .await
+        .unwrap();
+    index.copies.insert("all".to_owned(), writer.finish().await.unwrap());
+    next.finish(&index).await.unwrap();
+    (next, height)
+}
+
+async fn uploaded(backup: &Backup) -> Vec<bool> {
+    backup.index::<String>().await.unwrap().copies["all"].iter().map(Segment::is_uploaded).collect()
+}
+
+#[tokio::test]
+async fn a_backup_uploads_new_blocks_and_outlasts_the_earlier_ones() {
+    let top = tempfile::tempdir().unwrap();
+    let registry = Arc::new(Mutex::new(MemoryRegistry::default()));
+    let served = registry.clone();
+    let url = format!("http://{}/a/b", serve(move |request| served.lock().answer(request)).await);
+    for mut last in
+        [backup(top.path(), ID, KEY), backup_in(Repository::oci(&url, None, None).unwrap())]
+    {
+        write(&last, [&chain()[..6], &empty_copy()].concat()).await.unwrap();
+        assert_eq!(
+            last.repository.index(ID).await.unwrap().unwrap()[0],
+            1,
+            "earlier releases read it"
+        );
+        for expected in [(4, vec![false, true, true]), (8, vec![false; 3])] {
+            let (next, height) = resumed(&last, KEY).await;
+            assert_eq!((height, uploaded(&next).await), expected);
+            assert_eq!(next.repository.index(&next.id).await.unwrap().unwrap()[0], 2);
+            last.repository.delete(&last.id).await.unwrap();
+            registry.lock().collect_garbage();
+            assert!(read(&next).await.unwrap() == chain());
+            last = next;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_segment_that_is_damaged_or_has_an_old_key_is_uploaded_again() {
+    let top = tempfile::tempdir().unwrap();
+    let first = backup(top.path(), ID, KEY);
+    let index = write(&first, chain()).await.unwrap();
+    std::fs::write(top.path().join("a/b").join(ID).join(&index.copies["all"][1].digest), "x")
+        .unwrap();
+    let (second, _) = resumed(&first, KEY).await;
+    assert_eq!(uploaded(&second).await, [false, true, false]);
+    assert!(read(&second).await.unwrap() == chain());
+    let (third, _) = resumed(&second, &format!("{OTHER_KEY}\n{KEY}")).await;
+    assert!(read(&backup(top.path(), &third.id, OTHER_KEY)).await.unwrap() == chain());
+}
+
+#[tokio::test]
+async fn entries_that_moved_are_not_uploaded_again() {
+    let entry = |number: u32| Entry {
+        key: number.to_be_bytes().to_vec().into(),
+        value: vec![7; 1 << 16].into(),
+    };
+    let copy = |numbers: std::ops::Range<u32>| {
+        let entries =
+            Entries { column: "blocks".to_owned(), entries: numbers.map(entry).collect() };
+        [Kind::Store(Store::default()), Kind::Entries(entries), Kind::End(End {})]
+            .map(|kind| Record { kind: Some(kind) })
+    };
+    let top = tempfile::tempdir().unwrap();
+    let earlier = write(&backup(top.path(), ID, KEY), copy(0..800).into()).await.unwrap();
+    let next = backup(top.path(), "basic_2", KEY);
+    let mut writer = next.writer(&earlier).after(ID, &earlier.copies["all"]);
+    writer.extend(stream::iter(copy(7..805)).map(Ok::<_, ArchiveError>)).await.unwrap();
+    let segments = writer.finish().await.unwrap();
+    let new = segments.iter().filter(|segment| segment.is_uploaded()).count();
+    assert!(new <= 4 && segments.len() >= 9, "{new} of {}", segments.len());
+    let records: Vec<Record> = next.read(segments).try_collect().await.unwrap();
+    let entries = records.into_iter().flat_map(|record| match record.kind {
+        Some(Kind::Entries(found)) => found.entries,
+        _ => Vec::new(),
+    });
+    assert!(entries.eq((7..805).map(entry)));
+}
