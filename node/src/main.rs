@@ -12,6 +12,7 @@ mod encryption;
 mod identity;
 mod orderer;
 mod peer;
+mod pruning;
 mod setup;
 mod shutdown;
 mod signer;

@@ -13,6 +13,7 @@ use weft_settings::OrdererSettings;
 use crate::args::NodeArgs;
 use crate::backup::Port;
 use crate::identity::{MspFolder, show_expiry};
+use crate::pruning::{Pruning, Worker};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
 use crate::stores::{self, RocksStores};
@@ -43,7 +44,9 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         OperationsPort::start(&settings.operations, &settings.tls, &settings.limits, shown).await?;
     let ports = port.iter().flat_map(|port| &port.tls).chain([&tls, &admins]);
     let _folder = folder.revoking_at(ports).watch(interval);
-    let stores = RocksStores::new(&settings.data_dir, ORDERER_COLUMNS, &settings.storage);
+    let pruning = Pruning::load(&settings.storage)?;
+    let stores =
+        RocksStores::new(&settings.data_dir, ORDERER_COLUMNS, &settings.storage).pruned(&pruning);
     let own = (&tls, Vec::new());
     let mut copies = Port::start(&settings.backup, &settings.limits, own, stores.shelf()).await?;
     if !copies.is_filled(&mut signals).await {
@@ -56,7 +59,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         tls,
         admin_roots: admins.client_roots().clone(),
         stores: Arc::new(stores),
-        registry,
+        registry: registry.clone(),
         health: health.clone(),
         settings: settings.clone(),
     };
@@ -67,9 +70,16 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
             return Ok(());
         }
     };
+    let registrar = Arc::clone(orderer.registrar());
+    let pruner = Worker::start(pruning, &registry, move || {
+        let channels =
+            registrar.names().into_iter().filter_map(|name| registrar.find(name.as_str()));
+        channels.map(|channel| (channel.id().clone(), Arc::downgrade(channel.store()))).collect()
+    })?;
     starting.done();
     let signal = signals.requested().await;
     tracing::info!(signal, "ending");
+    pruner.stop().await;
     orderer.shutdown().await;
     if let Some(port) = port {
         port.end().await;

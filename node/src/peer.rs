@@ -14,6 +14,7 @@ use crate::args::NodeArgs;
 use crate::backup::Port;
 use crate::encryption::Encryption;
 use crate::identity::{MspFolder, show_expiry};
+use crate::pruning::{Pruning, Worker};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
 use crate::stores::{self, RocksStores};
@@ -39,7 +40,9 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let shown = setup::operations(registry.clone(), health.clone(), logging, build);
     let port =
         OperationsPort::start(&settings.operations, &settings.tls, &settings.limits, shown).await?;
-    let stores = RocksStores::new(&settings.data_dir, PEER_COLUMNS, &settings.storage);
+    let pruning = Pruning::load(&settings.storage)?;
+    let stores =
+        RocksStores::new(&settings.data_dir, PEER_COLUMNS, &settings.storage).pruned(&pruning);
     let own = (&tls, Vec::new());
     let mut copies = Port::start(&settings.backup, &settings.limits, own, stores.shelf()).await?;
     if !copies.is_filled(&mut signals).await {
@@ -59,7 +62,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         local_msp,
         stores: Arc::new(stores),
         existing,
-        registry,
+        registry: registry.clone(),
         health: health.clone(),
         settings: settings.clone(),
     };
@@ -70,9 +73,15 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
             return Ok(());
         }
     };
+    let channels = Arc::clone(peer.channels());
+    let pruner = Worker::start(pruning, &registry, move || {
+        let channels = channels.list().into_iter();
+        channels.map(|channel| (channel.id().clone(), Arc::downgrade(channel.ledger()))).collect()
+    })?;
     starting.done();
     let signal = signals.requested().await;
     tracing::info!(signal, "ending");
+    pruner.stop().await;
     peer.shutdown().await;
     if let Some(port) = port {
         port.end().await;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use weft_channels::{Created, Opened, Removal, Stores};
+use weft_ledger::archive::Archive;
 use weft_ledger::kv::column::ORDERER_COLUMNS;
 use weft_ledger::kv::{Column, KvError};
 use weft_ledger_rocks::{BlockCache, RocksKv, RocksOptions};
@@ -17,6 +18,7 @@ use weft_types::ChannelId;
 
 use crate::backup::{Content, Shelf, UNFINISHED, is_store};
 use crate::encryption::{Encryption, Unusable};
+use crate::pruning::Pruning;
 
 /// The directory of the stores, in the data directory.
 pub const CHANNELS: &str = "channels";
@@ -61,6 +63,12 @@ impl RocksStores {
         let content = if columns == ORDERER_COLUMNS { Content::Blocks } else { Content::Entries };
         let shelf = Shelf::new(data_dir.join(CHANNELS), columns, options(storage), content);
         RocksStores { shelf, encryption: Encryption::default() }
+    }
+
+    /// The same stores with a node's limits and archive.
+    pub fn pruned(self, pruning: &Pruning) -> RocksStores {
+        self.shelf.pruning.get_or_init(|| pruning.clone());
+        self
     }
 
     /// The stores, for copies.
@@ -157,6 +165,10 @@ impl Stores for RocksStores {
     /// Folders that are not named like a channel are left alone.
     fn list(&self) -> Result<Vec<ChannelId>, KvError> {
         self.list_folders()
+    }
+
+    fn archive(&self) -> Option<Arc<Archive>> {
+        self.shelf.pruning.get()?.archive.clone()
     }
 
     fn remove(&self, removal: &Removal) -> Result<(), KvError> {

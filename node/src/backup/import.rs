@@ -8,15 +8,19 @@ use std::sync::Arc;
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use weft_ledger::kv::{Batch, Durability, Kv};
+use weft_ledger::pruning::Pruner;
 use weft_ledger_rocks::RocksKv;
 use weft_ordering::store::ChainStore;
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{Entries, Store};
 use weft_protos::common::{Block, BlockMetadataIndex};
-use weft_types::block::metadata;
+use weft_types::ChannelId;
+use weft_types::block::{metadata, transactions};
 
 use super::shelf::{Content, Shelf, is_store};
 use crate::encryption::HEADER;
+
+const PRUNE_EVERY_BYTES: usize = 16 << 20;
 
 /// Fills the shelf, whose folder must not exist. It blocks. A failure or a crash leaves the folder
 /// missing.
@@ -39,9 +43,7 @@ pub fn import(shelf: &Shelf, records: impl Iterator<Item = Kind>) -> anyhow::Res
                 let batch = batch(shelf, entries)?;
                 store.write(std::mem::replace(last, batch), Durability::Buffered)?;
             }
-            (Kind::Block(block), Some(Target::Blocks(chain))) => {
-                chain.append(as_ordered(block), Durability::Buffered)?;
-            }
+            (Kind::Block(block), Some(Target::Blocks(chain))) => chain.append(shelf, block)?,
             (Kind::End(_), _) => {
                 current.take().map(Target::finish).transpose()?;
                 fs::rename(&beside, &shelf.folder)?;
@@ -56,7 +58,30 @@ pub fn import(shelf: &Shelf, records: impl Iterator<Item = Kind>) -> anyhow::Res
 /// The store that is being written.
 enum Target {
     Entries(Arc<RocksKv>, Batch),
-    Blocks(ChainStore),
+    Blocks(Box<Chain>),
+}
+
+/// An orderer's chain. It is pruned while it arrives, because its volume may have no room for all blocks.
+struct Chain {
+    name: String,
+    store: Arc<ChainStore>,
+    pruner: Option<Pruner>,
+    unpruned_bytes: usize,
+}
+
+impl Chain {
+    fn append(&mut self, shelf: &Shelf, block: Block) -> anyhow::Result<()> {
+        self.unpruned_bytes += transactions(&block).iter().map(Bytes::len).sum::<usize>();
+        self.store.append(as_ordered(block), Durability::Buffered)?;
+        if let Some(pruning) =
+            shelf.pruning.get().filter(|_| self.unpruned_bytes >= PRUNE_EVERY_BYTES)
+        {
+            let channel = ChannelId::new(&self.name)?;
+            while pruning.turn(&channel, &Arc::downgrade(&self.store), &mut self.pruner)? {}
+            self.unpruned_bytes = 0;
+        }
+        Ok(())
+    }
 }
 
 impl Target {
@@ -69,17 +94,21 @@ impl Target {
                 .and_then(|mut file| file.write_all(&store.data_key).and_then(|()| file.sync_all()))
                 .and_then(|()| File::open(folder)?.sync_all()),
         };
+        let name = store.name.clone();
         let store = RocksKv::open_marked(path, shelf.columns, shelf.options.clone(), data_key)?;
         Ok(match shelf.content {
             Content::Entries => Self::Entries(store, Batch::new()),
-            Content::Blocks => Self::Blocks(ChainStore::open(store)?),
+            Content::Blocks => {
+                let store = Arc::new(ChainStore::open(store)?);
+                Self::Blocks(Box::new(Chain { name, store, pruner: None, unpruned_bytes: 0 }))
+            }
         })
     }
 
     fn finish(self) -> anyhow::Result<()> {
         match self {
             Self::Entries(store, last) => Ok(store.write(last, Durability::Synced)?),
-            Self::Blocks(chain) => Ok(chain.set_restored()?),
+            Self::Blocks(chain) => Ok(chain.store.set_restored()?),
         }
     }
 }

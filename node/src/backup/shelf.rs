@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 use weft_ledger::kv::Column;
 use weft_ledger_rocks::{RocksKv, RocksOptions};
+
+use crate::pruning::Pruning;
 
 /// The mark of a store that a join has created and not kept yet.
 pub const UNFINISHED: &str = "UNFINISHED";
@@ -26,6 +28,8 @@ pub struct Shelf {
     pub columns: &'static [Column],
     pub options: RocksOptions,
     pub content: Content,
+    /// How the stores are pruned, if they are ledgers.
+    pub pruning: OnceLock<Pruning>,
     open: Mutex<BTreeMap<String, Weak<RocksKv>>>,
 }
 
@@ -36,7 +40,14 @@ impl Shelf {
         options: RocksOptions,
         content: Content,
     ) -> Arc<Self> {
-        Arc::new(Self { folder, columns, options, content, open: Mutex::default() })
+        Arc::new(Self {
+            folder,
+            columns,
+            options,
+            content,
+            pruning: OnceLock::new(),
+            open: Mutex::default(),
+        })
     }
 
     /// Remembers a store for as long as the node keeps it open.

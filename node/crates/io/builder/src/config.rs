@@ -49,6 +49,9 @@ impl Config {
             &settings.tls.key,
             &settings.operations.tls.key,
             &settings.encryption.key_file,
+            &settings.storage.archive.directory,
+            &settings.storage.archive.key_file,
+            &settings.storage.archive.s3.secret_access_key_file,
             &settings.logging.file.path,
             &source.trusted_cache,
         ];

@@ -30,6 +30,7 @@ pub mod fabric;
 mod load;
 mod orderer;
 mod peer;
+mod pruning;
 mod shared;
 mod signer;
 mod validate;
@@ -48,6 +49,7 @@ pub use peer::{
     Chaincode, DeliverClient, DeliverMode, Discovery, Encryption, EncryptionScope, Gateway,
     KnownPeer, LedgerOptions, PeerLimits, PeerSettings, PrivateData, Validation,
 };
+pub use pruning::{Archive, ArchiveBucket, Keep};
 pub use shared::{
     Backup, ClientAuth, Keepalive, Limits, LogFile, LogFormat, Logging, Msp, Operations,
     OperationsTls, Storage, Tls,

@@ -6,6 +6,8 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::pruning::{Archive, Keep};
+
 /// The node's own identity.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
@@ -262,6 +264,10 @@ pub struct Storage {
     pub write_buffer_bytes: usize,
     /// Open files of the store, for each channel; 0 is no limit. Default 512.
     pub max_open_files: u32,
+    /// The blocks that stay on an orderer or a peer; all by default.
+    pub keep: Keep,
+    /// Where pruned blocks are.
+    pub archive: Archive,
 }
 
 impl Default for Storage {
@@ -270,6 +276,8 @@ impl Default for Storage {
             block_cache_bytes: 16 * 1024 * 1024,
             write_buffer_bytes: 16 * 1024 * 1024,
             max_open_files: 512,
+            keep: Keep::default(),
+            archive: Archive::default(),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::pruning::{self, Owner};
 use crate::shared::{Backup, ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 use crate::{
     AddressOverride, CaSettings, EncryptionScope, Kafka, OrdererSettings, PeerSettings, Problem,
@@ -22,7 +23,7 @@ impl Settings for OrdererSettings {
         check.operations(&self.operations);
         check.set("dataDir", &self.data_dir);
         check.limits(&self.limits);
-        check.storage(&self.storage);
+        check.storage(&self.storage, Owner::Orderer);
         check.backup(&self.backup);
         check.logging(&self.logging);
         check.overrides(&self.address_overrides);
@@ -61,6 +62,7 @@ impl Settings for OrdererSettings {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
         resolve(base, self.participation.root_cas.iter_mut());
+        resolve(base, self.storage.archive.paths_mut());
         let Kafka { tls, sasl } = &mut self.kafka;
         resolve(base, tls.root_certificates.iter_mut().chain([&mut tls.certificate, &mut tls.key]));
         resolve(base, [&mut sasl.username_file, &mut sasl.password_file]);
@@ -78,7 +80,8 @@ impl Settings for PeerSettings {
         check.operations(&self.operations);
         check.set("dataDir", &self.data_dir);
         check.limits(&self.limits);
-        check.storage(&self.storage);
+        let encrypts = self.encryption.scope == EncryptionScope::All;
+        check.storage(&self.storage, if encrypts { Owner::EncryptingPeer } else { Owner::Peer });
         check.backup(&self.backup);
         check.logging(&self.logging);
         check.overrides(&self.address_overrides);
@@ -123,6 +126,7 @@ impl Settings for PeerSettings {
     fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve(base, &mut self.chaincode.client_root_cas);
+        resolve(base, self.storage.archive.paths_mut());
         let source = &mut self.chaincode.source;
         resolve(base, source.readable_paths.iter_mut().chain(&mut source.hidden_paths));
         resolve(base, [&mut source.trusted_packages, &mut source.trusted_cache]);
@@ -144,7 +148,7 @@ impl Settings for CaSettings {
         check.operations(&self.operations);
         check.set("dataDir", &self.data_dir);
         check.limits(&self.limits);
-        check.storage(&self.storage);
+        check.storage(&self.storage, Owner::Ca);
         check.backup(&self.backup);
         check.logging(&self.logging);
         check.names("cas", self.cas.iter().map(|ca| ca.name.as_str()).collect());
@@ -422,7 +426,8 @@ impl Check {
         }
     }
 
-    fn storage(&mut self, storage: &Storage) {
+    fn storage(&mut self, storage: &Storage, owner: Owner) {
+        self.0.extend(pruning::problems(&storage.keep, &storage.archive, owner));
         self.positive("storage.blockCacheBytes", storage.block_cache_bytes);
         if storage.write_buffer_bytes < 64 * 1024 {
             self.problem("storage.writeBufferBytes", "must be at least 65536 (64 KiB)");
