@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
 use weft_client::ClientError;
+use weft_converge::Access;
 use weft_model::{Channel, NodeKind};
 use weft_protos::common::Block;
 use weft_types::seek::Position;
 
-use super::channels::fingerprint;
+use super::channels::{fingerprint, node_ref};
 use super::error::LocalError;
 use super::layout::ORDERING;
 use super::nodes::Node;
@@ -23,31 +24,52 @@ impl Runner {
     /// when this began; then their first and their newest common blocks must be the same.
     pub(super) async fn await_agreement(
         &self,
+        access: &Access,
         channel: &Channel,
         genesis: &Block,
     ) -> Result<(), LocalError> {
         let mut nodes: Vec<&Node> = self.nodes_of(NodeKind::Orderer).collect();
         nodes.extend(self.channel_peers(channel));
-        let target = self.heights(channel, &nodes).await.into_iter().flatten().max().unwrap_or(0);
-        try_join_all(nodes.iter().map(|node| self.await_height(channel, node, target))).await?;
+        let heights = self.heights(access, channel, &nodes).await;
+        let target = heights.iter().flatten().copied().max().unwrap_or(0);
+        let behind = nodes.iter().zip(heights).filter(|(_, height)| *height != Some(target));
+        try_join_all(behind.map(|(node, _)| self.await_height(access, channel, node, target)))
+            .await?;
         let newest = target.saturating_sub(1);
         let genesis = fingerprint(genesis);
-        self.compare(channel, &nodes, 0, Some(("the genesis block in the folder", genesis)))
-            .await?;
-        self.compare(channel, &nodes, newest, None).await
+        self.compare(
+            access,
+            channel,
+            &nodes,
+            0,
+            Some(("the genesis block in the folder", genesis)),
+        )
+        .await?;
+        if newest == 0 { Ok(()) } else { self.compare(access, channel, &nodes, newest, None).await }
     }
 
     /// The heights that nodes report.
-    pub(super) async fn heights(&self, channel: &Channel, nodes: &[&Node]) -> Vec<Option<u64>> {
-        let asked = nodes.iter().map(|node| async { self.height(channel, node).await.ok() });
+    pub(super) async fn heights(
+        &self,
+        access: &Access,
+        channel: &Channel,
+        nodes: &[&Node],
+    ) -> Vec<Option<u64>> {
+        let asked =
+            nodes.iter().map(|node| async { self.height(access, channel, node).await.ok() });
         join_all(asked).await
     }
 
-    async fn height(&self, channel: &Channel, node: &Node) -> Result<u64, ClientError> {
+    async fn height(
+        &self,
+        access: &Access,
+        channel: &Channel,
+        node: &Node,
+    ) -> Result<u64, ClientError> {
         if node.kind == NodeKind::Peer {
-            return Ok(self.access.peer(node)?.chain_info(&channel.id).await?.height);
+            return Ok(access.peer(&node_ref(node))?.chain_info(&channel.id).await?.height);
         }
-        let found = self.access.participation(node)?.channel(&channel.id).await?;
+        let found = access.participation(&node_ref(node))?.channel(&channel.id).await?;
         Ok(found.map_or(0, |info| info.height))
     }
 
@@ -55,13 +77,14 @@ impl Runner {
     /// answer its own administrator: errors are waited through, too.
     async fn await_height(
         &self,
+        access: &Access,
         channel: &Channel,
         node: &Node,
         target: u64,
     ) -> Result<(), LocalError> {
         let mut patience = Patience::new(PATIENCE);
         loop {
-            let found = self.height(channel, node).await;
+            let found = self.height(access, channel, node).await;
             if found.as_ref().is_ok_and(|height| *height >= target) {
                 return Ok(());
             }
@@ -77,12 +100,13 @@ impl Runner {
 
     async fn compare(
         &self,
+        access: &Access,
         channel: &Channel,
         nodes: &[&Node],
         number: u64,
         mut expected: Option<(&str, String)>,
     ) -> Result<(), LocalError> {
-        let asked = nodes.iter().map(|node| self.block_at(channel, node, number));
+        let asked = nodes.iter().map(|node| self.block_at(access, channel, node, number));
         for (node, block) in nodes.iter().zip(try_join_all(asked).await?) {
             let Some(found) = block.as_ref().map(fingerprint) else { continue };
             let (name, expected) = expected.get_or_insert_with(|| (&node.name, found.clone()));
@@ -100,16 +124,17 @@ impl Runner {
         Ok(())
     }
 
-    /// `None` at a peer that joined by a later snapshot.
+    /// `None` at a peer that begins after this block.
     async fn block_at(
         &self,
+        access: &Access,
         channel: &Channel,
         node: &Node,
         number: u64,
     ) -> Result<Option<Block>, LocalError> {
         let mut patience = Patience::new(PATIENCE);
         loop {
-            match self.ask_for_block(channel, node, number).await {
+            match self.ask_for_block(access, channel, node, number).await {
                 Ok(block) => return Ok(block),
                 // An orderer without a leader delivers no blocks for a moment.
                 Err(error) if error.can_retry() && patience.lasts().await => {}
@@ -123,22 +148,24 @@ impl Runner {
 
     async fn ask_for_block(
         &self,
+        access: &Access,
         channel: &Channel,
         node: &Node,
         number: u64,
     ) -> Result<Option<Block>, ClientError> {
         if node.kind == NodeKind::Peer {
-            let peer = self.access.peer(node)?;
+            let peer = access.peer(&node_ref(node))?;
             let refusal = match peer.block(&channel.id, number).await {
                 Ok(block) => return Ok(Some(block)),
                 Err(refusal) => refusal,
             };
-            return match peer.chain_info(&channel.id).await?.bootstrapping_snapshot_info {
-                Some(snapshot) if number <= snapshot.last_block_in_snapshot => Ok(None),
-                _ => Err(refusal),
+            return if number < peer.first_block(&channel.id).await? {
+                Ok(None)
+            } else {
+                Err(refusal)
             };
         }
-        let orderer = self.access.orderer(node, ORDERING)?;
+        let orderer = access.orderer(&node_ref(node), ORDERING)?;
         orderer.block(&channel.id, Position::Block(number)).await.map(Some)
     }
 }

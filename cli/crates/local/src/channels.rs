@@ -158,7 +158,7 @@ impl Runner {
                 return Err(LocalError::Channel { channel: channel.id.clone(), what: lacks });
             }
         }
-        self.await_agreement(channel, &founded.genesis).await?;
+        self.await_agreement(access, channel, &founded.genesis).await?;
         Ok(changes)
     }
 
@@ -174,7 +174,11 @@ impl Runner {
         let orderers = self.nodes_of(NodeKind::Orderer).chain(&self.leaving);
         let orderers: Vec<NodeRef> = orderers.map(node_ref).collect();
         let peers: Vec<NodeRef> = self.channel_peers(channel).into_iter().map(node_ref).collect();
-        let current = channel::current_config(access, &orderers, &channel.id).await.ok();
+        let current = match founded.made {
+            // A new channel has no former members who would have to sign.
+            true => None,
+            false => channel::current_config(access, &orderers, &channel.id).await.ok(),
+        };
         let (access, signers) = self.signers(access.clone(), channel, current.as_ref());
         let input = ChannelInput {
             desired: &founded.desired,

@@ -364,7 +364,8 @@ impl Runner {
         }
         self.stop_removed_chaincodes(&deployed).await?;
         for channel in &channels {
-            let heights = self.heights(channel, &self.channel_peers(channel)).await;
+            let heights =
+                self.heights(&self.ledger_access(), channel, &self.channel_peers(channel)).await;
             let height = heights.into_iter().flatten().max().unwrap_or(0);
             self.state.record_height(&self.layout, &channel.id, height)?;
         }

@@ -62,7 +62,10 @@ type Key = (String, String, Vec<Digest>, Option<Digest>);
 
 /// Connections that are kept. A clone shares them; one is enough for a process.
 #[derive(Clone, Default)]
-pub struct Connections(Arc<Mutex<BTreeMap<Key, (Connection, Instant)>>>);
+pub struct Connections(Kept<Connection>, Kept<Participation>);
+
+/// Clients, each with the time of its last use.
+type Kept<T> = Arc<Mutex<BTreeMap<Key, (T, Instant)>>>;
 
 impl fmt::Debug for Connections {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -75,6 +78,7 @@ impl Connections {
     /// changed.
     pub fn prune(&self, unused: Duration) {
         self.0.lock().retain(|_, (_, used)| used.elapsed() < unused);
+        self.1.lock().retain(|_, (_, used)| used.elapsed() < unused);
     }
 
     /// Number of connections kept.
@@ -92,18 +96,26 @@ impl Connections {
     }
 
     fn get(&self, spec: &ConnectionSpec) -> Result<Connection, ClientError> {
+        Self::find(&self.0, spec, Connection::new)
+    }
+
+    fn find<T: Clone>(
+        kept: &Kept<T>,
+        spec: &ConnectionSpec,
+        new: fn(&ConnectionSpec) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
         let key = (
             spec.address.clone(),
             spec.server_name.clone().unwrap_or_default(),
             spec.roots.iter().map(Certificate::fingerprint).collect(),
             spec.client.as_ref().map(|client| client.leaf_sha256()),
         );
-        let mut kept = self.0.lock();
+        let mut kept = kept.lock();
         if let Some((connection, used)) = kept.get_mut(&key) {
             *used = Instant::now();
             return Ok(connection.clone());
         }
-        let connection = Connection::new(spec)?;
+        let connection = new(spec)?;
         kept.insert(key, (connection.clone(), Instant::now()));
         Ok(connection)
     }
@@ -246,8 +258,7 @@ impl Access {
         Ok(Peer::new(connection, actor.signer.clone()))
     }
 
-    /// An orderer's participation API, asked by its own organization's administrator. Each request
-    /// opens a connection.
+    /// An orderer's participation API, asked by its own organization's administrator.
     ///
     /// # Errors
     /// As [`Access::orderer`]; also when the node has no such API.
@@ -257,7 +268,7 @@ impl Access {
             node: node.name.clone(),
             what: "it has no participation API".to_owned(),
         })?;
-        Participation::new(&self.spec(node, address, actor))
+        Connections::find(&self.connections.1, &self.spec(node, address, actor), Participation::new)
     }
 
     /// A node's operations, if it serves them in the clear.

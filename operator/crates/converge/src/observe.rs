@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{join, join_all, join3};
 use weft_client::ClientError;
+use weft_crypto::Digest;
 use weft_model::NodeKind;
 use weft_model::text::report;
 use weft_plan::exposition::{self, Sample};
@@ -86,29 +87,35 @@ impl Problem {
 
 async fn ask_orderer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) -> OrdererFacts {
     let channels = access.within(node, "its channels", orderer_channels(access, node, only));
-    let served = access.within(node, "its certificate", access.served_tls(node));
-    let (channels, operations, served) =
-        join3(channels, ask_operations(access, node, only), served).await;
+    let healthy = access.within(node, "its health", health(access, node));
+    let (channels, healthy, served) =
+        join3(channels, healthy, served_tls(access, node, only)).await;
     let mut problem = Problem::default();
     let mut channels = problem.ok(channels);
-    let (healthy, samples) = operations;
     let healthy = problem.ok(healthy).is_some();
-    let samples = problem.ok(samples).unwrap_or_default();
-    for (name, channel) in channels.iter_mut().flatten() {
-        channel.measure(name, &samples);
+    if let Some(channels) = channels.as_mut().filter(|channels| !channels.is_empty()) {
+        problem
+            .ok(access.within(node, "its metrics", add_roles(access, node, only, channels)).await);
     }
-    OrdererFacts {
-        healthy,
-        channels,
-        served_tls: problem.ok(served),
-        problem: problem.0,
-        ..OrdererFacts::default()
+    let served_tls = problem.ok(served).flatten();
+    OrdererFacts { healthy, channels, served_tls, problem: problem.0, ..OrdererFacts::default() }
+}
+
+/// It costs a handshake, and no decision about a single channel needs it.
+async fn served_tls(
+    access: &Access,
+    node: &NodeRef,
+    only: Option<&ChannelId>,
+) -> Result<Option<Digest>, ClientError> {
+    match only {
+        Some(_) => Ok(None),
+        None => access.within(node, "its certificate", access.served_tls(node)).await.map(Some),
     }
 }
 
 async fn ask_peer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) -> PeerFacts {
     let heights = access.within(node, "its channels", peer_heights(access, node, only));
-    let served = access.within(node, "its certificate", access.served_tls(node));
+    let served = served_tls(access, node, only);
     let healthy = access.within(node, "its health", health(access, node));
     let (heights, healthy, served) = join3(heights, healthy, served).await;
     let mut problem = Problem::default();
@@ -118,32 +125,37 @@ async fn ask_peer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) -> 
         healthy: failures.is_some(),
         heights,
         failures: failures.unwrap_or_default(),
-        served_tls: problem.ok(served),
+        served_tls: problem.ok(served).flatten(),
         problem: problem.0,
         ..PeerFacts::default()
     }
 }
 
 type Failures = BTreeMap<String, String>;
-type Operational = (Result<Failures, ClientError>, Result<Vec<Sample>, ClientError>);
 
-async fn ask_operations(access: &Access, node: &NodeRef, only: Option<&ChannelId>) -> Operational {
-    // Every channel is observed by itself, and the text grows with their number.
-    let label = only.map(|channel| format!("channel=\"{channel}\"")).unwrap_or_default();
-    let read = |text: String| {
-        text.lines().filter(|line| line.contains(&label)).flat_map(exposition::read).collect()
+async fn add_roles(
+    access: &Access,
+    node: &NodeRef,
+    only: Option<&ChannelId>,
+    channels: &mut BTreeMap<String, OrdererChannel>,
+) -> Result<(), ClientError> {
+    // Every channel is observed by itself, and the metrics grow with their number.
+    if let (Some(id), Ok(participation)) = (only, access.participation(node))
+        && let Ok((role, term)) = participation.role_and_term(id).await
+    {
+        channels.values_mut().for_each(|channel| channel.set_role(Some(role), term));
+        return Ok(());
+    }
+    let text = match access.operations(node) {
+        Some(operations) => operations.metrics().await?,
+        None => String::new(),
     };
-    let metrics = async {
-        match access.operations(node) {
-            Some(operations) => operations.metrics().await.map(read),
-            None => Ok(Vec::new()),
-        }
-    };
-    join(
-        access.within(node, "its health", health(access, node)),
-        access.within(node, "its metrics", metrics),
-    )
-    .await
+    let lines = text
+        .lines()
+        .filter(|line| line.starts_with("consensus_role") || line.starts_with("consensus_term"));
+    let samples: Vec<Sample> = lines.flat_map(exposition::read).collect();
+    channels.iter_mut().for_each(|(name, channel)| channel.measure(name, &samples));
+    Ok(())
 }
 
 /// A node without reachable operations counts as healthy when it answers at all.

@@ -228,8 +228,13 @@ impl OrdererChannel {
     /// Adds what the metrics of its orderer say of the channel `name`.
     pub fn measure(&mut self, name: &str, samples: &[Sample]) {
         let of = |metric| exposition::of_channel(samples, metric, name);
-        self.term = of("consensus_term").unwrap_or(0);
-        self.role = match of("consensus_role") {
+        self.set_role(of("consensus_role"), of("consensus_term").unwrap_or(0));
+    }
+
+    /// The same from the values of those metrics.
+    pub fn set_role(&mut self, role: Option<u64>, term: u64) {
+        self.term = term;
+        self.role = match role {
             Some(0) => Some(Role::Observer),
             Some(1) => Some(Role::Follower),
             Some(2) => Some(Role::Candidate),

@@ -110,20 +110,31 @@ pub(crate) async fn read_config(
     orderers: &[&NodeRef],
     channel: &ChannelId,
 ) -> Result<Current, ClientError> {
+    let silent = |node: &NodeRef, what| ClientError::Answer { node: node.name.clone(), what };
     let asked = orderers.iter().map(|node| async move {
         let asked = config_block(access, node, channel);
         let newest = access.within(node, "the config", asked).await?;
-        let silent = |what: String| ClientError::Answer { node: node.name.clone(), what };
-        let newest = newest.ok_or_else(|| silent("it has no block of the channel".to_owned()))?;
-        let bundle = block::bundle_from_block(&newest).map_err(|error| silent(report(&error)))?;
-        Ok(Current { block: newest, bundle })
+        newest.ok_or_else(|| silent(node, "it has no block of the channel".to_owned()))
     });
     let mut newest: Option<Current> = None;
     let mut last = ClientError::Answer {
         node: channel.to_string(),
         what: "no orderer has the channel".to_owned(),
     };
-    for answer in join_all(asked).await {
+    for (node, answer) in orderers.iter().zip(join_all(asked).await) {
+        if answer
+            .as_ref()
+            .ok()
+            .zip(newest.as_ref())
+            .is_some_and(|(found, known)| found.data == known.block.data)
+        {
+            continue;
+        }
+        let answer = answer.and_then(|found| {
+            let bundle =
+                block::bundle_from_block(&found).map_err(|error| silent(node, report(&error)))?;
+            Ok(Current { block: found, bundle })
+        });
         match answer {
             Ok(found) if newest.as_ref().is_none_or(|one| one.is_older_than(&found)) => {
                 newest = Some(found);
