@@ -20,8 +20,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use weft_api::Stored;
+use weft_model::quantity;
+use weft_objects::kept;
 use weft_objects::names::{MANAGER, label};
-use weft_objects::{kept, quantity};
 
 use crate::metrics::Metrics;
 pub use error::{ApplyError, Refusals, Subject, is_namespace_ending};

@@ -8,7 +8,9 @@ use weft_config::Endpoint;
 use weft_model::node_settings::{self, NodeSettingsError, with_overrides};
 use weft_model::pki::{self, Leaf};
 use weft_model::{Network, NodeKind, Organization};
-use weft_settings::{Encryption, OrdererSettings, PeerSettings, Settings as _, SourceMode};
+use weft_settings::{
+    Encryption, OrdererSettings, PeerSettings, Settings as _, SourceMode, Storage,
+};
 use weft_types::MspId;
 
 pub use super::addresses::HOST;
@@ -45,6 +47,8 @@ pub struct Node {
     pub log_level: Option<String>,
     /// A peer's encryption of its ledgers.
     pub encryption: Encryption,
+    /// Its pruning.
+    pub storage: Storage,
     /// Settings that the manifest overrides, by dotted path.
     pub overrides: BTreeMap<String, String>,
 }
@@ -169,6 +173,7 @@ impl Node {
             listen: listen(self.grpc),
             external_address: self.address(),
             data_dir: self.folder.join("data"),
+            storage: self.storage.clone(),
             ..OrdererSettings::default()
         };
         settings.msp.id = self.msp_id.to_string();
@@ -191,6 +196,7 @@ impl Node {
             external_address: self.address(),
             data_dir: self.folder.join("data"),
             encryption: self.encryption.clone(),
+            storage: self.storage.clone(),
             ..PeerSettings::default()
         };
         settings.msp.id = self.msp_id.to_string();
@@ -308,6 +314,7 @@ fn orderer(
         hosts: spec.hosts.clone(),
         log_level: spec.log_level.clone(),
         encryption: Encryption::default(),
+        storage: storage(spec, layout, ORDERING),
         overrides: ports.overrides,
         name,
     })
@@ -358,12 +365,22 @@ fn peer(
         ordering_roots: layout.tls_roots(ORDERING),
         hosts: spec.hosts.clone(),
         log_level: spec.log_level.clone(),
+        storage: storage(&spec, layout, &organization.name),
         encryption: node_settings::encryption(organization.encryption.as_ref(), |secret| {
             layout.secret(&organization.name, secret)
         }),
         overrides: ports.overrides,
         name,
     })
+}
+
+fn storage(spec: &weft_api::NodeSpec, layout: &Layout, organization: &str) -> Storage {
+    let archives = layout.organization(organization).join("archives");
+    weft_model::storage::settings(
+        spec,
+        |secret| layout.secret(organization, secret),
+        |claim| archives.join(claim),
+    )
 }
 
 /// The ports of one node of a group.

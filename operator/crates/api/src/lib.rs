@@ -26,6 +26,8 @@ mod network;
 mod organization;
 pub mod patterns;
 mod pod;
+mod pruning;
+mod references;
 mod rules;
 mod schema;
 mod shared;
@@ -51,6 +53,7 @@ pub use organization::{
     OrganizationSpec, PeersSpec, UserRole, UserSpec,
 };
 pub use pod::{PodOptions, PullPolicy, PullSecret, Verbatim};
+pub use pruning::{ArchiveBucket, ArchiveSpec, ArchiveVolume, KeepSpec};
 pub use rules::{NUMBER_OR_TEXT, RULES, Transition, transition};
 pub use schema::schema_of;
 pub use shared::{

@@ -62,7 +62,14 @@ pub const HOSTS_PORT: &str =
 pub const BASE64: &str =
     "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$";
 
-const WORDS: [(&str, &str); 24] = [
+/// Name of an archive's volume claim. No claim of a node or of a CA server has such a name.
+pub const ARCHIVE_CLAIM: &str = "^([a-z0-9][-a-z0-9]*)?archive$";
+
+const WORDS: [(&str, &str); 25] = [
+    (
+        ARCHIVE_CLAIM,
+        "a name of a-z, 0-9 and inner dashes that ends in archive, such as org1-archive",
+    ),
     (BACKUP_ID, "the id of a backup, such as basic_20270101T030000Z_9f2c"),
     (PATH, "names joined by slashes, such as weft/production"),
     (URL, "a URL without a path, such as https://s3.example.com"),

@@ -9,6 +9,8 @@ use crate::access::ServiceOptions;
 use crate::container::ResourceRequirements;
 use crate::patterns::{DURATION, HOST, IMAGE, LOG_FILTER, OBJECT_NAME, QUANTITY};
 use crate::pod::PodOptions;
+use crate::pruning::{ArchiveSpec, KeepSpec};
+pub use crate::references::{ConfigMapRef, SecretRef};
 use crate::rules::{quantities, rule};
 
 /// What happens to volumes, CA keys and genesis blocks when the object that owns them is deleted.
@@ -36,26 +38,6 @@ impl std::fmt::Display for CryptoSuite {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.serialize(f)
     }
-}
-
-/// A Secret of the same namespace.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-#[schemars(deny_unknown_fields)]
-pub struct SecretRef {
-    /// Name of the Secret.
-    #[schemars(regex(pattern = OBJECT_NAME), length(min = 1, max = 253))]
-    pub name: String,
-}
-
-/// A ConfigMap of the same namespace.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-#[schemars(deny_unknown_fields)]
-pub struct ConfigMapRef {
-    /// Name of the ConfigMap.
-    #[schemars(regex(pattern = OBJECT_NAME), length(min = 1, max = 253))]
-    pub name: String,
 }
 
 /// When the orderers cut a batch of transactions into a block.
@@ -170,9 +152,16 @@ pub struct StorageSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = OBJECT_NAME), length(max = 253))]
     pub class_name: Option<String>,
+    /// The blocks that stay on the node; all when absent or empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep: Option<KeepSpec>,
+    /// Where pruned blocks are. A node that has pruned into it needs it from then on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive: Option<ArchiveSpec>,
 }
 
-/// How a node runs. `weft up` uses only `hosts`, `logLevel` and `config`.
+/// How a node runs. `weft up` uses only `hosts`, `logLevel`, `config`, `storage.keep` and
+/// `storage.archive`.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]

@@ -18,6 +18,8 @@ pub mod node_settings;
 pub mod pki;
 mod place;
 mod problem;
+pub mod quantity;
+pub mod storage;
 pub mod text;
 mod validate;
 

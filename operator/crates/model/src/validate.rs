@@ -32,6 +32,7 @@ mod nodes;
 mod ordering;
 mod policies;
 mod program;
+mod storage;
 
 use checker::Checker;
 use nodes::Level;
@@ -278,6 +279,11 @@ impl Checker {
         let above = Level { object: &above, field: "spec.node", spec: &network.spec.node };
         let own = Level { object: &object, field: "spec.peers.node", spec: &spec.peers.node };
         let node = self.node(NodeKind::Peer, &above, &own);
+        if storage::exposes_blocks(&spec.peers, &node) {
+            let message =
+                "needs a keySecretRef, because these peers encrypt their blocks (`scope: All`)";
+            self.problem(&object, "spec.peers.node.storage.archive", message);
+        }
         let snapshot_join = self.snapshot_join(&object, &spec.peers);
         Some(Organization {
             snapshot_join,

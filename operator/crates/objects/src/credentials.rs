@@ -1,5 +1,5 @@
-//! Keys of the user's Secrets, as files of one folder: what orderers need at Kafka's brokers, and
-//! what peers encrypt their ledgers with. Pure.
+//! Keys of the user's Secrets, as files: what orderers need at Kafka's brokers, what peers encrypt
+//! their ledgers with, and what both need for an archive. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::{
     KeyToPath, ProjectedVolumeSource, Secret, SecretProjection, VolumeProjection,
 };
 use kube::ResourceExt;
-use weft_api::{EncryptionSpec, KafkaSasl, KafkaTls, SaslMechanism};
+use weft_api::{ArchiveSpec, EncryptionSpec, KafkaSasl, KafkaTls, SaslMechanism};
 use weft_settings as settings;
 
 use crate::names::{MANAGER, label, path};
@@ -28,7 +28,12 @@ pub struct Credentials {
     pub sasl: Option<KafkaSasl>,
     /// For the ledgers.
     pub encryption: Option<EncryptionSpec>,
+    /// For pruned blocks.
+    pub archive: Option<ArchiveSpec>,
 }
+
+/// Field, Secret and keys.
+type Reference<'a> = (&'static str, &'a str, &'static [&'static str]);
 
 /// A Secret without its values.
 #[derive(Clone, Debug)]
@@ -74,7 +79,7 @@ impl From<&Secret> for Outline {
 impl Credentials {
     /// The names of the Secrets.
     pub fn secrets(&self) -> BTreeSet<&str> {
-        self.references().map(|(_, name, _)| name).collect()
+        self.references().chain(self.archive_references()).map(|(_, name, _)| name).collect()
     }
 
     /// A text that changes with any of the Secrets; `None` if there are none. It has their versions
@@ -87,7 +92,7 @@ impl Credentials {
         found: &BTreeMap<String, Outline>,
     ) -> Result<Option<String>, SecretError> {
         let mut versions = BTreeSet::new();
-        for (field, name, keys) in self.references() {
+        for (field, name, keys) in self.references().chain(self.archive_references()) {
             for key in keys {
                 let secret = found.get(name).filter(|one| one.is_ours || one.keys.contains(*key));
                 let name = name.to_owned();
@@ -127,12 +132,24 @@ impl Credentials {
 
     /// The folder with the files, and no other key of the Secrets; `None` if there are none.
     pub(crate) fn volume(&self, mode: i32) -> Option<ProjectedVolumeSource> {
+        Self::project(self.references(), mode)
+    }
+
+    /// The same for the archive, whose files have some of the same names.
+    pub(crate) fn archive_volume(&self, mode: i32) -> Option<ProjectedVolumeSource> {
+        Self::project(self.archive_references(), mode)
+    }
+
+    fn project<'a>(
+        references: impl Iterator<Item = Reference<'a>>,
+        mode: i32,
+    ) -> Option<ProjectedVolumeSource> {
         let item = |key: &&str| KeyToPath {
             key: (*key).into(),
             path: (*key).into(),
             ..KeyToPath::default()
         };
-        let sources = self.references().map(|(_, name, keys)| {
+        let sources = references.map(|(_, name, keys)| {
             let items = Some(keys.iter().map(item).collect());
             let secret = SecretProjection { name: name.to_owned(), items, optional: None };
             VolumeProjection { secret: Some(secret), ..VolumeProjection::default() }
@@ -145,8 +162,27 @@ impl Credentials {
         })
     }
 
-    /// Field, Secret and keys of each reference.
-    fn references(&self) -> impl Iterator<Item = (&'static str, &str, &'static [&'static str])> {
+    fn archive_references(&self) -> impl Iterator<Item = Reference<'_>> {
+        self.archive.iter().flat_map(|archive| {
+            let login = archive.s3.as_ref().map(|s3| &s3.credentials_secret_ref);
+            let all: [(_, _, &'static [_]); 3] = [
+                ("node.storage.archive.s3.credentialsSecretRef", login, &ArchiveSpec::LOGIN),
+                (
+                    "node.storage.archive.keySecretRef",
+                    archive.key_secret_ref.as_ref(),
+                    &[ArchiveSpec::KEYS],
+                ),
+                (
+                    "node.storage.archive.caSecretRef",
+                    archive.ca_secret_ref.as_ref(),
+                    &[ArchiveSpec::CA],
+                ),
+            ];
+            all.into_iter().filter_map(|(field, named, keys)| Some((field, &*named?.name, keys)))
+        })
+    }
+
+    fn references(&self) -> impl Iterator<Item = Reference<'_>> {
         let (tls, sasl) = (self.tls.as_ref(), self.sasl.as_ref());
         let certificate = tls.and_then(|tls| tls.certificate_secret_ref.as_ref());
         let encryption = self.encryption.as_ref().map(|spec| &spec.secret_ref);

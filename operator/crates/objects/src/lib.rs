@@ -11,7 +11,6 @@
 //! - [`restore`]: the record of a restore, and which volumes it fills.
 //! - [`conditions`]: what a status says.
 //! - [`trouble`]: why a pod does not run.
-//! - [`quantity`]: sizes as Kubernetes writes them.
 
 pub mod conditions;
 pub mod credentials;
@@ -20,7 +19,6 @@ pub mod identity;
 pub mod kept;
 pub mod names;
 pub mod packages;
-pub mod quantity;
 pub mod resources;
 pub mod restore;
 pub mod topology;

@@ -271,6 +271,10 @@ pub mod path {
     pub const KAFKA: &str = "/etc/weft/kafka";
     /// The keys with which a peer encrypts its ledgers.
     pub const ENCRYPTION: &str = "/etc/weft/encryption";
+    /// The credentials and keys for a node's archive.
+    pub const ARCHIVE_SECRETS: &str = "/etc/weft/archive";
+    /// The volume of a node's archive.
+    pub const ARCHIVE: &str = "/var/lib/weft-archive";
     /// The volume.
     pub const DATA: &str = "/var/lib/weft";
 }

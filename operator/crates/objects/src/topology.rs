@@ -39,6 +39,7 @@ impl Node {
     /// An orderer of a network.
     pub fn orderer(network: &Network, namespace: &str, index: u32) -> Node {
         let group = Group::Ordering(network.name.clone());
+        let archive = network.ordering.node.storage.clone().and_then(|storage| storage.archive);
         Node {
             name: group.node(index),
             kind: NodeKind::Orderer,
@@ -54,8 +55,9 @@ impl Node {
                     tls: kafka.tls.clone(),
                     sasl: kafka.sasl.clone(),
                     encryption: None,
+                    archive,
                 },
-                _ => Credentials::default(),
+                _ => Credentials { archive, ..Credentials::default() },
             },
         }
     }
@@ -75,6 +77,7 @@ impl Node {
             overrides: Vec::new(),
             credentials: Credentials {
                 encryption: organization.encryption.clone(),
+                archive: organization.node.storage.clone().and_then(|storage| storage.archive),
                 ..Credentials::default()
             },
         }
@@ -155,6 +158,7 @@ impl Node {
             data_dir: path::DATA.into(),
             kafka: self.credentials.kafka_settings(),
             address_overrides: self.overrides.clone(),
+            storage: self.storage(),
             ..OrdererSettings::default()
         };
         self.set_msp(&mut settings.msp);
@@ -174,6 +178,7 @@ impl Node {
                 path::ENCRYPTION.into()
             }),
             address_overrides: self.overrides.clone(),
+            storage: self.storage(),
             ..PeerSettings::default()
         };
         self.set_msp(&mut settings.msp);
@@ -188,6 +193,14 @@ impl Node {
         settings.tls.root_cas.push(format!("{}/{}", path::ORDERING, key::TLS_CA_CERTS).into());
         self.set_logging(&mut settings.logging);
         settings
+    }
+
+    fn storage(&self) -> weft_settings::Storage {
+        weft_model::storage::settings(
+            &self.spec,
+            |_| path::ARCHIVE_SECRETS.into(),
+            |_| path::ARCHIVE.into(),
+        )
     }
 
     fn set_msp(&self, msp: &mut weft_settings::Msp) {

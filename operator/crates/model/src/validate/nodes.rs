@@ -3,6 +3,7 @@
 use weft_api::{ChannelSpec, LedgerNetworkSpec, NodeSpec, OrganizationSpec, PodOptions};
 
 use super::checker::Checker;
+use super::storage;
 use crate::manifest::Object;
 use crate::network::{Batch, NodeKind};
 use crate::node_settings;
@@ -35,6 +36,20 @@ impl Checker {
                 true => Problem::new(level.object, format!("{field}[{path:?}]"), message),
                 false => Problem::new(level.object, field, format!("with this, {path} {message}")),
             });
+        }
+        let own_storage = own.spec.storage.clone().unwrap_or_default();
+        for (field, message) in merged.storage.iter().flat_map(|spec| storage::faults(kind, spec)) {
+            let is_own = if field == "archive" {
+                own_storage.archive.is_some()
+            } else {
+                own_storage.keep.is_some()
+            };
+            let level = if is_own { own } else { above };
+            self.once(Problem::new(
+                level.object,
+                format!("{}.storage.{field}", level.field),
+                message,
+            ));
         }
         merged
     }
@@ -82,7 +97,7 @@ pub(super) fn merge(inherited: &NodeSpec, own: &NodeSpec) -> NodeSpec {
     NodeSpec {
         image: own.image.clone().or_else(|| inherited.image.clone()),
         resources: own.resources.clone().or_else(|| inherited.resources.clone()),
-        storage: own.storage.clone().or_else(|| inherited.storage.clone()),
+        storage: storage::merge(inherited.storage.as_ref(), own.storage.as_ref()),
         hosts: if own.hosts.is_empty() { inherited.hosts.clone() } else { own.hosts.clone() },
         pod: PodOptions::of(own.pod.as_ref(), inherited.pod.as_ref()),
         service: own.service.clone().or_else(|| inherited.service.clone()),

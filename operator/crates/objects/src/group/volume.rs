@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 
 use crate::names::annotation;
-use crate::quantity;
+use weft_model::quantity;
 
 /// What becomes of a node's volume: it is made once, may grow and never shrinks.
 #[derive(Debug)]

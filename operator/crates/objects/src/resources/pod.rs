@@ -24,6 +24,8 @@ const IDENTITY: &str = "identity";
 const ORDERING: &str = "ordering";
 const KAFKA: &str = "kafka";
 const ENCRYPTION: &str = "encryption";
+const ARCHIVE_SECRETS: &str = "archive-secrets";
+const ARCHIVE: &str = "archive";
 const DATA: &str = "data";
 /// Seconds that a node has to stop: it answers pending calls and closes its stores.
 const TERMINATION_SECONDS: i64 = 30;
@@ -113,9 +115,32 @@ fn spec(node: &Node, options: &RunOptions) -> PodSpec {
         resources: resources(node),
         awaits_copy: options.awaits_copy,
         identity: Volume { secret: Some(secret), ..Volume::default() },
-        more: ordering.into_iter().chain(credentials).collect(),
+        more: ordering.into_iter().chain(credentials).chain(archive(node)).collect(),
     };
     PodSpec { affinity: Some(apart(node)), ..program.pod() }
+}
+
+fn archive<'a>(node: &Node) -> impl Iterator<Item = (&'a str, &'a str, Volume)> {
+    let secrets = node.credentials.archive_volume(KEY_MODE).map(|files| {
+        (
+            ARCHIVE_SECRETS,
+            path::ARCHIVE_SECRETS,
+            Volume { projected: Some(files), ..Volume::default() },
+        )
+    });
+    let volume =
+        node.credentials.archive.clone().and_then(|archive| archive.volume).map(|volume| {
+            let claim = PersistentVolumeClaimVolumeSource {
+                claim_name: volume.claim_name,
+                read_only: None,
+            };
+            (
+                ARCHIVE,
+                path::ARCHIVE,
+                Volume { persistent_volume_claim: Some(claim), ..Volume::default() },
+            )
+        });
+    secrets.into_iter().chain(volume)
 }
 
 /// What differs between the pods that run `weft-node`.
@@ -297,7 +322,7 @@ fn mounted((name, path, source): (&str, &str, Volume)) -> (Volume, VolumeMount) 
     let mount = VolumeMount {
         name: name.to_owned(),
         mount_path: path.to_owned(),
-        read_only: (name != DATA).then_some(true),
+        read_only: (name != DATA && name != ARCHIVE).then_some(true),
         ..VolumeMount::default()
     };
     (Volume { name: name.to_owned(), ..source }, mount)
