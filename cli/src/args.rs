@@ -17,6 +17,7 @@ use crate::init::InitArgs;
 use crate::invoke::{CallArgs, InvokeArgs};
 use crate::key::KeyCommand;
 use crate::lab::LabCommand;
+use crate::ledger::LedgerCommand;
 use crate::network::{DiffArgs, DownArgs, UpArgs, ValidateArgs};
 use crate::offline::OfflineCommand;
 use crate::peer::JoinArgs;
@@ -152,6 +153,9 @@ pub enum Command {
     /// Write, list, check and compare snapshots of a ledger.
     #[command(subcommand)]
     Snapshot(SnapshotCommand),
+    /// Verify a chain from its genesis block.
+    #[command(subcommand)]
+    Ledger(LedgerCommand),
     /// Print what an SDK needs to use the network.
     ConnectionProfile(ProfileArgs),
     /// Deploy a contract's source to a cluster, or define a chaincode by hand.

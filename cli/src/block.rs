@@ -49,6 +49,8 @@ pub struct TxArgs {
 enum BlockSource {
     /// At a peer, which takes the largest number for the newest block.
     Number(u64),
+    /// The first of the blocks that a peer serves without a gap.
+    Oldest,
     File(PathBuf),
 }
 
@@ -58,7 +60,7 @@ impl FromStr for BlockSource {
     fn from_str(text: &str) -> Result<Self, Infallible> {
         Ok(match text {
             "newest" => BlockSource::Number(u64::MAX),
-            "oldest" => BlockSource::Number(0),
+            "oldest" => BlockSource::Oldest,
             _ => text.parse().map_or_else(|_| BlockSource::File(text.into()), BlockSource::Number),
         })
     }
@@ -94,9 +96,16 @@ pub async fn block(
 ) -> Result<(), CommandError> {
     let view = match args.block {
         BlockSource::File(path) => in_file(&path, inspect::block)?,
-        BlockSource::Number(number) => {
+        at_peer => {
             let reached = reach(&args.ask.about(args.channel)).await?;
             let peer = reached.peer();
+            let number = match at_peer {
+                BlockSource::Number(number) => number,
+                // A user may have the right to read blocks, and none to stream them.
+                _ => patiently("asking the peer", peer.first_block(&reached.channel))
+                    .await
+                    .unwrap_or(0),
+            };
             let found = patiently("asking the peer", peer.block(&reached.channel, number)).await;
             inspect::view(&found.map_err(|error| reached.error(error))?)?
         }
@@ -159,7 +168,7 @@ mod tests {
         let block = |text: &str| text.parse::<BlockSource>().unwrap();
         assert_eq!(block("7"), BlockSource::Number(7));
         assert_eq!(block("newest"), BlockSource::Number(u64::MAX));
-        assert_eq!(block("oldest"), BlockSource::Number(0));
+        assert_eq!(block("oldest"), BlockSource::Oldest);
         assert_eq!(block("./7"), BlockSource::File("./7".into()));
         let tx = |text: &str| text.parse::<TxSource>().unwrap();
         assert_eq!(tx(&"0A".repeat(32)), TxSource::Id("0a".repeat(32)));

@@ -9,7 +9,7 @@ const GROUPS: [(&str, &[&str]); 9] = [
     ("Call contracts", &["invoke", "query", "wallet", "connection-profile"]),
     (
         "Inspect a network",
-        &["status", "logs", "state", "index", "block", "tx", "proof", "verify-proof"],
+        &["status", "logs", "state", "index", "block", "tx", "ledger", "proof", "verify-proof"],
     ),
     ("Manage channels and chaincodes", &["channel", "approve", "chaincode", "genesis", "snapshot"]),
     ("Manage identities and keys", &["identity", "key", "ca", "rollover"]),

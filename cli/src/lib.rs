@@ -29,6 +29,7 @@ mod installed;
 pub mod invoke;
 pub mod key;
 pub mod lab;
+pub mod ledger;
 mod local;
 mod logs;
 pub mod manpages;
@@ -118,6 +119,7 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Key(command) => key::run(command),
         Command::Lab(command) => lab::run(command, output),
         Command::Proof(command) => proof::run(command, reach).await,
+        Command::Ledger(command) => ledger::run(command, output, reach).await,
         Command::Snapshot(command) => snapshot::run(command, output, reach).await,
         Command::VerifyProof(args) => proof::verify(args, output),
         Command::Genesis(args) => genesis::genesis(args),

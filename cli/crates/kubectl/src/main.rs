@@ -80,6 +80,7 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Key(command) => weft_cli::key::run(command),
         Command::Lab(command) => weft_cli::lab::run(command, output),
         Command::Proof(command) => weft_cli::proof::run(command, reach).await,
+        Command::Ledger(command) => weft_cli::ledger::run(command, output, reach).await,
         Command::Snapshot(command) => weft_cli::snapshot::run(command, output, reach).await,
         Command::VerifyProof(args) => weft_cli::proof::verify(args, output),
         Command::Genesis(args) => weft_cli::genesis::genesis(args),
