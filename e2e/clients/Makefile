@@ -21,7 +21,7 @@ MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
-.PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed fabric-leaders idle-channels
+.PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed fabric-leaders idle-channels pruned-disk
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -30,6 +30,9 @@ test: install ## run every suite
 
 gm-campaign: install ## compare SM2, SM3 and SM4 with BouncyCastle's in WEFT_CASES (1000000) random cases
 	@WEFT_CAMPAIGN=1 node tests/gm-agreement.test.mjs
+
+pruned-disk: ## measure the disk of nodes that prune under load
+	@node tests/growth/disk.mjs $(or $(TRANSACTIONS),1000000) $(or $(KEEP),100Mi)
 
 idle-channels: ## measure the CPU, memory and disk of empty channels
 	@node tests/growth/idle.mjs $(or $(CHANNELS),100)
@@ -66,6 +69,7 @@ fabric-load: node_modules/.installed ## compare whole networks of Fabric and of 
 
 fabric-snapshots: node_modules/.installed ## join peers of Fabric and of Weft by each other's snapshots
 	@node tests/growth/snapshots.mjs
+	@node tests/growth/couchdb.mjs
 
 fabric-snapshot-speed: node_modules/.installed ## measure joins and exports of Fabric and of Weft
 	@node tests/growth/speed.mjs $(or $(KEYS),1000000) $(or $(ROUNDS),3)

@@ -19,6 +19,7 @@ mod cluster_members;
 mod cluster_packages;
 mod cluster_partners;
 mod cluster_private;
+mod cluster_pruning;
 mod cluster_readme;
 mod cluster_release;
 mod cluster_renewal;

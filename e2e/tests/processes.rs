@@ -47,6 +47,7 @@ mod machine;
 mod operations;
 mod private_data;
 mod proofs;
+mod pruning;
 mod releases;
 mod replay;
 mod restore;

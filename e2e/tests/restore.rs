@@ -18,7 +18,7 @@ use weft_protos::backup::{End, Record};
 use weft_types::seek::Position;
 
 /// Starts a node that was killed again, with its port for copies open. Returns the port's address.
-async fn with_port(node: &Node, awaits: bool) -> (Child, String) {
+pub async fn with_port(node: &Node, awaits: bool) -> (Child, String) {
     let address = format!("127.0.0.1:{}", weft_testkit::free_port());
     if awaits {
         std::fs::remove_dir_all(node.folder.join("data")).unwrap();
@@ -33,7 +33,12 @@ async fn with_port(node: &Node, awaits: bool) -> (Child, String) {
 }
 
 /// That port, for a user of an organization.
-fn copies(network: &LocalNetwork, node: &Node, address: &str, (org, user): (&str, &str)) -> Copies {
+pub fn copies(
+    network: &LocalNetwork,
+    node: &Node,
+    address: &str,
+    (org, user): (&str, &str),
+) -> Copies {
     let spec = ConnectionSpec {
         address: address.to_owned(),
         server_name: None,

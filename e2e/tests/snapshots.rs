@@ -37,14 +37,14 @@ fn manifest(peers: &[&str]) -> String {
     text + &object("Chaincode", "asset", contract)
 }
 
-fn answer(network: &LocalNetwork, args: &[&str]) -> Value {
+pub fn answer(network: &LocalNetwork, args: &[&str]) -> Value {
     let output = network.weft(&[&["-o", "json"], args].concat()).unwrap();
     assert!(output.status.success(), "{args:?}: {output:?}");
     serde_json::from_slice(&output.stdout).unwrap_or_default()
 }
 
 #[track_caller]
-fn refused(network: &LocalNetwork, args: &[&str], expected: &str) {
+pub fn refused(network: &LocalNetwork, args: &[&str], expected: &str) {
     let output = network.weft(args).unwrap();
     let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(output.status.code() == Some(1) && said.contains(expected), "{args:?}: {said}");

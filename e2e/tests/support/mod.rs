@@ -69,8 +69,11 @@ pub fn nodes(network: &LocalNetwork) -> Vec<Node> {
     let mut nodes = Vec::new();
     for organization in [ORDERING, "org1", "org2"] {
         let folder = network.dir().join(organization).join("nodes");
-        let mut folders: Vec<PathBuf> =
-            std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+        let mut folders: Vec<PathBuf> = std::fs::read_dir(folder)
+            .into_iter()
+            .flatten()
+            .map(|entry| entry.unwrap().path())
+            .collect();
         folders.sort();
         nodes.extend(folders.into_iter().map(|folder| node(organization, folder)));
     }
