@@ -266,6 +266,12 @@ spec:
                 items:
                   type: string
                 type: array
+              uploadedBytes:
+                description: The part of `bytes` that was uploaded. The destination had the rest from an earlier backup.
+                format: int64
+                minimum: 0.0
+                nullable: true
+                type: integer
             type: object
         required:
         - spec

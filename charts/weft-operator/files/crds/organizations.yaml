@@ -541,6 +541,100 @@ spec:
                         description: The node's volume.
                         nullable: true
                         properties:
+                          archive:
+                            description: Where pruned blocks are. A node that has pruned into it needs it from then on.
+                            nullable: true
+                            properties:
+                              caSecretRef:
+                                description: 'Secret with `ca.crt`: the CAs of the server''s certificate. The public ones when absent.'
+                                nullable: true
+                                properties:
+                                  name:
+                                    description: Name of the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                              keySecretRef:
+                                description: |-
+                                  Secret with `keys`: one key of 32 or more hexadecimal digits in each line. The first encrypts new
+                                  segments; any opens one. No encryption when absent.
+                                nullable: true
+                                properties:
+                                  name:
+                                    description: Name of the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                              s3:
+                                description: A bucket of S3, or of a server with its API.
+                                nullable: true
+                                properties:
+                                  bucket:
+                                    description: Name of the bucket, which has to exist.
+                                    maxLength: 63
+                                    minLength: 3
+                                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                    type: string
+                                  credentialsSecretRef:
+                                    description: Secret with `accessKeyId` and `secretAccessKey`.
+                                    properties:
+                                      name:
+                                        description: Name of the Secret.
+                                        maxLength: 253
+                                        minLength: 1
+                                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                        type: string
+                                    required:
+                                    - name
+                                    type: object
+                                  endpoint:
+                                    description: URL of the server, such as `https://s3.example.com`; Amazon's when absent.
+                                    maxLength: 300
+                                    nullable: true
+                                    pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
+                                    type: string
+                                  prefix:
+                                    description: Directory in it, such as `weft/blocks`.
+                                    maxLength: 200
+                                    nullable: true
+                                    pattern: ^[A-Za-z0-9_][A-Za-z0-9._-]*(/[A-Za-z0-9_][A-Za-z0-9._-]*)*$
+                                    type: string
+                                  region:
+                                    description: The bucket's region; `us-east-1` when absent.
+                                    maxLength: 63
+                                    nullable: true
+                                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                    type: string
+                                  virtualHosted:
+                                    description: Whether requests go to `BUCKET.ENDPOINT` instead of `ENDPOINT/BUCKET`.
+                                    type: boolean
+                                required:
+                                - bucket
+                                - credentialsSecretRef
+                                type: object
+                              volume:
+                                description: A volume that the nodes share.
+                                nullable: true
+                                properties:
+                                  claimName:
+                                    description: |-
+                                      Name of its claim, which ends in `archive` so that it is no node's own. With `weft up`, the
+                                      directory `archives/NAME` in the organization's directory.
+                                    maxLength: 253
+                                    pattern: ^([a-z0-9][-a-z0-9]*)?archive$
+                                    type: string
+                                required:
+                                - claimName
+                                type: object
+                            type: object
                           className:
                             description: |-
                               Name of the StorageClass; the cluster's default when absent. After a change the nodes get empty
@@ -549,6 +643,31 @@ spec:
                             nullable: true
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
+                          keep:
+                            description: The blocks that stay on the node; all when absent or empty.
+                            nullable: true
+                            properties:
+                              age:
+                                description: Age of the oldest block, such as `2160h` (90 days).
+                                nullable: true
+                                pattern: ^([0-9]+([.][0-9]*)?(ns|us|µs|ms|s|m|h))+$
+                                type: string
+                              blocks:
+                                description: Number of blocks.
+                                format: int64
+                                maximum: 4294967295.0
+                                minimum: 1.0
+                                nullable: true
+                                type: integer
+                              size:
+                                description: Size of the blocks before compression, such as `5Gi`.
+                                nullable: true
+                                pattern: ^[+]?([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                                type: string
+                              withoutArchive:
+                                description: Whether peers delete pruned blocks for good. Orderers always need an archive.
+                                type: boolean
+                            type: object
                           size:
                             description: Size of the volume, such as `10Gi`. It may grow later and never shrinks.
                             nullable: true
