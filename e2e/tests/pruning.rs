@@ -37,15 +37,14 @@ fn archive(network: &LocalNetwork, organization: &str) -> PathBuf {
 
 /// Writes a key in four blocks, and returns the first transaction's id and block.
 async fn write(network: &LocalNetwork, key: &str) -> (String, String) {
+    let gateway = network.gateway(0).unwrap();
     let mut first = None;
-    for value in ["1", "2", "3", "4"] {
-        let done = network
-            .gateway(0)
-            .unwrap()
-            .submit(Call::new("asset", "Put", [key, value]))
-            .await
-            .unwrap();
-        first.get_or_insert(done.tx_id.to_string());
+    for size in ["1", "2", "3", "4"] {
+        let exists = gateway.evaluate(Call::new("asset", "ReadAsset", [key])).await.is_ok();
+        let function = if exists { "UpdateAsset" } else { "CreateAsset" };
+        let done =
+            gateway.submit(Call::new("asset", function, [key, "red", size, "Ann", "1"])).await;
+        first.get_or_insert(done.unwrap().tx_id.to_string());
     }
     let info = network.peer(0, 0).unwrap().chain_info(&network.channel().unwrap()).await;
     (first.unwrap(), (info.unwrap().height - 4).to_string())
@@ -115,8 +114,12 @@ async fn a_peer_without_an_archive_names_its_first_block_and_still_proves() {
     let (id, block) = write(&network, "key").await;
     network.apply(&manifest("replicas: 1", &format!("replicas: 2, {peers}"))).await.unwrap();
     write(&network, "key").await;
-    let newest =
-        network.gateway(0).unwrap().submit(Call::new("asset", "Put", ["new", "1"])).await.unwrap();
+    let newest = network
+        .gateway(0)
+        .unwrap()
+        .submit(Call::new("asset", "CreateAsset", ["new", "red", "1", "Ann", "1"]))
+        .await
+        .unwrap();
     let first = format!("first block is {}", until_pruned(&network).await - 2);
     network.kill(PEER).await.unwrap();
     network.up().await.unwrap();

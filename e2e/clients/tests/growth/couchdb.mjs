@@ -7,13 +7,27 @@ import assert from 'node:assert/strict';
 import { dir, scenario, up } from '../../lib/fabric.mjs';
 import { commit, Network, until } from '../../lib/network.mjs';
 import { startCouchDb } from '../couchdb/server.mjs';
-import { ADDITIONAL, CHANNEL, completed, contract, GENESIS, height, manifest, reaches, read, SIGNABLE, snapshotCommand, startPeer } from './network.mjs';
+import {
+    ADDITIONAL,
+    CHANNEL,
+    completed,
+    contract,
+    GENESIS,
+    height,
+    manifest,
+    reaches,
+    read,
+    SIGNABLE,
+    snapshotCommand,
+    startPeer,
+} from './network.mjs';
 
 const DOCUMENT = { size: 5, color: 'blue' };
 
 async function get(peer, key) {
     const call = JSON.stringify({ Args: ['get', key] });
-    const value = () => peer.command(['chaincode', 'query', '-C', CHANNEL, '-n', 'keys', '-c', call]);
+    const value = () =>
+        peer.command(['chaincode', 'query', '-C', CHANNEL, '-n', 'keys', '-c', call]);
     return (await until(`the value of ${key}`, value, 90_000)).trim();
 }
 
@@ -45,7 +59,9 @@ scenario('snapshots of Weft and of Fabric on CouchDB', async (check) => {
     const whole = await startPeer('whole', 'Weft', first);
     await whole.join(GENESIS);
     const couch = await startPeer('couch', 'Fabric', first, (await startCouchDb()).peerEnvironment);
-    await check('Fabric joins by the snapshot of Weft', async () => joinBy(couch, await snapshotOf(whole)));
+    await check('Fabric joins by the snapshot of Weft', async () =>
+        joinBy(couch, await snapshotOf(whole)),
+    );
 
     await check('Weft joins by the snapshot of Fabric, and commits alike', async () => {
         const directory = await snapshotOf(couch);
@@ -54,7 +70,11 @@ scenario('snapshots of Weft and of Fabric on CouchDB', async (check) => {
         await joinBy(joined, directory);
         const block = await height(first);
         await snapshotCommand(whole, 'submitrequest', block);
-        const commitHash = (written) => JSON.parse(read(written, ADDITIONAL)).last_block_commit_hash;
-        assert.equal(commitHash(await snapshotOf(joined)), commitHash(await completed(whole, block)));
+        const commitHash = (written) =>
+            JSON.parse(read(written, ADDITIONAL)).last_block_commit_hash;
+        assert.equal(
+            commitHash(await snapshotOf(joined)),
+            commitHash(await completed(whole, block)),
+        );
     });
 });

@@ -23,7 +23,11 @@ function manifest() {
         object('LedgerNetwork', 'pruned', { ordering: { replicas: 1 }, node: { storage } }),
         object('Organization', 'org1', { networkRef: 'pruned', mspId: 'Org1MSP' }),
         object('Channel', 'supply', { networkRef: 'pruned', organizations: ['org1'] }),
-        object('Chaincode', 'asset', { channelRef: 'supply', version: '1', command: ['asset-contract'] }),
+        object('Chaincode', 'asset', {
+            channelRef: 'supply',
+            version: '1',
+            command: ['asset-contract'],
+        }),
     ].join('\n---\n');
 }
 
@@ -42,7 +46,9 @@ function sizes(node) {
             if (error.code !== 'ENOENT') throw error;
         }
     }
-    return Object.fromEntries(Object.entries(bytes).map(([column, size]) => [column, Math.round(size / 2 ** 20)]));
+    return Object.fromEntries(
+        Object.entries(bytes).map(([column, size]) => [column, Math.round(size / 2 ** 20)]),
+    );
 }
 
 const work = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-pruned-'));
