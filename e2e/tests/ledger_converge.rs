@@ -485,11 +485,11 @@ async fn renewed_certificates_are_exchanged_and_a_hanging_node_is_left_out() {
         })
         .collect();
     // Running nodes load renewed certificates at their next check.
-    let taken_over = |outcome: &ChannelOutcome| {
-        let orderers = &outcome.observation.orderers;
-        wanted.iter().all(|(node, wanted)| orderers[node].served_tls == Some(*wanted))
-    };
-    case.until("the certificates of the config to be served", taken_over).await;
+    crate::support::eventually("the certificates of the config to be served", || async {
+        let seen = weft_converge::observe::observe(&case.access, &case.of(NodeKind::Orderer)).await;
+        wanted.iter().all(|(node, wanted)| seen.orderers[node].served_tls == Some(*wanted))
+    })
+    .await;
 
     let process = case.network.state().unwrap().processes["orderer2"];
     let pid = Pid::from_raw(i32::try_from(process.pid).unwrap()).unwrap();
