@@ -123,6 +123,8 @@ pub struct Process {
 
 impl Process {
     pub async fn start(id: &str, address: SocketAddr, contract: impl Contract) -> Self {
+        // An earlier process at this address shuts down in the background.
+        eventually("the address is free", || std::net::TcpListener::bind(address).is_ok()).await;
         let mut builder = tokio::runtime::Builder::new_multi_thread();
         let runtime = builder.worker_threads(1).enable_all().build().unwrap();
         let id = id.to_owned();
