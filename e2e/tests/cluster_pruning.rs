@@ -93,7 +93,7 @@ async fn a_network_that_prunes_into_a_bucket_is_backed_up_in_increments_and_rest
         .unwrap()
         .run(&format!("kubectl weft restore s3 --into {}", copy.name()))
         .unwrap();
-    fill(&copy, 2).await;
+    fill(&copy, 3).await;
     until_pruned(&copy, "small-orderer-0").await;
     // The new peer gets the chain from the restored orderer's archive.
     copy.patch("Organization", "org1", json!({"spec": {"peers": {"replicas": 2}}})).await.unwrap();
