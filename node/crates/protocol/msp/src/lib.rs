@@ -28,6 +28,7 @@ mod msp;
 pub mod policy;
 mod principal;
 mod realm;
+mod recent;
 mod revocation;
 mod rules;
 mod signing;

@@ -4,6 +4,7 @@
 //! (msp/mspimplsetup.go `setupV142`, msp/mspimplvalidate.go).
 
 use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
 
 use bytes::Bytes;
 use weft_base::report;
@@ -22,6 +23,7 @@ use crate::{
     identity::{Identity, IdentityError, IdentityId, NodeRole, ValidAt, Window},
     principal::PrincipalError,
     realm::Realm,
+    recent::Recent,
     revocation::{self, Revocations},
     rules::Rules,
     units::Units,
@@ -31,8 +33,16 @@ use crate::{
 const TYPE_X509: i32 = 0;
 
 /// An X.509 MSP, set up and unchanging.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Msp {
+    parsed: Arc<Parsed>,
+    takes_ed25519: bool,
+    only_sm2: bool,
+}
+
+/// What follows from a definition and the rules alone, so that channels can share it.
+#[derive(Debug)]
+struct Parsed {
     id: MspId,
     cas: Cas,
     roots: Vec<Certificate>,
@@ -41,8 +51,6 @@ pub struct Msp {
     tls_intermediates: Vec<Certificate>,
     revocations: Revocations,
     tls_lists: Vec<(Certificate, Crl)>,
-    takes_ed25519: bool,
-    only_sm2: bool,
     units: Units,
     admins: Vec<Certificate>,
     admin_ids: BTreeSet<IdentityId>,
@@ -63,6 +71,11 @@ impl Msp {
     /// # Errors
     /// [`MspError`] naming the part of the definition that cannot be used.
     pub fn with_rules(config: &FabricMspConfig, rules: Rules) -> Result<Self, MspError> {
+        static RECENT: LazyLock<Recent<Msp>> = LazyLock::new(Recent::new);
+        RECENT.get_or_parse(config, rules, || Self::parse(config, rules))
+    }
+
+    fn parse(config: &FabricMspConfig, rules: Rules) -> Result<Self, MspError> {
         let id = MspId::new(&config.name).map_err(MspError::Id)?;
         let read = Reader { id: &id, rules };
         let roots = read.certificates("root certificate", &config.root_certs)?;
@@ -81,7 +94,7 @@ impl Msp {
         let admins = read.certificates("administrator", &config.admins)?;
         let admin_ids = admins.iter().map(Certificate::canonical_fingerprint).collect();
         let tls_lists = revocation::signed_by(tls_roots.iter().chain(&tls_intermediates), &lists);
-        let msp = Self {
+        let parsed = Parsed {
             id,
             cas,
             roots,
@@ -90,12 +103,11 @@ impl Msp {
             tls_intermediates,
             revocations,
             tls_lists,
-            takes_ed25519: true,
-            only_sm2: false,
             units,
             admins,
             admin_ids,
         };
+        let msp = Self { parsed: Arc::new(parsed), takes_ed25519: true, only_sm2: false };
         msp.check_intermediates()?;
         msp.check_admins()?;
         Ok(msp)
@@ -123,69 +135,74 @@ impl Msp {
     /// The same in a GM channel: only identities of SM2 are valid. `None` without a root of SM2.
     #[must_use]
     pub fn only_sm2(self) -> Option<Self> {
-        self.roots.iter().any(is_sm2).then_some(Self { only_sm2: true, ..self })
+        self.parsed.roots.iter().any(is_sm2).then_some(Self { only_sm2: true, ..self })
     }
 
     /// The revocation lists that a CA of TLS signed, each with that CA.
     #[must_use]
     pub fn tls_revocation_lists(&self) -> &[(Certificate, Crl)] {
-        &self.tls_lists
+        &self.parsed.tls_lists
     }
 
     /// The MSP's id.
     #[must_use]
     pub fn id(&self) -> &MspId {
-        &self.id
+        &self.parsed.id
     }
 
     /// Root certificates of identities.
     #[must_use]
     pub fn root_certificates(&self) -> &[Certificate] {
-        &self.roots
+        &self.parsed.roots
     }
 
     /// Intermediate certificates of identities.
     #[must_use]
     pub fn intermediate_certificates(&self) -> &[Certificate] {
-        &self.intermediates
+        &self.parsed.intermediates
     }
 
     /// Root certificates of TLS.
     #[must_use]
     pub fn tls_root_certificates(&self) -> &[Certificate] {
-        &self.tls_roots
+        &self.parsed.tls_roots
     }
 
     /// Intermediate certificates of TLS.
     #[must_use]
     pub fn tls_intermediate_certificates(&self) -> &[Certificate] {
-        &self.tls_intermediates
+        &self.parsed.tls_intermediates
     }
 
     /// The certificates of all its CAs.
     pub fn cas(&self) -> impl Iterator<Item = &Certificate> {
-        [&self.roots, &self.intermediates, &self.tls_roots, &self.tls_intermediates]
-            .into_iter()
-            .flatten()
+        [
+            &self.parsed.roots,
+            &self.parsed.intermediates,
+            &self.parsed.tls_roots,
+            &self.parsed.tls_intermediates,
+        ]
+        .into_iter()
+        .flatten()
     }
 
     /// A CA that is listed with two certificates of one key, whose lifetimes overlap. Under
     /// [`Rules::V1`] nothing that it issues in that time is valid.
     #[must_use]
     pub fn ca_listed_twice(&self) -> Option<&Certificate> {
-        self.cas.listed_twice()
+        self.parsed.cas.listed_twice()
     }
 
     /// Certificates of the administrators that are listed.
     #[must_use]
     pub fn admins(&self) -> &[Certificate] {
-        &self.admins
+        &self.parsed.admins
     }
 
     /// Whether identities are distinguished by role (NodeOUs).
     #[must_use]
     pub fn roles_enabled(&self) -> bool {
-        self.units.roles_enabled()
+        self.parsed.units.roles_enabled()
     }
 
     /// Reads an encoded `msp.SerializedIdentity` of this MSP.
@@ -200,8 +217,8 @@ impl Msp {
         let serialized = Bytes::copy_from_slice(serialized);
         let decoded: SerializedIdentity =
             decode("serialized identity", serialized.clone()).map_err(DeserializeError::Decode)?;
-        if decoded.mspid != self.id.as_str() {
-            let expected = self.id.clone();
+        if decoded.mspid != self.parsed.id.as_str() {
+            let expected = self.parsed.id.clone();
             return Err(DeserializeError::OtherMsp { expected, found: decoded.mspid });
         }
         self.read_identity(serialized, &decoded.id_bytes)
@@ -212,7 +229,7 @@ impl Msp {
         serialized: Bytes,
         pem: &[u8],
     ) -> Result<Identity, DeserializeError> {
-        let msp_id = || self.id.clone();
+        let msp_id = || self.parsed.id.clone();
         let plain = Leading::of(pem).is_some_and(|block| block.is_plain_certificate());
         let certificate = Certificate::from_channel_pem(pem)
             .map_err(|source| DeserializeError::Certificate { msp_id: msp_id(), source })?;
@@ -251,17 +268,17 @@ impl Msp {
         certificate: Certificate,
         serialized: Bytes,
     ) -> Result<Identity, ChainError> {
-        let issuer = self.cas.issuer_of(&certificate)?;
+        let issuer = self.parsed.cas.issuer_of(&certificate)?;
         let id = certificate.canonical_fingerprint();
         Ok(Identity {
-            msp_id: self.id.clone(),
+            msp_id: self.parsed.id.clone(),
             serialized,
             plain: false,
             id,
             certifiers: issuer.path.certifiers,
-            roles: self.units.roles(certificate.subject_ous()),
-            roles_enabled: self.units.roles_enabled(),
-            listed_admin: self.admin_ids.contains(&id),
+            roles: self.parsed.units.roles(certificate.subject_ous()),
+            roles_enabled: self.parsed.units.roles_enabled(),
+            listed_admin: self.parsed.admin_ids.contains(&id),
             window: Window::of(&certificate).intersect(issuer.path.window),
             verdict: self.verdict_on(&certificate, issuer),
             realm: Realm::NONE,
@@ -296,50 +313,50 @@ impl Msp {
         if issuer.ca.is_inner {
             return Err(IdentityError::IssuerNotLeaf { issuer: issuer.ca.name() });
         }
-        if self.revocations.has_unnamed_list {
+        if self.parsed.revocations.has_unnamed_list {
             return Err(IdentityError::UnnamedList);
         }
-        if self.revocations.contain(issuer.index, certificate) {
+        if self.parsed.revocations.contain(issuer.index, certificate) {
             let serial = revocation::serial_text(certificate);
             return Err(IdentityError::Revoked { serial });
         }
-        self.units.check(certificate.subject_ous(), &issuer.path.certifiers)
+        self.parsed.units.check(certificate.subject_ous(), &issuer.path.certifiers)
     }
 
     /// The issuer is found by its signature alone: a CA need not meet the rules for a leaf.
     fn check_intermediates(&self) -> Result<(), MspError> {
-        let revoked = self.cas.intermediates().find(|ca| {
+        let revoked = self.parsed.cas.intermediates().find(|ca| {
             let certificate = &ca.certificate;
-            self.cas.iter().enumerate().any(|(index, above)| {
-                self.revocations.contain(index, certificate)
+            self.parsed.cas.iter().enumerate().any(|(index, above)| {
+                self.parsed.revocations.contain(index, certificate)
                     && certificate.verify_signed_by(&above.certificate).is_ok()
             })
         });
         match revoked {
             None => Ok(()),
             Some(ca) => Err(MspError::AuthorityRevoked {
-                msp_id: self.id.clone(),
+                msp_id: self.parsed.id.clone(),
                 subject: ca.certificate.subject_text().to_owned(),
             }),
         }
     }
 
     fn check_admins(&self) -> Result<(), MspError> {
-        for (index, certificate) in self.admins.iter().enumerate() {
+        for (index, certificate) in self.parsed.admins.iter().enumerate() {
             self.check_admin(index, certificate)?;
         }
-        if self.admins.is_empty() && !self.units.defines(NodeRole::Admin) {
-            return Err(MspError::NoAdministrators { msp_id: self.id.clone() });
+        if self.parsed.admins.is_empty() && !self.parsed.units.defines(NodeRole::Admin) {
+            return Err(MspError::NoAdministrators { msp_id: self.parsed.id.clone() });
         }
         Ok(())
     }
 
     fn check_admin(&self, index: usize, certificate: &Certificate) -> Result<(), MspError> {
-        let msp_id = || self.id.clone();
+        let msp_id = || self.parsed.id.clone();
         let admin = self
             .identity(certificate.clone(), Bytes::new())
             .map_err(|source| MspError::AdminUntrusted { msp_id: msp_id(), index, source })?;
-        if !self.units.roles_enabled() {
+        if !self.parsed.units.roles_enabled() {
             return admin.validate(ValidAt::Issuance).map_err(|source| MspError::AdminInvalid {
                 msp_id: msp_id(),
                 index,

@@ -4,7 +4,7 @@
 //! a channel's configuration selects a version.
 
 /// The rules by which an MSP reads its definition and judges identities.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Rules {
     /// Those of a channel that selects none. They differ from Fabric's in the points below.
     #[default]
