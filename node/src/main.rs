@@ -61,7 +61,12 @@ fn main() -> ExitCode {
 }
 
 fn start(command: Command) -> anyhow::Result<()> {
-    let runtime = tokio::runtime::Runtime::new().context("failed to start the runtime")?;
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        // Idle threads take work in turn, so with the default of 10 s periodic work keeps 100 alive.
+        .thread_keep_alive(std::time::Duration::from_secs(1))
+        .build()
+        .context("failed to start the runtime")?;
     runtime.block_on(async {
         match command {
             Command::Orderer(args) => orderer::run(args).await,

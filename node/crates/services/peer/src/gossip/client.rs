@@ -8,9 +8,10 @@ use tokio::time::{MissedTickBehavior, interval, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use weft_base::shares::{Share, Shares};
 use weft_blocking::blocking;
+use weft_committer::Channel;
 use weft_endorsing::gossip::message;
-use weft_endorsing::gossip::table::{Member, PeerAddress};
-use weft_types::MspId;
+use weft_endorsing::gossip::table::{ChannelState, Member, PeerAddress};
+use weft_types::{ChannelId, MspId};
 
 use super::inner::{Gossip, REFRESH};
 use super::link::Link;
@@ -172,6 +173,7 @@ impl Gossip {
         let mut ticks = interval(own.options.interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut published = own.published.subscribe();
+        let mut sent = BTreeMap::new();
         loop {
             let current = own.links.of(link.remote.id).current(self.id());
             if !current.is_some_and(|current| Arc::ptr_eq(&current, &link)) {
@@ -186,7 +188,7 @@ impl Gossip {
                     self.request(&link).await.map_err(SessionError::Send)?;
                 }
                 _ = published.changed() => {
-                    self.send_states(&link).await.map_err(SessionError::Send)?;
+                    self.send_states(&link, &mut sent).await.map_err(SessionError::Send)?;
                 }
                 () = link.closed() => return Ok(()),
             }
@@ -207,8 +209,8 @@ impl Gossip {
     /// Requests the other peer's view of members and channels.
     async fn request(&self, link: &Link) -> Result<(), SendError> {
         link.send(message::membership_request(self.renew_alive()))?;
-        for channel in self.0.deps.channels.list() {
-            if let Some(state) = blocking(|| self.own_state(&channel, REFRESH)).await {
+        for (channel, state) in self.own_states().await {
+            if let Some(state) = state {
                 link.send(state.envelope.clone())?;
             }
             link.send(message::state_request(self.id(), channel.id()))?;
@@ -216,16 +218,28 @@ impl Gossip {
         Ok(())
     }
 
-    /// Sends this peer's states of the channels that the other one is in.
-    async fn send_states(&self, link: &Link) -> Result<(), SendError> {
-        for channel in self.0.deps.channels.list() {
-            if !Scope::of(&channel).includes(&link.remote.identity) {
-                continue;
-            }
-            if let Some(state) = blocking(|| self.own_state(&channel, REFRESH)).await {
+    /// Sends this peer's new states of the channels that the other one is in.
+    async fn send_states(
+        &self,
+        link: &Link,
+        sent: &mut BTreeMap<ChannelId, Arc<ChannelState>>,
+    ) -> Result<(), SendError> {
+        for (channel, state) in self.own_states().await {
+            let Some(state) = state else { continue };
+            let is_new = sent.get(channel.id()).is_none_or(|last| !Arc::ptr_eq(last, &state));
+            if is_new && Scope::of(&channel).includes(&link.remote.identity) {
                 link.send(state.envelope.clone())?;
+                sent.insert(channel.id().clone(), state);
             }
         }
         Ok(())
+    }
+
+    /// In one piece of blocking work, because each piece wakes or starts a thread.
+    async fn own_states(&self) -> Vec<(Arc<Channel>, Option<Arc<ChannelState>>)> {
+        let channels = self.0.deps.channels.list();
+        let with_state =
+            |channel: &Arc<Channel>| (Arc::clone(channel), self.own_state(channel, REFRESH));
+        blocking(|| channels.iter().map(with_state).collect()).await
     }
 }
