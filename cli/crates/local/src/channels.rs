@@ -89,8 +89,13 @@ impl Runner {
     pub(super) async fn ensure_channels(
         &mut self,
         channels: &[Channel],
-    ) -> Vec<Result<(), LocalError>> {
+    ) -> Result<Vec<Result<(), LocalError>>, LocalError> {
+        let recorded = self.state.channels.len();
         let founded: Vec<_> = channels.iter().map(|channel| self.found(channel)).collect();
+        // Genesis blocks are recorded before any node joins with one.
+        if self.state.channels.len() > recorded {
+            self.state.save(&self.layout)?;
+        }
         let state = Mutex::new(self.state.clone());
         let access = self.ledger_access();
         let mut work = Vec::new();
@@ -112,7 +117,7 @@ impl Runner {
         }
         drop(ensured);
         self.state = state.into_inner();
-        results
+        Ok(results)
     }
 
     fn found(&mut self, channel: &Channel) -> Result<Founded, LocalError> {
@@ -332,7 +337,6 @@ impl Runner {
         if recorded.is_none() {
             let record = ChannelRecord { genesis: hash, height: 0 };
             self.state.channels.insert(channel.id.to_string(), record);
-            self.state.save(&self.layout)?;
         }
         Ok((block, made))
     }

@@ -335,7 +335,7 @@ impl Runner {
         let keys: Vec<String> = begun.iter().flat_map(|(.., one)| one.keys()).collect();
         let _watch = programs::report_exits(&self.state, &keys, &progress);
         let mut failed = BTreeSet::new();
-        for (channel, result) in channels.iter().zip(self.ensure_channels(&channels).await) {
+        for (channel, result) in channels.iter().zip(self.ensure_channels(&channels).await?) {
             if let Err(error) = result {
                 unready.push(Unready::because(&format!("channel {}", channel.id), &error));
                 failed.insert(&channel.id);
