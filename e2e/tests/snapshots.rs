@@ -12,7 +12,7 @@ use weft_protos::snapshots::{Completed, JoinRequest, ReadRequest};
 use crate::support::eventually;
 
 const BY_SNAPSHOT: &str =
-    "{replicas: 2, join: {from: Snapshot}, node: {config: {privateData.reconcileInterval: 1s}}}";
+    "{replicas: 2, join: {from: Snapshot}, node: {config: {privateData.reconcileInterval: 1h}}}";
 
 /// A network with one organization for each `spec.peers`.
 fn manifest(peers: &[&str]) -> String {

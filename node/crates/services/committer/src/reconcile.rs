@@ -88,6 +88,7 @@ pub async fn run(
     let mut reconciler = Reconciler { exchange, identity, left_at: BTreeMap::new() };
     let mut rounds = tokio::time::interval(interval);
     rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut pause = interval;
     let work = async {
         loop {
             let is_whole = tokio::select! {
@@ -96,9 +97,21 @@ pub async fn run(
                     tokio::time::sleep(SOON.min(interval)).await;
                     false
                 }
+                // A snapshot has no private values. The peer may not know the other members yet,
+                // so the pause returns to `interval` only step by step.
+                () = channels.imported() => {
+                    pause = SOON;
+                    true
+                }
             };
             for channel in channels.list() {
-                reconciler.round(&channels, &channel, is_whole).await;
+                if reconciler.round(&channels, &channel, is_whole).await {
+                    pause = SOON;
+                }
+            }
+            if is_whole && pause < interval {
+                rounds.reset_after(pause);
+                pause = pause.saturating_mul(2);
             }
         }
     };
@@ -137,7 +150,8 @@ struct Reconciler {
 }
 
 impl Reconciler {
-    async fn round(&mut self, channels: &Channels, channel: &Arc<Channel>, is_whole: bool) {
+    /// Returns whether a whole round found writes and has left more to ask for.
+    async fn round(&mut self, channels: &Channels, channel: &Arc<Channel>, is_whole: bool) -> bool {
         let before = match is_whole {
             true => self.left_at.remove(channel.id()),
             false => None,
@@ -151,9 +165,11 @@ impl Reconciler {
                     tracing::info!({ field::CHANNEL } = %channel.id(), found, "found missing private data");
                     channels.metrics().inspect(|metrics| metrics.reconciled(channel.id(), found));
                 }
+                is_whole && found > 0 && self.left_at.contains_key(channel.id())
             }
             Err(error) => {
                 tracing::warn!({ field::CHANNEL } = %channel.id(), error = %report(&error), "failed to search for missing private data");
+                false
             }
         }
     }

@@ -80,6 +80,7 @@ pub struct Channels {
     serving: RwLock<BTreeMap<ChannelId, Serving>>,
     snapshot_joins: Mutex<BTreeMap<ChannelId, Arc<SnapshotJoin>>>,
     missing: Arc<Notify>,
+    imported: Arc<Notify>,
     shutdown: CancellationToken,
     /// Notified of each change of a state.
     changed: watch::Sender<()>,
@@ -121,6 +122,7 @@ impl Channels {
             serving: RwLock::default(),
             snapshot_joins: Mutex::default(),
             missing: Arc::new(Notify::new()),
+            imported: Arc::default(),
             shutdown: CancellationToken::new(),
             changed: watch::Sender::new(()),
             runtime: Handle::current(),
@@ -203,10 +205,12 @@ impl Channels {
             run
         };
         let work = self.work(run, Origin::Snapshot(Box::new(snapshot), Arc::clone(&join)));
+        let imported = Arc::clone(&self.imported);
         let recorded = self.runtime.spawn(async move {
             let joined = work.await;
             join.end(joined.as_ref().err().map(|error| report(error)));
             joined.inspect(|channel| {
+                imported.notify_one();
                 tracing::info!(
                     { field::CHANNEL } = %channel.id(), { field::BLOCK } = join.block,
                     source = join.source, "joined a channel by a snapshot"
@@ -242,6 +246,11 @@ impl Channels {
     /// Resolves when a block has been committed with missing private data since the last call.
     pub(crate) fn went_missing(&self) -> impl Future<Output = ()> + '_ {
         self.missing.notified()
+    }
+
+    /// Resolves when a channel has been joined by a snapshot since the last call.
+    pub(crate) fn imported(&self) -> impl Future<Output = ()> + '_ {
+        self.imported.notified()
     }
 
     pub(crate) fn metrics(&self) -> Option<&CommitMetrics> {
