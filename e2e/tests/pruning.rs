@@ -15,6 +15,7 @@ use weft_protos::backup::{End, Record};
 use weft_types::seek::Position;
 
 use crate::restore::{copies, with_port};
+use crate::servers::files_below;
 use crate::snapshots::{answer, refused};
 use crate::support::faults::metric;
 use crate::support::{eventually, node_named, orderer};
@@ -146,6 +147,57 @@ async fn a_peer_without_an_archive_names_its_first_block_and_still_proves() {
         first
     );
     assert!(!archive(&network, "org1").exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_encrypting_peer_reads_its_sealed_archive_after_a_change_of_keys() {
+    const ASSET: &str = "Zq7xW2kVb9";
+    let network = LocalNetwork::empty().unwrap();
+    let set_keys = |secret: &str, digits: &[&str]| {
+        let directory = network.layout().secret("org1", secret);
+        let keys: Vec<String> = digits.iter().map(|digit| digit.repeat(64)).collect();
+        fs::create_dir_all(&directory).unwrap();
+        fs::write(directory.join("keys"), keys.join("\n")).unwrap();
+    };
+    set_keys("disk", &["1"]);
+    set_keys("segments", &["2"]);
+    let peers = "encryption: {secretRef: {name: disk}, scope: All}, \
+        node: {storage: {archive: {volume: {claimName: archive}, keySecretRef: {name: segments}}}}";
+    network.apply(&manifest("replicas: 1", peers)).await.unwrap();
+    write(&network, ASSET).await;
+    until_pruned(&network).await;
+
+    network.down().await.unwrap();
+    set_keys("segments", &["3"]);
+    network.up().await.unwrap();
+    refused(&network, &["query", "GetAssetHistory", ASSET], "of the archive");
+
+    network.down().await.unwrap();
+    set_keys("segments", &["3", "2"]);
+    network.up().await.unwrap();
+    write(&network, ASSET).await;
+    let height = until_pruned(&network).await;
+    assert_eq!(writes_in_history(&network, ASSET).await, 8);
+    assert_eq!(answer(&network, &["ledger", "verify"])["height"], height);
+
+    network.down().await.unwrap();
+    let data = node_named(&network, PEER).folder.join("data");
+    for file in [archive(&network, "org1"), data].iter().flat_map(|path| files_below(path)) {
+        let content = fs::read(&file).unwrap();
+        assert!(!String::from_utf8_lossy(&content).contains(ASSET), "{file:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_joined_peer_is_ready_while_its_archive_is_away() {
+    let network = LocalNetwork::start(&manifest("replicas: 1", "")).await.unwrap();
+    network.apply(&manifest("replicas: 1", "replicas: 2, join: {from: Snapshot}")).await.unwrap();
+    let (_, block) = write(&network, "key").await;
+    until_pruned(&network).await;
+    network.down().await.unwrap();
+    fs::remove_dir_all(archive(&network, "org1")).unwrap();
+    network.up().await.unwrap();
+    refused(&network, &["block", &block, "--peer", "1"], "failed to read archived block");
 }
 
 #[tokio::test(flavor = "multi_thread")]

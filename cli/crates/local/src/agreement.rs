@@ -6,7 +6,7 @@ use futures::future::{join_all, try_join_all};
 use weft_client::ClientError;
 use weft_converge::Access;
 use weft_model::{Channel, NodeKind};
-use weft_protos::common::Block;
+use weft_protos::common::{Block, Status};
 use weft_types::seek::Position;
 
 use super::channels::{fingerprint, node_ref};
@@ -124,7 +124,7 @@ impl Runner {
         Ok(())
     }
 
-    /// `None` at a peer that begins after this block.
+    /// `None` at a peer that begins after this block, or that lacks it and cannot read its archive.
     async fn block_at(
         &self,
         access: &Access,
@@ -159,10 +159,15 @@ impl Runner {
                 Ok(block) => return Ok(Some(block)),
                 Err(refusal) => refusal,
             };
-            return if number < peer.first_block(&channel.id).await? {
-                Ok(None)
-            } else {
-                Err(refusal)
+            return match peer.first_block(&channel.id).await {
+                Ok(first) if number < first => Ok(None),
+                Err(ClientError::Deliver { status: Status::ServiceUnavailable, .. })
+                    if !refusal.can_retry() =>
+                {
+                    Ok(None)
+                }
+                Ok(_) => Err(refusal),
+                Err(error) => Err(error),
             };
         }
         let orderer = access.orderer(&node_ref(node), ORDERING)?;
