@@ -384,6 +384,16 @@ groups:
             {{ $value | humanizePercentage }} of the volume of {{ $labels.namespace }}/{{ $labels.node }} is free.
             A node that cannot write stops.
           runbook_url: docs/runbooks/VolumeAlmostFull.md
+      - alert: PruningFailing
+        expr: max by (namespace, node) (ledger_pruning_failing{job="weft-node"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.node }} cannot prune blocks'
+          description: >-
+            {{ $labels.namespace }}/{{ $labels.node }} keeps blocks beyond storage.keep, so its volume fills up.
+          runbook_url: docs/runbooks/PruningFailing.md
 
   - name: weft-operator
     rules:
