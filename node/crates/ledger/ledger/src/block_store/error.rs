@@ -53,7 +53,7 @@ pub enum BlockStoreError {
     },
     /// A block was pruned without an archive.
     #[error(
-        "{what} is not on this peer, which prunes without an archive: its first block is {first}"
+        "{what} is not on this peer, which pruned without an archive: its first block is {first}"
     )]
     Discarded {
         /// What was asked for.
