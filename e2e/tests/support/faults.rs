@@ -28,9 +28,10 @@ pub async fn check(network: &LocalNetwork, keys: &[String]) {
     }
     let key = keys.first().unwrap();
     let history = async |org: usize| {
-        let call = Call::new("asset", "GetAssetHistory", [key.clone()]);
+        let call = Call::new("asset", "GetWrites", [key.clone()]);
         network.gateway(org).unwrap().evaluate(call).await.unwrap()
     };
+    assert_ne!(history(0).await, "[]");
     assert_eq!(history(0).await, history(1).await);
 }
 

@@ -86,6 +86,7 @@ pub fn contract() -> impl Contract {
         .on("GetAssetHistory", get_asset_history)
         .on("Put", put)
         .on("Get", get)
+        .on("GetWrites", get_writes)
         .on("Fill", fill)
         .on("Replace", replace)
         .on("PutPrivate", put_private)
@@ -243,6 +244,16 @@ async fn get_asset_history(ctx: Context, id: String) -> Result<Json<Vec<Step>>, 
 /// Writes a value without reading anything.
 async fn put(ctx: Context, key: String, value: Bytes) -> Result<(), ContractError> {
     ctx.put_state(&Context::composite_key(BLOB, &[&key])?, value).await
+}
+
+/// Gives the ids of the transactions that wrote a key of [`put`], newest first.
+async fn get_writes(ctx: Context, key: String) -> Result<Json<Vec<String>>, ContractError> {
+    let mut ids = Vec::new();
+    let mut entries = ctx.history(&Context::composite_key(BLOB, &[&key])?).await?;
+    while let Some(entry) = entries.next().await? {
+        ids.push(entry.tx_id);
+    }
+    Ok(Json(ids))
 }
 
 /// Gives a value of [`put`].
