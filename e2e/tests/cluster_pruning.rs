@@ -51,7 +51,7 @@ async fn a_network_that_prunes_into_a_bucket_is_backed_up_in_increments_and_rest
     let Fixture { namespace, .. } = Fixture::own("pruning", SMALL).await.unwrap();
     let stores = Stores::start(namespace.cluster()).await.unwrap();
     namespace.apply(SECRETS).await.unwrap();
-    let mut archive = stores.s3();
+    let mut archive = stores.s3_with_tls(&namespace).await.unwrap();
     archive["s3"]["prefix"] = "blocks".into();
     archive["s3"]["region"] = "us-east-1".into();
     let node = |keep: Value| json!({"node": {"storage": {"keep": keep, "archive": archive}}});
@@ -88,6 +88,7 @@ async fn a_network_that_prunes_into_a_bucket_is_backed_up_in_increments_and_rest
     }
 
     let copy = Namespace::new(namespace.cluster(), "pruning-copy").await.unwrap();
+    stores.s3_with_tls(&copy).await.unwrap();
     namespace
         .shell()
         .unwrap()

@@ -78,7 +78,9 @@ fn manifest(brokers: &Brokers) -> String {
     });
     let plain = "127.0.0.1:19092, 127.0.0.1:19093, 127.0.0.1:19094";
     let batch = format!("  batch: {{absoluteMaxBytes: {LARGEST}}}\n");
-    let ordering = format!("{batch}  ordering:\n    node: {{config: {config}}}\n");
+    let storage = "{keep: {blocks: 2}, archive: {volume: {claimName: archive}}}";
+    let ordering =
+        format!("{batch}  ordering:\n    node: {{config: {config}, storage: {storage}}}\n");
     EXAMPLE.replacen(plain, &brokers.secure_addresses(), 1).replacen("  ordering:\n", &ordering, 1)
 }
 
@@ -131,6 +133,9 @@ impl Site {
     async fn records_are_deleted_under_an_orderer(&self, load: &Load) {
         self.network.kill(AWAY).await.unwrap();
         load.progress(SOME).await.unwrap();
+        let first_kept = || metric(&self.network, "orderer0", "ledger_first_kept_block{");
+        let before = first_kept().await;
+        eventually("pruning", || async { first_kept().await > before }).await;
         self.delete_records_below(self.index("orderer0").await);
         self.comes_back().await;
         assert!(self.log(AWAY).contains(FETCHES));

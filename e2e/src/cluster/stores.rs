@@ -1,6 +1,10 @@
 //! Real destinations for backups, in a namespace of their own: SeaweedFS and the CNCF's registry.
 
 use serde_json::{Value, json};
+use weft_crypto::{
+    CaProfile, CertificateAuthority, LeafProfile, LeafUsage, Name, PrivateKey, SubjectAltName,
+};
+use weft_testkit::clock::ALWAYS;
 
 use super::{Cluster, Namespace};
 
@@ -27,6 +31,8 @@ pub struct Stores {
     namespace: Namespace,
     s3: String,
     oci: String,
+    /// The CA of the bucket's TLS port.
+    ca: CertificateAuthority,
 }
 
 impl Stores {
@@ -36,12 +42,13 @@ impl Stores {
     /// When they do not become ready.
     pub async fn start(cluster: &Cluster) -> anyhow::Result<Stores> {
         let namespace = Namespace::new(cluster, "stores").await?;
+        let ca = issue_tls(&namespace).await?;
         namespace.apply(include_str!("stores.yaml")).await?;
         namespace.pod_ready("stores").await?;
         let (service, machine) = (namespace.get("Service", "stores").await?, cluster.address()?);
         let [s3, oci] =
             [0, 1].map(|at| format!("{machine}:{}", service["spec"]["ports"][at]["nodePort"]));
-        let stores = Stores { namespace, s3, oci };
+        let stores = Stores { namespace, s3, oci, ca };
         stores
             .run("echo s3.bucket.create -name backups | /bin/weed shell -master 127.0.0.1:9333")?;
         Ok(stores)
@@ -58,6 +65,20 @@ impl Stores {
             "endpoint": format!("http://{}", self.s3), "bucket": "backups", "prefix": "production",
             "credentialsSecretRef": {"name": "backup-s3"},
         }})
+    }
+
+    /// The bucket over TLS, with its name in the host name. `client` gets the Secret of the CA.
+    ///
+    /// # Errors
+    /// When the Secret cannot be written.
+    pub async fn s3_with_tls(&self, client: &Namespace) -> anyhow::Result<Value> {
+        client.apply_one(&secret("s3-ca", &json!({"ca.crt": self.ca.certificate().pem()}))).await?;
+        let mut destination = self.s3();
+        destination["caSecretRef"] = json!({"name": "s3-ca"});
+        destination["s3"]["endpoint"] =
+            format!("https://{}.svc:8443", self.namespace.name()).into();
+        destination["s3"]["virtualHosted"] = true.into();
+        Ok(destination)
     }
 
     /// A destination in the registry, whose files are below `/tmp/registry`.
@@ -88,4 +109,26 @@ impl Stores {
         ];
         self.namespace.cluster().kubectl(&exec, line)
     }
+}
+
+/// Writes the server's Secret, and returns its CA. The keys are ECDSA in every suite.
+async fn issue_tls(namespace: &Namespace) -> anyhow::Result<CertificateAuthority> {
+    let root = CaProfile { name: Name::common("stores"), validity: ALWAYS, max_path_len: None };
+    let ca = CertificateAuthority::new_root(PrivateKey::generate()?, &root)?;
+    let key = PrivateKey::generate()?;
+    let server = LeafProfile {
+        name: Name::common("backups"),
+        sans: vec![SubjectAltName::host(&format!("backups.{}.svc", namespace.name()))],
+        usage: LeafUsage::Tls,
+        validity: ALWAYS,
+        attributes: Vec::new(),
+    };
+    let certificate = ca.issue(key.public_key(), &server)?;
+    let files = json!({"tls.crt": certificate.pem(), "tls.key": key.to_pkcs8_pem()?.as_str()});
+    namespace.apply_one(&secret("tls", &files)).await?;
+    Ok(ca)
+}
+
+fn secret(name: &str, files: &Value) -> Value {
+    json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": files})
 }
