@@ -15,6 +15,9 @@ use crate::{error, wal};
 /// Prefix of the name of an incomplete database. No channel's name has upper case.
 const BEING_MADE: &str = "NEW-";
 
+/// Marks a directory whose database may still be created. It goes before the first write.
+const CREATING: &str = "CREATING";
+
 /// Whether there is no database: no folder, or an empty one. An entry in the folder, or a failure
 /// to read it, never leads to a new database.
 pub(crate) fn is_absent(path: &Path) -> Result<bool, KvError> {
@@ -26,11 +29,9 @@ pub(crate) fn is_absent(path: &Path) -> Result<bool, KvError> {
 }
 
 /// Fills a folder under a temporary name and renames it when it is complete. A crash leaves the
-/// whole folder or none under the final name.
-pub(crate) fn make(
-    path: &Path,
-    fill: impl FnOnce(&Path) -> Result<(), KvError>,
-) -> Result<(), KvError> {
+/// whole folder or none under the final name. The database comes afterwards: it cannot be renamed
+/// while it is open, and opening it is most of the cost of a join.
+pub(crate) fn make(path: &Path, fill: impl FnOnce(&Path) -> io::Result<()>) -> Result<(), KvError> {
     let parent = parent(path);
     let mut name = std::ffi::OsString::from(BEING_MADE);
     name.push(path.file_name().unwrap_or_default());
@@ -42,10 +43,28 @@ pub(crate) fn make(
         }
         _ => private_folder(&beside).map_err(|error| error::folder(&beside, error))?,
     }
-    fill(&beside)?;
+    fill(&beside)
+        .and_then(|()| fs::write(beside.join(CREATING), []))
+        .and_then(|()| File::open(&beside)?.sync_all())
+        .map_err(|error| error::folder(&beside, error))?;
     fs::rename(&beside, path)
         .and_then(|()| File::open(&parent)?.sync_all())
         .map_err(|error| error::folder(path, error))
+}
+
+/// Whether [`make`] made the directory, and RocksDB has not completed a database in it.
+pub(crate) fn awaits_database(path: &Path) -> Result<bool, KvError> {
+    let has = |name: &str| path.join(name).try_exists().map_err(|error| error::folder(path, error));
+    Ok(has(CREATING)? && !has("CURRENT")?)
+}
+
+/// From now on a missing database is damage. The record of synced writes follows, and syncs the
+/// directory.
+pub(crate) fn end_creation(path: &Path) -> Result<(), KvError> {
+    match fs::remove_file(path.join(CREATING)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error::folder(path, error)),
+        _ => Ok(()),
+    }
 }
 
 fn parent(path: &Path) -> PathBuf {

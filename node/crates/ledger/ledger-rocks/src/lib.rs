@@ -11,8 +11,7 @@
 //! ***Detected damage.** The lost end of a closed log shows in the next log and in the manifest,
 //! that of the newest log in the record `SYNCED` (`synced.rs`, which states the exact guarantee). A
 //! missing log, manifest or table is detected as well. A folder with files but without `CURRENT` is
-//! damaged; a new database gets its final name only when it is complete, so that no crash leaves
-//! such a folder.
+//! damaged, unless it still has the file `CREATING`, which goes before the first write.
 //!
 //! **After a failed write** the store stops: the state on disk is unknown, so it acknowledges
 //! nothing more until it is opened again.

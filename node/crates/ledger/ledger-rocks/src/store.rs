@@ -60,10 +60,7 @@ impl RocksKv {
             return Self::open_existing(path, columns, options);
         }
         on_creating_thread(|| {
-            folder::make(path, |beside| {
-                make(beside, &options)?;
-                mark(beside).map_err(|source| error::folder(beside, source))
-            })?;
+            folder::make(path, mark)?;
             Self::open_existing(path, columns, options)
         })
     }
@@ -74,7 +71,10 @@ impl RocksKv {
         options: RocksOptions,
     ) -> Result<Arc<Self>, KvError> {
         Self::check_format(path)?;
-        let stored = folder::stored_columns(path)?;
+        let (absent, stored) = match folder::awaits_database(path)? {
+            true => (Absent::Make, Vec::new()),
+            false => (Absent::Refuse, folder::stored_columns(path)?),
+        };
         folder::check_logs(path)?;
         let (late, early) = LateFamilies::split(columns, &stored);
         let mut families = options.columns(&early);
@@ -85,8 +85,9 @@ impl RocksKv {
         }
         // Read first, as opening a database writes to its folder.
         let record = Synced::open(path).map_err(|source| error::record(path, source))?;
-        let db = Db::open_cf_descriptors(&options.database(Absent::Refuse), path, families)
+        let db = Db::open_cf_descriptors(&options.database(absent), path, families)
             .map_err(|source| error::open(path, source))?;
+        folder::end_creation(path)?;
         folder::check_tables(path, &db)?;
         let synced = check_synced(path, &db, record)?;
         late.check(&db)?;
@@ -159,13 +160,6 @@ fn on_creating_thread<T: Send>(create: impl FnOnce() -> T + Send) -> T {
 
 /// Marks a database that has a record of synced writes.
 const HAS_RECORD: &[u8] = b"weft/synced";
-
-/// Creates a database in a new folder. It gets its columns when it is opened.
-fn make(path: &Path, options: &RocksOptions) -> Result<(), KvError> {
-    let database = options.database(Absent::Make);
-    let db = Db::open(&database, path).map_err(|source| error::open(path, source))?;
-    begin_record(path, &db)
-}
 
 /// A new database, or one of an earlier version, gets its record first and its mark second.
 fn begin_record(path: &Path, db: &Db) -> Result<(), KvError> {

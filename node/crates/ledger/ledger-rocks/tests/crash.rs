@@ -330,6 +330,24 @@ fn a_store_has_its_name_when_it_is_complete() {
     assert_eq!(names(parent.path()), ["supply"]);
 }
 
+#[test]
+fn a_creation_that_was_cut_off_is_completed_once() {
+    for left in [&["CREATING"][..], &["CREATING", "LOCK", "MANIFEST-000001", "000001.dbtmp"]] {
+        let dir = TempDir::new().unwrap();
+        for name in left {
+            fs::write(dir.path().join(name), "half").unwrap();
+        }
+        write(&*open(dir.path()).unwrap(), 1, Durability::Synced).unwrap();
+        assert!(!dir.path().join("CREATING").exists());
+
+        // The mark never replaces a database.
+        fs::write(dir.path().join("CREATING"), "").unwrap();
+        assert_eq!(height(&*open(dir.path()).unwrap()), 1);
+        fs::remove_file(dir.path().join("CURRENT")).unwrap();
+        is_refused(dir.path(), "without CURRENT");
+    }
+}
+
 /// A changed bit in a stored table or blob is an error, never another value or none.
 #[test]
 fn damaged_tables_are_not_read() {
