@@ -176,6 +176,7 @@ fn open(runtime: &Runtime, msp: &NodeMsp, store: Arc<dyn Kv>) -> Arc<Channels> {
             tls: no_tls(),
             identity: msp.identity().clone(),
             max_message_bytes: 1 << 20,
+            shared: Default::default(),
         }),
         receive: settings,
         query_limits: QueryLimits::default(),

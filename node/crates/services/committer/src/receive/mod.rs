@@ -27,10 +27,12 @@ mod endpoints;
 mod orderers;
 mod receiver;
 mod routed;
+mod shared;
 mod source;
 mod witness;
 
 pub use orderers::Orderers;
 pub(crate) use receiver::{BlockReceiver, ReceiverParts};
 pub use routed::Routed;
+pub use shared::SharedConnections;
 pub use source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};

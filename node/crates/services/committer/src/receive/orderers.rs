@@ -1,10 +1,14 @@
 //! The ordering service as a source of blocks.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::{StreamExt, unfold};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
@@ -20,10 +24,14 @@ use weft_rpc::tls::ReloadingTls;
 use weft_types::seek::Seek;
 use weft_types::{ChannelId, SignError};
 
+use super::shared::{Ends, SharedConnections};
 use super::source::{BlockSource, BlockStream, ServerEndpoint, SourceError};
 
 /// Blocks that are decoded while the one before is verified.
 const AHEAD: usize = 2;
+
+/// Headers that nobody reads would fill the window of a shared connection, so their stream ends.
+const MAX_UNREAD: Duration = Duration::from_secs(1);
 
 /// The orderers of a channel, over `orderer.AtomicBroadcast/Deliver`.
 pub struct Orderers {
@@ -35,6 +43,8 @@ pub struct Orderers {
     pub identity: CurrentIdentity,
     /// Largest message accepted from an orderer, bytes.
     pub max_message_bytes: usize,
+    /// The connections of the streams of headers.
+    pub shared: SharedConnections,
 }
 
 /// A service that sends blocks. Both take the same request, and their answers have the same form.
@@ -111,18 +121,23 @@ impl Orderers {
         server: &ServerEndpoint,
         seek: Seek,
     ) -> Result<BlockStream, SourceError> {
-        // A peer that is behind has a config from before the orderers' roots were rolled over.
-        let roots = [server.roots.clone(), self.connector.tls().roots_of_files()].concat();
-        let endpoint = Endpoint::with_roots(&server.address, roots);
-        let transport = self.connector.connect(&endpoint).await;
-        let transport = transport.map_err(|error| SourceError::Connect(error.into()))?;
-        let request = self.request(channel, seek)?;
-        let client = Grpc::new(transport).max_decoding_message_size(self.max_message_bytes);
+        let shown = self.tls.identity().map(|shown| Bytes::copy_from_slice(&shown.leaf_sha256()));
+        let certificate = shown.unwrap_or_default();
+        let is_shared = seek == Seek::headers();
+        let ends = Ends { server: server.clone(), certificate: certificate.clone() };
+        let transport = match is_shared {
+            true => self.share(ends).await?,
+            false => self.connect(server).await?,
+        };
+        let request = self.request(channel, seek, certificate)?;
+        let client = Grpc::new(Transport::clone(&transport))
+            .max_decoding_message_size(self.max_message_bytes);
         let (found, blocks) = mpsc::channel(AHEAD);
         // The stream has a task of its own: gRPC in Go sends the head of an answer only together with
         // its first message.
         let reader = Reader(tokio::spawn(async move {
-            let Err(end) = read(client, service, request, &found).await else { return };
+            let Err(end) = read(client, service, request, &found, is_shared).await else { return };
+            drop(transport);
             // The caller can have dropped the stream.
             let _ = found.send(Err(end.into())).await;
         }));
@@ -133,12 +148,33 @@ impl Orderers {
         Ok(blocks.boxed())
     }
 
-    /// A signed request. Identity and certificate are those of the moment, as both can be renewed.
-    fn request(&self, channel: &ChannelId, seek: Seek) -> Result<Envelope, StreamError> {
-        let hash = self.tls.identity().map(|shown| Bytes::copy_from_slice(&shown.leaf_sha256()));
+    async fn connect(&self, server: &ServerEndpoint) -> Result<Arc<Transport>, SourceError> {
+        // A peer that is behind has a config from before the orderers' roots were rolled over.
+        let roots = [server.roots.clone(), self.connector.tls().roots_of_files()].concat();
+        let endpoint = Endpoint::with_roots(&server.address, roots);
+        let transport = self.connector.connect(&endpoint).await;
+        transport.map(Arc::new).map_err(|error| SourceError::Connect(error.into()))
+    }
+
+    async fn share(&self, ends: Ends) -> Result<Arc<Transport>, SourceError> {
+        if let Some(transport) = self.shared.find(&ends, Instant::now()) {
+            return Ok(transport);
+        }
+        let transport = self.connect(&ends.server).await?;
+        self.shared.add(ends, &transport, Instant::now());
+        Ok(transport)
+    }
+
+    /// A signed request. The identity is that of the moment, as it can be renewed.
+    fn request(
+        &self,
+        channel: &ChannelId,
+        seek: Seek,
+        certificate: Bytes,
+    ) -> Result<Envelope, StreamError> {
         let nonce = weft_crypto::random_bytes().map_err(StreamError::Random)?;
         let now = clock::now();
-        seek.sign(channel, &*self.identity.current(), now, nonce, hash.unwrap_or_default())
+        seek.sign(channel, &*self.identity.current(), now, nonce, certificate)
             .map_err(StreamError::Sign)
     }
 }
@@ -158,6 +194,7 @@ async fn read(
     service: Service,
     request: Envelope,
     found: &mpsc::Sender<Result<Block, SourceError>>,
+    is_shared: bool,
 ) -> Result<(), StreamError> {
     // The request side stays open: some servers end a stream whose client has ended its side.
     let (requests, outgoing) = mpsc::channel(1);
@@ -177,7 +214,11 @@ async fn read(
             }
             None => return Err(StreamError::Empty(service)),
         };
-        if found.send(Ok(block)).await.is_err() {
+        let is_taken = match is_shared {
+            true => found.send_timeout(Ok(block), MAX_UNREAD).await.is_ok(),
+            false => found.send(Ok(block)).await.is_ok(),
+        };
+        if !is_taken {
             return Ok(());
         }
     }

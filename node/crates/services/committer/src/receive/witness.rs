@@ -70,6 +70,10 @@ impl Witness {
                 };
                 note(&open.endpoint.address, &useless);
                 self.stream = None;
+                // On a shared connection, no handshake slows down the next attempt.
+                if !matches!(useless, Useless::Quiet) {
+                    sleep_until(Instant::now() + pause).await;
+                }
             }
             self.open(source, endpoints.others(than), pause).await;
         }

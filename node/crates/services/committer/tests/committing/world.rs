@@ -82,6 +82,7 @@ impl World {
             tls,
             identity: self.network.org(1).peer.clone().into(),
             max_message_bytes: 64 << 20,
+            shared: Default::default(),
         };
         self.channels_from(stores, Arc::new(orderers))
     }

@@ -233,6 +233,7 @@ impl World {
             tls: tls.clone(),
             identity: org.peer.clone().into(),
             max_message_bytes: 64 << 20,
+            shared: Default::default(),
         };
         let exchange = LateBound::new();
         exchange.set(self.script.clone());

@@ -21,6 +21,7 @@ pub(super) fn source(
         tls: tls.clone(),
         identity: identity.clone(),
         max_message_bytes: settings.limits.max_message_bytes,
+        shared: Default::default(),
     }))
 }
 

@@ -123,6 +123,7 @@ impl World {
             tls: tls.clone(),
             identity: msp.identity().clone(),
             max_message_bytes: 64 << 20,
+            shared: Default::default(),
         };
         let exchange = LateBound::new();
         let channels = Channels::new(ChannelDeps {
