@@ -1345,7 +1345,7 @@ spec:
                         type: integer
                       heartbeatTicks:
                         default: 1
-                        description: Ticks between a leader's heartbeats. An idle leader sends two in an election timeout.
+                        description: Ticks between a leader's heartbeats. An idle leader waits 0.6 election timeouts.
                         format: int64
                         maximum: 4294967295.0
                         minimum: 1.0

@@ -239,7 +239,7 @@ pub struct RaftOptions {
     #[serde(default = "default_election_ticks")]
     #[schemars(range(min = 2))]
     pub election_ticks: u32,
-    /// Ticks between a leader's heartbeats. An idle leader sends two in an election timeout.
+    /// Ticks between a leader's heartbeats. An idle leader waits 0.6 election timeouts.
     #[serde(default = "default_heartbeat_ticks")]
     #[schemars(range(min = 1))]
     pub heartbeat_ticks: u32,

@@ -259,8 +259,8 @@ fn a_leader_without_work_rests_and_is_still_replaced() {
     let old = leader(&world);
     let before = term(&world, old);
     world.transcript = Some(Vec::new());
-    world.run(50 * ELECTION_MS).unwrap();
-    // Two heartbeats in a timeout, to two followers, with their answers.
+    world.run(60 * ELECTION_MS).unwrap();
+    // 100 heartbeats, to two followers, with their answers.
     let messages = world.transcript.take().unwrap().len();
     assert!((396..=404).contains(&messages), "{messages}");
 

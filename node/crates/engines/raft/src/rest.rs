@@ -9,8 +9,9 @@ use super::engine::RaftEngine;
 /// Election timeouts without work after which a leader rests.
 const QUIET_TIMEOUTS: u64 = 1;
 
-/// Heartbeats of a resting leader in one election timeout.
-const BEATS_IN_TIMEOUT: u64 = 2;
+/// The time between a resting leader's heartbeats, in percent of the election timeout. The remainder
+/// is for repeating a lost one.
+const PERIOD_PERCENT: u64 = 60;
 
 impl RaftEngine {
     /// When a resting leader sends its next heartbeat; `None` for any other node.
@@ -19,7 +20,7 @@ impl RaftEngine {
     /// packets. A heartbeat without its answer is repeated at the usual pace.
     pub(super) fn next_resting_beat(&self) -> Option<Millis> {
         let timeout = self.options.election_timeout_ms();
-        let period = timeout / BEATS_IN_TIMEOUT;
+        let period = timeout.saturating_mul(PERIOD_PERCENT) / 100;
         let usual = self.options.fine_tick_ms() * self.raw.raft.heartbeat_timeout() as u64;
         if period <= usual
             || self.now.since(self.worked) < QUIET_TIMEOUTS * timeout
