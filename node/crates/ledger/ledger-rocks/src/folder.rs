@@ -28,8 +28,8 @@ pub(crate) fn is_absent(path: &Path) -> Result<bool, KvError> {
     }
 }
 
-/// Fills a folder under a temporary name and renames it when it is complete. A crash leaves the
-/// whole folder or none under the final name. The database comes afterwards: it cannot be renamed
+/// Fills a directory under a temporary name and renames it when it is complete. A crash leaves the
+/// whole directory or none under the final name. The database comes afterwards: it cannot be renamed
 /// while it is open, and opening it is most of the cost of a join.
 pub(crate) fn make(path: &Path, fill: impl FnOnce(&Path) -> io::Result<()>) -> Result<(), KvError> {
     let parent = parent(path);

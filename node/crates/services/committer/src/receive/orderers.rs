@@ -165,7 +165,7 @@ impl Orderers {
         Ok(transport)
     }
 
-    /// A signed request. The identity is that of the moment, as it can be renewed.
+    /// A signed request. It uses the current identity, which can be renewed.
     fn request(
         &self,
         channel: &ChannelId,
