@@ -17,10 +17,17 @@ const USES_BEFORE_TABLE: u32 = 16;
 /// The tables of this process.
 pub static TABLES: Cache = Cache::new(256);
 
-/// Sets the number of public keys that have a table of 32 KiB at one time; by default 256. Call it
-/// before keys are used.
+/// One large table is allowed for so many small ones, which together take twice its memory.
+const SMALL_PER_LARGE: usize = 32;
+
+/// The large tables. One costs about 200 sums with a small table, and saves a quarter of each.
+pub static LARGE_TABLES: Cache = Cache::after_uses(256 / SMALL_PER_LARGE, 2048);
+
+/// Sets the number of public keys that have a table of 32 KiB at one time; by default 256. One in 32
+/// of them may have one of 512 KiB too. Call it before keys are used.
 pub fn limit_tables(most: usize) {
     TABLES.most.store(most, Relaxed);
+    LARGE_TABLES.most.store(most / SMALL_PER_LARGE, Relaxed);
 }
 
 /// The place for a point's table.
@@ -52,11 +59,20 @@ impl<T: Send + Sync> Holder for Slot<T> {
 pub struct Cache {
     holders: Mutex<VecDeque<Weak<dyn Holder>>>,
     most: AtomicUsize,
+    uses_before_table: u32,
 }
 
 impl Cache {
     const fn new(most: usize) -> Self {
-        Self { holders: Mutex::new(VecDeque::new()), most: AtomicUsize::new(most) }
+        Self::after_uses(most, USES_BEFORE_TABLE)
+    }
+
+    const fn after_uses(most: usize, uses_before_table: u32) -> Self {
+        Self {
+            holders: Mutex::new(VecDeque::new()),
+            most: AtomicUsize::new(most),
+            uses_before_table,
+        }
     }
 
     /// Counts a use, and returns the table if there is one. `build` is called for later uses.
@@ -72,7 +88,7 @@ impl Cache {
         }
         drop(table);
         let uses = slot.uses_without.fetch_add(1, Relaxed).wrapping_add(1);
-        if uses.is_multiple_of(USES_BEFORE_TABLE) {
+        if uses.is_multiple_of(self.uses_before_table) {
             let mut table = slot.table.write().ok()?;
             if table.is_none() && self.admits(Arc::<Slot<T>>::downgrade(slot)) {
                 *table = Some(build());

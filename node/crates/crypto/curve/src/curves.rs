@@ -31,8 +31,8 @@ pub trait Curve: Prime {
 
 /// The tables of a curve's generator, each built at its first use.
 pub struct Generator<C> {
-    /// 256 KiB.
-    comb: OnceLock<Comb<C, 11>>,
+    /// 512 KiB.
+    comb: OnceLock<Comb<C, 12>>,
     windows: OnceLock<Windows<C>>,
 }
 
@@ -46,7 +46,7 @@ impl<C: Curve> Generator<C> {
         Affine { x, y }
     }
 
-    pub(crate) fn comb(&self) -> &Comb<C, 11> {
+    pub(crate) fn comb(&self) -> &Comb<C, 12> {
         self.comb.get_or_init(|| Comb::new(Self::point()))
     }
 

@@ -3,13 +3,16 @@
 use p256::{
     FieldBytes, Scalar,
     ecdsa::Signature,
-    elliptic_curve::{
-        PrimeField as _,
-        ops::{Invert as _, Reduce},
-    },
+    elliptic_curve::{PrimeField as _, ops::Reduce},
 };
 
-use crate::{Number, curves::P256, public::PublicPoint};
+use crate::{
+    Number,
+    curves::{Curve as _, P256},
+    field::{limbs, number},
+    inverse::invert,
+    public::PublicPoint,
+};
 
 /// A public key of P-256.
 pub struct EcdsaKey(PublicPoint<P256>);
@@ -29,7 +32,8 @@ impl EcdsaKey {
         let (r, s) = signature.split_scalars();
         let factors = || {
             let e = <Scalar as Reduce<FieldBytes>>::reduce(&digest().into());
-            let inverse = *s.invert_vartime();
+            let inverse = number(&invert(&limbs(&s.to_repr().into()), &P256::ORDER));
+            let inverse = <Scalar as Reduce<FieldBytes>>::reduce(&inverse.into());
             [e, *r].map(|factor| (factor * inverse).to_repr().into())
         };
         self.0.has_x_by_table(factors, &r.to_repr().into())

@@ -31,6 +31,10 @@ pub fn limbs(number: &Number) -> Limbs {
     array::from_fn(|at| u64::from_be_bytes(words[3 - at]))
 }
 
+pub fn number(words: &Limbs) -> Number {
+    array::from_fn(|at| words[3 - at / 8].to_be_bytes()[at % 8])
+}
+
 /// a + b, and whether it carried.
 #[inline(always)]
 pub fn add(a: Limbs, b: Limbs) -> (Limbs, bool) {
@@ -98,8 +102,7 @@ impl<F: Prime> Element<F> {
     }
 
     pub fn to_number(self) -> Number {
-        let words = Self::reduce(self.0, [0; 4]).0;
-        array::from_fn(|at| words[3 - at / 8].to_be_bytes()[at % 8])
+        number(&Self::reduce(self.0, [0; 4]).0)
     }
 
     #[inline(always)]
@@ -213,15 +216,17 @@ impl<F: Prime> Mul for Element<F> {
 
     #[inline(always)]
     fn mul(self, other: Self) -> Self {
-        let mut wide = [0; 8];
-        for i in 0..4 {
-            let mut carry = 0;
-            for j in 0..4 {
-                (wide[i + j], carry) = multiply_add(self.0[i], other.0[j], wide[i + j], carry);
-            }
-            wide[i + 4] = carry;
+        let mut low = [0; 4];
+        let mut high = [0; 4];
+        for (at, word) in self.0.into_iter().enumerate() {
+            // Lower and upper words are added in two unbroken chains of carries.
+            let products = other.0.map(|factor| multiply_add(word, factor, 0, 0));
+            let (sum, carried) = add(high, products.map(|(lower, _)| lower));
+            low[at] = sum[0];
+            high =
+                add([sum[1], sum[2], sum[3], carried.into()], products.map(|(_, upper)| upper)).0;
         }
-        Self::reduce(array::from_fn(|at| wide[at]), array::from_fn(|at| wide[at + 4]))
+        Self::reduce(low, high)
     }
 }
 

@@ -2,7 +2,8 @@
 //! signature goes.
 //!
 //! A ledger verifies the same few keys again and again, which general libraries make no use of. A
-//! [`PublicPoint`] that is used often builds a table, which saves all but 16 of 256 doublings.
+//! [`PublicPoint`] that is used often builds a table, which saves all but 16 of 256 doublings. The
+//! few busiest ones get a larger table as well.
 //!
 //! | Function | Inputs | Time |
 //! | --- | --- | --- |
@@ -15,6 +16,7 @@ mod cache;
 mod curves;
 mod ecdsa;
 mod field;
+mod inverse;
 mod point;
 mod public;
 mod secret;

@@ -6,7 +6,7 @@ use multiversion::multiversion;
 
 use crate::{
     Number,
-    cache::{Slot, TABLES},
+    cache::{LARGE_TABLES, Slot, TABLES},
     curves::Curve,
     field::{Element, Limbs, add, limbs, sub},
     point::{Affine, Jacobian},
@@ -15,11 +15,14 @@ use crate::{
 
 /// The table of a public point: 32 KiB.
 type Table<C> = Comb<C, 8>;
+/// The table of a point in constant use: 512 KiB.
+type LargeTable<C> = Comb<C, 12>;
 
 /// A point of the curve, such as a public key. While it is used often, it has a table.
 pub struct PublicPoint<C> {
     point: Affine<C>,
     table: Arc<Slot<Table<C>>>,
+    large_table: Arc<Slot<LargeTable<C>>>,
 }
 
 impl<C: Curve> PublicPoint<C> {
@@ -29,7 +32,11 @@ impl<C: Curve> PublicPoint<C> {
     pub fn new(x: &Number, y: &Number) -> Option<Self> {
         let (x, y) = (Element::new(limbs(x))?, Element::new(limbs(y))?);
         let is_on_curve = y.square() == x.square() * x - x.double() - x + Element::constant(C::B);
-        is_on_curve.then(|| Self { point: Affine { x, y }, table: Arc::default() })
+        is_on_curve.then(|| Self {
+            point: Affine { x, y },
+            table: Arc::default(),
+            large_table: Arc::default(),
+        })
     }
 
     /// Whether u·G + v·P is a point, other than the one at infinity, whose x is `x` modulo the order
@@ -49,7 +56,11 @@ impl<C: Curve> PublicPoint<C> {
     ) -> Option<bool> {
         let table = TABLES.get(&self.table, || Table::new(self.point))?;
         let [u, v] = factors().map(|factor| limbs(&factor));
-        Some(has_x(&combination(&u, &Factor::Combed(table.as_ref()?.columns(&v))), x))
+        let columns = match LARGE_TABLES.get(&self.large_table, || LargeTable::new(self.point)) {
+            Some(large) => large.as_ref()?.columns(&v),
+            None => table.as_ref()?.columns(&v),
+        };
+        Some(has_x(&combination(&u, &Factor::Combed(columns)), x))
     }
 }
 
@@ -116,10 +127,37 @@ fn combination<C: Curve>(u: &Limbs, v: &Factor<C>) -> Jacobian<C> {
     let u = Factor::Combed(C::generator().comb().columns(u));
     let mut sum = Jacobian::INFINITY;
     for bit in (0..v.bits()).rev() {
-        sum = sum.double();
+        if !sum.z.is_zero() {
+            sum = sum.double();
+        }
         for point in [u.at(bit), v.at(bit)].as_flattened().iter().flatten() {
             sum = sum.plus(point);
         }
     }
     sum
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::curves::{P256, Sm2};
+
+    fn tables_agree<C: Curve>() {
+        let [x, y] = C::G.map(Element::<C>::constant);
+        let point = Jacobian::from(Affine { x, y }).doubled(3).to_affine();
+        let large = LargeTable::new(point);
+        let factor = || prop::array::uniform4(prop_oneof![0..2_u64, Just(u64::MAX), any::<u64>()]);
+        proptest!(|(u in factor(), v in factor())| {
+            let x = |v: Factor<C>| combination(&u, &v).to_affine().x.to_number();
+            assert_eq!(x(Factor::Combed(large.columns(&v))), x(Factor::windowed(point, v)));
+        });
+    }
+
+    #[test]
+    fn a_large_table_gives_the_sums_of_no_table() {
+        tables_agree::<P256>();
+        tables_agree::<Sm2>();
+    }
 }
