@@ -20,6 +20,7 @@ pub mod crl;
 pub mod csr;
 pub mod der;
 mod digest;
+pub mod fingerprint;
 pub mod hash;
 pub mod key;
 pub mod name;

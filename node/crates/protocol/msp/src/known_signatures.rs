@@ -8,38 +8,45 @@ use std::sync::LazyLock;
 
 use lru::LruCache;
 use parking_lot::Mutex;
-use weft_crypto::{Digest, PublicKey, sha256, sha256_parts};
+use weft_crypto::PublicKey;
+use weft_crypto::fingerprint::{Fingerprint, FingerprintKey};
 
 /// Those of the last seconds at full load; 1.5 MiB.
 const CAPACITY: NonZeroUsize = NonZeroUsize::MIN.saturating_add(16_383);
 
 pub(crate) static KNOWN: LazyLock<KnownSignatures> = LazyLock::new(KnownSignatures::new);
 
-/// The hash of key and message, under that of the signature: an unknown signature costs no pass over
-/// its message.
-pub(crate) struct KnownSignatures(Mutex<LruCache<Digest, Digest>>);
+/// The fingerprint of key, message and signature, under the signature's last bytes: an unknown
+/// signature costs no pass over its message.
+pub(crate) struct KnownSignatures {
+    /// Without random bytes nothing is remembered.
+    secret: Option<FingerprintKey>,
+    known: Mutex<LruCache<[u8; 8], Fingerprint>>,
+}
 
 impl KnownSignatures {
     fn new() -> Self {
-        Self(Mutex::new(LruCache::sparse(CAPACITY)))
+        let known = Mutex::new(LruCache::sparse(CAPACITY));
+        Self { secret: FingerprintKey::generate().ok(), known }
     }
 
     pub(crate) fn add(&self, key: &PublicKey, message: &[u8], signature: &[u8]) {
-        let (signature, statement) = (sha256(signature), statement(key, message));
-        self.0.lock().put(signature, statement);
+        if let Some((end, statement)) =
+            signature.last_chunk().zip(self.statement(key, message, signature))
+        {
+            self.known.lock().put(*end, statement);
+        }
     }
 
     /// Whether it was added. This removes it, so the next call must verify the signature.
     pub(crate) fn take(&self, key: &PublicKey, message: &[u8], signature: &[u8]) -> bool {
-        let signature = sha256(signature);
-        let known = self.0.lock().pop(&signature);
-        known.is_some_and(|known| known == statement(key, message))
+        let known = signature.last_chunk::<8>().and_then(|end| self.known.lock().pop(end));
+        known.is_some() && known == self.statement(key, message, signature)
     }
-}
 
-/// DER states its length, so the boundary between key and message is unambiguous.
-fn statement(key: &PublicKey, message: &[u8]) -> Digest {
-    sha256_parts([key.spki_der(), message])
+    fn statement(&self, key: &PublicKey, message: &[u8], signature: &[u8]) -> Option<Fingerprint> {
+        Some(self.secret.as_ref()?.fingerprint(&[key.spki_der(), message, signature]))
+    }
 }
 
 #[cfg(test)]
@@ -59,6 +66,7 @@ mod tests {
             (&other, "message", "signature", false),
             (&own, "messages", "signature", false),
             (&own, "message", "another", false),
+            (&own, "message", "another signature", false),
             (&own, "message", "signature", true),
         ] {
             known.add(&own, b"message", b"signature");
