@@ -11,6 +11,9 @@ use weft_ledger::kv::{Batch, Column, Direction, Entry, KeyRange, KvError, Operat
 use crate::error;
 use crate::families::{Db, Family, LateFamilies};
 
+/// Covers the tag, the column and the lengths of a record, and the header of its batch.
+const RECORD_BYTES: usize = 28;
+
 /// The open database, which snapshots keep open.
 pub(crate) struct Database {
     pub(crate) db: Db,
@@ -23,7 +26,13 @@ impl Database {
     }
 
     pub(crate) fn batch(&self, batch: &Batch) -> Result<WriteBatch, KvError> {
-        let mut writes = WriteBatch::default();
+        // A buffer that grows would copy the block again.
+        let bytes = batch.operations().iter().map(|operation| match operation {
+            Operation::Put { key, value, .. } => key.len() + value.len() + RECORD_BYTES,
+            Operation::Delete { key, .. } => key.len() + RECORD_BYTES,
+            Operation::DeleteRange { start, end, .. } => start.len() + end.len() + RECORD_BYTES,
+        });
+        let mut writes = WriteBatch::with_capacity_bytes(bytes.sum());
         for run in batch.operations().chunk_by(|one, next| one.column() == next.column()) {
             let family = self.family(run[0].column())?;
             for operation in run {

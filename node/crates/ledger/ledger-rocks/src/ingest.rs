@@ -31,6 +31,8 @@ pub(crate) fn ingest(
     bulk.entries().try_for_each(|(key, value)| table.put(key, value))?;
     table.finish()?;
     let mut moving = IngestExternalFileOptions::default();
+    // The sequence number then rises while a snapshot is open, which ends its sharing.
+    moving.set_snapshot_consistency(true);
     moving.set_move_files(true);
     db.ingest_external_file_cf_opts(family, &moving, vec![path])
 }

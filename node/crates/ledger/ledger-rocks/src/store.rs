@@ -15,7 +15,7 @@ use weft_ledger::kv::{
 use crate::database::Database;
 use crate::families::{Db, LateFamilies};
 use crate::options::{Absent, RocksOptions};
-use crate::snapshot::RocksSnapshot;
+use crate::snapshot::Newest;
 use crate::synced::{self, Synced};
 use crate::{error, folder, ingest};
 
@@ -23,6 +23,7 @@ use crate::{error, folder, ingest};
 pub struct RocksKv {
     database: Arc<Database>,
     options: RocksOptions,
+    newest: Newest,
     /// The record of the last synced write.
     synced: Synced,
     /// The first failed write, which stopped the store.
@@ -92,7 +93,13 @@ impl RocksKv {
         let synced = check_synced(path, &db, record)?;
         late.check(&db)?;
         let database = Arc::new(Database { db, late });
-        Ok(Arc::new(Self { database, options, synced, stopped: RwLock::new(None) }))
+        Ok(Arc::new(Self {
+            database,
+            options,
+            newest: Newest::default(),
+            synced,
+            stopped: RwLock::new(None),
+        }))
     }
 
     /// Checks that this program reads the format of the store in `path`, without opening the store
@@ -208,7 +215,7 @@ fn check_synced(path: &Path, db: &Db, record: Option<Synced>) -> Result<Synced, 
 
 impl Kv for RocksKv {
     fn snapshot(&self) -> Arc<dyn KvRead> {
-        Arc::new(RocksSnapshot::take(Arc::clone(&self.database)))
+        self.newest.get(&self.database)
     }
 
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), KvError> {

@@ -97,9 +97,6 @@ impl UpdateBatch {
     }
 
     fn namespace(&mut self, namespace: &str) -> &mut NamespaceUpdates {
-        if !self.namespaces.contains_key(namespace) {
-            self.namespaces.insert(namespace.to_owned(), NamespaceUpdates::default());
-        }
         self.namespaces.entry(namespace.to_owned()).or_default()
     }
 
@@ -177,7 +174,7 @@ fn commit_write(key: &[u8], update: &Update) -> CommitWrite {
         key: Bytes::copy_from_slice(key),
         is_delete: update.value.is_none(),
         value: update.value.clone().unwrap_or_default(),
-        version: version.into(),
+        version,
     }
 }
 
@@ -201,8 +198,8 @@ struct CommitWrite {
     is_delete: bool,
     #[prost(bytes = "bytes", tag = "5")]
     value: Bytes,
-    #[prost(bytes = "bytes", tag = "6")]
-    version: Bytes,
+    #[prost(bytes = "vec", tag = "6")]
+    version: Vec<u8>,
 }
 
 /// A private key's new value, stored beside its hash by peers that hold it.
