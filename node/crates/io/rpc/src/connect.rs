@@ -30,6 +30,8 @@ use dial::{DialTls, Dialed};
 /// number of outgoing connections small, so this is larger than a server's window.
 const STREAM_WINDOW: u32 = 2 * 1024 * 1024;
 const CONNECTION_WINDOW: u32 = 4 * 1024 * 1024;
+/// A server writes each frame of a block with a system call of its own. The default is 16 KiB.
+const MAX_FRAME_BYTES: u32 = 60 * 1024;
 
 /// A server to connect to.
 #[derive(Debug, Clone)]
@@ -279,6 +281,7 @@ impl Connector {
         // refuses `https` without it; requests still name the true scheme.
         let mut transport = tonic::transport::Endpoint::from(uri("http").map_err(malformed)?)
             .origin(uri(scheme).map_err(malformed)?)
+            .max_frame_size(MAX_FRAME_BYTES)
             .initial_stream_window_size(STREAM_WINDOW)
             .initial_connection_window_size(CONNECTION_WINDOW);
         if !self.options.keepalive_interval.is_zero() {

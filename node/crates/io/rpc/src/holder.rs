@@ -5,12 +5,18 @@ use std::sync::Arc;
 
 use prost::Message;
 use weft_crypto::Digest;
-use weft_protos::msp::SerializedIdentity;
 use weft_types::MspId;
 
 /// Bits of an IPv6 address that name a network; a host may use all addresses in it (RFC 4291,
 /// 2.5.4).
 const IPV6_PREFIX: u32 = 64;
+
+/// A `msp.SerializedIdentity` without its certificate, which decoding would copy.
+#[derive(Message)]
+struct IdentityOwner {
+    #[prost(string, tag = "1")]
+    mspid: String,
+}
 
 /// Whose share something is.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -34,7 +40,7 @@ impl Holder {
     /// signature; those without an organization count as one together.
     #[must_use]
     pub fn signer(identity: &[u8]) -> Self {
-        let identity = SerializedIdentity::decode(identity).unwrap_or_default();
+        let identity = IdentityOwner::decode(identity).unwrap_or_default();
         Self::Organization(identity.mspid.into())
     }
 

@@ -25,6 +25,7 @@ pub mod metrics;
 mod missing;
 pub mod sample;
 pub mod server;
+mod shortcut;
 pub mod tls;
 
 pub use deadline::Deadline;

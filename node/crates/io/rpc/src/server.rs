@@ -6,11 +6,16 @@
 //! to its `max_decoding_message_size` and `max_encoding_message_size`.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
+use http::Request;
 use tokio::sync::oneshot;
+use tonic::body::Body;
+use tonic::server::NamedService;
 use tonic::service::Routes;
 use tonic::transport::Server;
+use tower::Service;
 use tower::layer::util::{Identity, Stack};
 use weft_settings::Limits;
 
@@ -19,6 +24,7 @@ use crate::deadline::DeadlineLayer;
 use crate::listen::{Connections, ListenError, ListenOptions, Listener, Security};
 use crate::metrics::{GrpcMetrics, MetricsLayer};
 use crate::missing::MissingLayer;
+use crate::shortcut::{Answer, Shortcut};
 use crate::tls::Alpn;
 
 /// Bytes that a client may send on one stream before the server has read them. Larger than
@@ -77,6 +83,7 @@ pub struct GrpcServer {
     options: GrpcOptions,
     metrics: Option<GrpcMetrics>,
     budget: Budget,
+    shortcut: Option<Arc<Shortcut>>,
 }
 
 /// The layers of a server.
@@ -98,7 +105,7 @@ impl GrpcServer {
         let listener = Listener::bind(address, options.listen, security, Alpn::H2).await?;
         let listener = listener.counted(&refusals);
         let budget = Budget::new(options.budget, refusals);
-        Ok(Self { listener, options, metrics, budget })
+        Ok(Self { listener, options, metrics, budget, shortcut: None })
     }
 
     /// Accepts clients without TLS too ([`Listener::accepting_plain`]).
@@ -111,6 +118,15 @@ impl GrpcServer {
     #[must_use]
     pub fn with_budget(self, budget: &Budget) -> Self {
         Self { budget: budget.clone(), ..self }
+    }
+
+    /// Serves a generated server beside the routes, at less cost for each call.
+    #[must_use]
+    pub fn with_busiest<S>(self, server: Option<S>) -> Self
+    where
+        S: Service<Request<Body>, Future = Answer> + NamedService + Clone + Send + Sync + 'static,
+    {
+        Self { shortcut: server.map(Shortcut::new), ..self }
     }
 
     /// The address bound.
@@ -138,8 +154,16 @@ impl GrpcServer {
         let connections = self.connections();
         let (begun, draining) = oneshot::channel();
         let deadline = self.options.shutdown_timeout;
+        let mut routes = routes.prepare();
+        let shortcut = self.shortcut.clone();
+        let services = tower::service_fn(move |request: Request<Body>| -> Answer {
+            match &shortcut {
+                Some(shortcut) if shortcut.takes(&request) => shortcut.call(request),
+                _ => Box::pin(routes.call(request)),
+            }
+        });
         let server = self.builder().serve_with_incoming_shutdown(
-            routes.prepare(),
+            services,
             self.listener.into_incoming(),
             async {
                 shutdown.await;

@@ -233,6 +233,9 @@ pub fn check_transactions(number: BlockNumber, data: &[Bytes]) -> Result<(), Blo
     Ok(())
 }
 
+/// Field 1, with a length.
+const PAYLOAD_TAG: u8 = 0x0a;
+
 fn check_envelope(raw: &Bytes) -> Result<(), &'static str> {
     let envelope: Envelope =
         decode("envelope", raw.clone()).map_err(|_| "is not an encoded envelope")?;
@@ -242,7 +245,8 @@ fn check_envelope(raw: &Bytes) -> Result<(), &'static str> {
     if envelope.signature.is_empty() {
         return Err("has no signature");
     }
-    if envelope.encoded_len() != raw.len() || envelope.encode_to_vec() != *raw {
+    // The shortest encoding has each field once and no padded number. That leaves only their order.
+    if envelope.encoded_len() != raw.len() || raw.first() != Some(&PAYLOAD_TAG) {
         return Err("is not the bytes that its envelope encodes to");
     }
     Ok(())
@@ -268,4 +272,30 @@ pub fn commit_hash(suite: Suite, filter: &TxFilter, updates: &[u8], previous: &[
     let mut length = Vec::with_capacity(10);
     prost::encoding::encode_varint(filter.len() as u64, &mut length);
     suite.hash_parts([length.as_slice(), filter.as_bytes(), updates, previous])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_envelope_passes_exactly_if_it_encodes_to_its_own_bytes() {
+        // Both fields: plain, empty, with a padded length and with a padded tag; others; nothing.
+        let fields: [&[u8]; 10] = [
+            b"\x0a\x01p",
+            b"\x0a\x00",
+            b"\x0a\x81\x00p",
+            b"\x8a\x00\x01p",
+            b"\x12\x01s",
+            b"\x12\x00",
+            b"\x12\x81\x00s",
+            b"\x92\x00\x01s",
+            b"\x18\x00",
+            b"",
+        ];
+        for choice in 0..1000 {
+            let raw = Bytes::from([1, 10, 100].map(|place| fields[choice / place % 10]).concat());
+            assert_eq!(check_envelope(&raw).is_ok(), raw == b"\x0a\x01p\x12\x01s"[..], "{raw:?}");
+        }
+    }
 }

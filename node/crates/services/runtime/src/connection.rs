@@ -29,8 +29,9 @@ pub(super) struct Key {
     pub(super) tx_id: String,
 }
 
-/// The pending transactions; `None` once the stream has ended.
-type Pending = Option<HashMap<Key, mpsc::Sender<ChaincodeMessage>>>;
+/// The pending transactions; `None` once the stream has ended. Messages are boxed, as a channel
+/// allocates room for 32 of them.
+type Pending = Option<HashMap<Key, mpsc::Sender<Box<ChaincodeMessage>>>>;
 
 /// A registered contract's stream.
 #[derive(Debug)]
@@ -153,7 +154,7 @@ impl Connection {
             self.answer_unknown(kind, key);
             return Ok(());
         };
-        if sender.try_send(message).is_err() {
+        if sender.try_send(Box::new(message)).is_err() {
             drop(pending);
             tracing::warn!(
                 chaincode = self.id(),
@@ -190,7 +191,7 @@ impl Connection {
 pub(super) struct Exchange {
     connection: Arc<Connection>,
     key: Key,
-    inbox: mpsc::Receiver<ChaincodeMessage>,
+    inbox: mpsc::Receiver<Box<ChaincodeMessage>>,
 }
 
 impl Exchange {
@@ -213,7 +214,7 @@ impl Exchange {
 
     /// Waits for the contract's next message.
     pub(super) async fn receive(&mut self) -> Result<ChaincodeMessage, ExecuteError> {
-        self.inbox.recv().await.ok_or(ExecuteError::StreamTerminated)
+        self.inbox.recv().await.map(|message| *message).ok_or(ExecuteError::StreamTerminated)
     }
 }
 

@@ -232,6 +232,14 @@ impl Call {
         Ok(holder.clone())
     }
 
+    /// Counts memory that outlives the call among its holder's received bytes.
+    ///
+    /// # Errors
+    /// [`Exhausted`] when the holder's share is used up.
+    pub fn reserve(&self, bytes: usize) -> Result<Slot, Exhausted> {
+        self.budget().received.take(&self.0.held.lock().holder, bytes)
+    }
+
     /// Takes a share for `bytes` in receipt or processing, above the allowance.
     fn receive(&self, bytes: usize) -> Result<(), Status> {
         let units = bytes.saturating_sub(ALLOWANCE);

@@ -1,6 +1,6 @@
 //! The memory layout of messages, computed from the descriptors.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorSet};
@@ -19,7 +19,7 @@ pub(super) struct Shape {
     #[cfg(test)]
     pub size: usize,
     /// Fields with heap memory, by number.
-    pub fields: HashMap<u32, Field>,
+    pub fields: BTreeMap<u32, Field>,
 }
 
 /// A field with heap memory.
@@ -41,7 +41,8 @@ pub(super) struct Field {
 #[derive(Debug)]
 pub(super) struct Shapes {
     shapes: Vec<Shape>,
-    by_name: HashMap<String, usize>,
+    /// By the last part of the name, so that a look-up need not build the full one.
+    by_name: HashMap<String, Vec<(String, usize)>>,
 }
 
 impl Shapes {
@@ -50,11 +51,18 @@ impl Shapes {
         let sizes: Vec<_> =
             (0..types.all.len()).map(|index| types.size(index, &mut vec![])).collect();
         let shapes = (0..types.all.len()).map(|index| types.shape(index, &sizes)).collect();
-        Self { shapes, by_name: types.by_name }
+        let mut by_name: HashMap<String, Vec<_>> = HashMap::new();
+        for (name, index) in types.by_name {
+            by_name.entry(last_part(&name).to_owned()).or_default().push((name, index));
+        }
+        Self { shapes, by_name }
     }
 
     pub(super) fn find(&self, package: &str, name: &str) -> Option<&Shape> {
-        self.shapes.get(*self.by_name.get(&format!(".{package}.{name}"))?)
+        self.by_name.get(last_part(name))?.iter().find_map(|(full, index)| {
+            let rest = full.strip_prefix('.')?.strip_prefix(package)?.strip_prefix('.')?;
+            self.shapes.get(*index).filter(|_| rest == name)
+        })
     }
 
     pub(super) fn get(&self, index: usize) -> Option<&Shape> {
@@ -163,6 +171,10 @@ impl<'a> Types<'a> {
         let per_byte = if is_number(field.r#type()) { 2 * size } else { per_byte };
         Some(Field { first, next, per_byte, child, position })
     }
+}
+
+fn last_part(name: &str) -> &str {
+    name.rsplit_once('.').map_or(name, |(_, last)| last)
 }
 
 fn is_entry(message: &DescriptorProto) -> bool {
