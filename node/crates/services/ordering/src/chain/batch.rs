@@ -7,7 +7,7 @@ use weft_config::{BatchSize, OrdererConfig};
 use weft_consensus::{Change, Millis};
 
 use super::io::Ticket;
-use super::pace::Pace;
+use super::pace::{Pace, Sample};
 use crate::blockcutter::BlockCutter;
 use crate::protocol::millis;
 
@@ -99,10 +99,10 @@ impl Batcher {
         self.ready.len() < READY && !self.config_waits
     }
 
-    /// Tells the pace the age, in milliseconds, of the next envelope if that begins a batch.
-    pub fn sample(&mut self, age: impl FnOnce() -> Option<u64>) {
-        if let Some(age) = self.cutter.is_empty().then(age).flatten() {
-            self.pace.began(age);
+    /// Shows the pace the next envelope if that begins a batch. The chain has `height` blocks.
+    pub fn sample(&mut self, sample: impl FnOnce() -> Option<Sample>, height: u64, now: Millis) {
+        if let Some(sample) = self.cutter.is_empty().then(sample).flatten() {
+            self.pace.began(sample, height, now.0);
         }
     }
 
@@ -236,16 +236,13 @@ mod tests {
     }
 
     #[test]
-    fn what_follows_closely_waits_for_the_pace() {
+    fn there_is_no_pause_behind_a_block_of_one() {
         let (mut batcher, now) = (batcher(true), Millis(7));
         batcher.add("a".into(), now);
         batcher.cut_if_due(now, 0);
         assert_eq!(normal(&mut batcher), Some(1));
         batcher.add("b".into(), now);
         batcher.cut_if_due(now, 0);
-        assert_eq!(normal(&mut batcher), None);
-        assert_eq!(batcher.deadline(), Some(now.plus(5)));
-        batcher.cut_if_due(now.plus(5), 0);
         assert_eq!(normal(&mut batcher), Some(1));
     }
 

@@ -45,6 +45,7 @@ mod order;
 mod pace;
 mod pool;
 mod role;
+mod sample;
 mod sign;
 mod state;
 mod status;

@@ -6,11 +6,12 @@ use tracing::{debug, info, warn};
 use weft_config::Bundle;
 use weft_consensus::{Change, Entry, Event, Hashes, Severity};
 use weft_protos::common::Status;
-use weft_types::{Timestamp, block};
+use weft_types::block;
 
 use super::batch::{Config, Proposal};
 use super::error::ChainError;
 use super::io::{Answer, Effect, Submit, Ticket};
+use super::sample;
 use super::state::Core;
 use super::watch::is_expulsion;
 use crate::capacity::Capacity;
@@ -20,12 +21,6 @@ use crate::protocol;
 
 fn leadership_lost() -> Outcome {
     (Status::ServiceUnavailable, "leadership was lost".to_owned())
-}
-
-/// Milliseconds since an envelope's proposal was made; 0 for one from the future.
-fn age(envelope: &Bytes, now: Timestamp) -> Option<u64> {
-    let made = msgprocessor::parse(envelope).ok()?.header().channel_header.timestamp?;
-    Some(protocol::millis(now.since(made.try_into().ok()?).unwrap_or_default()))
 }
 
 impl Core {
@@ -127,7 +122,8 @@ impl Core {
                 return self.drop_envelopes(Loss::Refused, 1);
             }
         }
-        self.batcher.sample(|| age(&submit.envelope, self.now.wall));
+        let sample = || sample::of(&submit.envelope, self.published.suite(), self.now.wall);
+        self.batcher.sample(sample, self.tip.height, self.now.at);
         self.batcher.add(submit.envelope, self.now.at);
     }
 
