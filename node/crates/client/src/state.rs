@@ -2,8 +2,10 @@
 
 use bytes::Bytes;
 use prost::Message;
-use weft_protos::inspection::{Explanation, IndexList, IndexQuery, StatePage, StateQuery};
-use weft_protos::names::{EXPLAIN_QUERY, LIST_INDEXES, QUERY_STATE};
+use weft_protos::inspection::{
+    Explanation, HotKey, HotKeys, IndexList, IndexQuery, StatePage, StateQuery,
+};
+use weft_protos::names::{EXPLAIN_QUERY, GET_HOT_KEYS, LIST_INDEXES, QUERY_STATE};
 use weft_types::ChannelId;
 
 use crate::error::ClientError;
@@ -12,6 +14,15 @@ use crate::peer::Peer;
 /// The signer must be an administrator of the peer's organization, unless the channel's ACLs name a
 /// policy for `qscc/QueryState`, `qscc/ExplainQuery` or `qscc/ListIndexes`.
 impl Peer {
+    /// The keys for which transactions have lately waited at the peer, the most contended first.
+    ///
+    /// # Errors
+    /// [`ClientError::Proposal`], also if the signer is no administrator of the peer.
+    pub async fn hot_keys(&self, channel: &ChannelId) -> Result<Vec<HotKey>, ClientError> {
+        let answer = self.call(None, "cscc", GET_HOT_KEYS, channel.to_string().into()).await?;
+        self.read(answer).map(|HotKeys { keys }| keys)
+    }
+
     /// One page of a rich query.
     ///
     /// # Errors

@@ -89,6 +89,15 @@ pub fn validate(
     Ok(validated)
 }
 
+/// Whether a transaction's reads would be valid at the start of the block after `state`.
+///
+/// # Errors
+/// Fails when the state cannot be read.
+pub fn reads_are_current(rwset: &TxRwSet, state: &dyn StateReader) -> Result<bool, StateError> {
+    let committed = Committed { state, loaded: HashMap::new() };
+    Ok(check(rwset, &committed, &UpdateBatch::new())? == ValidationCode::Valid)
+}
+
 fn history(rwset: &TxRwSet, version: Version) -> impl Iterator<Item = HistoryWrite> {
     rwset.namespaces.iter().flat_map(move |part| {
         part.public.writes.iter().map(move |write| HistoryWrite {

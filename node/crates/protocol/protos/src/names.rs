@@ -24,3 +24,6 @@ pub const DELETE_SNAPSHOT: &str = "DeleteSnapshot";
 pub const JOIN_FROM_PEER: &str = "JoinChainFromPeer";
 /// The function of `cscc` that says how a channel's join by a snapshot goes.
 pub const GET_SNAPSHOT_JOIN: &str = "GetSnapshotJoin";
+
+/// The function of `cscc` that lists the keys for which a channel's transactions wait.
+pub const GET_HOT_KEYS: &str = "GetHotKeys";

@@ -223,6 +223,11 @@ pub struct Gateway {
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
     pub dial_timeout: Duration,
+    /// Longest time that `Endorse` waits for uncommitted transactions on the same keys. With 0s no
+    /// call waits, and such transactions fail in validation, as in Fabric. Default 10 s.
+    #[serde(with = "crate::duration")]
+    #[schemars(with = "String")]
+    pub hot_key_wait: Duration,
 }
 
 impl Default for Gateway {
@@ -231,6 +236,7 @@ impl Default for Gateway {
             enabled: true,
             endorsement_timeout: Duration::from_secs(30),
             broadcast_timeout: Duration::from_secs(30),
+            hot_key_wait: Duration::from_secs(10),
             dial_timeout: Duration::from_secs(3),
         }
     }

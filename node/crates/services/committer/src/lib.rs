@@ -23,7 +23,9 @@ pub mod receive;
 pub mod reconcile;
 pub mod registry;
 
-pub use channel::{Channel, CommitStatus, Fault, PublishedBlock, SourceStatus, StatusError};
+pub use channel::{
+    Channel, CommitListener, CommitStatus, Fault, PublishedBlock, SourceStatus, StatusError,
+};
 pub use commit::{Pool, PoolError};
 pub use error::{JoinError, OpenError};
 pub use joins::SnapshotJoin;

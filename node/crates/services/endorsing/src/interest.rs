@@ -53,6 +53,16 @@ pub fn of(
     state: &dyn StateReader,
 ) -> Result<ChaincodeInterest, InterestError> {
     let rwset = TxRwSet::from_proto(results.public.clone()).map_err(InterestError::RwSet)?;
+    of_parsed(invoked, &rwset, results, state)
+}
+
+/// As [`of`], where the results are parsed already.
+pub fn of_parsed(
+    invoked: &str,
+    rwset: &TxRwSet,
+    results: &SimulationResults,
+    state: &dyn StateReader,
+) -> Result<ChaincodeInterest, InterestError> {
     let mut all: BTreeMap<&str, Policies> = BTreeMap::new();
     for part in rwset.namespaces.iter().filter(|part| !syscc::is_system(&part.namespace)) {
         all.insert(&part.namespace, policies(part, state)?);

@@ -7,8 +7,8 @@ mod recent;
 mod snapshots;
 mod waiters;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use parking_lot::{Mutex, MutexGuard, RwLock};
@@ -18,7 +18,7 @@ use weft_channels::Cure;
 use weft_config::Bundle;
 use weft_ledger::{BlockStoreError, Ledger};
 use weft_protos::common::Block;
-use weft_types::{BlockNumber, ChannelId};
+use weft_types::{BlockNumber, ChannelId, ValidationCode};
 
 pub use published::PublishedBlock;
 use recent::RecentBlocks;
@@ -39,6 +39,19 @@ pub struct Channel {
     source: watch::Sender<SourceStatus>,
     fault: watch::Sender<Option<Arc<Fault>>>,
     writes_private: Mutex<()>,
+    listener: OnceLock<Arc<dyn CommitListener>>,
+}
+
+/// Hears of each synced block before any client does. It runs on the thread that writes blocks.
+pub trait CommitListener: Send + Sync {
+    /// A block has these transactions, with these codes.
+    fn on_block(
+        &self,
+        bundle: &Bundle,
+        number: BlockNumber,
+        tx_ids: &[String],
+        codes: &[ValidationCode],
+    );
 }
 
 /// The changes that readers wait for. Dropped once the channel has stopped, so that readers stop
@@ -116,6 +129,7 @@ impl Channel {
             source: watch::Sender::new(SourceStatus::default()),
             fault: watch::Sender::new(None),
             writes_private: Mutex::new(()),
+            listener: OnceLock::new(),
         }
     }
 
@@ -267,6 +281,15 @@ impl Channel {
                 None => std::future::pending().await,
             }
         }
+    }
+
+    /// Gives the channel its listener, unless it has one.
+    pub fn set_listener(&self, listener: impl FnOnce() -> Arc<dyn CommitListener>) {
+        self.listener.get_or_init(listener);
+    }
+
+    pub(crate) fn listener(&self) -> Option<&Arc<dyn CommitListener>> {
+        self.listener.get()
     }
 
     pub(crate) fn source(&self) -> &watch::Sender<SourceStatus> {

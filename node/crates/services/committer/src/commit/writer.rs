@@ -176,6 +176,9 @@ impl Writer<'_> {
             self.listener.configured(&next);
             channel.set_bundle(next);
         }
+        if let Some(listener) = channel.listener() {
+            listener.on_block(&channel.bundle(), number, &tx_ids, &codes);
+        }
         channel.recent().push(number, committed.encoded.len(), committed.block);
         channel.set_height(committed.tip.height);
         let statuses = tx_ids.iter().map(String::as_str).zip(codes.iter().copied());

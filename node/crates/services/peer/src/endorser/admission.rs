@@ -58,7 +58,11 @@ pub(super) fn admit(
         return Ok(Admitted { signed, proposal, channel: None, creator, now });
     };
     let bundle = channel.bundle();
-    bundle.check_suite(&proposal.header)?;
+    match proposal.suite == bundle.suite() {
+        // Parsing has hashed the id already.
+        true => bundle.check_key(proposal.header.creator())?,
+        false => bundle.check_suite(&proposal.header)?,
+    }
     let creator = creator(bundle.msps(), &proposal, now)?;
     check_new(&channel, &proposal)?;
     // System chaincodes have resources of their own.

@@ -15,6 +15,7 @@ use weft_types::{SignError, SuiteError, Timestamp};
 use weft_validation::lifecycle::layout::LayoutError;
 
 use super::distribution::DistributionError;
+use crate::turns::wire;
 
 /// A proposal is refused.
 #[derive(Debug, thiserror::Error)]
@@ -25,6 +26,9 @@ pub enum EndorserError {
         /// The limit.
         limit: usize,
     },
+    /// Its simulation was discarded, as it collides with another transaction. Only gateways see this.
+    #[error("the transaction has to wait for its keys")]
+    Collision,
     /// It is malformed.
     #[error("error validating proposal: {}", report(.0))]
     Proposal(#[source] ProposalError),
@@ -89,6 +93,7 @@ impl From<EndorserError> for Status {
     fn from(error: EndorserError) -> Self {
         match error {
             EndorserError::Busy { .. } => Self::resource_exhausted(error.to_string()),
+            EndorserError::Collision => wire::collision(),
             EndorserError::Suite(error) => {
                 let mut status = Self::unknown(error.to_string());
                 let hash = MetadataValue::from_static(error.suite.hash_name());

@@ -45,6 +45,7 @@ use weft_blocking::{Blocking, blocking, reading};
 use weft_committer::Channel;
 use weft_committer::private::{Push, transient};
 use weft_ledger::SimulationResults;
+use weft_ledger::rwset::TxRwSet;
 use weft_ledger::state::StateReader;
 use weft_protos::peer::{
     ChaincodeEvent, ChaincodeId, ChaincodeInterest, ProposalResponse, Response, SignedProposal,
@@ -63,6 +64,8 @@ use self::host::ProposalHost;
 pub use self::metrics::EndorserMetrics;
 pub use self::parts::EndorserParts;
 use crate::syscc::SystemCall;
+use crate::turns::wire::Sender;
+use crate::turns::{Scheduler, Simulated, Turn};
 use weft_endorsing::{interest, syscc};
 
 /// From this status on a chaincode's response is an error, and is not endorsed.
@@ -80,6 +83,19 @@ pub struct Endorser {
     parts: Arc<EndorserParts>,
     slots: Slots,
     metrics: Option<EndorserMetrics>,
+    scheduler: Option<Arc<Scheduler>>,
+}
+
+/// What is known of a proposal's sender.
+#[derive(Default)]
+struct Caller<'a> {
+    call: Option<budget::Call>,
+    /// The blocks that it has seen.
+    height: u64,
+    /// Another peer's gateway, which holds a claim for the proposal.
+    gateway: Option<Sender>,
+    /// The turn of this peer's gateway.
+    turn: Option<&'a Turn>,
 }
 
 /// The result of a chaincode's execution.
@@ -87,6 +103,8 @@ struct Run {
     response: Response,
     event: Option<ChaincodeEvent>,
     results: SimulationResults,
+    /// The same, parsed; empty for system chaincodes, which take no turns.
+    rwset: TxRwSet,
     /// Private writes for other members of their collections.
     pushes: Vec<Push>,
     interest: Option<ChaincodeInterest>,
@@ -98,13 +116,19 @@ impl Endorser {
     #[must_use]
     pub fn new(parts: EndorserParts) -> Self {
         let slots = Slots::new("endorsements", parts.max_concurrent);
-        Self { parts: Arc::new(parts), slots, metrics: None }
+        Self { parts: Arc::new(parts), slots, metrics: None, scheduler: None }
     }
 
     /// Counts and times proposals.
     #[must_use]
     pub fn with_metrics(self, metrics: EndorserMetrics) -> Self {
         Self { metrics: Some(metrics), ..self }
+    }
+
+    /// Enters what this peer endorses for other gateways in its own schedules.
+    #[must_use]
+    pub fn with_scheduler(self, scheduler: Option<Arc<Scheduler>>) -> Self {
+        Self { scheduler, ..self }
     }
 
     /// Counts proposals that find no slot.
@@ -118,7 +142,16 @@ impl Endorser {
     /// # Errors
     /// [`EndorserError`] for a proposal that is refused. Later failures are in the response.
     pub async fn process(&self, signed: SignedProposal) -> Result<ProposalResponse, EndorserError> {
-        self.process_call(signed, None, 0, clock::now()).await
+        self.process_call(signed, Caller::default(), clock::now()).await
+    }
+
+    /// As [`process`](Self::process), but endorses only a simulation that the turn admits.
+    pub(crate) fn process_in_turn(
+        &self,
+        signed: SignedProposal,
+        turn: Option<&Turn>,
+    ) -> impl Future<Output = Result<ProposalResponse, EndorserError>> {
+        self.process_call(signed, Caller { turn, ..Caller::default() }, clock::now())
     }
 
     /// As [`process`](Self::process), at a given time.
@@ -130,16 +163,15 @@ impl Endorser {
         signed: SignedProposal,
         now: Timestamp,
     ) -> Result<ProposalResponse, EndorserError> {
-        self.process_call(signed, None, 0, now).await
+        self.process_call(signed, Caller::default(), now).await
     }
 
-    /// Answers the proposal of a call, from a state of at least `height` blocks if they come soon. Once
+    /// Answers the proposal of a call, from a state with the caller's blocks if they come soon. Once
     /// the signature is verified, the call takes a slot of the signer's organization.
     async fn process_call(
         &self,
         signed: SignedProposal,
-        call: Option<&budget::Call>,
-        height: u64,
+        caller: Caller<'_>,
         now: Timestamp,
     ) -> Result<ProposalResponse, EndorserError> {
         if let Some(metrics) = &self.metrics {
@@ -157,17 +189,29 @@ impl Endorser {
         let admitted = if is_large { blocking(admit).await } else { reading(admit).await };
         match admitted {
             Ok(admitted) => {
-                let _slot = self.slot(&admitted, call).map_err(refused)?;
+                let _slot = self.slot(&admitted, caller.call.as_ref()).map_err(refused)?;
                 if let Some(channel) = &admitted.channel {
-                    seen::reach(channel, height).await;
+                    seen::reach(channel, caller.height).await;
                 }
-                Ok(self.answer(&admitted).await)
+                let foreign = self.foreign_turn(&admitted, &caller);
+                let answer = self.answer(&admitted, caller.turn.or(foreign.as_ref())).await;
+                let answer = answer.ok_or(EndorserError::Collision)?;
+                if let Some(turn) = foreign.filter(|_| answer.endorsement.is_some()) {
+                    turn.on_answered();
+                }
+                Ok(answer)
             }
             Err(EndorserError::UnknownChannel { channel }) => {
                 Ok(failure(format!("channel '{channel}' not found")))
             }
             Err(error) => Err(refused(error)),
         }
+    }
+
+    fn foreign_turn(&self, admitted: &Admitted, caller: &Caller<'_>) -> Option<Turn> {
+        let sender = caller.gateway?;
+        let channel = admitted.channel.as_ref()?;
+        Some(self.scheduler.as_ref()?.foreign_turn(channel, caller.call.clone(), sender))
     }
 
     fn slot(
@@ -182,10 +226,13 @@ impl Endorser {
         self.slots.enter(&creator).map_err(|_| EndorserError::Busy { limit })
     }
 
-    /// Answers an admitted proposal; failures become responses.
-    async fn answer(&self, admitted: &Admitted) -> ProposalResponse {
+    /// Answers an admitted proposal; failures become responses. `None` if the turn discards it.
+    async fn answer(&self, admitted: &Admitted, turn: Option<&Turn>) -> Option<ProposalResponse> {
         let started = Instant::now();
-        let answer = self.endorse(admitted).await;
+        let answer = match self.run_in_turn(admitted, turn).await.transpose()? {
+            Ok(run) => self.endorse(admitted, run).await,
+            Err(failed) => Err(failed),
+        };
         let (channel, chaincode) = (admitted.channel_id(), &admitted.proposal.chaincode);
         if let Some(metrics) = &self.metrics {
             let is_success = |answer: &ProposalResponse| {
@@ -195,15 +242,31 @@ impl Endorser {
             let outcome = answer.as_ref().map(is_success);
             metrics.answered(channel, chaincode, outcome, started.elapsed());
         }
-        answer.unwrap_or_else(|failed| {
+        Some(answer.unwrap_or_else(|failed| {
             let tx_id = &admitted.proposal.tx_id;
             tracing::warn!(channel, chaincode, %tx_id, reason = %failed, "failed to endorse");
             failure(failed.to_string())
-        })
+        }))
     }
 
-    async fn endorse(&self, admitted: &Admitted) -> Result<ProposalResponse, RunError> {
-        let run = self.run(admitted).await?;
+    async fn run_in_turn(
+        &self,
+        admitted: &Admitted,
+        turn: Option<&Turn>,
+    ) -> Result<Option<Run>, RunError> {
+        let height = admitted.channel.as_ref().map_or(0, |channel| channel.height());
+        let mut run = self.run(admitted).await?;
+        let turn = turn.filter(|_| run.response.status < ERROR_THRESHOLD);
+        let (Some(turn), Some(channel)) = (turn, &admitted.channel) else { return Ok(Some(run)) };
+        let simulated = Simulated {
+            rwset: std::mem::take(&mut run.rwset),
+            height,
+            writes_private: run.results.private.is_some(),
+        };
+        Ok(turn.admits(channel, &admitted.proposal.header, simulated).await.then_some(run))
+    }
+
+    async fn endorse(&self, admitted: &Admitted, run: Run) -> Result<ProposalResponse, RunError> {
         if admitted.channel.is_none() {
             return Ok(ProposalResponse { response: Some(run.response), ..Default::default() });
         }
@@ -264,7 +327,8 @@ impl Endorser {
 
     async fn run(&self, admitted: &Admitted) -> Result<Run, RunError> {
         if syscc::is_system(&admitted.proposal.chaincode) {
-            return self.run_system(admitted).await;
+            // Boxed, or its size would be allocated and copied for every proposal.
+            return Box::pin(self.run_system(admitted)).await;
         }
         self.run_contract(admitted).await
     }
@@ -300,7 +364,15 @@ impl Endorser {
         let (results, pushes) = finished.map_err(|error| *error)?;
         let interest = Some(ChaincodeInterest::default());
         let version = syscc::VERSION.to_owned();
-        Ok(Run { response, event: None, results, pushes, interest, version })
+        Ok(Run {
+            response,
+            event: None,
+            results,
+            rwset: TxRwSet::default(),
+            pushes,
+            interest,
+            version,
+        })
     }
 
     async fn run_contract(&self, admitted: &Admitted) -> Result<Run, RunError> {
@@ -376,13 +448,15 @@ fn concluded(
     let proposal = &admitted.proposal;
     let snapshot = state.simulator().state().clone();
     let results = state.finish();
-    let interest = interest::of(&proposal.chaincode, &results, &snapshot);
+    let rwset = TxRwSet::from_proto(results.public.clone())
+        .map_err(|source| Box::new(RunError::Interest(interest::InterestError::RwSet(source))))?;
+    let interest = interest::of_parsed(&proposal.chaincode, &rwset, &results, &snapshot);
     let interest = Some(interest.map_err(|source| Box::new(RunError::Interest(source)))?);
     let pushes = match response.status < ERROR_THRESHOLD {
         true => pushes(admitted, &snapshot, &results)?,
         false => Vec::new(),
     };
-    Ok(Run { response, event, results, pushes, interest, version })
+    Ok(Run { response, event, results, rwset, pushes, interest, version })
 }
 
 /// The private writes for other members, by the definitions in the simulation's snapshot.

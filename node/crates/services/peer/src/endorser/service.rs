@@ -6,7 +6,8 @@ use weft_protos::peer::{ProposalResponse, SignedProposal};
 use weft_rpc::budget;
 use weft_rpc::clock;
 
-use super::{Endorser, seen};
+use super::{Caller, Endorser, seen};
+use crate::turns::wire::Sender;
 
 #[tonic::async_trait]
 impl endorser_server::Endorser for Endorser {
@@ -14,9 +15,13 @@ impl endorser_server::Endorser for Endorser {
         &self,
         request: Request<SignedProposal>,
     ) -> Result<Response<ProposalResponse>, Status> {
-        let (call, height) = (budget::Call::of(&request).cloned(), seen::of(&request));
-        let now = clock::now();
-        let answer = self.process_call(request.into_inner(), call.as_ref(), height, now).await?;
+        let caller = Caller {
+            call: budget::Call::of(&request).cloned(),
+            height: seen::of(&request),
+            gateway: Sender::of(&request),
+            turn: None,
+        };
+        let answer = self.process_call(request.into_inner(), caller, clock::now()).await?;
         Ok(Response::new(answer))
     }
 }

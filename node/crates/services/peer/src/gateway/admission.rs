@@ -47,10 +47,14 @@ impl Inner {
         self.signer(&header, &signed.proposal_bytes, &signed.signature)
     }
 
-    /// The verified signer of a transaction.
-    pub(super) fn submitter(&self, envelope: &Envelope) -> Result<Option<Bytes>, Status> {
+    /// The header of a transaction, if its creator has signed it.
+    pub(super) fn signed_header(
+        &self,
+        envelope: &Envelope,
+    ) -> Result<Option<ParsedHeader>, Status> {
         let Ok(parsed) = ParsedEnvelope::from_envelope(envelope.clone()) else { return Ok(None) };
-        self.signer(parsed.header(), &parsed.payload_bytes, &parsed.signature)
+        let signer = self.signer(parsed.header(), &parsed.payload_bytes, &parsed.signature)?;
+        Ok(signer.map(|_| parsed.payload.header))
     }
 
     /// The creator in a header, if it is a valid identity of the header's channel and has signed `data`.

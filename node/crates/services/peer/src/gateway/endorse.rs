@@ -15,15 +15,18 @@ use weft_endorsing::discovery::analysis::Descriptor;
 use weft_endorsing::gossip::table::Member;
 use weft_endorsing::plan::{Plan, Step};
 use weft_endorsing::request::{Call, RequestError};
+use weft_endorsing::syscc;
 use weft_protos::common::Envelope;
 use weft_protos::gateway::{EndorseRequest, EndorseResponse, ErrorDetail};
-use weft_protos::peer::{ChaincodeCall, ChaincodeInterest, ProposalResponse, SignedProposal};
+use weft_protos::peer::{ChaincodeCall, ChaincodeInterest, ProposalResponse};
+use weft_rpc::budget;
 use weft_types::transaction::assemble;
 
 use super::deadline;
 use super::error::with_details;
 use super::inner::Inner;
-use super::propose::detail;
+use super::propose::{Proposed, detail};
+use super::selection::suffices_alone;
 
 /// Time for enough endorsers to become known, and how often gossip is polled for them.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -42,7 +45,12 @@ struct Round {
 }
 
 impl Inner {
-    pub(super) async fn endorse(&self, request: EndorseRequest) -> Result<EndorseResponse, Status> {
+    pub(super) async fn endorse(
+        &self,
+        request: EndorseRequest,
+        budget: Option<budget::Call>,
+        deadline: Option<Instant>,
+    ) -> Result<EndorseResponse, Status> {
         let proposal = request.proposed_transaction.unwrap_or_default();
         let call = Call::read(&proposal).map_err(|error| {
             Status::invalid_argument(match error {
@@ -53,19 +61,44 @@ impl Inner {
             })
         })?;
         let channel = self.channel(&call.channel).map_err(Status::unavailable)?;
-        let round = match request.endorsing_organizations.is_empty() {
-            true => self.begin(&channel, &call, &proposal).await?,
-            false => self.round_for(&channel, &call, &request.endorsing_organizations)?,
+        let scheduler = self.deps.scheduler.as_ref().filter(|_| !syscc::is_system(&call.chaincode));
+        let turn = scheduler.map(|scheduler| scheduler.own_turn(&channel, budget, deadline));
+        let proposal = Proposed { signed: &proposal, turn: turn.as_ref() };
+        let organizations = &request.endorsing_organizations;
+        let responses = loop {
+            match (self.attempt_endorsement(&channel, &call, organizations, proposal).await, &turn)
+            {
+                (Err(_), Some(turn)) if turn.is_discarded() => {
+                    let waited = self.deps.shutdown.run_until_cancelled(turn.wait()).await;
+                    waited.ok_or_else(|| Status::unavailable("the peer is shutting down"))?;
+                }
+                (responses, _) => break responses?,
+            }
         };
-        let responses = self.collect(&channel, round, &proposal).await?;
         let payload = assemble(&call.proposal, &responses).map_err(|error| {
             Status::aborted(format!(
                 "failed to assemble transaction: {}",
                 weft_base::report(&error)
             ))
         })?;
+        if let Some(turn) = turn {
+            turn.on_answered();
+        }
         let envelope = Envelope { payload, signature: Bytes::new() };
         Ok(EndorseResponse { prepared_transaction: Some(envelope) })
+    }
+
+    async fn attempt_endorsement(
+        &self,
+        channel: &Channel,
+        call: &Call,
+        organizations: &[String],
+        proposal: Proposed<'_>,
+    ) -> Result<Vec<ProposalResponse>, Status> {
+        if organizations.is_empty() {
+            return self.endorse_by_policy(channel, call, proposal).await;
+        }
+        self.collect(channel, self.round_for(channel, call, organizations)?, proposal).await
     }
 
     /// One peer of each of the organizations that the client names.
@@ -100,20 +133,20 @@ impl Inner {
         Ok(Round { plan, peers, responses: BTreeMap::new() })
     }
 
-    /// Gets the first endorsement. It lists the chaincodes and collections that the transaction uses,
+    /// Gets one endorsement first. It lists the chaincodes and collections that the transaction uses,
     /// which determine the other endorsers.
-    async fn begin(
+    async fn endorse_by_policy(
         &self,
         channel: &Channel,
         call: &Call,
-        proposal: &SignedProposal,
-    ) -> Result<Round, Status> {
+        proposal: Proposed<'_>,
+    ) -> Result<Vec<ProposalResponse>, Status> {
         let interest = ChaincodeInterest {
             chaincodes: vec![ChaincodeCall { name: call.chaincode.clone(), ..Default::default() }],
         };
         let turn = self.turn();
-        let mut orgs = self.candidates(channel, &call.chaincode).by_org(turn);
-        let own = orgs.remove(self.deps.acl.msp_id().as_str()).unwrap_or_default();
+        let candidates = self.candidates(channel, &call.chaincode);
+        let own = candidates.of_org(self.deps.acl.msp_id(), turn);
         let first = match (own.is_empty(), call.has_transient) {
             (false, _) => own,
             (true, true) => {
@@ -124,7 +157,7 @@ impl Inner {
             (true, false) => {
                 // Fails for a chaincode that is not defined.
                 self.describe(channel, &interest).await?;
-                orgs.into_values().flatten().collect()
+                candidates.by_org(turn).into_values().flatten().collect()
             }
         };
         let first = self.healthy_first(first);
@@ -134,8 +167,12 @@ impl Inner {
             _ => interest,
         };
         let descriptor = self.describe_patiently(channel, call, &interest).await?;
+        if suffices_alone(&descriptor, &peer) {
+            return Ok(vec![response]);
+        }
         let (plan, peers) = self.plan(channel, &descriptor, &peer, turn);
-        Ok(Round { plan, peers, responses: BTreeMap::from([(0, response)]) })
+        let round = Round { plan, peers, responses: BTreeMap::from([(0, response)]) };
+        self.collect(channel, round, proposal).await
     }
 
     /// The first endorsement of any of these peers.
@@ -143,7 +180,7 @@ impl Inner {
         &self,
         channel: &Channel,
         peers: &[Arc<Member>],
-        proposal: &SignedProposal,
+        proposal: Proposed<'_>,
     ) -> Result<(Arc<Member>, ProposalResponse), Status> {
         let failures = match self.propose_to_any(channel, peers, proposal, |_| false).await {
             Ok(first) => return Ok(first),
@@ -224,34 +261,38 @@ impl Inner {
         &self,
         channel: &Channel,
         mut round: Round,
-        proposal: &SignedProposal,
+        proposal: Proposed<'_>,
     ) -> Result<Vec<ProposalResponse>, Status> {
         let mut expected = round.responses.values().next().map(|first| first.payload.clone());
         let mut details: Vec<ErrorDetail> = Vec::new();
         let mut asked = FuturesUnordered::new();
         let mut due: BTreeMap<usize, Instant> = BTreeMap::new();
+        let own = proposal.turn.and(round.peers.iter().position(|peer| peer.is_self));
+        let mut unasked: Vec<usize> = Vec::new();
         loop {
             match round.plan.step() {
                 Step::Done(chosen) => {
                     let responses = chosen.iter().filter_map(|peer| round.responses.remove(peer));
                     return Ok(responses.collect());
                 }
-                Step::Exhausted if asked.is_empty() => {
+                Step::Exhausted if asked.is_empty() && unasked.is_empty() => {
                     return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
                 }
                 // Pending answers may add to the details.
                 Step::Exhausted => {}
-                Step::Ask(indices) => {
-                    for index in indices {
-                        let Some(peer) = round.peers.get(index).cloned() else { continue };
-                        let now = Instant::now();
-                        due.insert(index, now + self.endorser_health.delay(&peer.endpoint, now));
-                        asked.push(async move {
-                            let answer = self.propose(channel, &peer, proposal).await;
-                            (index, peer, answer)
-                        });
-                    }
-                }
+                Step::Ask(indices) => unasked.extend(indices),
+            }
+            // This peer's simulation says whether it is the call's turn, so it goes first.
+            let first = own.filter(|own| unasked.contains(own) || due.contains_key(own));
+            for index in unasked.extract_if(.., |index| first.is_none_or(|first| first == *index)) {
+                let Some(peer) = round.peers.get(index).cloned() else { continue };
+                let now = Instant::now();
+                due.insert(index, now + self.endorser_health.delay(&peer.endpoint, now));
+                let expected = expected.clone();
+                asked.push(async move {
+                    let answer = self.propose_until_equal(channel, &peer, proposal, expected).await;
+                    (index, peer, answer)
+                });
             }
             let answer = tokio::select! {
                 answer = asked.next() => answer,
@@ -263,6 +304,9 @@ impl Inner {
             let Some((index, peer, answer)) = answer else {
                 return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
             };
+            if proposal.ends_attempt(&mut asked).await {
+                return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
+            }
             due.remove(&index);
             let failed = match answer {
                 Ok(response) => {

@@ -12,7 +12,7 @@ use weft_protos::peer::{ChaincodeAction, ProposalResponse, ProposalResponsePaylo
 
 use super::error::with_details;
 use super::inner::Inner;
-use super::propose::detail;
+use super::propose::{Proposed, detail};
 use super::selection::Candidates;
 
 impl Inner {
@@ -43,7 +43,12 @@ impl Inner {
             })
         })?;
         let failures = match self
-            .propose_to_any(&channel, &peers, &proposal, |failure| !failure.retry)
+            .propose_to_any(
+                &channel,
+                &peers,
+                Proposed { signed: &proposal, turn: None },
+                |failure| !failure.retry,
+            )
             .await
         {
             Ok((_, response)) => return Ok(evaluated(response)),

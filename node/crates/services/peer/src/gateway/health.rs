@@ -166,7 +166,7 @@ impl Health {
     }
 
     fn usual(&self) -> Duration {
-        let usual = self.latencies.high().saturating_mul(FACTOR);
+        let usual = self.latencies.high.saturating_mul(FACTOR);
         usual.clamp(self.delays.floor, self.delays.ceiling.max(self.delays.floor))
     }
 }
@@ -176,15 +176,22 @@ impl Health {
 struct Latencies {
     ring: Vec<Duration>,
     next: usize,
+    /// The 99th percentile, which every call asks for several times.
+    high: Duration,
 }
 
 impl Latencies {
     fn record(&mut self, took: Duration) {
+        let oldest = self.ring.get(self.next);
+        let keeps_high = oldest.is_some_and(|oldest| took.max(*oldest) < self.high);
         match self.ring.get_mut(self.next) {
             Some(oldest) => *oldest = took,
             None => self.ring.push(took),
         }
         self.next = (self.next + 1) % WINDOW;
+        if !keeps_high {
+            self.high = self.high();
+        }
     }
 
     /// The 99th percentile: all but the slowest of a full window.

@@ -20,6 +20,7 @@ use super::health::{Delays, HealthTable};
 use super::local::LocalEndorser;
 use super::orderers::OrdererCache;
 use crate::discovery::endorsers::Endorsers;
+use crate::turns::Scheduler;
 
 /// When a second endorser is called. Contracts may take long.
 const ENDORSER_DELAYS: Delays =
@@ -36,6 +37,8 @@ pub struct Deps {
     pub endorsers: Endorsers,
     /// This peer's endorser.
     pub endorser: Arc<dyn LocalEndorser>,
+    /// Turns on hot keys; without it no call waits.
+    pub scheduler: Option<Arc<Scheduler>>,
     /// Connections to peers and orderers.
     pub pool: ChannelPool,
     /// Whether these are TLS.

@@ -3,15 +3,20 @@
 use weft_protos::peer::{ProposalResponse, SignedProposal};
 
 use crate::endorser::{Endorser, EndorserError};
+use crate::turns::Turn;
 
 /// The endorser of this peer.
 #[tonic::async_trait]
 pub trait LocalEndorser: Send + Sync + 'static {
-    /// Answers a proposal.
+    /// Answers a proposal, unless the turn discards its simulation.
     ///
     /// # Errors
     /// [`LocalRefusal`] for a proposal that is not acceptable.
-    async fn process(&self, proposal: SignedProposal) -> Result<ProposalResponse, LocalRefusal>;
+    async fn process(
+        &self,
+        proposal: SignedProposal,
+        turn: Option<&Turn>,
+    ) -> Result<ProposalResponse, LocalRefusal>;
 }
 
 /// This peer's endorser refuses a proposal.
@@ -25,8 +30,12 @@ pub struct LocalRefusal {
 
 #[tonic::async_trait]
 impl LocalEndorser for Endorser {
-    async fn process(&self, proposal: SignedProposal) -> Result<ProposalResponse, LocalRefusal> {
-        Endorser::process(self, proposal).await.map_err(|error| LocalRefusal {
+    async fn process(
+        &self,
+        proposal: SignedProposal,
+        turn: Option<&Turn>,
+    ) -> Result<ProposalResponse, LocalRefusal> {
+        self.process_in_turn(proposal, turn).await.map_err(|error| LocalRefusal {
             retry: matches!(error, EndorserError::Busy { .. } | EndorserError::Ledger(_)),
             message: error.to_string(),
         })

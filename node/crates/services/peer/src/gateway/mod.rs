@@ -16,6 +16,7 @@
 //!   nodes that do not answer are called last from then on ([`health`]). Fabric's gateway gives each
 //!   node the whole timeout.
 //! - `CommitStatus` ends at a config block that refuses the transaction (`accepted`) or the caller.
+//! - `Endorse` waits for uncommitted transactions on the same keys ([`crate::turns`]).
 //! - Calls beyond the limit fail with RESOURCE_EXHAUSTED.
 
 mod accepted;
@@ -32,6 +33,7 @@ mod inner;
 mod local;
 mod orderers;
 mod propose;
+mod repeat;
 mod selection;
 mod service;
 mod status;

@@ -20,6 +20,29 @@ use super::hedge::{Race, Step};
 use super::inner::Inner;
 use super::local::LocalRefusal;
 use crate::endorser::seen;
+use crate::turns::{Turn, wire};
+
+/// Longest wait for the other endorsers of a discarded simulation.
+const DRAIN_WAIT: Duration = Duration::from_secs(2);
+
+/// A proposal, with its turn if it is to become a transaction.
+#[derive(Clone, Copy)]
+pub(super) struct Proposed<'a> {
+    pub signed: &'a SignedProposal,
+    pub turn: Option<&'a Turn>,
+}
+
+impl Proposed<'_> {
+    /// Whether the call has to begin again. If so, the peers that were `asked` may finish first: a
+    /// contract cannot tell two runs of one transaction apart.
+    pub async fn ends_attempt(self, asked: &mut FuturesUnordered<impl Future>) -> bool {
+        let is_discarded = self.turn.is_some_and(Turn::is_discarded);
+        if is_discarded {
+            let _ = timeout(DRAIN_WAIT, asked.count()).await;
+        }
+        is_discarded
+    }
+}
 
 /// A proposal without an endorsement.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,10 +80,16 @@ impl Inner {
         &self,
         channel: &Channel,
         peers: &[Arc<Member>],
-        proposal: &SignedProposal,
+        proposal: Proposed<'_>,
         is_final: impl Fn(&Failure) -> bool,
     ) -> Result<(Arc<Member>, ProposalResponse), Vec<(Arc<Member>, Failure)>> {
         self.endorser_health.earn();
+        if let [peer] = peers {
+            return match self.propose(channel, peer, proposal).await {
+                Ok(response) => Ok((Arc::clone(peer), response)),
+                Err(failure) => Err(vec![(Arc::clone(peer), failure)]),
+            };
+        }
         let mut race = Race::new((0..peers.len()).collect());
         let mut asked = FuturesUnordered::new();
         let mut failures = Vec::new();
@@ -103,7 +132,7 @@ impl Inner {
                     race.failed(index, false);
                     let ends = is_final(&failure);
                     failures.push((Arc::clone(peer), failure));
-                    if ends {
+                    if ends || proposal.ends_attempt(&mut asked).await {
                         return Err(failures);
                     }
                 }
@@ -122,14 +151,14 @@ impl Inner {
         &self,
         channel: &Channel,
         peer: &Member,
-        proposal: &SignedProposal,
+        proposal: Proposed<'_>,
     ) -> Result<ProposalResponse, Failure> {
         let limit = self.options.endorsement_timeout;
         let asked = self.endorser_health.ask(&peer.endpoint);
         let answer = async {
             match peer.is_self {
                 true => Ok(self.propose_here(proposal).await),
-                false => self.propose_to(channel, peer, proposal).await,
+                false => Box::pin(self.propose_to(channel, peer, proposal)).await,
             }
         };
         match timeout(limit, answer).await.unwrap_or_else(|_| Err(late(limit))) {
@@ -144,8 +173,8 @@ impl Inner {
         }
     }
 
-    async fn propose_here(&self, proposal: &SignedProposal) -> Result<ProposalResponse, Failure> {
-        match self.deps.endorser.process(proposal.clone()).await {
+    async fn propose_here(&self, proposal: Proposed<'_>) -> Result<ProposalResponse, Failure> {
+        match self.deps.endorser.process(proposal.signed.clone(), proposal.turn).await {
             Ok(response) => endorsement(response),
             Err(LocalRefusal { message, retry: true }) => Err(unavailable(message)),
             Err(LocalRefusal { message, retry: false }) => {
@@ -160,7 +189,7 @@ impl Inner {
         &self,
         channel: &Channel,
         peer: &Member,
-        proposal: &SignedProposal,
+        proposal: Proposed<'_>,
     ) -> Result<Result<ProposalResponse, Failure>, String> {
         let endpoint = self.peer_endpoint(channel, peer);
         let transport = self.deps.pool.get(&endpoint).map_err(|error| error.to_string())?;
@@ -168,12 +197,23 @@ impl Inner {
         let mut client = EndorserClient::new(transport)
             .max_decoding_message_size(limit)
             .max_encoding_message_size(limit);
-        let mut request = Request::new(proposal.clone());
-        seen::set(&mut request, channel.height());
+        let mut request = Request::new(proposal.signed.clone());
+        // Simulations see a block just before it is published.
+        seen::set(&mut request, channel.ledger().height());
+        let sender = proposal.turn.and_then(Turn::sender);
+        if let Some(sender) = sender {
+            sender.add_to(&mut request);
+        }
+        let waiter = proposal.turn.filter(|_| sender.is_some_and(|sender| sender.can_wait));
         match client.process_proposal(request).await {
             Ok(response) => Ok(endorsement(response.into_inner())),
             // Only a status that this side made has a source.
-            Err(status) if status.source().is_none() => Ok(Err(unavailable(describe(&status)))),
+            Err(status) if status.source().is_none() => {
+                if let Some(turn) = waiter.filter(|_| wire::is_collision(&status)) {
+                    turn.on_refused();
+                }
+                Ok(Err(unavailable(describe(&status))))
+            }
             Err(status) => Err(describe(&status)),
         }
     }

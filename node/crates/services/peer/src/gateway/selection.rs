@@ -9,6 +9,7 @@ use weft_endorsing::discovery::analysis::Descriptor;
 use weft_endorsing::gossip::message::PkiId;
 use weft_endorsing::gossip::table::{ChannelPeer, Member};
 use weft_endorsing::plan::Plan;
+use weft_types::MspId;
 
 use super::inner::Inner;
 
@@ -83,6 +84,13 @@ impl Inner {
     }
 }
 
+/// Whether one peer's endorsement satisfies a layout, so that no plan is needed.
+pub(super) fn suffices_alone(descriptor: &Descriptor, peer: &Member) -> bool {
+    let single = descriptor.layouts.iter().filter(|layout| layout.values().eq(&[1]));
+    let groups = single.flat_map(BTreeMap::keys).filter_map(|group| descriptor.groups.get(*group));
+    groups.flat_map(|group| &group.peers).any(|member| member.id == peer.id)
+}
+
 /// The layouts by missing endorsements, the fewest first; equal ones take turns.
 fn ordered(
     descriptor: &Descriptor,
@@ -110,6 +118,11 @@ impl Candidates {
             orgs.entry(org).or_default().push((state.height, member));
         }
         orgs.into_iter().map(|(org, peers)| (org, sorted(peers, turn))).collect()
+    }
+
+    pub(super) fn of_org(&self, org: &MspId, turn: usize) -> Vec<Arc<Member>> {
+        let peers = self.0.iter().filter(|peer| peer.member.identity.claimed_msp_id() == org);
+        sorted(peers.map(|peer| (peer.state.height, Arc::clone(&peer.member))).collect(), turn)
     }
 
     pub(super) fn into_sorted(self, turn: usize) -> Vec<Arc<Member>> {

@@ -9,7 +9,8 @@ use weft_protos::gateway::{
     SignedChaincodeEventsRequest, SignedCommitStatusRequest, SubmitRequest, SubmitResponse,
 };
 use weft_rpc::Deadline;
-use weft_rpc::budget::{Refusals, Slots};
+use weft_rpc::budget::{Call, Refusals, Slots};
+use weft_types::ParsedHeader;
 
 use super::admission::Admission;
 use super::events::EventStream;
@@ -53,7 +54,9 @@ impl gateway_server::Gateway for Gateway {
         let proposal = request.get_ref().proposed_transaction.as_ref();
         let signer = proposal.map_or(Ok(None), |proposal| self.inner.proposer(proposal))?;
         let _slot = admission.slot(signer.as_ref())?;
-        self.inner.endorse(request.into_inner()).await.map(Response::new)
+        let deadline = request.extensions().get::<Deadline>().map(|deadline| deadline.0);
+        let budget = Call::of(&request).cloned();
+        self.inner.endorse(request.into_inner(), budget, deadline).await.map(Response::new)
     }
 
     async fn submit(
@@ -62,10 +65,16 @@ impl gateway_server::Gateway for Gateway {
     ) -> Result<Response<SubmitResponse>, Status> {
         let admission = self.admission("Submit", &request);
         let envelope = request.get_ref().prepared_transaction.as_ref();
-        let signer = envelope.map_or(Ok(None), |envelope| self.inner.submitter(envelope))?;
-        let _slot = admission.slot(signer.as_ref())?;
+        let header = envelope.map_or(Ok(None), |envelope| self.inner.signed_header(envelope))?;
+        let _slot = admission.slot(header.as_ref().map(ParsedHeader::creator))?;
+        let end_claim =
+            header.and_then(|header| self.inner.deps.scheduler.as_ref()?.on_submit(&header));
         let deadline = request.extensions().get::<Deadline>().map(|deadline| deadline.0);
-        self.inner.submit(request.into_inner(), deadline).await.map(Response::new)
+        let submitted = self.inner.submit(request.into_inner(), deadline).await;
+        if let (Err(_), Some(end_claim)) = (&submitted, end_claim) {
+            end_claim();
+        }
+        submitted.map(Response::new)
     }
 
     async fn commit_status(

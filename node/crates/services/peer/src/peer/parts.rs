@@ -51,6 +51,7 @@ use crate::gateway::{self, Gateway};
 use crate::gossip::{self, Gossip, GossipService};
 use crate::snapshots::SnapshotRequests;
 use crate::syscc::{Installed, SystemChaincodes};
+use crate::turns::Scheduler;
 
 /// Below the data directory: installed chaincode packages.
 const PACKAGES: &str = "chaincodes";
@@ -120,7 +121,8 @@ impl Listeners {
 
     /// Serves until `stop`.
     pub(super) fn serve(self, parts: &Parts, stop: &CancellationToken) -> Vec<JoinHandle<()>> {
-        let main = serve("clients and nodes", self.main, parts.routes(&self.refusals), stop);
+        let main = self.main.with_busiest(parts.gateway_server(&self.refusals));
+        let main = serve("clients and nodes", main, parts.routes(&self.refusals), stop);
         let chaincode = self.chaincode.map(|server| {
             let support = ChaincodeSupport::new(&parts.runtime).into_server();
             let routes = Routes::new(support).add_service(PackageService::server(&parts.runtime));
@@ -172,6 +174,7 @@ struct Common<'a> {
     stop: &'a CancellationToken,
     /// The exchange of private data. Late-bound, as gossip needs the channels that use it.
     exchange: LateBound,
+    scheduler: Option<Arc<Scheduler>>,
 }
 
 impl Parts {
@@ -193,6 +196,8 @@ impl Parts {
         let installed = packages.list().map_err(StartError::Packages)?;
         let sources = Sources::new(installed, msp_id.clone());
         let sources = Arc::new(sources.in_development(settings.chaincode.development));
+        let wait = settings.gateway.hot_key_wait;
+        let scheduler = (!wait.is_zero()).then(|| Scheduler::new(wait, &registry).map(Arc::new));
         let common = Common {
             settings: &settings,
             acl: Acl::new(local_msp, msp_id),
@@ -201,6 +206,7 @@ impl Parts {
             registry: &registry,
             stop: &stop,
             exchange: LateBound::new(),
+            scheduler: scheduler.transpose().map_err(StartError::Metrics)?,
         };
         let block_source = blocks::source(&settings, &common.tls, &common.identity);
         let channels = common.channels(stores, Arc::clone(&block_source))?;
@@ -268,7 +274,16 @@ impl Parts {
         })
     }
 
-    /// The services for clients and nodes.
+    fn gateway_server(&self, refusals: &Refusals) -> Option<GatewayServer<Gateway>> {
+        let limit = self.settings.limits.max_message_bytes;
+        self.settings.gateway.enabled.then(|| {
+            GatewayServer::new(self.gateway.clone().counted(refusals))
+                .max_decoding_message_size(limit)
+                .max_encoding_message_size(limit)
+        })
+    }
+
+    /// The other services for clients and nodes.
     fn routes(&self, refusals: &Refusals) -> Routes {
         let limit = self.settings.limits.max_message_bytes;
         let deliver = DeliverServer::new(PeerDeliver::new(self.deliver.clone().counted(refusals)))
@@ -287,12 +302,6 @@ impl Parts {
             .add_service(endorser)
             .add_service(gossip)
             .add_service(SnapshotServer::new(self.snapshots.clone()));
-        if self.settings.gateway.enabled {
-            let gateway = GatewayServer::new(self.gateway.clone().counted(refusals))
-                .max_decoding_message_size(limit)
-                .max_encoding_message_size(limit);
-            routes = routes.add_service(gateway);
-        }
         if self.settings.discovery.enabled {
             let discovery = DiscoveryServer::new(self.discovery.clone().counted(refusals))
                 .max_decoding_message_size(limit)
@@ -367,6 +376,7 @@ impl Common<'_> {
         let (acl, identity) = (self.acl.clone(), self.identity.clone());
         let system = SystemChaincodes::new(Arc::clone(channels), acl, installed, identity)
             .with_connector(self.pool().connector().clone())
+            .with_scheduler(self.scheduler.clone())
             .with_message_limit(settings.limits.max_message_bytes);
         let endorser = Endorser::new(EndorserParts {
             channels: Arc::clone(channels),
@@ -381,7 +391,7 @@ impl Common<'_> {
             time_window: settings.limits.time_window,
         });
         let metrics = EndorserMetrics::register(self.registry).map_err(StartError::Metrics)?;
-        Ok(endorser.with_metrics(metrics))
+        Ok(endorser.with_metrics(metrics).with_scheduler(self.scheduler.clone()))
     }
 
     /// Connections to other peers and, for transactions, to orderers.
@@ -442,6 +452,7 @@ impl Common<'_> {
             acl: self.acl.clone(),
             endorsers: endorsers.clone(),
             endorser: Arc::new(endorser.clone()),
+            scheduler: self.scheduler.clone(),
             pool,
             tls: true,
             shutdown: self.stop.clone(),

@@ -5,7 +5,8 @@ use weft_base::report;
 use weft_committer::JoinError;
 use weft_protos::common::Block;
 use weft_protos::ext::decode;
-use weft_protos::names::{DELETE_SNAPSHOT, GET_SNAPSHOT_JOIN, JOIN_FROM_PEER};
+use weft_protos::inspection::HotKeys;
+use weft_protos::names::{DELETE_SNAPSHOT, GET_HOT_KEYS, GET_SNAPSHOT_JOIN, JOIN_FROM_PEER};
 use weft_protos::peer::{ChannelInfo, ChannelQueryResponse, Response};
 
 use super::{Named, SystemCall, SystemChaincodes, error, success};
@@ -21,6 +22,7 @@ impl SystemChaincodes {
             "JoinChain" => self.join_chain(call).await,
             "GetConfigBlock" | "GetChannelConfig" => self.config(call).await,
             "GetChannels" => self.channels(call),
+            GET_HOT_KEYS => self.hot_keys(call),
             "JoinChainBySnapshot"
             | "JoinBySnapshotStatus"
             | JOIN_FROM_PEER
@@ -72,6 +74,21 @@ impl SystemChaincodes {
             Ok(None) => error(format!("channel {name} has no config block")),
             Err(failed) => error(report(&failed)),
         }
+    }
+
+    /// For the peer's administrators: the keys may be of transactions that never reach a block.
+    fn hot_keys(&self, call: &SystemCall<'_>) -> Response {
+        if self.check_resource(call, "cscc/JoinChain", None).is_err() {
+            return error("access denied: only the peer's administrators may list hot keys");
+        }
+        let name = call.text(1).unwrap_or_default();
+        let Some(channel) = self.channels.get_str(&name) else {
+            return error(format!("Unknown channel ID, {name}"));
+        };
+        let Some(scheduler) = &self.scheduler else {
+            return error("no transaction waits at this peer: its gateway.hotKeyWait is 0s");
+        };
+        success(HotKeys { keys: scheduler.hot_keys(&channel) }.encode_to_vec())
     }
 
     fn channels(&self, call: &SystemCall<'_>) -> Response {

@@ -33,6 +33,7 @@ use weft_runtime::{BlockingState, LedgerState};
 use weft_types::Timestamp;
 use weft_validation::lifecycle::NAMESPACE;
 
+use crate::turns::Scheduler;
 pub use install::{InstallError, Installed};
 use weft_endorsing::acl::{Acl, AclError};
 
@@ -45,6 +46,7 @@ pub struct SystemChaincodes {
     identity: CurrentIdentity,
     answer_bytes: usize,
     connector: Option<Connector>,
+    scheduler: Option<Arc<Scheduler>>,
 }
 
 /// Largest answer of `qscc` by default, bytes. A proposal response contains it twice: for the client,
@@ -84,13 +86,27 @@ impl SystemChaincodes {
         installed: Installed,
         identity: CurrentIdentity,
     ) -> Self {
-        Self { channels, acl, installed, identity, answer_bytes: ANSWER_BYTES, connector: None }
+        Self {
+            channels,
+            acl,
+            installed,
+            identity,
+            answer_bytes: ANSWER_BYTES,
+            connector: None,
+            scheduler: None,
+        }
     }
 
     /// Lets the peer join channels by the snapshots of other peers.
     #[must_use]
     pub fn with_connector(self, connector: Connector) -> Self {
         Self { connector: Some(connector), ..self }
+    }
+
+    /// Lets administrators list hot keys.
+    #[must_use]
+    pub fn with_scheduler(self, scheduler: Option<Arc<Scheduler>>) -> Self {
+        Self { scheduler, ..self }
     }
 
     /// Limits answers according to the peer's largest message, bytes.

@@ -111,7 +111,11 @@ impl FakeEndorser {
 
 #[tonic::async_trait]
 impl LocalEndorser for FakeEndorser {
-    async fn process(&self, proposal: SignedProposal) -> Result<ProposalResponse, LocalRefusal> {
+    async fn process(
+        &self,
+        proposal: SignedProposal,
+        _turn: Option<&weft_peer::turns::Turn>,
+    ) -> Result<ProposalResponse, LocalRefusal> {
         let answer = self.answer(proposal).await;
         answer.map_err(|message| LocalRefusal { message, retry: false })
     }
@@ -262,6 +266,7 @@ impl Node {
                 acl: peer.parts.acl.clone(),
                 endorsers: endorsers.clone(),
                 endorser: endorser.clone(),
+                scheduler: None,
                 pool,
                 tls: tls.is_some(),
                 shutdown: stop.clone(),

@@ -1,0 +1,102 @@
+//! The schedules of all channels.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use prometheus::Registry;
+use tokio::time::Instant;
+use weft_committer::Channel;
+use weft_endorsing::schedule::{GatewayId, Patience};
+use weft_protos::inspection::HotKey;
+use weft_rpc::budget;
+use weft_types::ParsedHeader;
+
+use super::metrics::Metrics;
+use super::queue::Queue;
+use super::turn::{Origin, Turn};
+use super::wire::Sender;
+
+/// Lets a peer's transactions take turns on their keys.
+pub struct Scheduler {
+    gateway: GatewayId,
+    longest_wait: Duration,
+    tickets: AtomicU64,
+    queues: Mutex<BTreeMap<String, Arc<Queue>>>,
+    metrics: Metrics,
+}
+
+impl Scheduler {
+    /// A scheduler in which no call waits longer than `longest_wait`.
+    ///
+    /// # Errors
+    /// Fails when the registry has its metrics already.
+    pub fn new(longest_wait: Duration, registry: &Registry) -> Result<Self, prometheus::Error> {
+        Ok(Self {
+            gateway: RandomState::new().hash_one(()),
+            longest_wait,
+            tickets: AtomicU64::new(0),
+            queues: Mutex::default(),
+            metrics: Metrics::register(registry)?,
+        })
+    }
+
+    /// The turn of a call of this gateway. It keeps half of its time for the endorsement itself.
+    pub(crate) fn own_turn(
+        &self,
+        channel: &Channel,
+        call: Option<budget::Call>,
+        deadline: Option<Instant>,
+    ) -> Turn {
+        let queue = self.queue(channel);
+        let now = Instant::now();
+        let left = deadline.map_or(Duration::MAX, |end| end.saturating_duration_since(now));
+        let since = queue.millis(now);
+        let until = since.saturating_add(self.longest_wait.min(left / 2).as_millis() as u64);
+        self.turn(queue, Origin::Own(Patience { since, until }), call)
+    }
+
+    /// The turn of another gateway's proposal.
+    pub(crate) fn foreign_turn(
+        &self,
+        channel: &Channel,
+        call: Option<budget::Call>,
+        sender: Sender,
+    ) -> Turn {
+        self.turn(self.queue(channel), Origin::Foreign(sender), call)
+    }
+
+    fn turn(&self, queue: Arc<Queue>, origin: Origin, call: Option<budget::Call>) -> Turn {
+        Turn::new(queue, self.tickets.fetch_add(1, Ordering::Relaxed), origin, call)
+    }
+
+    /// Renews the claim of a transaction whose signature is verified. Returns what ends the claim, for
+    /// the case that no orderer takes the transaction.
+    pub(crate) fn on_submit(&self, header: &ParsedHeader) -> Option<impl FnOnce() + use<>> {
+        let queue = self.queues.lock().get(header.channel_id()).cloned()?;
+        let client = queue.client(header.creator());
+        let tx_id = &header.channel_header.tx_id;
+        let ticket = queue.update(|state| state.schedule.on_submitted(tx_id, client))?;
+        Some(move || queue.update(|state| state.abandon(ticket)))
+    }
+
+    pub(crate) fn hot_keys(&self, channel: &Channel) -> Vec<HotKey> {
+        self.queue(channel).update(|state| state.schedule.hot_keys())
+    }
+
+    fn queue(&self, channel: &Channel) -> Arc<Queue> {
+        let name = channel.id().as_str();
+        let mut queues = self.queues.lock();
+        let queue = queues.get(name).cloned().unwrap_or_else(|| {
+            let queue = Queue::start(self.gateway, self.metrics.of(name));
+            queues.insert(name.to_owned(), Arc::clone(&queue));
+            queue
+        });
+        // A channel that was opened again has no listener yet.
+        channel.set_listener(|| queue.clone());
+        queue
+    }
+}
