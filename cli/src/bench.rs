@@ -294,7 +294,9 @@ async fn client(plan: Arc<Plan>, index: u32, gateway: Gateway) -> Tally {
     let mut tally = Tally::default();
     while let Some(number) = plan.take() {
         let due = plan.due(number);
-        tokio::time::sleep_until(due.into()).await;
+        if plan.args.rate.is_some() {
+            tokio::time::sleep_until(due.into()).await;
+        }
         if plan.end.is_some_and(|end| Instant::now() >= end) {
             break;
         }

@@ -1,6 +1,7 @@
 //! `weft state` and `weft index`: a contract's state and indexes at one peer, read without the
 //! contract.
 
+mod hot;
 mod selector;
 mod show;
 
@@ -23,6 +24,8 @@ pub enum StateCommand {
     Query(QueryArgs),
     /// Run a query and show its index, the rows that it reads, and an index that would help.
     Explain(SearchArgs),
+    /// List the keys for which most transactions wait at a peer.
+    Hot(hot::HotArgs),
 }
 
 /// Commands on indexes.
@@ -101,6 +104,7 @@ pub async fn run(
             }
             Ok(())
         }
+        StateCommand::Hot(args) => hot::run(args, output, reach).await,
         StateCommand::Explain(args) => {
             let (reached, query) = prepare(args, 0, reach).await?;
             let peer = reached.peer();

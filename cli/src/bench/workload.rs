@@ -17,6 +17,10 @@ pub enum Workload {
     Transfer,
     /// Read and write one of --keys keys, which are written first.
     ReadWrite,
+    /// Move one unit between two of --keys accounts, which all clients share.
+    Accounts,
+    /// Add one to one of --keys counters, which all clients share.
+    Counters,
     /// Write a new key of --collection.
     Private,
     /// As put, with values of 10,000 bytes.
@@ -39,8 +43,8 @@ pub struct WorkloadArgs {
     /// Function that put, large and channels call with a key and a value.
     #[arg(long, default_value = "Put")]
     function: String,
-    /// Keys of read-write, rounded up to the same number for each client. No two clients share a key, so
-    /// there are no conflicts.
+    /// Keys of accounts, counters and read-write. Those of read-write are rounded up to the same number
+    /// for each client, and no two clients share one.
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..=1 << 40))]
     keys: u64,
     /// Collection of private.
@@ -103,6 +107,13 @@ impl Calls {
                 let key = self.key(client * each + scattered(number) % each);
                 self.call("Replace", [&key, self.value(number)])
             }
+            Workload::Accounts => {
+                let accounts = self.args.keys.max(2);
+                let from = scattered(number) % accounts;
+                let to = (from + 1 + scattered(!number) % (accounts - 1)) % accounts;
+                self.call("Move", [&self.key(from), &self.key(to), "1"])
+            }
+            Workload::Counters => self.call("Add", [&self.key(number % self.args.keys), "1"]),
             Workload::Private => self
                 .call("PutPrivate", [&self.args.collection, &self.key(number)])
                 .with_transient("value", self.value(number).to_owned()),

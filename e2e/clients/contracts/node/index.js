@@ -33,6 +33,18 @@ class KeyValue extends Contract {
         return value.toString();
     }
 
+    /** This and `Move` have the names that `weft bench` calls. */
+    async Add(ctx, key, amount) {
+        const sum = String(Number((await ctx.stub.getState(key)).toString()) + Number(amount));
+        await ctx.stub.putState(key, Buffer.from(sum));
+        return sum;
+    }
+
+    async Move(ctx, from, to, amount) {
+        await this.Add(ctx, from, -amount);
+        await this.Add(ctx, to, amount);
+    }
+
     async remove(ctx, key) {
         await ctx.stub.deleteState(key);
     }

@@ -3,7 +3,8 @@
 //! An asset is JSON under its id. The index is a composite key `owner~id` for each asset, which
 //! finds an owner's assets without reading the others. `Put` and `Get` are a plain pair of
 //! functions for load: `Put` writes without reading, so such transactions never conflict. `Fill`
-//! writes many keys at once, and `Replace` reads a key before it writes it.
+//! writes many keys at once, and `Replace` reads a key before it writes it. `Add` and `Move`
+//! change numbers that many clients share.
 //! `PutPrivate` and `GetPrivate` are the same for a collection of private data: the value comes as
 //! transient data, so that it is in no transaction, and everybody else has its hash.
 
@@ -89,6 +90,8 @@ pub fn contract() -> impl Contract {
         .on("GetWrites", get_writes)
         .on("Fill", fill)
         .on("Replace", replace)
+        .on("Add", add)
+        .on("Move", move_amount)
         .on("PutPrivate", put_private)
         .on("GetPrivate", get_private)
         .on("GetPrivateHash", get_private_hash)
@@ -290,6 +293,34 @@ async fn fill(
 async fn replace(ctx: Context, key: String, value: Bytes) -> Result<(), ContractError> {
     get(ctx.clone(), key.clone()).await?;
     put(ctx, key, value).await
+}
+
+/// Adds to the number under a key of [`put`], which begins at 0, and returns the sum.
+async fn add(ctx: Context, key: String, amount: i64) -> Result<String, ContractError> {
+    let number = match ctx.get_state(&Context::composite_key(BLOB, &[&key])?).await? {
+        Some(stored) => String::from_utf8_lossy(&stored).parse().ok(),
+        None => Some(0_i64),
+    };
+    let invalid =
+        || ContractError::invalid(format!("failed to add {amount} to the value of {key}"));
+    let sum = number.and_then(|number| number.checked_add(amount)).ok_or_else(invalid)?;
+    put(ctx, key, sum.to_string().into()).await?;
+    Ok(sum.to_string())
+}
+
+/// Moves an amount between two numbers of [`add`], which may become negative.
+async fn move_amount(
+    ctx: Context,
+    from: String,
+    to: String,
+    amount: u32,
+) -> Result<(), ContractError> {
+    if from == to {
+        // A transaction does not read its own writes.
+        return Err(ContractError::invalid("the two keys must differ"));
+    }
+    add(ctx.clone(), from, -i64::from(amount)).await?;
+    add(ctx, to, amount.into()).await.map(drop)
 }
 
 /// Writes the transient data [`PRIVATE_VALUE`] to a collection.
