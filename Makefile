@@ -143,7 +143,7 @@ docs: ## build the manual as a searchable site, and check its links
 # they use every core, and they lock the build directory.
 BESIDE := nice -n 5
 
-verify: test-programs ## structure, formatting, lints, docs, licences, generated files, public surface, instruction counts; writes nothing
+verify: test-programs ## structure, formatting, lints, docs, licences, generated files, public surface, costs of a transaction; writes nothing
 	@.ci/deps verify
 	python3 .ci/structure/tests.py -q
 	python3 .ci/structure
@@ -158,6 +158,7 @@ verify: test-programs ## structure, formatting, lints, docs, licences, generated
 	python3 .ci/surface/tests.py -q
 	python3 .ci/surface $(BIN)
 	packaging/check-features
+	e2e/bench/calls $(BIN)
 	$(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
 	$(BESIDE) cargo clippy --locked --workspace --all-targets -- -D warnings
 	RUSTDOC=$(CURDIR)/.ci/rustdoc-check RUSTDOCFLAGS="-D warnings" \
@@ -188,6 +189,7 @@ SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-ka
 sim: deps ## simulate SEEDS (10000) of each consensus type under random faults
 	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test consensus --test kafka --test paxos -- --nocapture chaos:: bft_liars::
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-work --lib survive -- --nocapture
+	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-endorsing --test schedule
 	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) $(SIM) --lib survive -- --nocapture
 
 crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other implementations on CASES (1000000); constant time

@@ -65,7 +65,7 @@ fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric
 	@node fabric-bench.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10) $(BENCH)
 
 fabric-load: node_modules/.installed ## compare whole networks of Fabric and of weft under load
-	@node fabric-load.mjs $(or $(ROUNDS),3) $(or $(SECONDS),10)
+	@node tests/speed/table.mjs $(or $(ROUNDS),5) $(or $(SECONDS),20) $(ONLY)
 
 fabric-snapshots: node_modules/.installed ## join peers of Fabric and of Weft by each other's snapshots
 	@node tests/growth/snapshots.mjs

@@ -21,7 +21,7 @@ export async function wipe(nodes) {
 }
 
 /** Minimum, median and maximum. */
-function spread(values) {
+export function spread(values) {
     const sorted = values.toSorted((a, b) => a - b);
     const middle = (sorted.length - 1) / 2;
     return [sorted[0], (sorted[Math.floor(middle)] + sorted[Math.ceil(middle)]) / 2, sorted.at(-1)];

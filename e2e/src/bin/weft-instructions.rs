@@ -8,8 +8,10 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, ensure};
 use bytes::Bytes;
 use weft_config::Bundle;
+use weft_endorsing::schedule::{BatchLimits, Claim, Footprint, Patience, Schedule};
 use weft_ledger::kv::Batch;
 use weft_ledger::kv::memory::MemoryKv;
+use weft_ledger::rwset::TxRwSet;
 use weft_ledger::updates::Update;
 use weft_ledger::{BlockStoreError, CommitInput, Ledger, UpdateBatch, Version};
 use weft_ordering::assembler::AssembledBlock;
@@ -58,7 +60,15 @@ fn main() -> Result<()> {
             .push(msgprocessor::encode(&Envelope { signature: client.sign(&payload)?, payload }));
     }
     let blocks = counted(|| order(&world, &envelopes))?;
-    counted(|| commit(&world, blocks))
+    counted(|| commit(&world, blocks))?;
+    let mut simulated = Vec::new();
+    for proposal in &proposals {
+        let tx_id = proposal.tx_id.to_string();
+        let mut simulator = world.ledger.simulator();
+        simulator.put_state(CHAINCODE, &tx_id, "value".into())?;
+        simulated.push((tx_id, TxRwSet::from_proto(simulator.finish().public)?));
+    }
+    counted(|| schedule(&simulated))
 }
 
 /// Callgrind counts within this function, and writes a sum at each return from it.
@@ -88,6 +98,28 @@ fn endorse(world: &World, proposals: &[BuiltSignedProposal]) -> Result<Vec<Bytes
         payloads.push(assemble(sent, &[response])?);
     }
     Ok(payloads)
+}
+
+/// A gateway's schedule in which nothing collides.
+fn schedule(simulated: &[(String, TxRwSet)]) -> Result<()> {
+    let mut schedule = Schedule::new(0);
+    for (number, block) in (1..).zip(simulated.chunks(TRANSACTIONS)) {
+        for (ticket, (tx_id, rwset)) in (0..).zip(block) {
+            let footprint = Arc::new(Footprint::of(rwset).context("no keys")?);
+            let memory = footprint.bytes();
+            let claim =
+                Claim { tx_id: tx_id.as_str().into(), client: 0, proposed: None, footprint };
+            schedule.on_simulated(ticket, claim, Patience::default(), memory);
+            schedule.on_answered(ticket);
+            ensure!(
+                schedule.on_submitted(tx_id, 0).is_some() && schedule.settle().woken.is_empty()
+            );
+        }
+        let tx_ids = Vec::from_iter(block.iter().map(|(tx_id, _)| tx_id.clone()));
+        let limits = BatchLimits { timeout: 2000, transactions: TRANSACTIONS };
+        schedule.on_block(number, &tx_ids, &[ValidationCode::Valid; TRANSACTIONS], limits);
+    }
+    Ok(())
 }
 
 fn order(world: &World, envelopes: &[Bytes]) -> Result<Vec<Block>> {
