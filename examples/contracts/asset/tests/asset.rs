@@ -126,7 +126,7 @@ async fn refusals_say_why() {
     assert_eq!(count, (400, "function ReadAsset takes 1 arguments, not 0".into()));
     let (status, text) = refused(&ledger, "Burn", &[]).await;
     assert_eq!(status, 400);
-    assert!(text.starts_with("function \"Burn\" does not exist; this contract has AssetExists, "));
+    assert!(text.starts_with("function \"Burn\" does not exist; this contract has Add, "));
     assert_eq!(refused(&ledger, "CreateAsset", &["", "b", "1", "o", "1"]).await.0, 400);
 }
 
@@ -191,4 +191,16 @@ async fn a_sorted_query_comes_in_pages() {
 
 fn ids(assets: &[Asset]) -> Vec<&str> {
     assets.iter().map(|asset| asset.id.as_str()).collect()
+}
+
+#[tokio::test]
+async fn moving_an_amount_conserves_the_sum() {
+    let ledger = ledger();
+    assert_eq!(ledger.submit("Add", &["a", "5"]).await.unwrap().text(), "5");
+    ledger.submit("Move", &["a", "b", "7"]).await.unwrap();
+    assert_eq!(refused(&ledger, "Move", &["a", "a", "1"]).await.0, 400);
+    assert_eq!(refused(&ledger, "Add", &["b", &i64::MAX.to_string()]).await.0, 400);
+    for (key, number) in [("a", "-2"), ("b", "7")] {
+        assert_eq!(ledger.evaluate("Get", &[key]).await.unwrap().text(), number);
+    }
 }
