@@ -17,7 +17,7 @@ pub type GatewayId = u64;
 
 /// Time for a client to submit its endorsed transaction.
 pub const LEASE_MS: Millis = 1000;
-/// Time for another gateway's transaction to be in a block: its submission is not seen here.
+/// Least time for another gateway's transaction to be in a block: its submission is not seen here.
 pub(super) const FOREIGN_LEASE_MS: Millis = 2 * LEASE_MS;
 /// Time for nodes to simulate, endorse or order a transaction. It covers an election.
 pub(super) const WORK_MS: Millis = 5000;

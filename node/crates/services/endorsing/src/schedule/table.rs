@@ -17,6 +17,9 @@ use super::lapses::Lapses;
 use super::rivals::Rivals;
 use super::slow_blocks::{BatchLimits, SlowBlocks};
 
+/// Half the streams of a connection: a waiter keeps one, and the `Submit` that it waits for needs one.
+const MAX_WAITERS: usize = 512;
+
 /// What becomes of a simulation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Decision {
@@ -45,6 +48,7 @@ pub struct Schedule<M> {
     now: Millis,
     /// No phase ends earlier.
     due: Option<Millis>,
+    foreign_lease: Millis,
     entries: BTreeMap<Ticket, Entry<M>>,
     tickets: HashMap<Arc<str>, Ticket>,
     held: Index,
@@ -66,6 +70,7 @@ impl<M> Schedule<M> {
         Self {
             now: 0,
             due: None,
+            foreign_lease: FOREIGN_LEASE_MS,
             entries: BTreeMap::new(),
             tickets: HashMap::new(),
             held: Index::default(),
@@ -129,7 +134,7 @@ impl<M> Schedule<M> {
             self.insert(ticket, entry, Phase::Endorsing, self.now + WORK_MS);
             return Decision::Claimed;
         };
-        if self.now >= patience.until {
+        if self.now >= patience.until || self.waiting.transactions() >= MAX_WAITERS {
             return Decision::Unscheduled;
         }
         self.contended.add(&key, self.now);
@@ -164,7 +169,7 @@ impl<M> Schedule<M> {
             return Decision::Collides;
         }
         let entry = Entry::new(claim, Patience::default(), memory);
-        self.insert(ticket, entry, Phase::Foreign(gateway), self.now + FOREIGN_LEASE_MS);
+        self.insert(ticket, entry, Phase::Foreign(gateway), self.now + self.foreign_lease);
         Decision::Claimed
     }
 
@@ -221,6 +226,9 @@ impl<M> Schedule<M> {
         limits: BatchLimits,
     ) {
         self.slow_blocks.on_block(tx_ids.len(), self.waiting.transactions(), limits, self.now);
+        // A block that comes at its timeout is not the client's fault.
+        self.foreign_lease =
+            LEASE_MS.saturating_add(limits.timeout).clamp(FOREIGN_LEASE_MS, WORK_MS);
         let leads = self.rivals.leads(number, self.now);
         for (tx_id, code) in tx_ids.iter().zip(codes) {
             let Some(ticket) = self.tickets.get(tx_id.as_str()).copied() else { continue };

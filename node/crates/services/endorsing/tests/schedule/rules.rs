@@ -204,3 +204,20 @@ fn the_list_of_hot_keys_is_bounded_and_has_no_private_key() {
     gateway.after(15 * 60_000);
     assert_eq!(gateway.schedule.hot_keys(), []);
 }
+
+#[test]
+fn waiters_leave_streams_for_the_submissions_that_they_wait_for() {
+    let mut gateway = Gateway::new();
+    let waiters = (0..600).filter(|number| gateway.simulate(*number, "rw:a") == Collides);
+    assert_eq!(waiters.count(), 512);
+}
+
+#[test]
+fn a_claim_of_another_gateway_outlasts_the_batch_timeout() {
+    let mut gateway = Gateway::new();
+    gateway.commit(0);
+    gateway.foreign(1, "rw:a");
+    gateway.simulate(2, "rw:a");
+    assert_eq!(gateway.after(BATCH.timeout), NOBODY);
+    assert_eq!(gateway.after(LEASE_MS), [2]);
+}

@@ -12,8 +12,8 @@ use weft_protos::peer::ProposalResponse;
 use super::inner::Inner;
 use super::propose::{Failure, Proposed};
 
-/// The pauses before a peer that disagrees is asked again.
-const PAUSES_MS: [u64; 7] = [5, 15, 30, 75, 175, 500, 1200];
+/// The pauses before a peer that disagrees is asked again. The call holds its keys meanwhile.
+const PAUSES_MS: [u64; 6] = [5, 15, 30, 75, 175, 500];
 
 impl Inner {
     /// Asks a peer for the `expected` result. A call that has waited reads the newest block, which the
@@ -25,7 +25,7 @@ impl Inner {
         proposal: Proposed<'_>,
         expected: Option<Bytes>,
     ) -> Result<ProposalResponse, Failure> {
-        let mut pauses = PAUSES_MS.into_iter();
+        let mut pauses = PAUSES_MS.into_iter().map(Duration::from_millis);
         loop {
             let answer = self.propose(channel, peer, proposal).await;
             let (Some(turn), Some(expected)) = (proposal.turn, &expected) else { return answer };
@@ -37,9 +37,9 @@ impl Inner {
             if !disagrees || peer.is_self {
                 return answer;
             }
-            let pause = pauses.next().filter(|_| turn.has_repeated());
+            let pause = pauses.next().filter(|pause| turn.asks_again_after(*pause));
             if let Some(pause) = pause {
-                sleep(Duration::from_millis(pause)).await;
+                sleep(pause).await;
             }
             turn.on_mismatch(channel).await;
             if pause.is_none() || turn.is_discarded() {

@@ -1,6 +1,7 @@
 //! One call's way through the schedule.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
@@ -139,9 +140,12 @@ impl Turn {
         matches!(self.progress.lock().stage, Stage::Stale | Stage::Waiting(_) | Stage::Refused)
     }
 
-    /// Whether the call has begun again, and so depends on a block that other peers may still lack.
-    pub(crate) fn has_repeated(&self) -> bool {
+    /// Whether to ask a peer again after a `pause`. A call that has begun again depends on a block that
+    /// the peer may still lack.
+    pub(crate) fn asks_again_after(&self, pause: Duration) -> bool {
+        let Origin::Own(patience) = self.origin else { return false };
         self.progress.lock().repeats > 0
+            && self.queue.millis(Instant::now() + pause) < patience.until
     }
 
     /// What other endorsers are told, once the call holds its keys.
