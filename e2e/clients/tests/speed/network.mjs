@@ -111,9 +111,10 @@ export class BenchNetwork {
     async running(kind, measure) {
         const { node, rust } = this.packages;
         const server = ['server', '--module-path', path.join(here, 'contracts/node')];
+        server.push('--chaincode-id', node.id);
+        server.push('--chaincode-address', node.environment.CHAINCODE_SERVER_ADDRESS);
         const contracts = [
             start('node', path.join(here, 'node_modules/.bin/fabric-chaincode-node'), server, {
-                ...node.environment,
                 CORE_CHAINCODE_LOGGING_LEVEL: 'error',
             }),
             start('rust', path.join(bin, 'asset-contract'), [], rust.environment),
