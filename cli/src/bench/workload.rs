@@ -43,7 +43,7 @@ pub struct WorkloadArgs {
     /// Function that put, large and channels call with a key and a value.
     #[arg(long, default_value = "Put")]
     function: String,
-    /// Keys of accounts, counters and read-write. Those of read-write are rounded up to the same number
+    /// Keys of accounts, counters and read-write. For read-write they are rounded up to the same number
     /// for each client, and no two clients share one.
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..=1 << 40))]
     keys: u64,

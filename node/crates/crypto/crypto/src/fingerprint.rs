@@ -1,7 +1,7 @@
 //! Recognizes bytes that this process has seen, several times faster than SHA-256 would.
 //!
 //! A fingerprint is GHASH under a random key. Two different inputs of n blocks of 16 bytes collide with
-//! a probability of at most n / 2¹²⁸, whoever chooses them (McGrew and Viega, "The Security and
+//! a probability of at most n / 2¹²⁸, however they are chosen (McGrew and Viega, "The Security and
 //! Performance of the Galois/Counter Mode of Operation", 2004). That holds only while fingerprints are
 //! secret, so nothing can be done with one but to compare it.
 

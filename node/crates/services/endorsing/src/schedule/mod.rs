@@ -13,7 +13,7 @@
 //! # Several gateways
 //!
 //! What this peer endorses for another gateway becomes a claim too. That gateway never waits here: it
-//! is told of a collision, and waits in its own schedule. If two gateways ask each other at once, the
+//! learns of a collision, and waits in its own schedule. If two gateways ask each other at once, the
 //! earlier proposal wins at both. That wastes simulations, so `rivals` makes it rare.
 
 mod contended;

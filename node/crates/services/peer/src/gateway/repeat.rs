@@ -17,7 +17,7 @@ const PAUSES_MS: [u64; 6] = [5, 15, 30, 75, 175, 500];
 
 impl Inner {
     /// Asks a peer for the `expected` result. A call that has waited reads the newest block, which the
-    /// peer may lack, and Fabric's peers cannot be told to wait for it.
+    /// peer may lack, and Fabric's peers do not wait for it.
     pub(super) async fn propose_until_equal(
         &self,
         channel: &Channel,

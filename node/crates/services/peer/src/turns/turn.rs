@@ -57,7 +57,7 @@ enum Stage {
     /// A block has changed what the simulation read. The call keeps its keys.
     Stale,
     Waiting(oneshot::Receiver<()>),
-    /// Another gateway is told to wait.
+    /// Another gateway has to wait.
     Refused,
     Answered,
 }
@@ -148,7 +148,7 @@ impl Turn {
             && self.queue.millis(Instant::now() + pause) < patience.until
     }
 
-    /// What other endorsers are told, once the call holds its keys.
+    /// The headers for other endorsers, once the call holds its keys.
     pub(crate) fn sender(&self) -> Option<Sender> {
         let simulated = self.claimed()?;
         Some(Sender { gateway: self.queue.gateway, can_wait: self.can_take_back(&simulated) })
