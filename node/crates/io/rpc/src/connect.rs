@@ -23,8 +23,9 @@ pub(crate) use dial::Dialer;
 pub use error::{ConnectError, explain};
 pub use resolve::resolve;
 
+use crate::coalesce::Coalesced;
 use crate::tls::{Alpn, ReloadingTls, RootSet, TlsError, TlsIdentity, TlsSession};
-use dial::{DialTls, Dialed};
+use dial::{DialTls, Dialed, Io};
 
 /// Bytes that a server may send on one stream before this side reads them. Blocks are large and the
 /// number of outgoing connections small, so this is larger than a server's window.
@@ -176,7 +177,7 @@ impl Connector {
         let transport = self.transport(&dialer)?;
         Ok(transport.connect_with_connector_lazy(service_fn(move |_: Uri| {
             let dialer = dialer.clone();
-            async move { dialer.dial().await.map(TokioIo::new) }
+            async move { dialer.dial().await.map(for_http2) }
         })))
     }
 
@@ -190,7 +191,7 @@ impl Connector {
         let address = dialer.address.clone();
         let connector = service_fn(move |_: Uri| {
             let dialer = dialer.clone();
-            Box::pin(async move { dialer.dial().await.map(TokioIo::new) })
+            Box::pin(async move { dialer.dial().await.map(for_http2) })
         });
         transport.connect_with_connector(connector).await.map_err(|error| {
             let cause = ConnectError::behind(&error).cloned();
@@ -210,7 +211,7 @@ impl Connector {
         let (address, ended) = (dialer.address.clone(), dialer.ended());
         let once = Arc::new(Mutex::new(Some(io)));
         let connector = service_fn(move |_: Uri| {
-            let io = once.lock().take().map(TokioIo::new).ok_or_else(|| ended.clone());
+            let io = once.lock().take().map(for_http2).ok_or_else(|| ended.clone());
             async move { io }
         });
         let channel = transport.connect_with_connector(connector).await;
@@ -292,6 +293,10 @@ impl Connector {
         }
         Ok(transport)
     }
+}
+
+fn for_http2(io: Box<dyn Io>) -> TokioIo<Coalesced<Box<dyn Io>>> {
+    TokioIo::new(Coalesced::new(io))
 }
 
 /// One connection with the server's certificate. It never reconnects.

@@ -14,6 +14,7 @@
 pub mod budget;
 mod caller;
 pub mod clock;
+mod coalesce;
 pub mod connect;
 mod deadline;
 pub mod deliver;
@@ -23,6 +24,7 @@ pub mod https;
 pub mod listen;
 pub mod metrics;
 mod missing;
+pub mod outbox;
 pub mod sample;
 pub mod server;
 mod shortcut;

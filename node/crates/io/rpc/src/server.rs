@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::TryStreamExt as _;
 use http::Request;
 use tokio::sync::oneshot;
 use tonic::body::Body;
@@ -20,6 +21,7 @@ use tower::layer::util::{Identity, Stack};
 use weft_settings::Limits;
 
 use crate::budget::{Budget, BudgetLayer, BudgetOptions, Refusals};
+use crate::coalesce::Coalesced;
 use crate::deadline::DeadlineLayer;
 use crate::listen::{Connections, ListenError, ListenOptions, Listener, Security};
 use crate::metrics::{GrpcMetrics, MetricsLayer};
@@ -164,7 +166,7 @@ impl GrpcServer {
         });
         let server = self.builder().serve_with_incoming_shutdown(
             services,
-            self.listener.into_incoming(),
+            self.listener.into_incoming().map_ok(Coalesced::new),
             async {
                 shutdown.await;
                 let _ = begun.send(());

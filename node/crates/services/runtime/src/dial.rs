@@ -16,7 +16,6 @@ use futures::{Stream, StreamExt};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity, Uri};
 use tonic::{Status, Streaming};
@@ -24,6 +23,7 @@ use weft_base::report;
 use weft_protos::peer::chaincode_client::ChaincodeClient;
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{ChaincodeId, ChaincodeMessage};
+use weft_rpc::outbox::gathered;
 
 use crate::admission::Admitted;
 use crate::connection::{Connection, OUTBOX};
@@ -268,7 +268,7 @@ async fn open_stream(
     let mut client = ChaincodeClient::new(channel)
         .max_decoding_message_size(limit)
         .max_encoding_message_size(limit);
-    let outbound = ReceiverStream::new(outbox).take_until(closed.cancelled_owned());
+    let outbound = gathered(outbox).take_until(closed.cancelled_owned());
     Ok(client.connect(outbound).await?.into_inner())
 }
 

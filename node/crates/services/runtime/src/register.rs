@@ -6,13 +6,13 @@ use std::sync::{Arc, OnceLock};
 
 use futures::{Stream, StreamExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 use weft_blocking::blocking;
 use weft_protos::peer::ChaincodeMessage;
 use weft_protos::peer::chaincode_support_server::{self, ChaincodeSupportServer};
 use weft_rpc::listen::{PeerCertificates, PeerInfo};
+use weft_rpc::outbox::gathered;
 
 use crate::admission::{Admitted, Holder, Refusal};
 use crate::builds;
@@ -84,7 +84,7 @@ fn outbound(
     end: Arc<OnceLock<Status>>,
 ) -> impl Stream<Item = Result<ChaincodeMessage, Status>> + Send {
     let last = futures::stream::once(async move { end.get().cloned() });
-    ReceiverStream::new(outbox)
+    gathered(outbox)
         .take_until(closed.cancelled_owned())
         .map(Ok)
         .chain(last.filter_map(|status| std::future::ready(status.map(Err))))

@@ -11,7 +11,7 @@ use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
 use rustls::{ProtocolVersion, SignatureScheme};
 use rustls_pki_types::{CertificateDer, ServerName};
-use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncBufRead as _, AsyncBufReadExt as _, AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
@@ -20,13 +20,16 @@ use tokio_rustls::client::TlsStream;
 use super::error::ConnectError;
 use super::resolve::resolve;
 use crate::tls::{
-    Alpn, Exporter, HandshakeFailure, Offer, Profile, ReloadingTls, RootSet, Shared, Shown,
+    Alpn, Exporter, HandshakeFailure, Offer, Profile, ReloadingTls, RootSet, Shared, Shown, Socket,
     TlsIdentity, TlsSession, export, mixes_profiles,
 };
 
 /// Time for a server to speak first, after which the connection counts as open. Servers of HTTP/2
 /// begin with their settings (RFC 9113, 3.4); some proxies wait for the client.
 const VERDICT: Duration = Duration::from_millis(500);
+
+/// Blocks arrive on outgoing connections.
+const READ_BYTES: usize = 64 * 1024;
 
 /// Opens connections to one address.
 #[derive(Clone)]
@@ -119,7 +122,7 @@ impl Dialer {
     /// Shakes hands, and waits for the server's verdict if it asked for a certificate: with TLS 1.3
     /// it verifies that after the client's part of the handshake.
     async fn secure(&self, tls: &DialTls) -> Result<Secure, ConnectError> {
-        let tcp = self.tcp().await?;
+        let socket = Socket::with_capacity(READ_BYTES, self.tcp().await?);
         let offer = tls.roots.offer();
         let asked = Arc::new(Asked { own: tls.own.identity(), offer, shown: OnceLock::new() });
         let failed = |error: io::Error| self.refused(HandshakeFailure::read(&error, asked.shown()));
@@ -129,7 +132,7 @@ impl Dialer {
             source: Arc::new(source),
         })?;
         let connector = TlsConnector::from(Arc::new(config));
-        let mut stream = connector.connect(tls.name.clone(), tcp).await.map_err(failed)?;
+        let mut stream = connector.connect(tls.name.clone(), socket).await.map_err(failed)?;
         if mixes_profiles(stream.get_ref().1) {
             return Err(self.refused(HandshakeFailure::Mixed));
         }
@@ -182,7 +185,7 @@ impl ResolvesClientCert for Asked {
 
 /// A TLS connection whose errors are [`HandshakeFailure`]s where the server refused the client.
 struct Secure {
-    stream: TlsStream<TcpStream>,
+    stream: TlsStream<Socket>,
     shown: Shown,
 }
 
@@ -203,10 +206,9 @@ impl Secure {
     }
 
     /// The error of a failed write. A server that refuses the client sends an alert and closes, so the
-    /// reason is among what there is to read.
+    /// reason is among what there is to read. Data stays there for the reader.
     fn explain_write(&mut self, error: io::Error, cx: &mut Context<'_>) -> io::Error {
-        let mut rest = [0; 1];
-        match Pin::new(&mut self.stream).poll_read(cx, &mut ReadBuf::new(&mut rest)) {
+        match Pin::new(&mut self.stream).poll_fill_buf(cx) {
             Poll::Ready(Err(alert)) => self.explain(alert),
             _ => error,
         }

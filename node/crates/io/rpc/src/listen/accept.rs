@@ -8,7 +8,10 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use crate::tls::{Alpn, ClientAuth, Profile, ReloadingTls, RootSet, TlsError};
+use crate::tls::{Alpn, ClientAuth, Profile, ReloadingTls, RootSet, Socket, TlsError};
+
+/// Less than for outgoing connections, of which there are few.
+const READ_BYTES: usize = 16 * 1024;
 
 /// Why a client was not accepted.
 #[derive(Debug, thiserror::Error)]
@@ -47,9 +50,10 @@ impl Acceptor {
         Ok((Arc::new(config).into(), identity.profile()))
     }
 
-    pub(super) async fn accept(&self, tcp: TcpStream) -> Result<TlsStream<TcpStream>, AcceptError> {
+    pub(super) async fn accept(&self, tcp: TcpStream) -> Result<TlsStream<Socket>, AcceptError> {
         let (acceptor, profile) = self.current().map_err(AcceptError::Setup)?;
-        acceptor.accept(tcp).await.map_err(|error| AcceptError::read(error, profile))
+        let socket = Socket::with_capacity(READ_BYTES, tcp);
+        acceptor.accept(socket).await.map_err(|error| AcceptError::read(error, profile))
     }
 }
 

@@ -15,11 +15,11 @@ use weft_base::shares::Share;
 use super::connections::Entry;
 use crate::caller::{PeerCertificates, PeerInfo};
 use crate::holder::Holder;
-use crate::tls::Shared;
+use crate::tls::{Shared, Socket};
 
 pub(super) enum Stream {
     Plain(TcpStream),
-    Tls(Shared<TlsStream<TcpStream>>),
+    Tls(Shared<TlsStream<Socket>>),
 }
 
 impl Stream {

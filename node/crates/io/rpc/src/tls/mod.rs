@@ -21,7 +21,7 @@ pub use reload::{ReloadingTls, TlsFiles, WatchGuard};
 pub use roots::{RefusedRoot, RootSet};
 pub use rustls_pki_types::{CertificateDer, UnixTime};
 pub use session::TlsSession;
-pub(crate) use session::{Exporter, Shared, export};
+pub(crate) use session::{Exporter, Shared, Socket, export};
 pub use weft_settings::ClientAuth;
 
 use std::path::PathBuf;

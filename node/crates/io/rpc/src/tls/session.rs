@@ -7,9 +7,12 @@ use std::task::{Context, Poll};
 
 use parking_lot::{Mutex, MutexGuard};
 use rustls::{ConnectionCommon, ProtocolVersion};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, BufReader, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
+
+/// The connection under TLS. By itself, rustls reads 4 KiB with each system call.
+pub(crate) type Socket = BufReader<TcpStream>;
 
 /// The TLS session of a connection, which it does not keep open.
 #[derive(Debug, Clone, Default)]
@@ -39,7 +42,7 @@ pub(crate) trait Exporter: Send {
     fn export(&self, label: &[u8], context: &[u8]) -> Option<[u8; 32]>;
 }
 
-impl Exporter for TlsStream<TcpStream> {
+impl Exporter for TlsStream<Socket> {
     fn export(&self, label: &[u8], context: &[u8]) -> Option<[u8; 32]> {
         export(self.get_ref().1, label, context)
     }

@@ -19,13 +19,13 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
-use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 use weft_committer::receive::ServerEndpoint;
 use weft_protos::common::{self, Envelope};
 use weft_protos::orderer::BroadcastResponse;
 use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
 use weft_rpc::connect::{ChannelPool, Endpoint};
+use weft_rpc::outbox::gathered;
 
 use super::deadline;
 use super::error::describe;
@@ -37,6 +37,8 @@ const LANES: usize = 4;
 const WINDOW: usize = 128;
 /// Transactions that wait for a stream, at most.
 const QUEUE: usize = 128;
+/// Transactions in a row that take one lane, and so share its frames and wake-ups.
+const RUN: usize = 32;
 /// Orderers with streams, at most.
 const MAX_ORDERERS: usize = 256;
 
@@ -134,8 +136,8 @@ impl Broadcasters {
         drop(orderers);
         // The shortest queue keeps one slow stream from holding others up.
         let turn = orderer.next.fetch_add(1, Ordering::Relaxed);
-        let lanes = orderer.lanes.iter().cycle().skip(turn % LANES).take(LANES);
-        let lane = lanes.max_by_key(|lane| lane.capacity());
+        let lanes = orderer.lanes.iter().cycle().skip(turn / RUN % LANES).take(LANES);
+        let lane = lanes.max_by_key(|lane| lane.capacity().div_ceil(RUN));
         // There is always a lane; sending to a closed one fails.
         lane.cloned().unwrap_or_else(|| mpsc::channel(1).0)
     }
@@ -234,7 +236,7 @@ impl Lane {
                 return End::Broken(BroadcastError("the stream was closed".to_owned()));
             }
         }
-        let mut opening = pin!(client.broadcast(ReceiverStream::new(messages)));
+        let mut opening = pin!(client.broadcast(gathered(messages)));
         let mut inbound: Option<Streaming<BroadcastResponse>> = None;
         loop {
             let overdue = self.pending.front().map(|job| job.deadline);
@@ -264,6 +266,11 @@ impl Lane {
                     }
                     Err(status) => return End::Broken(BroadcastError(describe(&status))),
                 },
+                // Before the queue, so that no new transaction joins a stream that is overdue.
+                () = deadline::reached(overdue) => {
+                    let text = format!("no answer in {} s", self.settings.timeout.as_secs());
+                    return End::Broken(BroadcastError(text));
+                }
                 job = self.queue.recv(), if self.pending.len() < WINDOW => {
                     let Some(job) = job else { return End::Closed };
                     let sent = outbound.try_send(job.envelope.clone()).is_ok();
@@ -272,10 +279,6 @@ impl Lane {
                         let text = "the stream was closed";
                         return End::Broken(BroadcastError(text.to_owned()));
                     }
-                }
-                () = deadline::reached(overdue) => {
-                    let text = format!("no answer in {} s", self.settings.timeout.as_secs());
-                    return End::Broken(BroadcastError(text));
                 }
             }
         }

@@ -179,7 +179,7 @@ async fn a_broken_stream_is_reported_and_reopened() {
 async fn a_stream_that_worked_is_reopened_for_its_transactions() {
     let (orderer, endpoint) = Orderer::start().await;
     let lanes = broadcasters();
-    // Every lane has a stream that works.
+    // The lane of the next transactions has a stream that works.
     for answer in join_all((0..40).map(|number| lanes.send(&endpoint, envelope(number)))).await {
         answer.unwrap();
     }
