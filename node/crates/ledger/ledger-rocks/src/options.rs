@@ -5,7 +5,7 @@ use rocksdb::{
     DBRecoveryMode, InfoLogger, LogLevel, Options,
 };
 use weft_ledger::kv::Column;
-use weft_ledger::kv::column::{CONSENSUS_LOG, STATE, TRANSACTIONS};
+use weft_ledger::kv::column::{CONSENSUS_LOG, HISTORY, STATE, TRANSACTIONS};
 
 const MIB: usize = 1024 * 1024;
 
@@ -106,7 +106,7 @@ impl RocksOptions {
 
     pub(crate) fn column(&self, column: Column) -> Options {
         let mut options = Options::default();
-        options.set_block_based_table_factory(&tables(&self.block_cache.0));
+        options.set_block_based_table_factory(&tables(&self.block_cache.0, column));
         options.set_compression_type(DBCompressionType::Lz4);
         // The entries of blocks and of the log are large and never merged, so small tables cost little.
         let is_bulk = column.large_values() || column == CONSENSUS_LOG;
@@ -158,13 +158,18 @@ fn by_name() -> Options {
     Options::default().get_options_from_string(options.join(";")).unwrap_or_default()
 }
 
-fn tables(cache: &Cache) -> BlockBasedOptions {
+fn tables(cache: &Cache, column: Column) -> BlockBasedOptions {
     let mut tables = BlockBasedOptions::default();
     tables.set_block_cache(cache);
     // Indexes and filters count against the cache, so that memory does not grow with the chain.
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    tables.set_bloom_filter(BLOOM_BITS, false);
+    // History is read by ranges, which use no filter.
+    if column != HISTORY.raw() {
+        tables.set_bloom_filter(BLOOM_BITS, false);
+    }
+    // Neighbours in an index share their prefix, so that more of a large state's index fits the cache.
+    tables.set_index_block_restart_interval(16);
     // In pages: the whole filter of a large table does not fit a shard of the cache, and would be read
     // from its file for every look-up.
     tables.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
