@@ -49,16 +49,6 @@ impl Policies {
 /// The policies for the results of a simulation. The `invoked` chaincode comes first.
 pub fn of(
     invoked: &str,
-    results: &SimulationResults,
-    state: &dyn StateReader,
-) -> Result<ChaincodeInterest, InterestError> {
-    let rwset = TxRwSet::from_proto(results.public.clone()).map_err(InterestError::RwSet)?;
-    of_parsed(invoked, &rwset, results, state)
-}
-
-/// As [`of`], where the results are parsed already.
-pub fn of_parsed(
-    invoked: &str,
     rwset: &TxRwSet,
     results: &SimulationResults,
     state: &dyn StateReader,

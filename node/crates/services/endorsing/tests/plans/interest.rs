@@ -67,7 +67,9 @@ fn check(run: impl FnOnce(&mut Simulator), expected: &[&str]) {
     let ledger = ledger();
     let mut simulator = ledger.simulator();
     run(&mut simulator);
-    let interest = interest::of("cc", &simulator.finish(), &ledger.state()).unwrap();
+    let results = simulator.finish();
+    let rwset = weft_ledger::rwset::TxRwSet::from_proto(results.public.clone()).unwrap();
+    let interest = interest::of("cc", &rwset, &results, &ledger.state()).unwrap();
     assert!(interest.chaincodes.iter().all(|call| call.name == "cc"));
     assert_eq!(interest.chaincodes.iter().map(shown).collect::<Vec<_>>(), expected);
 }

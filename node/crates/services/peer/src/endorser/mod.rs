@@ -35,41 +35,33 @@ mod metrics;
 mod parts;
 pub(crate) mod seen;
 mod service;
+mod simulation;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use prost::Message;
-use weft_blocking::{Blocking, blocking, reading};
+use weft_blocking::{blocking, reading};
 use weft_committer::Channel;
 use weft_committer::private::{Push, transient};
-use weft_ledger::SimulationResults;
-use weft_ledger::rwset::TxRwSet;
-use weft_ledger::state::StateReader;
-use weft_protos::peer::{
-    ChaincodeEvent, ChaincodeId, ChaincodeInterest, ProposalResponse, Response, SignedProposal,
-};
+use weft_protos::peer::{ChaincodeId, ProposalResponse, Response, SignedProposal};
 use weft_protos::rwset::TxPvtReadWriteSet;
 use weft_rpc::budget::{self, Holder, Refusals, Slot, Slots};
 use weft_rpc::clock;
-use weft_runtime::{Call, LedgerState, Outcome};
 use weft_types::Timestamp;
 use weft_types::proposal::{self, Simulation};
 
 use self::admission::Admitted;
 pub use self::distribution::DistributionError;
 pub use self::error::{EndorserError, ResolveError, RunError};
-use self::host::ProposalHost;
 pub use self::metrics::EndorserMetrics;
 pub use self::parts::EndorserParts;
-use crate::syscc::SystemCall;
+pub use self::simulation::ERROR_THRESHOLD;
+use self::simulation::Run;
 use crate::turns::wire::Sender;
 use crate::turns::{Scheduler, Simulated, Turn};
-use weft_endorsing::{interest, syscc};
 
-/// From this status on a chaincode's response is an error, and is not endorsed.
-pub const ERROR_THRESHOLD: i32 = 400;
 /// From this status on a chaincode's response is a failure. Fabric: shim.ERROR.
 pub const ERROR: i32 = 500;
 /// Default of [`EndorserParts::time_window`], as in Fabric.
@@ -96,19 +88,6 @@ struct Caller<'a> {
     gateway: Option<Sender>,
     /// The turn of this peer's gateway.
     turn: Option<&'a Turn>,
-}
-
-/// The result of a chaincode's execution.
-struct Run {
-    response: Response,
-    event: Option<ChaincodeEvent>,
-    results: SimulationResults,
-    /// The same, parsed; empty for system chaincodes, which take no turns.
-    rwset: TxRwSet,
-    /// Private writes for other members of their collections.
-    pushes: Vec<Push>,
-    interest: Option<ChaincodeInterest>,
-    version: String,
 }
 
 impl Endorser {
@@ -255,7 +234,7 @@ impl Endorser {
         turn: Option<&Turn>,
     ) -> Result<Option<Run>, RunError> {
         let height = admitted.channel.as_ref().map_or(0, |channel| channel.height());
-        let mut run = self.run(admitted).await?;
+        let mut run = self.parts.simulate(admitted).await?;
         let turn = turn.filter(|_| run.response.status < ERROR_THRESHOLD);
         let (Some(turn), Some(channel)) = (turn, &admitted.channel) else { return Ok(Some(run)) };
         let simulated = Simulated {
@@ -324,109 +303,6 @@ impl Endorser {
         let Some(exchange) = &self.parts.exchange else { return Ok(()) };
         distribution::push(&**exchange, channel, pushes).await.map_err(RunError::Distribution)
     }
-
-    async fn run(&self, admitted: &Admitted) -> Result<Run, RunError> {
-        if syscc::is_system(&admitted.proposal.chaincode) {
-            // Boxed, or its size would be allocated and copied for every proposal.
-            return Box::pin(self.run_system(admitted)).await;
-        }
-        self.run_contract(admitted).await
-    }
-
-    async fn run_system(&self, admitted: &Admitted) -> Result<Run, RunError> {
-        let chaincode = admitted.proposal.chaincode.as_str();
-        let mut state = match &admitted.channel {
-            Some(_) if syscc::simulates(chaincode) => reading(|| self.state(admitted)).await,
-            _ => None,
-        }
-        .map(Blocking::new);
-        let bundle = admitted.channel.as_ref().map(|channel| channel.bundle());
-        let call = SystemCall {
-            chaincode,
-            args: &admitted.proposal.input.args,
-            channel: bundle.as_deref(),
-            creator: &admitted.creator,
-            now: admitted.now,
-        };
-        let response = self.parts.system.invoke(call, state.as_mut()).await;
-        let finished = match state {
-            // The reads and writes of a failed call are dropped.
-            Some(state) if response.status < ERROR_THRESHOLD => {
-                let finish = |mut state: LedgerState| {
-                    let snapshot = state.simulator().state().clone();
-                    let results = state.finish();
-                    pushes(admitted, &snapshot, &results).map(|pushes| (results, pushes))
-                };
-                state.finish(finish).await
-            }
-            _ => Ok((SimulationResults::default(), Vec::new())),
-        };
-        let (results, pushes) = finished.map_err(|error| *error)?;
-        let interest = Some(ChaincodeInterest::default());
-        let version = syscc::VERSION.to_owned();
-        Ok(Run {
-            response,
-            event: None,
-            results,
-            rwset: TxRwSet::default(),
-            pushes,
-            interest,
-            version,
-        })
-    }
-
-    async fn run_contract(&self, admitted: &Admitted) -> Result<Run, RunError> {
-        let chaincode = admitted.proposal.chaincode.clone();
-        let undefined = |source| RunError::Undefined {
-            chaincode: chaincode.clone(),
-            channel: admitted.channel_id().to_owned(),
-            source,
-        };
-        let state = reading(|| self.state(admitted)).await;
-        let state = state.ok_or_else(|| undefined(ResolveError::NoChannel))?;
-        let mut state = Blocking::new(state);
-        let mut host = ProposalHost::new(&self.parts, admitted);
-        let endorsable = state.run_mut(|state| host.look_up_first(state)).await;
-        let mut endorsable = endorsable.map_err(undefined)?;
-        if self.prepares_indexes(admitted, &endorsable.package_id).await {
-            // The first snapshot is older than the indexes.
-            let newer = reading(|| self.state(admitted)).await;
-            state = Blocking::new(newer.ok_or_else(|| undefined(ResolveError::NoChannel))?);
-            let found = state.run_mut(|state| host.look_up_first(state)).await;
-            endorsable = found.map_err(undefined)?;
-        }
-        let call = Call {
-            channel_id: admitted.channel_id().to_owned(),
-            tx_id: admitted.proposal.tx_id.to_string(),
-            chaincode: chaincode.clone(),
-            input: admitted.proposal.input.clone(),
-            proposal: Some(admitted.signed.clone()),
-            ..Call::default()
-        };
-        let outcome = self.parts.runtime.invoke(call, &mut state, &host).await;
-        let outcome = outcome.map_err(RunError::Simulation)?;
-        let version = endorsable.version.clone();
-        let run = state.finish(|state| concluded(admitted, outcome, version, state)).await;
-        run.map_err(|error| *error)
-    }
-
-    /// Defines the indexes of the proposal's package if that is still to do, and says whether it was.
-    async fn prepares_indexes(&self, admitted: &Admitted, package_id: &str) -> bool {
-        let chaincode = &admitted.proposal.chaincode;
-        let Some(channel) = &admitted.channel else { return false };
-        if channel.ledger().indexes().are_of_package(chaincode, package_id) {
-            return false;
-        }
-        blocking(|| crate::indexer::prepare(&self.parts.runtime, channel, chaincode, package_id))
-            .await;
-        true
-    }
-
-    fn state(&self, admitted: &Admitted) -> Option<LedgerState> {
-        let channel = admitted.channel.as_ref()?;
-        let (ledger, tx_id) = (Arc::clone(channel.ledger()), &admitted.proposal.tx_id);
-        Some(LedgerState::new(ledger, tx_id.to_string(), self.parts.keeps_history))
-    }
 }
 
 impl std::fmt::Debug for Endorser {
@@ -434,42 +310,6 @@ impl std::fmt::Debug for Endorser {
         let free = self.slots.free();
         f.debug_struct("Endorser").field("free_slots", &free).finish_non_exhaustive()
     }
-}
-
-/// Ends a simulation: derives the endorsers that its results need, and the private values to push, from
-/// the definitions in its snapshot.
-fn concluded(
-    admitted: &Admitted,
-    outcome: Outcome,
-    version: String,
-    mut state: LedgerState,
-) -> Result<Run, Box<RunError>> {
-    let Outcome { response, event } = outcome;
-    let proposal = &admitted.proposal;
-    let snapshot = state.simulator().state().clone();
-    let results = state.finish();
-    let rwset = TxRwSet::from_proto(results.public.clone())
-        .map_err(|source| Box::new(RunError::Interest(interest::InterestError::RwSet(source))))?;
-    let interest = interest::of_parsed(&proposal.chaincode, &rwset, &results, &snapshot);
-    let interest = Some(interest.map_err(|source| Box::new(RunError::Interest(source)))?);
-    let pushes = match response.status < ERROR_THRESHOLD {
-        true => pushes(admitted, &snapshot, &results)?,
-        false => Vec::new(),
-    };
-    Ok(Run { response, event, results, rwset, pushes, interest, version })
-}
-
-/// The private writes for other members, by the definitions in the simulation's snapshot.
-fn pushes(
-    admitted: &Admitted,
-    snapshot: &dyn StateReader,
-    results: &SimulationResults,
-) -> Result<Vec<Push>, Box<RunError>> {
-    let (Some(channel), Some(values)) = (&admitted.channel, &results.private) else {
-        return Ok(Vec::new());
-    };
-    distribution::pushes(channel, snapshot, &admitted.proposal.tx_id, values)
-        .map_err(|source| Box::new(RunError::Distribution(source)))
 }
 
 /// Puts the peer's own endorsement into the channel's cache of valid signatures, so that it is not
