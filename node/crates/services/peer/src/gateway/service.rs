@@ -67,12 +67,12 @@ impl gateway_server::Gateway for Gateway {
         let envelope = request.get_ref().prepared_transaction.as_ref();
         let header = envelope.map_or(Ok(None), |envelope| self.inner.signed_header(envelope))?;
         let _slot = admission.slot(header.as_ref().map(ParsedHeader::creator))?;
-        let end_claim =
+        let submission =
             header.and_then(|header| self.inner.deps.scheduler.as_ref()?.on_submit(&header));
         let deadline = request.extensions().get::<Deadline>().map(|deadline| deadline.0);
         let submitted = self.inner.submit(request.into_inner(), deadline).await;
-        if let (Err(_), Some(end_claim)) = (&submitted, end_claim) {
-            end_claim();
+        if let (Ok(_), Some(submission)) = (&submitted, submission) {
+            submission.on_accepted();
         }
         submitted.map(Response::new)
     }

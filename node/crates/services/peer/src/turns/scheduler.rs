@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use prometheus::Registry;
 use tokio::time::Instant;
 use weft_committer::Channel;
-use weft_endorsing::schedule::{GatewayId, Patience};
+use weft_endorsing::schedule::{GatewayId, Patience, Ticket};
 use weft_protos::inspection::HotKey;
 use weft_rpc::budget;
 use weft_types::ParsedHeader;
@@ -27,6 +27,26 @@ pub struct Scheduler {
     tickets: AtomicU64,
     queues: Mutex<BTreeMap<String, Arc<Queue>>>,
     metrics: Metrics,
+}
+
+/// A transaction on its way to the orderers. If its call fails or is cancelled, its keys are freed.
+pub(crate) struct Submission {
+    queue: Arc<Queue>,
+    ticket: Option<Ticket>,
+}
+
+impl Submission {
+    pub(crate) fn on_accepted(mut self) {
+        self.ticket = None;
+    }
+}
+
+impl Drop for Submission {
+    fn drop(&mut self) {
+        if let Some(ticket) = self.ticket {
+            self.queue.update(|state| state.abandon(ticket));
+        }
+    }
 }
 
 impl Scheduler {
@@ -73,14 +93,13 @@ impl Scheduler {
         Turn::new(queue, self.tickets.fetch_add(1, Ordering::Relaxed), origin, call)
     }
 
-    /// Renews the claim of a transaction whose signature is verified. Returns what ends the claim, for
-    /// the case that no orderer takes the transaction.
-    pub(crate) fn on_submit(&self, header: &ParsedHeader) -> Option<impl FnOnce() + use<>> {
+    /// Renews the claim of a transaction whose signature is verified.
+    pub(crate) fn on_submit(&self, header: &ParsedHeader) -> Option<Submission> {
         let queue = self.queues.lock().get(header.channel_id()).cloned()?;
         let client = queue.client(header.creator());
         let tx_id = &header.channel_header.tx_id;
         let ticket = queue.update(|state| state.schedule.on_submitted(tx_id, client))?;
-        Some(move || queue.update(|state| state.abandon(ticket)))
+        Some(Submission { queue, ticket: Some(ticket) })
     }
 
     pub(crate) fn hot_keys(&self, channel: &Channel) -> Vec<HotKey> {
