@@ -26,8 +26,8 @@ use weft_protos::peer::{
 use weft_testkit::clock::NOW;
 use weft_types::ValidationCode;
 
-use crate::contracts::start_with;
 use crate::layout::rwset;
+use crate::serving::start_with;
 use crate::world::{Draft, TestPeer, World, propose};
 
 type Outcome<T> = Result<T, ContractError>;

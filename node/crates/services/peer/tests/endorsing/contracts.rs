@@ -1,24 +1,18 @@
 //! Proposals for contracts, run by real contracts over real sockets.
 
-use std::net::SocketAddr;
-
 use bytes::Bytes;
 use prost::Message;
-use tokio::net::TcpListener;
-use tokio::sync::oneshot;
 use tonic::Request;
-use weft_contract::{Context, ContractError, Functions, ServeOptions, SessionLimits};
-use weft_msp::policy::application::ApplicationPolicy;
-use weft_msp::policy::dsl;
+use weft_contract::{Context, ContractError, Functions};
 use weft_protos::lifecycle::QueryChaincodeDefinitionArgs;
 use weft_protos::peer::endorser_server::Endorser as _;
 use weft_protos::peer::{ChaincodeAction, ChaincodeEvent, ProposalResponsePayload};
 use weft_rpc::clock;
-use weft_runtime::package::Connection;
 use weft_types::ValidationCode;
 use weft_types::proposal::ProposalSpec;
 
 use crate::layout::rwset;
+use crate::serving::start_with;
 use crate::world::{Draft, TestPeer, World, propose, spec};
 
 pub fn contract() -> Functions {
@@ -53,41 +47,9 @@ async fn ask(
     Ok(format!("{} {}", response.status, response.message))
 }
 
-async fn serve(id: &str, address: SocketAddr, contract: Functions) {
-    let (started, ready) = oneshot::channel();
-    let options = ServeOptions {
-        chaincode_id: id.to_owned(),
-        address: address.to_string(),
-        tls: None,
-        limits: SessionLimits::default(),
-    };
-    let started = move |address| started.send(address).unwrap();
-    tokio::spawn(async move {
-        weft_contract::serve(contract, options, started, std::future::pending()).await.unwrap();
-    });
-    ready.await.unwrap();
-}
-
 /// Defines and starts a chaincode that either organization may endorse.
 async fn start(world: &World, peers: &[&TestPeer], draft: Draft) -> String {
     start_with(world, peers, draft, contract()).await
-}
-
-/// As [`start`], of another contract.
-pub async fn start_with(
-    world: &World,
-    peers: &[&TestPeer],
-    mut draft: Draft,
-    contract: Functions,
-) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let address = listener.local_addr().unwrap();
-    drop(listener);
-    let policy = dsl::parse("OR('Org1MSP.peer', 'Org2MSP.peer')").unwrap();
-    draft.policy = ApplicationPolicy::Signature(policy).encode();
-    let package = world.define(peers, &draft, &Connection::plain(address.to_string())).await;
-    serve(&package, address, contract).await;
-    package
 }
 
 fn action(response: &weft_protos::peer::ProposalResponse) -> ChaincodeAction {

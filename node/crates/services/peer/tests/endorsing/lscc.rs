@@ -3,7 +3,7 @@
 use prost::Message;
 use weft_protos::peer::{ChaincodeData, ChaincodeQueryResponse, Response};
 
-use crate::contracts::start_with;
+use crate::serving::start_with;
 use crate::world::{Draft, World};
 use weft_testkit::draft::CHANNEL;
 

@@ -18,4 +18,5 @@ mod queries;
 mod recorded;
 mod refusals;
 mod renewal;
+mod serving;
 mod world;

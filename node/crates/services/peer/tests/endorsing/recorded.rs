@@ -14,8 +14,8 @@ use weft_protos::peer::{CollectionConfig, CollectionConfigPackage, collection_co
 use weft_types::ValidationCode;
 
 use crate::collections::of;
-use crate::contracts::start_with;
 use crate::layout::rwset;
+use crate::serving::start_with;
 use crate::world::{Draft, World, propose};
 
 type Outcome<T> = Result<T, ContractError>;

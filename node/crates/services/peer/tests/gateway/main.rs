@@ -1,6 +1,8 @@
 //! The gateway, discovery and gossip: plans as tables, and the services over loopback.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs, dead_code)]
 
+#[path = "../endorsing/serving.rs"]
+mod serving;
 #[path = "../../../committer/tests/support/mod.rs"]
 mod support;
 #[path = "../endorsing/world.rs"]
@@ -18,3 +20,4 @@ mod hedge;
 mod node;
 mod private;
 mod submit;
+mod turns;

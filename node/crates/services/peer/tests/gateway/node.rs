@@ -18,6 +18,7 @@ use weft_peer::discovery::endorsers::Endorsers;
 use weft_peer::discovery::{self, Discovery};
 use weft_peer::gateway::{self, Gateway, LocalEndorser, LocalRefusal};
 use weft_peer::gossip::{self, Gossip, GossipService, LocalChaincodes};
+use weft_peer::turns::Scheduler;
 use weft_protos::discovery::discovery_client::DiscoveryClient;
 use weft_protos::discovery::discovery_server::DiscoveryServer;
 use weft_protos::gateway::gateway_client::GatewayClient;
@@ -156,6 +157,9 @@ pub struct Setup {
     pub max_streams: Option<usize>,
     /// Further addresses that the node begins with.
     pub also_known: Vec<PeerAddress>,
+    /// With a registry for their metrics, calls take turns, and the real endorser answers.
+    pub turns: Option<prometheus::Registry>,
+    pub limits: weft_settings::Limits,
 }
 
 pub struct Node {
@@ -219,12 +223,12 @@ impl Node {
         known: &[&Node],
         setup: Setup,
     ) -> Self {
-        let Setup { gateway: options, private_data, tls, max_streams, also_known } = setup;
+        let Setup { gateway: options, private_data, tls, max_streams, also_known, turns, limits } =
+            setup;
         let peer = world.peer(org).await;
         let identity = world.network.org(org).identity(name, weft_msp::NodeRole::Peer);
         let config = world.network.org(org).msp_config();
         let msp = NodeMsp::new(config, identity.clone()).unwrap();
-        let limits = weft_settings::Limits::default();
         let security = match &tls {
             Some(tls) => Security::tls(tls, ClientAuth::Optional),
             None => Security::Plain,
@@ -260,13 +264,20 @@ impl Node {
         peer.exchange.set(Arc::new(gossip.clone()));
         tokio::spawn(gossip.clone().run(stop.clone()));
         let endorsers = Endorsers::new(gossip.clone());
+        let scheduler =
+            turns.map(|metrics| Scheduler::new(Duration::from_secs(60), &metrics).unwrap());
+        let real = peer.endorser.clone();
+        let (local, routes): (Arc<dyn LocalEndorser>, _) = match scheduler {
+            Some(_) => (Arc::new(real.clone()), Routes::new(EndorserServer::new(real))),
+            None => (endorser.clone(), Routes::new(EndorserServer::new(Served(endorser.clone())))),
+        };
         let gateway = Gateway::new(
             gateway::Deps {
                 channels: Arc::clone(&peer.channels),
                 acl: peer.parts.acl.clone(),
                 endorsers: endorsers.clone(),
-                endorser: endorser.clone(),
-                scheduler: None,
+                endorser: local,
+                scheduler: scheduler.map(Arc::new),
                 pool,
                 tls: tls.is_some(),
                 shutdown: stop.clone(),
@@ -285,9 +296,9 @@ impl Node {
         );
         let service = GossipService::new(gossip.clone(), stop.clone());
         let gossip_limit = gossip.message_limit();
-        let routes = Routes::new(GatewayServer::new(gateway))
+        let routes = routes
+            .add_service(GatewayServer::new(gateway))
             .add_service(DiscoveryServer::new(discovery))
-            .add_service(EndorserServer::new(Served(Arc::clone(&endorser))))
             .add_service(GossipServer::new(service).max_decoding_message_size(gossip_limit));
         tokio::spawn(server.serve(routes, stop.clone().cancelled_owned()));
         let transport = tonic::transport::Endpoint::from_shared(format!("http://{address}"));
