@@ -15,7 +15,7 @@ use weft_protos::gateway::{
     EvaluateRequest, SignedChaincodeEventsRequest, SignedCommitStatusRequest, SubmitRequest,
 };
 use weft_protos::orderer::SeekPosition;
-use weft_protos::peer::{ChaincodeAction, ProposalResponsePayload, SignedProposal};
+use weft_protos::peer::SignedProposal;
 use weft_rpc::clock::now;
 use weft_types::proposal::{BuiltSignedProposal, ProposalSpec};
 use weft_types::transaction::ParsedTransaction;
@@ -292,10 +292,7 @@ impl Gateway {
         let payload = ParsedPayload::parse(envelope.payload.clone()).map_err(|e| bad(&e))?;
         let suite = payload.header.suite().map_err(|e| bad(&e))?;
         let transaction = ParsedTransaction::parse(suite, &payload).map_err(|e| bad(&e))?;
-        let response = ProposalResponsePayload::decode(transaction.response_payload.clone())
-            .map_err(|e| bad(&e))?;
-        let action = ChaincodeAction::decode(response.extension).map_err(|e| bad(&e))?;
-        Ok(action.response.map(|response| response.payload).unwrap_or_default())
+        Ok(transaction.action.response.map(|response| response.payload).unwrap_or_default())
     }
 
     fn rpc(&self) -> GatewayClient<tonic::transport::Channel> {
