@@ -340,19 +340,20 @@ fn print_logs(dir: &Path) {
     }
 }
 
-/// The folder of the built programs: the one above this test's own.
+/// The folder of the built programs: `PROGRAM_DIR`, or the one above this test's own.
 ///
 /// # Errors
 /// When they have not been built.
 pub fn programs() -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe()?;
     let folder = own.parent().and_then(Path::parent).context("no folder above the test")?;
+    let folder = std::env::var_os("PROGRAM_DIR").map_or_else(|| folder.to_owned(), PathBuf::from);
     for program in ["weft", "weft-node", "asset-contract"] {
         if !folder.join(program).is_file() {
             bail!("{program} is not built: cargo build -p weft-node -p weft-cli -p asset-contract");
         }
     }
-    Ok(folder.to_owned())
+    Ok(folder)
 }
 
 /// A connection to one of an organization's nodes, without a client certificate.

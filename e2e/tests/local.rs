@@ -23,8 +23,7 @@ use weft_protos::common::Block;
 const BASIC: &str = include_str!("../../examples/basic.yaml");
 
 fn command(args: &[&str]) -> Command {
-    let program = std::env::current_exe().unwrap();
-    let folder = program.parent().and_then(Path::parent).unwrap();
+    let folder = weft_e2e::programs().unwrap();
     let mut command = Command::new(folder.join("weft"));
     command.args(args);
     command

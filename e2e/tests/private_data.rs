@@ -112,8 +112,7 @@ fn files_with(path: &Path, text: &str) -> Vec<String> {
 }
 
 fn weft(network: &LocalNetwork, args: &[&str]) -> String {
-    let program = std::env::current_exe().unwrap();
-    let folder = program.parent().and_then(Path::parent).unwrap();
+    let folder = weft_e2e::programs().unwrap();
     let dir = network.dir();
     let output = Command::new(folder.join("weft")).arg("--dir").arg(dir).args(args).output();
     let output = output.unwrap();

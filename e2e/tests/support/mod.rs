@@ -304,8 +304,7 @@ pub fn spawn(node: &Node, variables: &[(&str, &str)]) -> Child {
         assert!(Instant::now() < deadline, "the ports of {} are not free", node.name);
         std::thread::sleep(Duration::from_millis(10));
     }
-    let own = std::env::current_exe().unwrap();
-    let program = own.parent().and_then(Path::parent).unwrap().join("weft-node");
+    let program = weft_e2e::programs().unwrap().join("weft-node");
     let log = std::fs::OpenOptions::new().append(true).open(node.folder.join("node.log")).unwrap();
     Command::new(program)
         .arg(if node.is_orderer() { "orderer" } else { "peer" })

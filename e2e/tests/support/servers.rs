@@ -22,7 +22,7 @@ use weft_testkit::{free_port, org, suite};
 use crate::support::{PATIENCE, eventually};
 
 pub fn program(name: &str) -> PathBuf {
-    std::env::current_exe().unwrap().parent().unwrap().with_file_name(name)
+    weft_e2e::programs().unwrap().join(name)
 }
 
 /// `weft-node ca` or `weft-node signer`. It is killed when it is dropped.
