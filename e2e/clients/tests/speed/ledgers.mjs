@@ -12,6 +12,9 @@ import { bench, startNode } from './network.mjs';
 const LOAD = { chaincode: 'rust', clients: 192 };
 const CATCH_UP_TRANSACTIONS = 100_000;
 const POLL_MS = 200;
+const CATCH_UP_LIMIT_MS = 900_000;
+/** For the compactions that follow the writing of all keys. */
+const SETTLE_SECONDS = 30;
 
 async function send(flags) {
     const report = await bench({ ...LOAD, ...flags });
@@ -39,6 +42,7 @@ async function catchUp(network, record, { rounds }) {
             const began = performance.now();
             await empty.command(['channel', 'join', '-b', network.genesis]);
             while ((await height(empty)) < blocks) {
+                assert.ok(performance.now() - began < CATCH_UP_LIMIT_MS, `${kind} is stuck`);
                 await sleep(POLL_MS);
             }
             record(kind, { 'tx/s': (1000 * CATCH_UP_TRANSACTIONS) / (performance.now() - began) });
@@ -71,7 +75,12 @@ async function largeState(network, record, { rounds, seconds }) {
     };
     for (const keys of [500_000, 5_000_000]) {
         await network.running('Weft', async () => {
-            const run = send({ workload: 'read-write', keys, seconds: (rounds + 1) * seconds });
+            const run = send({
+                workload: 'read-write',
+                keys,
+                'warm-up': SETTLE_SECONDS,
+                seconds: (rounds + 1) * seconds,
+            });
             const samples = [];
             while (!(await Promise.race([run, sleep(1000 * seconds)]))) {
                 samples.unshift(await sample());

@@ -19,15 +19,17 @@ const hotKeys = (flags) => async (_network, seconds) => {
 };
 
 const blindWrites = (flags) => async (network, seconds) => {
-    const send = (transactions) => bench({ ...flags, clients: IN_FLIGHT, transactions });
-    const warm = await send(2 * IN_FLIGHT);
-    // With a count, the CPU time belongs to exactly the transactions of the report.
+    const load = { ...flags, clients: IN_FLIGHT };
+    await bench({ ...load, transactions: 2 * IN_FLIGHT });
     const before = cpu(network.nodes);
-    const report = await send(Math.max(3 * IN_FLIGHT, Math.round(warm.throughput * seconds)));
+    const began = performance.now();
+    const report = await bench({ ...load, seconds });
     assert.equal(report.failed, 0, report.firstFailure);
+    // The report leaves out each client's last transaction, which ends after the time.
+    const transactions = report.transactions + IN_FLIGHT;
     return {
-        'tx/s': report.throughput,
-        "nodes' CPU, ms": (cpu(network.nodes) - before) / report.transactions,
+        'tx/s': (1000 * transactions) / (performance.now() - began),
+        "nodes' CPU, ms": (cpu(network.nodes) - before) / transactions,
     };
 };
 
