@@ -30,3 +30,14 @@ libraries_of() {
     # The loader, and a library that is linked by its path, have no arrow.
     sed -E -n 's/ \(0x[0-9a-f]+\)$//; s/^\t(\/.*)/\t\1 => \1/; s/^\t(.*) => /\1 /p' <<<"$listed"
 }
+
+llvm_major() {
+    rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p'
+}
+
+# Prints the llvm-profdata of the compiler's LLVM: rustup's, the one of packaging/deps, or Debian's.
+find_profdata() {
+    command -v "$(rustc --print target-libdir)/../bin/llvm-profdata" ||
+        command -v "$HOME/.cache/weft/tools/llvm-$(llvm_major)/bin/llvm-profdata" ||
+        command -v "llvm-profdata-$(llvm_major)"
+}

@@ -10,7 +10,7 @@ SHIPPING := release install uninstall images images-load dist push dist-check pu
 DIST ?= dist
 WAYS ?= archive deb make cargo
 
-release: deps ## build the optimized programs that are installed, packaged and measured
+release: deps ## build the optimized programs that are installed and measured; TUNED=1 as for `make dist`
 	@packaging/build
 
 install: deps ## build them and install them in PREFIX (/usr/local), with completions and man pages
