@@ -245,6 +245,10 @@ impl PublicKey {
         self.0.verifier.verify(scheme, message, signature, malleability)
     }
 
+    pub(crate) fn claim(&self, message: &[u8], signature: &[u8]) -> Option<weft_curve::Claim<'_>> {
+        self.0.verifier.claim(message, signature)
+    }
+
     /// Checks a signature of the scheme that its message names, in either form.
     ///
     /// # Errors

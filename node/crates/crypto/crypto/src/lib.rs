@@ -13,6 +13,7 @@
 //! which may keep the key outside of the process.
 
 mod algorithm;
+pub mod batch;
 pub mod ca;
 pub mod cert;
 mod constraints;

@@ -55,6 +55,11 @@ pub(crate) trait Verifier: Send + Sync {
         malleability: Malleability,
     ) -> Result<(), SignatureError>;
 
+    /// A signature of the ledger in the form in which the key's table can accept it, if there is one.
+    fn claim(&self, _message: &[u8], _signature: &[u8]) -> Option<weft_curve::Claim<'_>> {
+        None
+    }
+
     /// The output of the key's verifiable random function for an input, if the proof is valid.
     fn random(&self, _input: &[u8], _proof: &[u8]) -> Result<Digest, SignatureError> {
         Err(SignatureError::Mismatch)

@@ -43,6 +43,13 @@ impl<T> Default for Slot<T> {
     }
 }
 
+impl<T> Slot<T> {
+    /// Whether it has a table. This counts as no use.
+    pub fn is_filled(&self) -> bool {
+        self.table.try_read().is_ok_and(|table| table.is_some())
+    }
+}
+
 trait Holder: Send + Sync {
     /// Drops the table, unless it was used since the last call.
     fn gives_way(&self) -> bool;

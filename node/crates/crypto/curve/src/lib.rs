@@ -3,7 +3,7 @@
 //!
 //! A ledger verifies the same few keys again and again, which general libraries make no use of. A
 //! [`PublicPoint`] that is used often builds a table, which saves all but 16 of 256 doublings. The
-//! few busiest ones get a larger table as well.
+//! few busiest ones get a larger table as well. Many signatures cost less together: [`accept_all`].
 //!
 //! | Function | Inputs | Time |
 //! | --- | --- | --- |
@@ -12,6 +12,7 @@
 //!
 //! Numbers are 32 bytes, most significant first. Encodings are the callers', and so is SM2's scheme.
 
+mod batch;
 mod cache;
 mod curves;
 mod ecdsa;
@@ -24,7 +25,7 @@ mod tables;
 
 pub use cache::limit_tables;
 pub use curves::{Curve, Generator, Sm2};
-pub use ecdsa::EcdsaKey;
+pub use ecdsa::{Claim, EcdsaKey, accept_all};
 pub use public::PublicPoint;
 pub use secret::secret_multiple;
 

@@ -56,16 +56,30 @@ impl<C: Curve> PublicPoint<C> {
     ) -> Option<bool> {
         let table = TABLES.get(&self.table, || Table::new(self.point))?;
         let [u, v] = factors().map(|factor| limbs(&factor));
-        let columns = match LARGE_TABLES.get(&self.large_table, || LargeTable::new(self.point)) {
-            Some(large) => large.as_ref()?.columns(&v),
-            None => table.as_ref()?.columns(&v),
-        };
+        let columns = self.columns_by(table.as_ref()?, &v)?;
         Some(has_x(&combination(&u, &Factor::Combed(columns)), x))
+    }
+
+    pub(crate) fn has_table(&self) -> bool {
+        self.table.is_filled()
+    }
+
+    /// The terms of v·P; `None` while the point has no table.
+    pub(crate) fn columns(&self, v: &Limbs) -> Option<Columns<C>> {
+        self.columns_by(TABLES.get(&self.table, || Table::new(self.point))?.as_ref()?, v)
+    }
+
+    #[inline(always)]
+    fn columns_by(&self, small: &Table<C>, v: &Limbs) -> Option<Columns<C>> {
+        match LARGE_TABLES.get(&self.large_table, || LargeTable::new(self.point)) {
+            Some(large) => Some(large.as_ref()?.columns(v)),
+            None => Some(small.columns(v)),
+        }
     }
 }
 
 /// Two numbers below p may have the remainder `x`. Multiplying them by z² saves the inversion.
-fn has_x<C: Curve>(point: &Jacobian<C>, x: &Number) -> bool {
+pub(crate) fn has_x<C: Curve>(point: &Jacobian<C>, x: &Number) -> bool {
     let (x, zz) = (limbs(x), point.z.square());
     let matches = |x| Element::new(x).is_some_and(|x| x * zz == point.x);
     let (larger, overflows) = add(x, C::ORDER);

@@ -15,7 +15,7 @@ use aws_lc_rs::{
     },
 };
 use p384::ecdsa::signature::hazmat::PrehashSigner as _;
-use weft_curve::EcdsaKey;
+use weft_curve::{Claim, EcdsaKey};
 use zeroize::Zeroizing;
 
 use super::vrf;
@@ -146,11 +146,16 @@ impl Public {
     /// Whether the key's table shows this to be a valid signature with SHA-256 and a low s.
     fn table_accepts(&self, message: &[u8], der: &[u8]) -> bool {
         let Some(key) = &self.tabled else { return false };
-        let Ok(signature) = p256::ecdsa::Signature::from_der(der) else { return false };
-        // Nodes with and without a table must agree, whatever else a parser lets pass.
-        signature.normalize_s().to_der().as_bytes() == der
-            && key.verifies(&|| *sha256(message).as_bytes(), &signature) == Some(true)
+        let Some(signature) = canonical(der) else { return false };
+        key.verifies(&|| *sha256(message).as_bytes(), &signature) == Some(true)
     }
+}
+
+/// A signature in strict DER with a low s. Nodes with and without a table must agree, whatever else a
+/// parser lets pass.
+fn canonical(der: &[u8]) -> Option<p256::ecdsa::Signature> {
+    let signature = p256::ecdsa::Signature::from_der(der).ok()?;
+    (signature.normalize_s().to_der().as_bytes() == der).then_some(signature)
 }
 
 impl Verifier for Public {
@@ -177,6 +182,11 @@ impl Verifier for Public {
             }
         };
         verified.map_err(|_| SignatureError::Mismatch)
+    }
+
+    fn claim(&self, message: &[u8], signature: &[u8]) -> Option<Claim<'_>> {
+        let key = self.tabled.as_ref().filter(|key| key.has_table())?;
+        Some(Claim { key, signature: canonical(signature)?, digest: *sha256(message).as_bytes() })
     }
 
     fn random(&self, input: &[u8], proof: &[u8]) -> Result<Digest, SignatureError> {
