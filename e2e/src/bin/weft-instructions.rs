@@ -143,8 +143,7 @@ fn commit(world: &World, blocks: Vec<Block>) -> Result<()> {
     let mut validator = Validator::default();
     for (number, block) in (1..).zip(blocks) {
         let block = progress.advance(block)?.block;
-        let check = |raw: &Bytes| transaction::check(bundle, raw.clone());
-        let checked: Vec<_> = block::transactions(&block).iter().map(check).collect();
+        let checked = transaction::check_all(bundle, block::transactions(&block).iter().cloned());
         let before = Before { state: &ledger.state(), known: world, expiring: &BTreeSet::new() };
         let validated =
             validator.validate(CheckedBlock { number, bundle, transactions: &checked }, before)?;

@@ -15,6 +15,8 @@ use weft_validation::transaction::{self, Checked};
 use weft_validation::{CheckedBlock, Validator};
 
 const TRANSACTIONS: usize = 500;
+/// As many as a committer's thread checks together.
+const CHUNK: usize = 96;
 
 fn block(world: &World) -> Vec<Bytes> {
     let transaction = |number: usize| {
@@ -30,15 +32,14 @@ fn block(world: &World) -> Vec<Bytes> {
 fn benches(criterion: &mut Criterion) {
     let world = World::new();
     let raw = block(&world);
+    let check_chunk = |raw: &[Bytes]| transaction::check_all(&world.bundle, raw.iter().cloned());
     let check = |raw: &[Bytes]| -> Vec<Checked> {
-        raw.par_iter().map(|raw| transaction::check(&world.bundle, raw.clone())).collect()
+        raw.par_chunks(CHUNK).flat_map_iter(check_chunk).collect()
     };
     let mut group = criterion.benchmark_group("block of 500");
     group.throughput(Throughput::Elements(TRANSACTIONS as u64));
     group.bench_function("signatures, one core", |bench| {
-        bench.iter(|| {
-            raw.iter().map(|raw| transaction::check(&world.bundle, raw.clone())).collect::<Vec<_>>()
-        });
+        bench.iter(|| raw.chunks(CHUNK).flat_map(check_chunk).collect::<Vec<_>>());
     });
     group.bench_function("signatures, all cores", |bench| bench.iter(|| check(&raw)));
     group.bench_function("policies and versions", |bench| {

@@ -6,8 +6,8 @@
 //! 1. [`Progress::advance`] verifies a received block: number, predecessor, hashes, the orderers'
 //!    signatures, and its configuration, if it has one.
 //! 2. [`transaction::check`] checks one transaction by its bytes and the channel's configuration. It
-//!    needs no state and takes nearly all of the time, so callers run it for many transactions at
-//!    once, ahead of the block's turn.
+//!    needs no state and takes nearly all of the time, so callers run [`transaction::check_all`] for
+//!    many transactions at once, ahead of the block's turn.
 //! 3. [`Validator::validate`] does the rest in the block's order, on the state before the block:
 //!    duplicates, endorsement policies, versions. The table of all checks is there.
 //!
@@ -27,6 +27,7 @@ mod preload;
 mod private;
 mod recorded;
 mod rules;
+mod signatures;
 pub mod transaction;
 mod validator;
 

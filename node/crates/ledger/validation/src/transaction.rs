@@ -5,17 +5,18 @@
 //! block's turn. Checks against the state are in the module `endorsement` and [`weft_ledger::mvcc`].
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_config::Bundle;
 use weft_ledger::rwset::TxRwSet;
-use weft_msp::{Authenticated, Identity, ValidAt};
+use weft_msp::Authenticated;
 use weft_protos::common::HeaderType;
 use weft_protos::ext::decode;
 use weft_protos::peer::{ChaincodeAction, ChaincodeEvent, ChaincodeHeaderExtension};
 use weft_types::transaction::{ParsedTransaction, TransactionError};
 use weft_types::{ParsedEnvelope, ParsedHeader, ValidationCode};
+
+use crate::signatures;
 
 /// A transaction after all checks that need no state.
 #[derive(Debug)]
@@ -51,19 +52,52 @@ pub struct Endorsed {
 
 /// Checks the transaction in `raw` (an encoded envelope).
 ///
-/// Identities are validated as of [`ValidAt::Issuance`], as in Fabric: a certificate that expires later
-/// must not change the result. Orderers refuse expired creators when a transaction is broadcast, and
-/// revocation lists are part of the configuration, so all peers agree.
+/// Identities are validated as of [`weft_msp::ValidAt::Issuance`], as in Fabric: a certificate that
+/// expires later must not change the result. Orderers refuse expired creators when a transaction is
+/// broadcast, and revocation lists are part of the configuration, so all peers agree.
 #[must_use]
 pub fn check(bundle: &Bundle, raw: Bytes) -> Checked {
-    let (header, outcome) = match read_envelope(raw) {
+    check_all(bundle, [raw]).swap_remove(0)
+}
+
+/// As [`check`] for each transaction, in less time for many.
+#[must_use]
+pub fn check_all(bundle: &Bundle, raws: impl IntoIterator<Item = Bytes>) -> Vec<Checked> {
+    let envelopes: Vec<_> = raws.into_iter().map(read_envelope).collect();
+    let readable: Vec<_> = envelopes.iter().map(|envelope| envelope.as_ref().ok()).collect();
+    let are_signed = signatures::are_signed(bundle, &readable);
+    let (mut all, transactions): (Vec<Checked>, Vec<Option<ParsedTransaction>>) =
+        (envelopes.into_iter().zip(are_signed))
+            .map(|(envelope, is_signed)| check_without_endorsers(bundle, envelope, is_signed))
+            .unzip();
+    let (contents, transactions): (Vec<&mut Box<Endorsed>>, Vec<&ParsedTransaction>) =
+        (all.iter_mut().zip(&transactions))
+            .filter_map(|(checked, transaction)| match &mut checked.outcome {
+                Outcome::Endorsed(Ok(content)) => Some((content, transaction.as_ref()?)),
+                _ => None,
+            })
+            .unzip();
+    let endorsers = signatures::endorsers(bundle, &transactions);
+    for (content, endorsers) in contents.into_iter().zip(endorsers) {
+        content.endorsers = endorsers;
+    }
+    all
+}
+
+/// Also returns the transaction that has the endorsements.
+fn check_without_endorsers(
+    bundle: &Bundle,
+    envelope: Result<ParsedEnvelope, ValidationCode>,
+    is_signed: bool,
+) -> (Checked, Option<ParsedTransaction>) {
+    match envelope {
         Ok(envelope) => {
-            let outcome = check_content(bundle, &envelope).unwrap_or_else(Outcome::Invalid);
-            (envelope.payload.header, outcome)
+            let (outcome, transaction) = check_content(bundle, &envelope, is_signed)
+                .unwrap_or_else(|code| (Outcome::Invalid(code), None));
+            (Checked { tx_id: indexed_id(bundle, envelope.payload.header), outcome }, transaction)
         }
-        Err(code) => return Checked { tx_id: String::new(), outcome: Outcome::Invalid(code) },
-    };
-    Checked { tx_id: indexed_id(bundle, header), outcome }
+        Err(code) => (Checked { tx_id: String::new(), outcome: Outcome::Invalid(code) }, None),
+    }
 }
 
 /// Checks the envelope of a configuration, not the configuration itself.
@@ -89,47 +123,49 @@ fn read_envelope(raw: Bytes) -> Result<ParsedEnvelope, ValidationCode> {
     ParsedEnvelope::parse(raw).map_err(|error| error.validation_code())
 }
 
-fn check_content(bundle: &Bundle, envelope: &ParsedEnvelope) -> Result<Outcome, ValidationCode> {
+fn check_content(
+    bundle: &Bundle,
+    envelope: &ParsedEnvelope,
+    is_signed: bool,
+) -> Result<(Outcome, Option<ParsedTransaction>), ValidationCode> {
     let header = envelope.header();
     let kind = header.check().map_err(|error| error.validation_code())?;
-    check_creator(bundle, envelope)?;
-    let outcome = match kind {
+    if !is_signed {
+        return Err(ValidationCode::BadCreatorSignature);
+    }
+    let content = match kind {
         HeaderType::EndorserTransaction => {
             header.check_tx_id(bundle.suite()).map_err(|_| ValidationCode::BadProposalTxid)?;
             match ParsedTransaction::parse(bundle.suite(), &envelope.payload) {
-                Ok(transaction) => Outcome::Endorsed(Ok(transaction).and_then(|transaction| {
-                    check_endorsed(bundle, header, transaction).map(Box::new)
-                })),
+                Ok(transaction) => {
+                    let endorsed = check_endorsed(header, &transaction).map(Box::new);
+                    (Outcome::Endorsed(endorsed), Some(transaction))
+                }
                 // The check for a duplicate id comes before that of the response payload.
-                Err(TransactionError::Action(_)) => Outcome::Endorsed(Err(check_extension(header)
-                    .err()
-                    .unwrap_or(ValidationCode::BadResponsePayload))),
+                Err(TransactionError::Action(_)) => {
+                    let code = check_extension(header).err();
+                    (
+                        Outcome::Endorsed(Err(code.unwrap_or(ValidationCode::BadResponsePayload))),
+                        None,
+                    )
+                }
                 Err(error) => return Err(error.validation_code()),
             }
         }
-        HeaderType::Config => Outcome::Config,
+        HeaderType::Config => (Outcome::Config, None),
         _ => return Err(ValidationCode::UnsupportedTxPayload),
     };
     if header.channel_id() != bundle.channel_id().as_str() {
         return Err(ValidationCode::TargetChainNotFound);
     }
-    Ok(outcome)
-}
-
-fn check_creator(bundle: &Bundle, envelope: &ParsedEnvelope) -> Result<(), ValidationCode> {
-    let bad = ValidationCode::BadCreatorSignature;
-    let creator = bundle.msps().deserialize_at(envelope.header().creator(), ValidAt::Issuance);
-    let creator = creator.map_err(|_| bad)?;
-    creator.validate(ValidAt::Issuance).map_err(|_| bad)?;
-    creator.verify(&envelope.payload_bytes, &envelope.signature).map_err(|_| bad)
+    Ok(content)
 }
 
 /// The checks of Fabric's dispatcher (core/committer/txvalidator/v20/plugindispatcher) that need no
-/// state, in its order; then the endorsers' signatures.
+/// state, in its order. The caller adds the endorsers.
 fn check_endorsed(
-    bundle: &Bundle,
     header: &ParsedHeader,
-    transaction: ParsedTransaction,
+    transaction: &ParsedTransaction,
 ) -> Result<Endorsed, ValidationCode> {
     let invoked = check_extension(header)?;
     if transaction.action == ChaincodeAction::default() {
@@ -141,8 +177,7 @@ fn check_endorsed(
     let chaincode = check_chaincode(invoked, &transaction.action)?;
     check_event(&chaincode, &transaction.action.events)?;
     check_namespaces(&rwset)?;
-    let endorsers = endorsers(bundle, &transaction);
-    Ok(Endorsed { chaincode, rwset, endorsers })
+    Ok(Endorsed { chaincode, rwset, endorsers: Vec::new() })
 }
 
 /// The name of the invoked chaincode; `None` when the header has none.
@@ -179,26 +214,4 @@ fn check_namespaces(rwset: &TxRwSet) -> Result<(), ValidationCode> {
         true => Ok(()),
         false => Err(ValidationCode::IllegalWriteset),
     }
-}
-
-/// Endorsers with a valid signature. A signer counts once and is verified once, so that repeated
-/// signatures cost nothing (Fabric: common/policies/policy.go).
-fn endorsers(bundle: &Bundle, transaction: &ParsedTransaction) -> Vec<Authenticated> {
-    let mut known: Vec<Arc<Identity>> = Vec::with_capacity(transaction.endorsements.len());
-    let mut found = Vec::with_capacity(transaction.endorsements.len());
-    for endorsement in &transaction.endorsements {
-        let Ok(identity) = bundle.msps().deserialize_at(&endorsement.endorser, ValidAt::Issuance)
-        else {
-            continue;
-        };
-        if known.iter().any(|known| known.is_same(&identity)) {
-            continue;
-        }
-        let signed = transaction.endorsed_bytes(endorsement);
-        if let Ok(endorser) = identity.authenticate(&signed, &endorsement.signature) {
-            known.push(identity);
-            found.push(endorser);
-        }
-    }
-    found
 }

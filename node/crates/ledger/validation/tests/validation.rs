@@ -7,6 +7,7 @@ use bytes::Bytes;
 use prost::Message;
 use weft_protos::common::{Envelope, HeaderType, Payload};
 use weft_protos::kvrwset::{QueryReads, RangeQueryInfo, range_query_info::ReadsInfo};
+use weft_protos::peer::{ChaincodeActionPayload, Transaction};
 use weft_testkit::draft::{CHAINCODE, CHANNEL, Draft, application_policy};
 use weft_types::ValidationCode::{self, *};
 
@@ -81,6 +82,51 @@ fn envelopes_that_are_none() {
     ];
     for (name, raw, expected) in cases {
         assert_eq!(world.code(raw), expected, "{name}");
+    }
+}
+
+/// The transaction with a wrong signature in the endorsement at `position`.
+fn with_forged_endorsement(draft: &Draft, position: usize) -> Bytes {
+    let mut payload = draft.payload();
+    let mut transaction = Transaction::decode(payload.data.clone()).unwrap();
+    let mut content =
+        ChaincodeActionPayload::decode(transaction.actions[0].payload.clone()).unwrap();
+    let forged = draft.endorsers[position].key().sign(b"something else").unwrap();
+    content.action.as_mut().unwrap().endorsements[position].signature = forged.into();
+    transaction.actions[0].payload = content.encode_to_vec().into();
+    payload.data = transaction.encode_to_vec().into();
+    draft.sign(payload.encode_to_vec().into()).encode_to_vec().into()
+}
+
+#[test]
+fn a_wrong_signature_in_a_large_block_costs_only_its_own_transaction() {
+    weft_testkit::rerun_on_gm();
+    let world = World::new();
+    let case = |number: usize| {
+        let mut draft = world.draft();
+        match number % 7 {
+            0 => (Bytes::from_static(&[0xff, 1, 2]), InvalidOtherReason),
+            1 => {
+                let signature = world.draft().envelope().signature;
+                let envelope = Envelope { signature, ..draft.envelope() };
+                (envelope.encode_to_vec().into(), BadCreatorSignature)
+            }
+            2 => (with_forged_endorsement(&draft, number % 2), EndorsementPolicyFailure),
+            3 => {
+                draft.endorsers.push(world.peer(1).clone());
+                (with_forged_endorsement(&draft, 0), Valid)
+            }
+            4 => {
+                draft.endorsers.pop();
+                (draft.raw(), EndorsementPolicyFailure)
+            }
+            _ => (draft.raw(), Valid),
+        }
+    };
+    let (raw, expected): (Vec<Bytes>, Vec<ValidationCode>) = (0..70).map(case).unzip();
+    // Without the keys' tables, and with them.
+    for _ in 0..2 {
+        assert_eq!(world.codes(&raw), expected);
     }
 }
 

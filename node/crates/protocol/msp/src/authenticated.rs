@@ -4,9 +4,11 @@ use std::{fmt, sync::Arc};
 
 use bytes::Bytes;
 use weft_crypto::SignatureError;
+use weft_crypto::batch::{Signed, verify_all};
 use weft_types::MspId;
 
 use crate::identity::Identity;
+use crate::known_signatures::KNOWN;
 
 /// The holder of a certificate's key: a signature was verified with the key of this certificate, or
 /// made here with it.
@@ -18,7 +20,7 @@ use crate::identity::Identity;
 /// again, as equal bytes have the same key (Fabric: core/aclmgmt, `CheckACL` reads the signed
 /// proposal again for the channel that it names).
 ///
-/// Made by [`Identity::authenticate`] and
+/// Made by [`Identity::authenticate`], [`authenticate_all`] and
 /// [`SigningIdentity::authenticated`](crate::SigningIdentity::authenticated) only.
 #[derive(Clone)]
 pub struct Authenticated {
@@ -70,6 +72,37 @@ impl Identity {
         self.verify(message, signature)?;
         Ok(Authenticated::of(self))
     }
+}
+
+/// An identity's signature that is still to be verified.
+pub struct SignedBy {
+    /// The identity that is said to have made it.
+    pub identity: Arc<Identity>,
+    /// The signed bytes.
+    pub message: Bytes,
+    /// The signature.
+    pub signature: Bytes,
+}
+
+/// As [`Identity::authenticate`] for each signature, in less time for many.
+#[must_use]
+pub fn authenticate_all(all: &[SignedBy]) -> Vec<Option<Authenticated>> {
+    let mut proofs = vec![None; all.len()];
+    let mut indices = Vec::new();
+    let mut unknown = Vec::new();
+    for (index, SignedBy { identity, message, signature }) in all.iter().enumerate() {
+        let key = identity.certificate().public_key();
+        if KNOWN.take(key, message, signature) {
+            proofs[index] = Some(Authenticated::of(identity));
+        } else {
+            indices.push(index);
+            unknown.push(Signed { key, message, signature });
+        }
+    }
+    for (index, is_valid) in indices.into_iter().zip(verify_all(&unknown)) {
+        proofs[index] = is_valid.then(|| Authenticated::of(&all[index].identity));
+    }
+    proofs
 }
 
 impl fmt::Debug for Authenticated {

@@ -84,8 +84,7 @@ impl World {
     }
 
     pub fn validate(&self, number: u64, raw: &[Bytes]) -> ValidatedBlock {
-        let transactions: Vec<_> =
-            raw.iter().map(|raw| transaction::check(&self.bundle, raw.clone())).collect();
+        let transactions = transaction::check_all(&self.bundle, raw.iter().cloned());
         let block = CheckedBlock { number, bundle: &self.bundle, transactions: &transactions };
         Validator::default().validate(block, self.before()).unwrap()
     }

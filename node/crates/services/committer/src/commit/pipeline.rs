@@ -12,7 +12,7 @@ use weft_base::report;
 use weft_channels::Cure;
 use weft_ledger::kv::KvError;
 use weft_types::block;
-use weft_validation::transaction;
+use weft_validation::transaction::{self, Checked};
 use weft_validation::{
     Before, CheckedBlock, ConfigVerdict, ValidateError, Validator, VerifiedBlock,
 };
@@ -140,8 +140,7 @@ fn verify(mut blocks: mpsc::Receiver<Received>, pool: &Pool, next: &SyncSender<V
             .map(|received| &received.block)
             .flat_map(|from| block::transactions(&from.block).iter().map(move |raw| (from, raw)))
             .collect();
-        let checked =
-            pool.map(&items, |_, (from, raw)| transaction::check(&from.bundle, Bytes::clone(raw)));
+        let checked = pool.map_chunks(&items, check);
         drop(items);
         let took = started.elapsed() / u32::try_from(group.len()).unwrap_or(u32::MAX);
         let mut checked = checked.into_iter();
@@ -153,6 +152,16 @@ fn verify(mut blocks: mpsc::Receiver<Received>, pool: &Pool, next: &SyncSender<V
             }
         }
     }
+}
+
+/// Checks transactions, each under the configuration of its block.
+fn check(transactions: &[(&VerifiedBlock, &Bytes)]) -> Vec<Checked> {
+    transactions
+        .chunk_by(|(one, _), (next, _)| one.bundle.sequence() == next.bundle.sequence())
+        .flat_map(|run| {
+            transaction::check_all(&run[0].0.bundle, run.iter().map(|(_, raw)| Bytes::clone(raw)))
+        })
+        .collect()
 }
 
 /// The transactions of a group of blocks.
@@ -219,5 +228,39 @@ impl Validating<'_> {
         self.in_flight.push(*number, &validated, &transactions);
         let timing = Timing { verify: took, validate: started.elapsed(), ..Timing::default() };
         Ok(Ready { received, transactions, validated, timing })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_config::Bundle;
+    use weft_testkit::Network;
+    use weft_testkit::draft::{CHANNEL, Draft};
+    use weft_types::ValidationCode;
+    use weft_validation::transaction::Outcome;
+
+    use super::*;
+
+    #[test]
+    fn a_chunk_changes_its_configuration_with_the_block() {
+        let network = Network::new(2, 1);
+        let before = network.bundle(CHANNEL);
+        // Under the next configuration, the client's MSP has another CA.
+        let mut config = Network::new(2, 1).bundle(CHANNEL).config().clone();
+        config.sequence = before.sequence() + 1;
+        let after = Bundle::new(before.channel_id().clone(), config).unwrap();
+        let blocks = [before, after].map(|bundle| VerifiedBlock {
+            block: Default::default(),
+            number: 1,
+            bundle,
+            config: None,
+        });
+        let raw = Draft::new(network.org(1).client.clone()).raw();
+        let checked = check(&blocks.each_ref().map(|block| (block, &raw)));
+        assert!(matches!(checked[0].outcome, Outcome::Endorsed(Ok(_))));
+        assert!(matches!(
+            checked[1].outcome,
+            Outcome::Invalid(ValidationCode::BadCreatorSignature)
+        ));
     }
 }

@@ -6,6 +6,10 @@ use rayon::prelude::*;
 
 /// Up to this number of items the calling thread does the work.
 const IN_PLACE: usize = 4;
+/// Signatures cost less together, so no other thread takes a share smaller than this.
+const MIN_CHUNK: usize = 32;
+/// The points for more signatures would not fit a core's cache.
+const MAX_CHUNK: usize = 96;
 
 /// A fixed set of threads for work that needs processor time only.
 #[derive(Clone, Debug)]
@@ -36,21 +40,22 @@ impl Pool {
             .map_err(|source| PoolError { workers, source })
     }
 
-    /// Applies `work` to every item and keeps their order. The calling thread waits. A few items stay
-    /// on the calling thread: waking the pool, whose threads spin for a while before they sleep again,
-    /// would cost more than it saves.
-    pub fn map<T, R, F>(&self, items: &[T], work: F) -> Vec<R>
+    /// Applies `work` to chunks of the items, and joins the results in their order. The calling thread
+    /// waits. A few items stay on the calling thread: waking the pool, whose threads spin for a while
+    /// before they sleep again, would cost more than it saves.
+    pub fn map_chunks<T, R, F>(&self, items: &[T], work: F) -> Vec<R>
     where
         T: Sync,
         R: Send,
-        F: Fn(usize, &T) -> R + Sync + Send,
+        F: Fn(&[T]) -> Vec<R> + Sync + Send,
     {
         if items.len() <= IN_PLACE {
-            return items.iter().enumerate().map(|(index, item)| work(index, item)).collect();
+            return work(items);
         }
-        self.0.install(|| {
-            items.par_iter().enumerate().map(|(index, item)| work(index, item)).collect()
-        })
+        let busy_threads = self.0.current_num_threads().min(items.len() / MIN_CHUNK);
+        let chunks = busy_threads.max(items.len().div_ceil(MAX_CHUNK));
+        let size = items.len().div_ceil(chunks);
+        self.0.install(|| items.par_chunks(size).flat_map_iter(work).collect())
     }
 }
 
@@ -61,10 +66,19 @@ mod tests {
     #[test]
     fn keeps_the_order() {
         let pool = Pool::new(2).unwrap();
-        let items: Vec<u32> = (0..1000).collect();
-        let doubled = pool.map(&items, |index, item| (index, item * 2));
-        assert!(doubled.iter().enumerate().all(|(i, (at, v))| i == *at && *v == 2 * items[i]));
-        assert!(pool.map(&[] as &[u32], |_, item| *item).is_empty());
-        assert_eq!(pool.map(&[7], |index, item| (index, *item)), [(0, 7)]);
+        for count in [0, 1, 5, 1000] {
+            let items: Vec<u32> = (0..count).collect();
+            assert_eq!(pool.map_chunks(&items, <[u32]>::to_vec), items);
+        }
+    }
+
+    #[test]
+    fn chunks_are_even_and_not_small() {
+        let pool = Pool::new(4).unwrap();
+        let sizes = |count| pool.map_chunks(&vec![(); count], |chunk| vec![chunk.len()]);
+        assert_eq!(sizes(63), [63]);
+        assert_eq!(sizes(64), [32; 2]);
+        assert_eq!(sizes(200), [50; 4]);
+        assert_eq!(sizes(480), [96; 5]);
     }
 }
