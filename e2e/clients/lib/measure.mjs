@@ -12,6 +12,13 @@ export function cpu(nodes) {
     return nodes.flatMap(times).reduce((sum, ticks) => sum + Number(ticks) * TICK_MS, 0);
 }
 
+/** The first value of a metric whose labels contain `label`; 0 while there is none. */
+export async function metric(url, name, label = '') {
+    const lines = (await (await fetch(url)).text()).split('\n');
+    const line = lines.find((one) => one.split(/[{ ]/)[0] === name && one.includes(label));
+    return Number(line?.split(' ').at(-1) ?? 0);
+}
+
 /** Ends nodes and deletes their ledgers. */
 export async function wipe(nodes) {
     for (const node of nodes) {

@@ -5,16 +5,19 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PATIENCE } from '../../lib/fabric.mjs';
-import { cpu, wipe } from '../../lib/measure.mjs';
+import { metric, wipe } from '../../lib/measure.mjs';
 import { until } from '../../lib/network.mjs';
 import { bench, startNode } from './network.mjs';
 
 const LOAD = { chaincode: 'rust', clients: 192 };
 const CATCH_UP_TRANSACTIONS = 100_000;
-const POLL_MS = 200;
+const POLL_MS = 100;
 const CATCH_UP_LIMIT_MS = 900_000;
-/** For the compactions that follow the writing of all keys. */
-const SETTLE_SECONDS = 30;
+const FABRIC_SETTINGS = {
+    CORE_METRICS_PROVIDER: 'prometheus',
+    // No peer has the private values of the approvals. Fabric would wait a minute for each block of them.
+    CORE_PEER_GOSSIP_PVTDATA_PULLRETRYTHRESHOLD: '0s',
+};
 
 async function send(flags) {
     const report = await bench({ ...LOAD, ...flags });
@@ -22,22 +25,17 @@ async function send(flags) {
     return report;
 }
 
-async function metric(peer, name) {
-    const text = await (await fetch(peer.metrics)).text();
-    return Number(new RegExp(`^${name}(?:{.*})? (.*)`, 'm').exec(text)?.[1] ?? 0);
-}
-
 /** An empty peer of each kind takes the same chain from the same orderer. */
 async function catchUp(network, record, { rounds }) {
     const [full, empty] = network.peers;
-    const height = (peer) => metric(peer, 'ledger_blockchain_height');
+    const height = (peer) => metric(peer.metrics, 'ledger_blockchain_height');
     await network.running('Weft', async () => {
         await send({ transactions: CATCH_UP_TRANSACTIONS, clients: 900 });
         const blocks = Math.max(await height(full), await height(empty));
         await full.stop();
         for (const kind of Array(rounds).fill(['Fabric', 'Weft']).flat()) {
             await wipe([empty]);
-            startNode(empty, kind, { CORE_METRICS_PROVIDER: 'prometheus' });
+            startNode(empty, kind, FABRIC_SETTINGS);
             await until('the peer runs', () => empty.command(['channel', 'list']), PATIENCE);
             const began = performance.now();
             await empty.command(['channel', 'join', '-b', network.genesis]);
@@ -65,34 +63,4 @@ async function memory(network, record) {
     });
 }
 
-/** The client first writes the keys, so only samples from the end of its run count. */
-async function largeState(network, record, { rounds, seconds }) {
-    const sample = async () => {
-        const counts = await Promise.all(
-            network.peers.map((peer) => metric(peer, 'endorser_successful_proposals')),
-        );
-        return { cpu: cpu(network.nodes), transactions: counts[0] + counts[1] };
-    };
-    for (const keys of [500_000, 5_000_000]) {
-        await network.running('Weft', async () => {
-            const run = send({
-                workload: 'read-write',
-                keys,
-                'warm-up': SETTLE_SECONDS,
-                seconds: (rounds + 1) * seconds,
-            });
-            const samples = [];
-            while (!(await Promise.race([run, sleep(1000 * seconds)]))) {
-                samples.unshift(await sample());
-            }
-            for (let round = 0; round < rounds; round++) {
-                const [later, earlier] = samples.slice(round);
-                const each =
-                    (later.cpu - earlier.cpu) / (later.transactions - earlier.transactions);
-                record('Weft', { [`nodes' CPU at ${keys} keys, ms`]: each });
-            }
-        });
-    }
-}
-
-export const LEDGERS = { 'catch-up': catchUp, memory, 'large-state': largeState };
+export const LEDGERS = { 'catch-up': catchUp, memory };

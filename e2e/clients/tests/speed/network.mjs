@@ -45,9 +45,9 @@ const RAFT = {
     SnapshotIntervalSize: '16 MB',
 };
 
-/** It provides the CAs and the clients' identities. */
-const MANIFEST = [
-    object('LedgerNetwork', CHANNEL, { ordering: { consensus: 'Solo', replicas: 1 } }),
+/** One orderer, and two organizations with a peer each. */
+export const manifest = (consensus) => [
+    object('LedgerNetwork', CHANNEL, { ordering: { consensus, replicas: 1 } }),
     ...ORGS.map((org) => organization(org, CHANNEL)),
     object('Channel', CHANNEL, { networkRef: CHANNEL, organizations: ORGS }),
 ];
@@ -78,7 +78,8 @@ export class BenchNetwork {
 
     static async create() {
         const network = new BenchNetwork();
-        await up(MANIFEST);
+        // It provides the CAs and the clients' identities.
+        await up(manifest('Solo'));
         const connection = JSON.parse(fs.readFileSync(path.join(dir, 'connection.json')));
         await down();
         network.orderer = await Orderer.create('bench.ordering', CHANNEL);

@@ -8,6 +8,7 @@
 import assert from 'node:assert/strict';
 import { scenario } from '../../lib/fabric.mjs';
 import { spread } from '../../lib/measure.mjs';
+import { largeState } from './large-state.mjs';
 import { LEDGERS } from './ledgers.mjs';
 import { LOADS } from './loads.mjs';
 import { BenchNetwork } from './network.mjs';
@@ -16,6 +17,7 @@ const [rounds, seconds] = process.argv.slice(2, 4).map(Number);
 const ONLY = process.argv.slice(4);
 const OTHERS = process.env.WEFT_BEFORE ? ['Fabric', 'before'] : ['Fabric'];
 const KINDS = [...OTHERS, 'Weft'];
+const LONG_RUNS = { ...LEDGERS, 'large-state': largeState };
 
 /** The values of each row, by kind of node. */
 const rows = {};
@@ -51,7 +53,7 @@ const chosen = (all) =>
     Object.entries(all).filter(([name]) => ONLY.length === 0 || ONLY.includes(name));
 
 scenario('networks of Fabric and of Weft under load', async () => {
-    const known = Object.keys({ ...LOADS, ...LEDGERS });
+    const known = Object.keys({ ...LOADS, ...LONG_RUNS });
     assert.ok(
         ONLY.every((name) => known.includes(name)),
         `ONLY takes: ${known.join(' ')}`,
@@ -68,7 +70,7 @@ scenario('networks of Fabric and of Weft under load', async () => {
             }
         });
     }
-    for (const [work, measure] of chosen(LEDGERS)) {
+    for (const [work, measure] of chosen(LONG_RUNS)) {
         await measure(network, (kind, figures) => record(work, kind, figures), { rounds, seconds });
     }
     printTable();
