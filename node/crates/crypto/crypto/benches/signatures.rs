@@ -4,6 +4,7 @@
 use std::hint::black_box;
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
+use weft_crypto::batch::{Signed, hash_all, verify_all};
 use weft_crypto::{PrivateKey, PublicKey, Suite};
 
 fn signatures(c: &mut Criterion) {
@@ -28,5 +29,29 @@ fn signatures(c: &mut Criterion) {
     c.bench_function("hash/3000", |b| b.iter(|| Suite::P256Sha256.hash(black_box(&message))));
 }
 
-criterion_group!(benches, signatures);
+/// The work of one thread on a block, one by one and together.
+fn batches(criterion: &mut Criterion) {
+    let suite = Suite::P256Sha256;
+    let private = PrivateKey::generate().expect("a key");
+    let key = private.public_key();
+    let messages = Vec::from_iter((0..64).map(|byte| vec![byte; 3_000]));
+    let parts = Vec::from_iter(messages.iter().map(|message| [message.as_slice()]));
+    let signatures: Vec<_> =
+        messages.iter().map(|message| private.sign(message).expect("a signature")).collect();
+    let signed: Vec<_> = (messages.iter().zip(&signatures))
+        .map(|(message, signature)| Signed { key, message, signature })
+        .collect();
+    let mut group = criterion.benchmark_group("64 messages");
+    group.bench_function("hash one by one", |bencher| {
+        bencher.iter(|| Vec::from_iter(parts.iter().map(|parts| suite.hash_parts(parts))));
+    });
+    group.bench_function("hash together", |bencher| bencher.iter(|| hash_all(suite, &parts)));
+    group.bench_function("verify one by one", |bencher| {
+        bencher.iter(|| signed.iter().all(|one| key.verify(one.message, one.signature).is_ok()));
+    });
+    group.bench_function("verify together", |bencher| bencher.iter(|| verify_all(&signed)));
+    group.finish();
+}
+
+criterion_group!(benches, signatures, batches);
 criterion_main!(benches);

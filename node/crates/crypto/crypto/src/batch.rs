@@ -1,6 +1,19 @@
-//! Verifies many signatures of the ledger together.
+//! Hashes many messages, and verifies many signatures of the ledger, together.
 
+use weft_curve::Claim;
+
+use crate::hash::sha256_all;
 use crate::key::PublicKey;
+use crate::{Digest, Suite};
+
+/// As [`Suite::hash_parts`] for each message, on some processors in less time.
+#[must_use]
+pub fn hash_all<const PARTS: usize>(suite: Suite, messages: &[[&[u8]; PARTS]]) -> Vec<Digest> {
+    match suite {
+        Suite::P256Sha256 => sha256_all(messages),
+        Suite::Sm2Sm3 => messages.iter().map(|parts| suite.hash_parts(parts)).collect(),
+    }
+}
 
 /// A signature that is still to be verified.
 #[derive(Clone, Copy)]
@@ -17,9 +30,13 @@ pub struct Signed<'a> {
 /// P-256 keys with a table only share inversions.
 #[must_use]
 pub fn verify_all(all: &[Signed<'_>]) -> Vec<bool> {
-    let (indices, claims): (Vec<usize>, Vec<_>) = (all.iter().enumerate())
-        .filter_map(|(index, one)| Some((index, one.key.claim(one.message, one.signature)?)))
+    let (indices, tabled): (Vec<usize>, Vec<_>) = (all.iter().enumerate())
+        .filter_map(|(index, one)| Some((index, one.key.for_table(one.signature)?)))
         .unzip();
+    let messages = Vec::from_iter(indices.iter().map(|index| [all[*index].message]));
+    let claims: Vec<Claim<'_>> = (tabled.into_iter().zip(sha256_all(&messages)))
+        .map(|((key, signature), digest)| Claim { key, signature, digest: *digest.as_bytes() })
+        .collect();
     let mut valid = vec![false; all.len()];
     for (index, is_accepted) in indices.into_iter().zip(weft_curve::accept_all(&claims)) {
         valid[index] = is_accepted;

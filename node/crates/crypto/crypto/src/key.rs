@@ -245,8 +245,11 @@ impl PublicKey {
         self.0.verifier.verify(scheme, message, signature, malleability)
     }
 
-    pub(crate) fn claim(&self, message: &[u8], signature: &[u8]) -> Option<weft_curve::Claim<'_>> {
-        self.0.verifier.claim(message, signature)
+    pub(crate) fn for_table(
+        &self,
+        signature: &[u8],
+    ) -> Option<(&weft_curve::EcdsaKey, p256::ecdsa::Signature)> {
+        self.0.verifier.for_table(signature)
     }
 
     /// Checks a signature of the scheme that its message names, in either form.

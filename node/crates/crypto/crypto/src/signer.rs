@@ -56,7 +56,10 @@ pub(crate) trait Verifier: Send + Sync {
     ) -> Result<(), SignatureError>;
 
     /// A signature of the ledger in the form in which the key's table can accept it, if there is one.
-    fn claim(&self, _message: &[u8], _signature: &[u8]) -> Option<weft_curve::Claim<'_>> {
+    fn for_table(
+        &self,
+        _signature: &[u8],
+    ) -> Option<(&weft_curve::EcdsaKey, p256::ecdsa::Signature)> {
         None
     }
 

@@ -12,6 +12,8 @@
 //! begins with 32 zero bytes. Peers with one chain value have the same transactions, codes and state
 //! up to that block.
 
+use bytes::Bytes;
+use weft_crypto::batch::hash_all;
 use weft_crypto::{Digest, Suite};
 
 /// The side on which a sibling stands.
@@ -25,7 +27,17 @@ pub enum Side {
 
 /// The hash of a transaction with its validation code.
 pub fn leaf(suite: Suite, code: u8, envelope: &[u8]) -> Digest {
-    suite.hash_parts([&[0, code], envelope])
+    suite.hash_parts(leaf_parts(&code, envelope))
+}
+
+/// The [`leaf`] of each transaction.
+pub(crate) fn leaves(suite: Suite, codes: &[u8], envelopes: &[Bytes]) -> Vec<Digest> {
+    let parts = codes.iter().zip(envelopes).map(|(code, envelope)| leaf_parts(code, envelope));
+    hash_all(suite, &Vec::from_iter(parts))
+}
+
+fn leaf_parts<'a>(code: &'a u8, envelope: &'a [u8]) -> [&'a [u8]; 3] {
+    [&[0], std::slice::from_ref(code), envelope]
 }
 
 /// The hash of two subtrees.

@@ -23,8 +23,7 @@ pub(crate) fn of_block(
     commit_hash: &[u8],
     previous: Option<Digest>,
 ) -> BlockTree {
-    let coded = codes.as_bytes().iter().zip(block::transactions(block));
-    let leaves = Vec::from_iter(coded.map(|(code, envelope)| merkle::leaf(suite, *code, envelope)));
+    let leaves = merkle::leaves(suite, codes.as_bytes(), block::transactions(block));
     let root = merkle::root(suite, &leaves);
     BlockTree { chain: merkle::chain(suite, previous, &root, commit_hash), root, leaves }
 }

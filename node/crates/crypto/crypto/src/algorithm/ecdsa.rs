@@ -15,7 +15,7 @@ use aws_lc_rs::{
     },
 };
 use p384::ecdsa::signature::hazmat::PrehashSigner as _;
-use weft_curve::{Claim, EcdsaKey};
+use weft_curve::EcdsaKey;
 use zeroize::Zeroizing;
 
 use super::vrf;
@@ -184,9 +184,9 @@ impl Verifier for Public {
         verified.map_err(|_| SignatureError::Mismatch)
     }
 
-    fn claim(&self, message: &[u8], signature: &[u8]) -> Option<Claim<'_>> {
+    fn for_table(&self, signature: &[u8]) -> Option<(&EcdsaKey, p256::ecdsa::Signature)> {
         let key = self.tabled.as_ref().filter(|key| key.has_table())?;
-        Some(Claim { key, signature: canonical(signature)?, digest: *sha256(message).as_bytes() })
+        Some((key, canonical(signature)?))
     }
 
     fn random(&self, input: &[u8], proof: &[u8]) -> Result<Digest, SignatureError> {
