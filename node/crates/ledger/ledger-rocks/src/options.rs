@@ -116,6 +116,13 @@ impl RocksOptions {
         // A merge rewrites the whole level below, which is 256 MiB by default.
         options.set_max_bytes_for_level_base(2 * self.write_buffer_bytes as u64);
         options.set_target_file_size_base(self.write_buffer_bytes as u64);
+        if column == HISTORY.raw() {
+            // A merge costs by entries, and these take 8 bytes each. At the sizes above, the first
+            // level would contain millions, and every fourth flush would rewrite them all.
+            options.set_max_bytes_for_level_base(self.write_buffer_bytes as u64 / 4);
+            options.set_target_file_size_base(self.write_buffer_bytes as u64 / 4);
+            options.set_max_bytes_for_level_multiplier(4.0);
+        }
         if MOSTLY_MISSED.contains(&column) {
             options.set_memtable_whole_key_filtering(true);
             options.set_memtable_prefix_bloom_ratio(if column == STATE.raw() {
