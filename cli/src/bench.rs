@@ -181,6 +181,15 @@ pub(super) async fn bench(dir: &Path, args: BenchArgs, output: Output) -> Result
 }
 
 impl BenchArgs {
+    /// Threads for the clients of transactions, which need about a third of the machine. More would
+    /// spend the nodes' cores on waking each other. `None` leaves the number to tokio.
+    pub(super) fn threads(&self) -> Option<usize> {
+        if self.of_ordering().is_some() || std::env::var_os("TOKIO_WORKER_THREADS").is_some() {
+            return None;
+        }
+        Some(std::thread::available_parallelism().ok()?.get().div_ceil(2))
+    }
+
     /// What to measure, if it is the ordering service alone.
     fn of_ordering(&self) -> Option<OrderArgs> {
         if let Some(BenchCommand::Order(args)) = &self.command {
