@@ -1,6 +1,7 @@
 //! Hashes many messages, and verifies many signatures of the ledger, together.
 
 use weft_curve::Claim;
+pub use weft_curve::MIN_BATCH;
 
 use crate::hash::sha256_all;
 use crate::key::PublicKey;
@@ -30,6 +31,13 @@ pub struct Signed<'a> {
 /// P-256 keys with a table only share inversions.
 #[must_use]
 pub fn verify_all(all: &[Signed<'_>]) -> Vec<bool> {
+    let verifies = |one: &Signed<'_>| one.key.verify(one.message, one.signature).is_ok();
+    all.iter().zip(accept_all(all)).map(|(one, is_accepted)| is_accepted || verifies(one)).collect()
+}
+
+/// For each signature, whether its key has a table that shows it to be valid. The others can be valid too.
+#[must_use]
+pub fn accept_all(all: &[Signed<'_>]) -> Vec<bool> {
     let (indices, tabled): (Vec<usize>, Vec<_>) = (all.iter().enumerate())
         .filter_map(|(index, one)| Some((index, one.key.for_table(one.signature)?)))
         .unzip();
@@ -40,10 +48,6 @@ pub fn verify_all(all: &[Signed<'_>]) -> Vec<bool> {
     let mut valid = vec![false; all.len()];
     for (index, is_accepted) in indices.into_iter().zip(weft_curve::accept_all(&claims)) {
         valid[index] = is_accepted;
-    }
-    // A table only accepts.
-    for (is_valid, one) in valid.iter_mut().zip(all) {
-        *is_valid = *is_valid || one.key.verify(one.message, one.signature).is_ok();
     }
     valid
 }

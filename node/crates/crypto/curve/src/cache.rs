@@ -6,7 +6,7 @@
 use std::{
     collections::VecDeque,
     sync::{
-        Arc, Mutex, RwLock, RwLockReadGuard, Weak,
+        Arc, Mutex, RwLock, Weak,
         atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering::Relaxed},
     },
 };
@@ -17,14 +17,14 @@ const USES_BEFORE_TABLE: u32 = 16;
 /// The tables of this process.
 pub static TABLES: Cache = Cache::new(256);
 
-/// One large table is allowed for so many small ones, which together take twice its memory.
+/// One large table is allowed for so many small ones, which together take as much memory.
 const SMALL_PER_LARGE: usize = 32;
 
-/// The large tables. One costs about 200 sums with a small table, and saves a quarter of each.
+/// The large tables. One costs about 500 sums with a small table, and saves a quarter of each.
 pub static LARGE_TABLES: Cache = Cache::after_uses(256 / SMALL_PER_LARGE, 2048);
 
 /// Sets the number of public keys that have a table of 32 KiB at one time; by default 256. One in 32
-/// of them may have one of 512 KiB too. Call it before keys are used.
+/// of them may have one of 1 MiB too. Call it before keys are used.
 pub fn limit_tables(most: usize) {
     TABLES.most.store(most, Relaxed);
     LARGE_TABLES.most.store(most / SMALL_PER_LARGE, Relaxed);
@@ -32,7 +32,7 @@ pub fn limit_tables(most: usize) {
 
 /// The place for a point's table.
 pub struct Slot<T> {
-    table: RwLock<Option<T>>,
+    table: RwLock<Option<Arc<T>>>,
     uses_without: AtomicU32,
     was_used: AtomicBool,
 }
@@ -83,22 +83,21 @@ impl Cache {
     }
 
     /// Counts a use, and returns the table if there is one. `build` is called for later uses.
-    pub fn get<'a, T: Send + Sync + 'static>(
+    pub fn get<T: Send + Sync + 'static>(
         &self,
-        slot: &'a Arc<Slot<T>>,
+        slot: &Arc<Slot<T>>,
         build: impl FnOnce() -> T,
-    ) -> Option<RwLockReadGuard<'a, Option<T>>> {
-        let table = slot.table.try_read().ok()?;
+    ) -> Option<Arc<T>> {
+        let table = slot.table.try_read().ok()?.clone();
         if table.is_some() {
             slot.was_used.store(true, Relaxed);
-            return Some(table);
+            return table;
         }
-        drop(table);
         let uses = slot.uses_without.fetch_add(1, Relaxed).wrapping_add(1);
         if uses.is_multiple_of(self.uses_before_table) {
             let mut table = slot.table.write().ok()?;
             if table.is_none() && self.admits(Arc::<Slot<T>>::downgrade(slot)) {
-                *table = Some(build());
+                *table = Some(Arc::new(build()));
             }
         }
         None

@@ -6,7 +6,7 @@ use crate::{
     Number,
     field::{Element, Limbs, Prime, sub},
     point::Affine,
-    tables::{Comb, Windows},
+    tables::{LargeComb, Windows},
 };
 
 /// A curve of this crate.
@@ -31,8 +31,7 @@ pub trait Curve: Prime {
 
 /// The tables of a curve's generator, each built at its first use.
 pub struct Generator<C> {
-    /// 512 KiB.
-    comb: OnceLock<Comb<C, 12>>,
+    comb: OnceLock<LargeComb<C>>,
     windows: OnceLock<Windows<C>>,
 }
 
@@ -46,8 +45,8 @@ impl<C: Curve> Generator<C> {
         Affine { x, y }
     }
 
-    pub(crate) fn comb(&self) -> &Comb<C, 12> {
-        self.comb.get_or_init(|| Comb::new(Self::point()))
+    pub(crate) fn comb(&self) -> &LargeComb<C> {
+        self.comb.get_or_init(|| LargeComb::new(Self::point()))
     }
 
     pub(crate) fn windows(&self) -> &Windows<C> {

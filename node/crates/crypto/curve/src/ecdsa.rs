@@ -1,22 +1,20 @@
 //! Verification of ECDSA on P-256 (SEC 1, 4.1.4), for keys that have a table.
 
-use p256::{
-    FieldBytes, Scalar,
-    ecdsa::Signature,
-    elliptic_curve::{PrimeField as _, ops::Reduce},
-};
+use p256::{ecdsa::Signature, elliptic_curve::PrimeField as _};
 
 use crate::{
     Number,
-    batch::Batch,
-    curves::{Curve as _, P256},
-    field::{limbs, number},
-    inverse::invert,
-    public::{PublicPoint, has_x},
+    batch::{Sum, xs_of},
+    curves::P256,
+    field::{Element, Limbs, limbs},
+    point::Affine,
+    public::{PublicPoint, Table, has_x},
+    scalar::Reciprocal,
+    tables::Comb,
 };
 
 /// Fewer signatures do not pay for the inversions of a batch.
-const MIN_BATCH: usize = 12;
+pub const MIN_BATCH: usize = 7;
 
 /// A public key of P-256.
 pub struct EcdsaKey(PublicPoint<P256>);
@@ -39,8 +37,9 @@ impl EcdsaKey {
     /// `None` while the key has no table: general libraries are faster then.
     #[must_use]
     pub fn verifies(&self, digest: &dyn Fn() -> Number, signature: &Signature) -> Option<bool> {
-        let factors = || factors(digest(), signature, inverse(*signature.s()));
-        self.0.has_x_by_table(factors, &signature.r().to_repr().into())
+        let table = self.0.table()?;
+        let factors = factors(&digest(), signature, &Reciprocal::of(&s_of(signature)));
+        Some(table.combination_has_x(&factors, &r_of(signature)))
     }
 }
 
@@ -57,49 +56,59 @@ pub struct Claim<'a> {
 /// For each claim, whether [`EcdsaKey::verifies`] gives `Some(true)`. Many take less time together.
 #[must_use]
 pub fn accept_all(claims: &[Claim<'_>]) -> Vec<bool> {
-    if claims.len() < MIN_BATCH {
-        let verifies = |claim: &Claim<'_>| claim.key.verifies(&|| claim.digest, &claim.signature);
-        return claims.iter().map(|claim| verifies(claim) == Some(true)).collect();
-    }
-    let mut batch = Batch::new(claims.len());
-    for (index, (claim, inverse)) in claims.iter().zip(inverses_of_s(claims)).enumerate() {
-        let [u, v] = factors(claim.digest, &claim.signature, inverse).map(|factor| limbs(&factor));
-        // Without terms the sum is the point at infinity, which accepts nothing.
-        if let Some(columns) = claim.key.0.columns(&v) {
-            batch.set(index, &P256::generator().comb().columns(&u), &columns);
+    let tables = Vec::from_iter(claims.iter().map(|claim| claim.key.0.table()));
+    let all_s = Vec::from_iter(claims.iter().map(|claim| s_of(&claim.signature)));
+    let factors: Vec<[Limbs; 2]> = (claims.iter().zip(Reciprocal::of_all(&all_s)))
+        .map(|(claim, reciprocal)| factors(&claim.digest, &claim.signature, &reciprocal))
+        .collect();
+    let mut xs = vec![None; claims.len()];
+    compute_xs(&mut xs, &factors, |index| match &tables[index] {
+        Some(Table::Small(table)) => Some(table),
+        _ => None,
+    });
+    compute_xs(&mut xs, &factors, |index| match &tables[index] {
+        Some(Table::Large(table)) => Some(table),
+        _ => None,
+    });
+    let accepted = claims.iter().enumerate().map(|(index, claim)| {
+        let r = r_of(&claim.signature);
+        match (xs[index], &tables[index]) {
+            // Only x is compared.
+            (Some(x), _) => has_x(&Affine { x, y: x }.into(), &r),
+            (None, Some(table)) => table.combination_has_x(&factors[index], &r),
+            (None, None) => false,
         }
-    }
-    let accepted = claims.iter().zip(batch.sums()).map(|(claim, sum)| {
-        sum.is_some_and(|sum| has_x(&sum.into(), &claim.signature.r().to_repr().into()))
     });
     accepted.collect()
 }
 
+/// Sets the x of the sums that have a table of one size, if they can be computed together.
+fn compute_xs<'a, const TEETH: usize>(
+    xs: &mut [Option<Element<P256>>],
+    factors: &[[Limbs; 2]],
+    table_of: impl Fn(usize) -> Option<&'a Comb<P256, TEETH>>,
+) {
+    let (indices, sums): (Vec<usize>, Vec<Sum<'a, TEETH>>) = (factors.iter().enumerate())
+        .filter_map(|(index, factors)| {
+            Some((index, Sum { factors: *factors, table: table_of(index)? }))
+        })
+        .unzip();
+    if sums.len() >= MIN_BATCH {
+        for (index, x) in indices.into_iter().zip(xs_of(&sums).unwrap_or_default()) {
+            xs[index] = Some(x);
+        }
+    }
+}
+
 /// The u and v of u·G + v·P.
-fn factors(digest: Number, signature: &Signature, inverse_of_s: Scalar) -> [Number; 2] {
-    [reduced(digest), *signature.r()].map(|factor| (factor * inverse_of_s).to_repr().into())
+fn factors(digest: &Number, signature: &Signature, reciprocal_of_s: &Reciprocal) -> [Limbs; 2] {
+    [digest, &r_of(signature)].map(|dividend| reciprocal_of_s.times(&limbs(dividend)))
 }
 
-/// With one inversion (Montgomery's trick). No s is zero.
-fn inverses_of_s(claims: &[Claim<'_>]) -> Vec<Scalar> {
-    let mut product = Scalar::ONE;
-    let mut results = Vec::with_capacity(claims.len());
-    for claim in claims {
-        results.push(product);
-        product *= *claim.signature.s();
-    }
-    let mut rest = inverse(product);
-    for (result, claim) in results.iter_mut().zip(claims).rev() {
-        *result *= rest;
-        rest *= *claim.signature.s();
-    }
-    results
+fn r_of(signature: &Signature) -> Number {
+    signature.r().to_repr().into()
 }
 
-fn inverse(nonzero: Scalar) -> Scalar {
-    reduced(number(&invert(&limbs(&nonzero.to_repr().into()), &P256::ORDER)))
-}
-
-fn reduced(number: Number) -> Scalar {
-    <Scalar as Reduce<FieldBytes>>::reduce(&number.into())
+fn s_of(signature: &Signature) -> Limbs {
+    limbs(&signature.s().to_repr().into())
 }

@@ -60,7 +60,7 @@ fn chain(mut a: Limbs, b: Limbs, step: impl Fn(u64, u64) -> (u64, bool)) -> (Lim
 
 /// The two words of a·b + c + d, the lower one first.
 #[inline(always)]
-fn multiply_add(a: u64, b: u64, c: u64, d: u64) -> (u64, u64) {
+pub fn multiply_add(a: u64, b: u64, c: u64, d: u64) -> (u64, u64) {
     let wide = u128::from(a) * u128::from(b) + u128::from(c) + u128::from(d);
     (wide as u64, (wide >> 64) as u64)
 }
@@ -99,6 +99,17 @@ impl<F: Prime> Element<F> {
     /// A number that is known to be below p.
     pub fn constant(number: Limbs) -> Self {
         Self(number, PhantomData) * Self(F::R2, PhantomData)
+    }
+
+    /// The words as they are kept.
+    #[inline(always)]
+    pub fn words(&self) -> Limbs {
+        self.0
+    }
+
+    /// The element that is kept as these words, or as these words less p.
+    pub fn from_words(words: Limbs) -> Self {
+        Self(words, PhantomData) + Self::ZERO
     }
 
     pub fn to_number(self) -> Number {
@@ -231,7 +242,7 @@ impl<F: Prime> Mul for Element<F> {
 }
 
 #[cfg(test)]
-mod tests {
+pub mod tests {
     use proptest::prelude::*;
     use sm2::elliptic_curve::{PrimeField, hazmat::FieldArithmetic};
 
@@ -239,7 +250,7 @@ mod tests {
     use crate::curves::{P256, Sm2};
 
     /// Faults of carries hide from uniform numbers, so most words are extreme.
-    fn extreme() -> impl Strategy<Value = Limbs> {
+    pub fn extreme() -> impl Strategy<Value = Limbs> {
         let edges = vec![0, 1, 2, 1 << 32, (1 << 32) - 1, 1 << 63];
         let edge = (prop::sample::select(edges), any::<bool>());
         let edge = edge.prop_map(|(word, is_inverted)| if is_inverted { !word } else { word });

@@ -2,7 +2,7 @@
 //! signature goes.
 //!
 //! A ledger verifies the same few keys again and again, which general libraries make no use of. A
-//! [`PublicPoint`] that is used often builds a table, which saves all but 16 of 256 doublings. The
+//! [`PublicPoint`] that is used often builds a table, which saves all but 7 of 256 doublings. The
 //! few busiest ones get a larger table as well. Many signatures cost less together: [`accept_all`].
 //!
 //! | Function | Inputs | Time |
@@ -18,14 +18,16 @@ mod curves;
 mod ecdsa;
 mod field;
 mod inverse;
+mod packed;
 mod point;
 mod public;
+mod scalar;
 mod secret;
 mod tables;
 
 pub use cache::limit_tables;
 pub use curves::{Curve, Generator, Sm2};
-pub use ecdsa::{Claim, EcdsaKey, accept_all};
+pub use ecdsa::{Claim, EcdsaKey, MIN_BATCH, accept_all};
 pub use public::PublicPoint;
 pub use secret::secret_multiple;
 

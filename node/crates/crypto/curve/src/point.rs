@@ -1,13 +1,25 @@
 //! Points, and their sums in Jacobian coordinates (the Explicit-Formulas Database, "g1p/shortw",
 //! a = −3).
 
+use std::ops::Neg;
+
 use crate::field::{Element, Mask, Prime};
 
-/// A point other than the one at infinity.
+/// A point other than the one at infinity. In a table it takes one cache line, not parts of two.
 #[derive(Clone, Copy)]
+#[repr(align(64))]
 pub struct Affine<F> {
     pub x: Element<F>,
     pub y: Element<F>,
+}
+
+impl<F: Prime> Neg for Affine<F> {
+    type Output = Self;
+
+    #[inline(always)]
+    fn neg(self) -> Self {
+        Self { x: self.x, y: -self.y }
+    }
 }
 
 /// The point (x / z², y / z³); the point at infinity where z is zero.

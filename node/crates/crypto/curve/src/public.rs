@@ -10,19 +10,14 @@ use crate::{
     curves::Curve,
     field::{Element, Limbs, add, limbs, sub},
     point::{Affine, Jacobian},
-    tables::{COLUMNS, Columns, Comb, multiples},
+    tables::{LargeComb, ROWS, SmallComb, multiples},
 };
-
-/// The table of a public point: 32 KiB.
-type Table<C> = Comb<C, 8>;
-/// The table of a point in constant use: 512 KiB.
-type LargeTable<C> = Comb<C, 12>;
 
 /// A point of the curve, such as a public key. While it is used often, it has a table.
 pub struct PublicPoint<C> {
     point: Affine<C>,
-    table: Arc<Slot<Table<C>>>,
-    large_table: Arc<Slot<LargeTable<C>>>,
+    table: Arc<Slot<SmallComb<C>>>,
+    large_table: Arc<Slot<LargeComb<C>>>,
 }
 
 impl<C: Curve> PublicPoint<C> {
@@ -43,38 +38,39 @@ impl<C: Curve> PublicPoint<C> {
     /// of the group. `x` must be below that order.
     #[must_use]
     pub fn combination_has_x(&self, u: &Number, v: &Number, x: &Number) -> bool {
-        self.has_x_by_table(|| [*u, *v], x).unwrap_or_else(|| {
-            has_x(&combination(&limbs(u), &Factor::windowed(self.point, limbs(v))), x)
-        })
-    }
-
-    /// The same for the `factors` u and v; `None` while the point has no table.
-    pub(crate) fn has_x_by_table(
-        &self,
-        factors: impl FnOnce() -> [Number; 2],
-        x: &Number,
-    ) -> Option<bool> {
-        let table = TABLES.get(&self.table, || Table::new(self.point))?;
-        let [u, v] = factors().map(|factor| limbs(&factor));
-        let columns = self.columns_by(table.as_ref()?, &v)?;
-        Some(has_x(&combination(&u, &Factor::Combed(columns)), x))
+        let factors = [u, v].map(limbs);
+        match self.table() {
+            Some(table) => table.combination_has_x(&factors, x),
+            None => has_x(&combination(&factors[0], &Factor::windowed(self.point, factors[1])), x),
+        }
     }
 
     pub(crate) fn has_table(&self) -> bool {
         self.table.is_filled()
     }
 
-    /// The terms of v·P; `None` while the point has no table.
-    pub(crate) fn columns(&self, v: &Limbs) -> Option<Columns<C>> {
-        self.columns_by(TABLES.get(&self.table, || Table::new(self.point))?.as_ref()?, v)
+    /// Counts a use, and returns the largest table that the point has.
+    pub(crate) fn table(&self) -> Option<Table<C>> {
+        let small = TABLES.get(&self.table, || SmallComb::new(self.point))?;
+        let large = LARGE_TABLES.get(&self.large_table, || LargeComb::new(self.point));
+        Some(large.map_or(Table::Small(small), Table::Large))
     }
+}
 
-    #[inline(always)]
-    fn columns_by(&self, small: &Table<C>, v: &Limbs) -> Option<Columns<C>> {
-        match LARGE_TABLES.get(&self.large_table, || LargeTable::new(self.point)) {
-            Some(large) => Some(large.as_ref()?.columns(v)),
-            None => Some(small.columns(v)),
-        }
+/// The table of a point.
+pub(crate) enum Table<C> {
+    Small(Arc<SmallComb<C>>),
+    Large(Arc<LargeComb<C>>),
+}
+
+impl<C: Curve> Table<C> {
+    /// As [`PublicPoint::combination_has_x`].
+    pub(crate) fn combination_has_x(&self, [u, v]: &[Limbs; 2], x: &Number) -> bool {
+        let columns = match self {
+            Self::Small(table) => table.terms(v).fetch(),
+            Self::Large(table) => table.terms(v).fetch(),
+        };
+        has_x(&combination(u, &Factor::Combed(columns)), x)
     }
 }
 
@@ -89,9 +85,9 @@ pub(crate) fn has_x<C: Curve>(point: &Jacobian<C>, x: &Number) -> bool {
 /// A factor and its point, as what is to be added at each bit.
 #[expect(clippy::large_enum_variant, reason = "there is one, on the stack")]
 enum Factor<C> {
-    Combed(Columns<C>),
-    /// The points P to 15·P, and digits of which at most every fifth is not zero.
-    Windowed(Vec<Affine<C>>, [i8; 257]),
+    Combed(Vec<[Affine<C>; ROWS]>),
+    /// The points ±P to ±15·P, and digits of which at most every fifth is not zero.
+    Windowed(Vec<[Affine<C>; 2]>, [i8; 257]),
 }
 
 impl<C: Curve> Factor<C> {
@@ -109,42 +105,40 @@ impl<C: Curve> Factor<C> {
             let above = [factor[1], factor[2], factor[3], u64::from(carried)];
             factor = std::array::from_fn(|at| factor[at] >> 1 | above[at] << 63);
         }
-        Self::Windowed(Jacobian::all_to_affine(&multiples(point, 15).collect::<Vec<_>>()), digits)
+        let points = Jacobian::all_to_affine(&multiples(point, 15).collect::<Vec<_>>());
+        Self::Windowed(points.into_iter().map(|point| [point, -point]).collect(), digits)
     }
 
     fn bits(&self) -> usize {
         match self {
-            Self::Combed(..) => COLUMNS,
+            Self::Combed(columns) => columns.len(),
             Self::Windowed(_, digits) => digits.len(),
         }
     }
 
     #[inline(always)]
-    fn at(&self, bit: usize) -> [Option<Affine<C>>; 2] {
+    fn at(&self, bit: usize) -> &[Affine<C>] {
         match self {
-            Self::Combed(columns) => columns.get(bit).copied().unwrap_or_default(),
+            Self::Combed(columns) => columns.get(bit).map_or(&[], |column| column),
+            Self::Windowed(_, digits) if digits[bit] == 0 => &[],
             Self::Windowed(points, digits) => {
-                let signed = |Affine { x, y }: Affine<C>| Affine {
-                    x,
-                    y: if digits[bit] < 0 { -y } else { y },
-                };
-                let place = usize::from(digits[bit].unsigned_abs()).checked_sub(1);
-                [place.map(|place| signed(points[place])), None]
+                let both = &points[usize::from(digits[bit].unsigned_abs()) - 1];
+                std::slice::from_ref(&both[usize::from(digits[bit] < 0)])
             }
         }
     }
 }
 
-/// Both products share their doublings (Straus, 1964).
+/// Both products share their doublings (Straus, 1964). No table has fewer columns than the generator's.
 #[multiversion(targets("x86_64+avx2+bmi1+bmi2"))]
 fn combination<C: Curve>(u: &Limbs, v: &Factor<C>) -> Jacobian<C> {
-    let u = Factor::Combed(C::generator().comb().columns(u));
+    let u = Factor::Combed(C::generator().comb().terms(u).fetch());
     let mut sum = Jacobian::INFINITY;
     for bit in (0..v.bits()).rev() {
         if !sum.z.is_zero() {
             sum = sum.double();
         }
-        for point in [u.at(bit), v.at(bit)].as_flattened().iter().flatten() {
+        for point in u.at(bit).iter().chain(v.at(bit)) {
             sum = sum.plus(point);
         }
     }
@@ -161,16 +155,18 @@ mod tests {
     fn tables_agree<C: Curve>() {
         let [x, y] = C::G.map(Element::<C>::constant);
         let point = Jacobian::from(Affine { x, y }).doubled(3).to_affine();
-        let large = LargeTable::new(point);
+        let small = SmallComb::new(point);
+        let large = LargeComb::new(point);
         let factor = || prop::array::uniform4(prop_oneof![0..2_u64, Just(u64::MAX), any::<u64>()]);
         proptest!(|(u in factor(), v in factor())| {
             let x = |v: Factor<C>| combination(&u, &v).to_affine().x.to_number();
-            assert_eq!(x(Factor::Combed(large.columns(&v))), x(Factor::windowed(point, v)));
+            assert_eq!(x(Factor::Combed(small.terms(&v).fetch())), x(Factor::windowed(point, v)));
+            assert_eq!(x(Factor::Combed(large.terms(&v).fetch())), x(Factor::windowed(point, v)));
         });
     }
 
     #[test]
-    fn a_large_table_gives_the_sums_of_no_table() {
+    fn a_table_gives_the_sums_of_no_table() {
         tables_agree::<P256>();
         tables_agree::<Sm2>();
     }

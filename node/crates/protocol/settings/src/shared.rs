@@ -177,7 +177,7 @@ pub struct Limits {
     /// Blocks read ahead for one Deliver stream. Default 8.
     pub deliver_buffer: usize,
     /// Public keys that have a table of 32 KiB at one time, with which their signatures are verified
-    /// in less than half the time; those in use get one, and one in 32 of them another of 512 KiB.
+    /// in less than half the time; those in use get one, and one in 32 of them another of 1 MiB.
     /// With 0, AWS-LC alone verifies P-256. Default 256.
     pub key_tables: usize,
     /// Timeout of the TLS handshake and the HTTP preface. Default 10 s.
