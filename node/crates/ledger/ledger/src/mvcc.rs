@@ -17,7 +17,7 @@
 //! that an earlier transaction of the block deleted has no effect here, a range without a version
 //! in a read counts as changed, and a Merkle summary of an impossible degree is a bad set.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use weft_protos::kvrwset::range_query_info::ReadsInfo;
@@ -27,7 +27,7 @@ use weft_protos::kvrwset::{
 use weft_types::{BlockNumber, ValidationCode};
 
 use crate::Version;
-use crate::rwset::{NsRwSet, RangeReads, RangeResults, TxRwSet, is_delete, is_hash_delete};
+use crate::rwset::{RangeReads, RangeResults, TxRwSet, is_delete, is_hash_delete};
 use crate::state::overlay::{Pager, View};
 use crate::state::{StateEntry, StateError, StateReader, VersionedValue, metadata};
 use crate::updates::{HistoryWrite, Update, UpdateBatch};
@@ -61,7 +61,8 @@ pub struct Validated {
 /// Validates a block's transactions on `state`, which must be the state after the block before (see
 /// [`crate::state::OverlayState`] for one that is not stored yet).
 ///
-/// Pure: the same input gives the same codes and updates on every peer.
+/// Pure: the same input gives the same codes and updates on every peer. Keys are read one by one, so
+/// callers that care for speed pass a state that has loaded them.
 ///
 /// # Errors
 /// Fails when the state cannot be read; no transaction becomes invalid for that reason.
@@ -70,17 +71,16 @@ pub fn validate(
     transactions: &[Transaction<'_>],
     state: &dyn StateReader,
 ) -> Result<Validated, StateError> {
-    let committed = Committed::load(state, transactions)?;
     let mut validated = Validated::default();
     for (place, transaction) in (0u64..).zip(transactions) {
         let code = match (transaction.code, transaction.rwset) {
-            (ValidationCode::Valid, Some(rwset)) => check(rwset, &committed, &validated.updates)?,
+            (ValidationCode::Valid, Some(rwset)) => check(rwset, state, &validated.updates)?,
             (code, _) => code,
         };
         validated.codes.push(code);
         if let (ValidationCode::Valid, Some(rwset)) = (code, transaction.rwset) {
             let version = Version::new(block, place);
-            apply(rwset, version, &committed, &mut validated.updates)?;
+            apply(rwset, version, state, &mut validated.updates)?;
             if transaction.in_history {
                 validated.history.extend(history(rwset, version));
             }
@@ -94,8 +94,7 @@ pub fn validate(
 /// # Errors
 /// Fails when the state cannot be read.
 pub fn reads_are_current(rwset: &TxRwSet, state: &dyn StateReader) -> Result<bool, StateError> {
-    let committed = Committed { state, loaded: HashMap::new() };
-    Ok(check(rwset, &committed, &UpdateBatch::new())? == ValidationCode::Valid)
+    Ok(check(rwset, state, &UpdateBatch::new())? == ValidationCode::Valid)
 }
 
 fn history(rwset: &TxRwSet, version: Version) -> impl Iterator<Item = HistoryWrite> {
@@ -108,54 +107,9 @@ fn history(rwset: &TxRwSet, version: Version) -> impl Iterator<Item = HistoryWri
     })
 }
 
-/// The state before the block, with every public key that the block reads or writes by name
-/// loaded at once.
-struct Committed<'a> {
-    state: &'a dyn StateReader,
-    loaded: HashMap<&'a str, HashMap<&'a str, Option<VersionedValue>>>,
-}
-
-impl<'a> Committed<'a> {
-    fn load(
-        state: &'a dyn StateReader,
-        transactions: &[Transaction<'a>],
-    ) -> Result<Self, StateError> {
-        let mut loaded: HashMap<&str, HashMap<&str, Option<VersionedValue>>> = HashMap::new();
-        let valid = transactions.iter().filter(|tx| tx.code == ValidationCode::Valid);
-        for part in valid.filter_map(|tx| tx.rwset).flat_map(|rwset| &rwset.namespaces) {
-            let keys = loaded.entry(&part.namespace).or_default();
-            let NsRwSet { public, .. } = part;
-            keys.extend(public.reads.iter().map(|read| (read.key.as_str(), None)));
-            keys.extend(public.writes.iter().map(|write| (write.key.as_str(), None)));
-            keys.extend(public.metadata_writes.iter().map(|write| (write.key.as_str(), None)));
-        }
-        for (namespace, keys) in &mut loaded {
-            let mut names: Vec<&str> = keys.keys().copied().collect();
-            names.sort_unstable();
-            let values = state.get_many(namespace, &names)?;
-            keys.extend(names.into_iter().zip(values));
-        }
-        Ok(Self { state, loaded })
-    }
-
-    fn get(&self, namespace: &str, key: &str) -> Result<Option<VersionedValue>, StateError> {
-        match self.loaded.get(namespace).and_then(|keys| keys.get(key)) {
-            Some(value) => Ok(value.clone()),
-            None => self.state.get(namespace, key),
-        }
-    }
-
-    fn version(&self, namespace: &str, key: &str) -> Result<Option<Version>, StateError> {
-        match self.loaded.get(namespace).and_then(|keys| keys.get(key)) {
-            Some(value) => Ok(value.as_ref().map(|found| found.version)),
-            None => self.state.version(namespace, key),
-        }
-    }
-}
-
 fn check(
     rwset: &TxRwSet,
-    committed: &Committed<'_>,
+    committed: &dyn StateReader,
     updates: &UpdateBatch,
 ) -> Result<ValidationCode, StateError> {
     for part in &rwset.namespaces {
@@ -165,7 +119,7 @@ fn check(
             }
         }
         for range in &part.public.range_queries_info {
-            match range_holds(&part.namespace, range, committed.state, updates)? {
+            match range_holds(&part.namespace, range, committed, updates)? {
                 ValidationCode::Valid => {}
                 code => return Ok(code),
             }
@@ -173,7 +127,7 @@ fn check(
         for collection in &part.collections {
             let name = (part.namespace.as_str(), collection.collection.as_str());
             for read in &collection.hashed.hashed_reads {
-                if !hash_read_holds(name, read, committed.state, updates)? {
+                if !hash_read_holds(name, read, committed, updates)? {
                     return Ok(ValidationCode::MvccReadConflict);
                 }
             }
@@ -185,7 +139,7 @@ fn check(
 fn read_holds(
     namespace: &str,
     read: &KvRead,
-    committed: &Committed<'_>,
+    committed: &dyn StateReader,
     updates: &UpdateBatch,
 ) -> Result<bool, StateError> {
     if updates.get(namespace, &read.key).is_some() {
@@ -365,11 +319,11 @@ impl KeyChange {
 fn apply(
     rwset: &TxRwSet,
     version: Version,
-    committed: &Committed<'_>,
+    committed: &dyn StateReader,
     updates: &mut UpdateBatch,
 ) -> Result<(), StateError> {
-    let mut public: HashMap<(&str, &str), KeyChange> = HashMap::new();
-    let mut hashed: HashMap<(&str, &str, &Bytes), KeyChange> = HashMap::new();
+    let mut public: BTreeMap<(&str, &str), KeyChange> = BTreeMap::new();
+    let mut hashed: BTreeMap<(&str, &str, &Bytes), KeyChange> = BTreeMap::new();
     for part in &rwset.namespaces {
         let namespace = part.namespace.as_str();
         for write in &part.public.writes {
@@ -383,7 +337,7 @@ fn apply(
             let name = collection.collection.as_str();
             for write in &collection.hashed.hashed_writes {
                 let change = hashed.entry((namespace, name, &write.key_hash)).or_default();
-                change.write(is_hash_delete(committed.state.suite(), write), &write.value_hash);
+                change.write(is_hash_delete(committed.suite(), write), &write.value_hash);
             }
             for write in &collection.hashed.metadata_writes {
                 let change = hashed.entry((namespace, name, &write.key_hash)).or_default();
@@ -403,7 +357,7 @@ fn apply(
     for ((namespace, collection, key), change) in hashed {
         let latest = || match updates.get_hash(namespace, collection, key) {
             Some(update) => Ok(update.to_value()),
-            None => committed.state.get_hash(namespace, collection, key),
+            None => committed.get_hash(namespace, collection, key),
         };
         if let Some(update) = change.update(version, latest)? {
             updates.put_hash(namespace, collection, key.clone(), update);

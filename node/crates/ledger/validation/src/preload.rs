@@ -3,14 +3,14 @@
 //! Key policies and versions concern the same keys. Reading them together, sorted, is several times
 //! cheaper than one by one.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use weft_crypto::Suite;
 use weft_ledger::state::{StateEntry, StateError, StateReader, VersionedValue};
 
 use crate::transaction::{Checked, Outcome};
 
-type Loaded<'a> = HashMap<&'a str, HashMap<&'a str, Option<VersionedValue>>>;
+type Loaded<'a> = BTreeMap<&'a str, HashMap<&'a str, Option<VersionedValue>>>;
 
 /// State with the public keys of a block's transactions in memory.
 pub(crate) struct Preloaded<'a> {
@@ -24,7 +24,7 @@ impl<'a> Preloaded<'a> {
         base: &'a dyn StateReader,
         transactions: &'a [Checked],
     ) -> Result<Self, StateError> {
-        let mut loaded = Loaded::new();
+        let mut names: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for transaction in transactions {
             let Outcome::Endorsed(Ok(endorsed)) = &transaction.outcome else { continue };
             for part in &endorsed.rwset.namespaces {
@@ -32,15 +32,16 @@ impl<'a> Preloaded<'a> {
                 let reads = public.reads.iter().map(|read| read.key.as_str());
                 let writes = public.writes.iter().map(|write| write.key.as_str());
                 let metadata = public.metadata_writes.iter().map(|write| write.key.as_str());
-                let keys = loaded.entry(&part.namespace).or_default();
-                keys.extend(reads.chain(writes).chain(metadata).map(|key| (key, None)));
+                let keys = names.entry(&part.namespace).or_default();
+                keys.extend(reads.chain(writes).chain(metadata));
             }
         }
-        for (namespace, keys) in &mut loaded {
-            let mut names: Vec<&str> = keys.keys().copied().collect();
-            names.sort_unstable();
-            let values = base.get_many(namespace, &names)?;
-            keys.extend(names.into_iter().zip(values));
+        let mut loaded = Loaded::new();
+        for (namespace, mut keys) in names {
+            keys.sort_unstable();
+            keys.dedup();
+            let values = base.get_many(namespace, &keys)?;
+            loaded.insert(namespace, keys.into_iter().zip(values).collect());
         }
         Ok(Self { base, loaded })
     }
