@@ -4,7 +4,7 @@ use std::{fmt, sync::Arc};
 
 use bytes::Bytes;
 use weft_crypto::SignatureError;
-use weft_crypto::batch::{Signed, verify_all};
+use weft_crypto::batch::{MIN_BATCH, Signed, accept_all, verify_all};
 use weft_types::MspId;
 
 use crate::identity::Identity;
@@ -103,6 +103,24 @@ pub fn authenticate_all(all: &[SignedBy]) -> Vec<Option<Authenticated>> {
         proofs[index] = is_valid.then(|| Authenticated::of(&all[index].identity));
     }
     proofs
+}
+
+/// Verifies signatures together where that saves time, and [remembers](Identity::remember_signature)
+/// those that it finds valid.
+pub fn remember_valid(all: &[SignedBy]) {
+    if all.len() < MIN_BATCH {
+        return;
+    }
+    let signed = Vec::from_iter(all.iter().map(|one| Signed {
+        key: one.identity.certificate().public_key(),
+        message: &one.message,
+        signature: &one.signature,
+    }));
+    for (one, is_valid) in all.iter().zip(accept_all(&signed)) {
+        if is_valid {
+            one.identity.remember_signature(&one.message, &one.signature);
+        }
+    }
 }
 
 impl fmt::Debug for Authenticated {

@@ -34,7 +34,7 @@ mod rules;
 mod signing;
 mod units;
 
-pub use authenticated::{Authenticated, SignedBy, authenticate_all};
+pub use authenticated::{Authenticated, SignedBy, authenticate_all, remember_valid};
 pub use chain::ChainError;
 pub use current::{CurrentIdentity, CurrentMsps, NodeMsp, Renewal, RenewalError};
 pub use error::{DeserializeError, MAX_SERIALIZED_IDENTITY, MspError};

@@ -92,6 +92,24 @@ fn a_signature_that_is_verified_ahead_counts_for_nothing_else() {
 }
 
 #[test]
+fn a_forged_signature_is_not_remembered_with_the_valid_ones() {
+    let (msp, signer) = folder().load().unwrap();
+    let identity =
+        std::sync::Arc::new(msp.deserialize_identity(&signer.serialized_identity()).unwrap());
+    let all = Vec::from_iter((0..40_u8).map(|number| weft_msp::SignedBy {
+        identity: identity.clone(),
+        message: vec![number].into(),
+        signature: signer.sign(&[number | 1]).unwrap(),
+    }));
+    // The first round gives the key its table.
+    for _ in 0..2 {
+        weft_msp::remember_valid(&all);
+        let valid = all.iter().map(|one| identity.verify(&one.message, &one.signature).is_ok());
+        assert_eq!(Vec::from_iter(valid), [false, true].repeat(20));
+    }
+}
+
+#[test]
 fn every_part_of_the_layout() {
     let org = Org::new("Org1MSP");
     let below = intermediate(&org.ca, "below");

@@ -6,7 +6,7 @@
 //! other answer ends the stream, and the envelopes behind it are not processed.
 //!
 //! Envelopes that have arrived together are passed on together, and so are their answers: under load
-//! they share a wake-up of the channel and a packet, which cost as much as a signature.
+//! they share a wake-up of the channel and a packet, and their signatures are verified in one batch.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -17,13 +17,15 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status as RpcStatus, Streaming};
 use tracing::debug;
+use weft_crypto::batch::MIN_BATCH;
+use weft_msp::{SignedBy, remember_valid};
 use weft_ordering::msgprocessor::{self, Rejection};
 use weft_protos::common::{Envelope, HeaderType, Status};
 use weft_protos::orderer::atomic_broadcast_server::AtomicBroadcast;
 use weft_protos::orderer::{BroadcastResponse, DeliverResponse};
 use weft_rpc::budget::{Call, Holder, Slot, Slots};
 use weft_rpc::deliver::{DeliverService, DeliverStream, OrdererReply};
-use weft_types::ParsedEnvelope;
+use weft_types::{EnvelopeError, ParsedEnvelope};
 
 use crate::answer::{Pending, in_order};
 use crate::chain::{Channel, Checked};
@@ -31,7 +33,7 @@ use crate::metrics::Metrics;
 use crate::registrar::Registrar;
 
 /// Envelopes of a stream that are passed on together at most, and their bytes.
-const TOGETHER: usize = 16;
+const TOGETHER: usize = 64;
 const TOGETHER_BYTES: usize = 1 << 20;
 
 /// Serves `orderer.AtomicBroadcast`.
@@ -144,9 +146,16 @@ impl BroadcastService {
         call: Option<&Call>,
         slot: &mut Option<Slot>,
     ) -> Vec<Answer> {
-        let mut validated = Vec::with_capacity(envelopes.len());
-        for envelope in envelopes {
-            let one = self.validate(envelope);
+        let started = Instant::now();
+        let parsed = Vec::from_iter(envelopes.into_iter().map(ParsedEnvelope::from_envelope));
+        if parsed.len() >= MIN_BATCH {
+            let signed = parsed.iter().map_while(|one| self.signed_by(one.as_ref().ok()?));
+            remember_valid(&Vec::from_iter(signed));
+        }
+        let share = started.elapsed().div_f64(parsed.len().max(1) as f64);
+        let mut validated = Vec::with_capacity(parsed.len());
+        for envelope in parsed {
+            let one = self.validate(envelope, share);
             let refused = one.checked.is_err();
             validated.push(one);
             if refused {
@@ -165,11 +174,27 @@ impl BroadcastService {
         answers
     }
 
-    fn validate(&self, envelope: Envelope) -> Validated {
+    /// The signature of an envelope, if its channel knows its creator.
+    fn signed_by(&self, envelope: &ParsedEnvelope) -> Option<SignedBy> {
+        let header = envelope.header();
+        let bundle = self.registrar.find(header.channel_id())?.bundle();
+        Some(SignedBy {
+            identity: bundle.msps().deserialize_identity(header.creator()).ok()?,
+            message: envelope.payload_bytes.clone(),
+            signature: envelope.signature.clone(),
+        })
+    }
+
+    /// `spent` is the envelope's share of the time that the envelopes took together.
+    fn validate(
+        &self,
+        envelope: Result<ParsedEnvelope, EnvelopeError>,
+        spent: Duration,
+    ) -> Validated {
         let started = Instant::now();
         let mut record = Record::new(self.metrics.clone());
         let checked = self.check(envelope, &mut record);
-        record.validated = started.elapsed();
+        record.validated = spent + started.elapsed();
         Validated { checked, record }
     }
 
@@ -201,10 +226,10 @@ impl BroadcastService {
     /// Validates an envelope for its channel.
     fn check(
         &self,
-        envelope: Envelope,
+        envelope: Result<ParsedEnvelope, EnvelopeError>,
         record: &mut Record,
     ) -> Result<(Arc<Channel>, Checked), Rejection> {
-        let parsed = ParsedEnvelope::from_envelope(envelope).map_err(Rejection::Malformed)?;
+        let parsed = envelope.map_err(Rejection::Malformed)?;
         let header = parsed.header();
         let name = header.channel_id();
         let channel = self.registrar.find(name).ok_or_else(|| {

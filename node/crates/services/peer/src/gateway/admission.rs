@@ -4,8 +4,11 @@
 //! call without a verified signature takes one of the few slots for strangers, so that its answer can
 //! name the fault.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use tonic::{Request, Status};
+use weft_msp::SignedBy;
 use weft_protos::common::{Envelope, Header};
 use weft_protos::ext::decode_bounded;
 use weft_protos::peer::{Proposal, SignedProposal};
@@ -42,29 +45,34 @@ impl<'a> Admission<'a> {
 
 impl Inner {
     /// The verified signer of a proposal.
-    pub(super) fn proposer(&self, signed: &SignedProposal) -> Result<Option<Bytes>, Status> {
+    pub(super) async fn proposer(
+        &self,
+        signed: Option<&SignedProposal>,
+    ) -> Result<Option<Bytes>, Status> {
+        let Some(signed) = signed else { return Ok(None) };
         let Some(header) = header_of(signed) else { return Ok(None) };
-        self.signer(&header, &signed.proposal_bytes, &signed.signature)
+        self.signer(&header, &signed.proposal_bytes, &signed.signature).await
     }
 
     /// The header of a transaction, if its creator has signed it.
-    pub(super) fn signed_header(
+    pub(super) async fn signed_header(
         &self,
-        envelope: &Envelope,
+        envelope: Option<&Envelope>,
     ) -> Result<Option<ParsedHeader>, Status> {
+        let Some(envelope) = envelope else { return Ok(None) };
         let Ok(parsed) = ParsedEnvelope::from_envelope(envelope.clone()) else { return Ok(None) };
-        let signer = self.signer(parsed.header(), &parsed.payload_bytes, &parsed.signature)?;
+        let signer = self.signer(parsed.header(), &parsed.payload_bytes, &parsed.signature).await?;
         Ok(signer.map(|_| parsed.payload.header))
     }
 
     /// The creator in a header, if it is a valid identity of the header's channel and has signed `data`.
     /// A client of another suite is refused here: among the details of failed endorsements, its user
     /// might never see why.
-    fn signer(
+    async fn signer(
         &self,
         header: &ParsedHeader,
-        data: &[u8],
-        signature: &[u8],
+        data: &Bytes,
+        signature: &Bytes,
     ) -> Result<Option<Bytes>, Status> {
         let Some(channel) = self.deps.channels.get_str(header.channel_id()) else {
             return Ok(None);
@@ -73,9 +81,17 @@ impl Inner {
         bundle
             .check_suite(header)
             .map_err(|error| Status::failed_precondition(error.to_string()))?;
-        let signed = bundle.msps().deserialize_identity(header.creator()).is_ok_and(|creator| {
-            creator.validate(clock::now()).is_ok() && creator.verify_ahead(data, signature).is_ok()
-        });
+        let creator = bundle.msps().deserialize_identity(header.creator()).ok();
+        let Some(creator) = creator.filter(|creator| creator.validate(clock::now()).is_ok()) else {
+            return Ok(None);
+        };
+        let signed_by = || SignedBy {
+            identity: Arc::clone(&creator),
+            message: data.clone(),
+            signature: signature.clone(),
+        };
+        self.bursts.verify_ahead(|| Some(signed_by())).await;
+        let signed = creator.verify_ahead(data, signature).is_ok();
         Ok(signed.then(|| header.creator().clone()))
     }
 }

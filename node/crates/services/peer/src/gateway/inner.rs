@@ -16,6 +16,7 @@ use weft_types::{ChannelId, MspId};
 
 use super::accepted::Accepted;
 use super::broadcast::Broadcasters;
+use super::bursts::Bursts;
 use super::health::{Delays, HealthTable};
 use super::local::LocalEndorser;
 use super::orderers::OrdererCache;
@@ -84,6 +85,7 @@ pub(super) struct Inner {
     pub(super) deps: Deps,
     pub(super) options: Options,
     pub(super) broadcasters: Broadcasters,
+    pub(super) bursts: Bursts,
     pub(super) accepted: Accepted,
     pub(super) orderers: OrdererCache,
     pub(super) orderer_health: HealthTable,
@@ -112,6 +114,7 @@ impl Inner {
             deps,
             options,
             broadcasters,
+            bursts: Bursts::new(),
             accepted: Accepted::default(),
             orderers: OrdererCache::default(),
             orderer_health,

@@ -22,6 +22,7 @@
 mod accepted;
 mod admission;
 pub mod broadcast;
+mod bursts;
 mod deadline;
 mod endorse;
 pub mod error;

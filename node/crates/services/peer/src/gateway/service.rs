@@ -52,7 +52,7 @@ impl gateway_server::Gateway for Gateway {
     ) -> Result<Response<EndorseResponse>, Status> {
         let admission = self.admission("Endorse", &request);
         let proposal = request.get_ref().proposed_transaction.as_ref();
-        let signer = proposal.map_or(Ok(None), |proposal| self.inner.proposer(proposal))?;
+        let signer = self.inner.proposer(proposal).await?;
         let _slot = admission.slot(signer.as_ref())?;
         let deadline = request.extensions().get::<Deadline>().map(|deadline| deadline.0);
         let budget = Call::of(&request).cloned();
@@ -65,7 +65,7 @@ impl gateway_server::Gateway for Gateway {
     ) -> Result<Response<SubmitResponse>, Status> {
         let admission = self.admission("Submit", &request);
         let envelope = request.get_ref().prepared_transaction.as_ref();
-        let header = envelope.map_or(Ok(None), |envelope| self.inner.signed_header(envelope))?;
+        let header = self.inner.signed_header(envelope).await?;
         let _slot = admission.slot(header.as_ref().map(ParsedHeader::creator))?;
         let submission =
             header.and_then(|header| self.inner.deps.scheduler.as_ref()?.on_submit(&header));
@@ -91,7 +91,7 @@ impl gateway_server::Gateway for Gateway {
     ) -> Result<Response<EvaluateResponse>, Status> {
         let admission = self.admission("Evaluate", &request);
         let proposal = request.get_ref().proposed_transaction.as_ref();
-        let signer = proposal.map_or(Ok(None), |proposal| self.inner.proposer(proposal))?;
+        let signer = self.inner.proposer(proposal).await?;
         let _slot = admission.slot(signer.as_ref())?;
         self.inner.evaluate(request.into_inner()).await.map(Response::new)
     }

@@ -6,6 +6,7 @@ use weft_base::report;
 use weft_blocking::blocking;
 use weft_committer::{Channel, StatusError};
 use weft_endorsing::acl::GATEWAY_COMMIT_STATUS;
+use weft_msp::SignedBy;
 use weft_msp::policy::SignedData;
 use weft_protos::ext::decode_bounded;
 use weft_protos::gateway::{CommitStatusRequest, CommitStatusResponse, SignedCommitStatusRequest};
@@ -43,6 +44,7 @@ impl Inner {
             identity: request.identity,
             signature: signed.signature,
         };
+        self.bursts.verify_ahead(|| signed_by(&channel, &signed)).await;
         let config = channel.config_watch();
         self.check(&channel, GATEWAY_COMMIT_STATUS, &signed)?;
         let _slot = admission.slot(Some(&signed.identity))?;
@@ -107,4 +109,10 @@ impl Inner {
         let checked = self.deps.acl.check(&channel.bundle(), resource, signed, now);
         checked.map_err(|error| Status::permission_denied(error.to_string()))
     }
+}
+
+/// The signature of a request, if the channel knows its signer.
+fn signed_by(channel: &Channel, signed: &SignedData) -> Option<SignedBy> {
+    let identity = channel.bundle().msps().deserialize_identity(&signed.identity).ok()?;
+    Some(SignedBy { identity, message: signed.data.clone(), signature: signed.signature.clone() })
 }
