@@ -159,10 +159,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Orderer {{ $labels.node }} stopped channel {{ $labels.channel }}
+          summary: Orderer {{ $labels.node }} does not vote on channel {{ $labels.channel }}
           description: >-
-            {{ $labels.namespace }}/{{ $labels.node }} cannot safely continue that channel, for example
-            after a failed write or a block that contradicts its own.
+            {{ $labels.namespace }}/{{ $labels.node }} has lost its consensus log, so the channel can spare
+            one orderer fewer.
           runbook_url: docs/runbooks/OrdererQuarantined.md
       - alert: ConsenterEquivocated
         expr: max by (namespace, network, channel) (consensus_equivocations{job="weft-node"}) > 0
