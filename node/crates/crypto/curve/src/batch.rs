@@ -140,7 +140,7 @@ mod tests {
     fn table<const TEETH: usize>(point: ProjectivePoint) -> Comb<P256, TEETH> {
         let point = point.to_affine();
         let [x, y] = [point.x(), point.y()].map(|one| Element::constant(limbs(&one.into())));
-        Comb::new(Affine { x, y })
+        Comb::new(Affine { x, y }, P256::ORDER)
     }
 
     /// Callers fall back on single sums, which would hide a batch that never succeeds.

@@ -46,7 +46,7 @@ impl<C: Curve> Generator<C> {
     }
 
     pub(crate) fn comb(&self) -> &LargeComb<C> {
-        self.comb.get_or_init(|| LargeComb::new(Self::point()))
+        self.comb.get_or_init(|| LargeComb::new(Self::point(), C::ORDER))
     }
 
     pub(crate) fn windows(&self) -> &Windows<C> {

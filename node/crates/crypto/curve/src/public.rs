@@ -51,8 +51,8 @@ impl<C: Curve> PublicPoint<C> {
 
     /// Counts a use, and returns the largest table that the point has.
     pub(crate) fn table(&self) -> Option<Table<C>> {
-        let small = TABLES.get(&self.table, || SmallComb::new(self.point))?;
-        let large = LARGE_TABLES.get(&self.large_table, || LargeComb::new(self.point));
+        let small = TABLES.get(&self.table, || SmallComb::new(self.point, C::ORDER))?;
+        let large = LARGE_TABLES.get(&self.large_table, || LargeComb::new(self.point, C::ORDER));
         Some(large.map_or(Table::Small(small), Table::Large))
     }
 }
@@ -155,8 +155,8 @@ mod tests {
     fn tables_agree<C: Curve>() {
         let [x, y] = C::G.map(Element::<C>::constant);
         let point = Jacobian::from(Affine { x, y }).doubled(3).to_affine();
-        let small = SmallComb::new(point);
-        let large = LargeComb::new(point);
+        let small = SmallComb::new(point, C::ORDER);
+        let large = LargeComb::new(point, C::ORDER);
         let factor = || prop::array::uniform4(prop_oneof![0..2_u64, Just(u64::MAX), any::<u64>()]);
         proptest!(|(u in factor(), v in factor())| {
             let x = |v: Factor<C>| combination(&u, &v).to_affine().x.to_number();

@@ -5,7 +5,6 @@
 use std::{array, iter::successors};
 
 use crate::{
-    curves::Curve,
     field::{Limbs, Mask, Prime, sub},
     point::{Affine, Jacobian},
 };
@@ -28,22 +27,26 @@ static SPREAD: [u128; 256] = {
 /// Lee, "More flexible exponentiation with precomputation", 1994). Every tooth is added or subtracted,
 /// so half of the sums are the negatives of the others, and are not stored (Hamburg, "Fast and compact
 /// elliptic-curve cryptography", 2012).
-pub struct Comb<C, const TEETH: usize>([Vec<Affine<C>>; ROWS]);
+pub struct Comb<C, const TEETH: usize> {
+    rows: [Vec<Affine<C>>; ROWS],
+    /// The order n of the group.
+    order: Limbs,
+}
 
 /// The table of a public point: 32 KiB.
 pub type SmallComb<C> = Comb<C, 8>;
 /// The table of a point in constant use: 1 MiB.
 pub type LargeComb<C> = Comb<C, 13>;
 
-impl<C: Curve, const TEETH: usize> Comb<C, TEETH> {
+impl<C: Prime, const TEETH: usize> Comb<C, TEETH> {
     pub const COLUMNS: usize = 256_usize.div_ceil(ROWS * TEETH);
     const BITS: usize = ROWS * TEETH * Self::COLUMNS;
 
-    pub fn new(point: Affine<C>) -> Self {
+    pub fn new(point: Affine<C>, order: Limbs) -> Self {
         let teeth = powers(point, Self::COLUMNS, ROWS * TEETH);
         let doubled =
             powers(Jacobian::from(point).doubled(1).to_affine(), Self::COLUMNS, teeth.len());
-        Self(array::from_fn(|row| {
+        let rows = array::from_fn(|row| {
             let last = row * TEETH + TEETH - 1;
             let others = row * TEETH..last;
             let subtract = |sum: Jacobian<C>, tooth: &Affine<C>| sum.plus(&-*tooth);
@@ -55,13 +58,14 @@ impl<C: Curve, const TEETH: usize> Comb<C, TEETH> {
                 }
             }
             Jacobian::all_to_affine(&sums)
-        }))
+        });
+        Self { rows, order }
     }
 
     /// The terms of `factor` times the point.
     #[inline(always)]
     pub fn terms(&self, factor: &Limbs) -> Terms<'_, C, TEETH> {
-        let signs = Self::signs(factor);
+        let signs = self.signs(factor);
         let mut teeth = [0; ROWS];
         for at in 0..ROWS * TEETH {
             let bit = at * Self::COLUMNS;
@@ -74,11 +78,11 @@ impl<C: Curve, const TEETH: usize> Comb<C, TEETH> {
     /// The factor as a sum of all powers of two below 2^[`BITS`](Self::BITS), which are added where a bit
     /// is set and otherwise subtracted. Such a sum is odd, so an even factor k counts as −(n − k).
     #[inline(always)]
-    fn signs(factor: &Limbs) -> [u64; 5] {
-        let (excess, is_reduced) = sub(*factor, C::ORDER);
+    fn signs(&self, factor: &Limbs) -> [u64; 5] {
+        let (excess, is_reduced) = sub(*factor, self.order);
         let reduced = if is_reduced { *factor } else { excess };
         let is_odd = reduced[0] & 1 == 1;
-        let odd = if is_odd { reduced } else { sub(C::ORDER, reduced).0 };
+        let odd = if is_odd { reduced } else { sub(self.order, reduced).0 };
         let word = |at: usize| odd.get(at).copied().unwrap_or(0);
         let mut signs: [u64; 5] = array::from_fn(|at| word(at) >> 1 | word(at + 1) << 63);
         signs[(Self::BITS - 1) / 64] |= 1 << ((Self::BITS - 1) % 64);
@@ -100,14 +104,14 @@ pub struct Term<'a, C> {
     pub is_negative: bool,
 }
 
-impl<'a, C: Curve, const TEETH: usize> Terms<'a, C, TEETH> {
+impl<'a, C: Prime, const TEETH: usize> Terms<'a, C, TEETH> {
     /// A row's term in the column that so many doublings follow.
     #[inline(always)]
     pub fn at(&self, column: usize, row: usize) -> Term<'a, C> {
         let teeth = usize::from((self.teeth[row] >> (16 * column)) as u16);
         let is_negative = teeth >> (TEETH - 1) == 0;
         let index = if is_negative { !teeth } else { teeth } & ((1 << (TEETH - 1)) - 1);
-        Term { point: &self.table.0[row][index], is_negative }
+        Term { point: &self.table.rows[row][index], is_negative }
     }
 
     /// The points of each column. They are fetched in one go, so that the processor waits for those that
