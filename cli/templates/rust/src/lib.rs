@@ -1,10 +1,21 @@
 //! The contract: it counts how often each name was greeted.
 
-use weft_contract::{Context, ContractError, Functions};
+use weft_contract::{Context, ContractError, Function, Functions};
 
 /// The functions that clients can call.
 pub fn contract() -> Functions {
-    Functions::new().on("greet", greet).on("count", count)
+    Functions::new()
+        .with(
+            Function::new("greet", greet)
+                .parameters(["name"])
+                .description("Records a greeting, and returns the new count."),
+        )
+        .with(
+            Function::new("count", count)
+                .parameters(["name"])
+                .description("Returns how often a name was greeted.")
+                .read_only(),
+        )
 }
 
 /// Records a greeting, and returns the new count.

@@ -9,7 +9,7 @@
 //! transient data, so that it is in no transaction, and everybody else has its hash.
 
 use serde::{Deserialize, Serialize};
-use weft_contract::{Bytes, Context, Contract, ContractError, Functions, Json, KeyValue};
+use weft_contract::{Bytes, Context, Contract, ContractError, Function, Functions, Json, KeyValue};
 
 /// Type of the index's composite keys.
 const OWNER_INDEX: &str = "owner~id";
@@ -72,31 +72,105 @@ pub struct AssetPage {
 /// The contract: its functions by name.
 #[must_use]
 pub fn contract() -> impl Contract {
+    with_private_data(with_load(assets()))
+}
+
+fn assets() -> Functions {
     Functions::new()
-        .on("InitLedger", init_ledger)
-        .on("CreateAsset", create_asset)
-        .on("ReadAsset", read_asset)
-        .on("UpdateAsset", update_asset)
-        .on("TransferAsset", transfer_asset)
-        .on("DeleteAsset", delete_asset)
-        .on("AssetExists", asset_exists)
-        .on("GetAllAssets", get_all_assets)
-        .on("GetAssetsByOwner", get_assets_by_owner)
-        .on("QueryAssets", query_assets)
-        .on("QueryAssetsWithPagination", query_assets_with_pagination)
-        .on("GetAssetHistory", get_asset_history)
-        .on("Put", put)
-        .on("Get", get)
-        .on("GetWrites", get_writes)
-        .on("Fill", fill)
-        .on("Replace", replace)
-        .on("Add", add)
-        .on("Move", move_amount)
-        .on("PutPrivate", put_private)
-        .on("GetPrivate", get_private)
-        .on("GetPrivateHash", get_private_hash)
-        .on("DeletePrivate", delete_private)
-        .on("PurgePrivate", purge_private)
+        .with(Function::new("InitLedger", init_ledger).description("Creates six sample assets."))
+        .with(
+            Function::new("CreateAsset", create_asset)
+                .parameters(["id", "color", "size", "owner", "appraisedValue"])
+                .description("Creates an asset, which must not exist."),
+        )
+        .with(
+            Function::new("ReadAsset", read_asset)
+                .parameters(["id"])
+                .description("Returns an asset.")
+                .read_only(),
+        )
+        .with(
+            Function::new("UpdateAsset", update_asset)
+                .parameters(["id", "color", "size", "owner", "appraisedValue"])
+                .description("Replaces an asset, which must exist."),
+        )
+        .with(
+            Function::new("TransferAsset", transfer_asset)
+                .parameters(["id", "newOwner"])
+                .description("Changes an asset's owner, and returns the previous owner."),
+        )
+        .with(
+            Function::new("DeleteAsset", delete_asset)
+                .parameters(["id"])
+                .description("Deletes an asset, which must exist."),
+        )
+        .with(
+            Function::new("AssetExists", asset_exists)
+                .parameters(["id"])
+                .description("Checks whether an asset exists.")
+                .read_only(),
+        )
+        .with(
+            Function::new("GetAllAssets", get_all_assets)
+                .description("Returns all assets, sorted by id.")
+                .read_only(),
+        )
+        .with(
+            Function::new("GetAssetsByOwner", get_assets_by_owner)
+                .parameters(["owner"])
+                .description("Returns an owner's assets, sorted by id.")
+                .read_only(),
+        )
+        .with(
+            Function::new("QueryAssets", query_assets)
+                .parameters(["query"])
+                .description("Returns the assets that match a rich query.")
+                .read_only(),
+        )
+        .with(
+            Function::new("QueryAssetsWithPagination", query_assets_with_pagination)
+                .parameters(["query", "pageSize", "bookmark"])
+                .description(
+                    "Returns one page of a rich query. The first page's bookmark is empty.",
+                )
+                .read_only(),
+        )
+        .with(
+            Function::new("GetAssetHistory", get_asset_history)
+                .parameters(["id"])
+                .description("Returns an asset's history, newest first.")
+                .read_only(),
+        )
+}
+
+fn with_load(functions: Functions) -> Functions {
+    functions
+        .with(Function::new("Put", put).parameters(["key", "value"]))
+        .with(Function::new("Get", get).parameters(["key"]).read_only())
+        .with(Function::new("GetWrites", get_writes).parameters(["key"]).read_only())
+        .with(Function::new("Fill", fill).parameters(["prefix", "start", "end", "size"]))
+        .with(Function::new("Replace", replace).parameters(["key", "value"]))
+        .with(Function::new("Add", add).parameters(["key", "amount"]))
+        .with(Function::new("Move", move_amount).parameters(["from", "to", "amount"]))
+}
+
+fn with_private_data(functions: Functions) -> Functions {
+    functions
+        .with(
+            Function::new("PutPrivate", put_private)
+                .parameters(["collection", "key"])
+                .description("Writes the transient data `value` to a collection."),
+        )
+        .with(
+            Function::new("GetPrivate", get_private).parameters(["collection", "key"]).read_only(),
+        )
+        .with(
+            Function::new("GetPrivateHash", get_private_hash)
+                .parameters(["collection", "key"])
+                .read_only(),
+        )
+        .with(Function::new("DeletePrivate", delete_private).parameters(["collection", "key"]))
+        .with(Function::new("PurgePrivate", purge_private).parameters(["collection", "key"]))
 }
 
 /// Writes the first assets.

@@ -204,3 +204,12 @@ async fn moving_an_amount_conserves_the_sum() {
         assert_eq!(ledger.evaluate("Get", &[key]).await.unwrap().text(), number);
     }
 }
+
+#[tokio::test]
+async fn the_metadata_names_all_parameters_and_marks_reads() {
+    let receipt = ledger().evaluate("org.hyperledger.fabric:GetMetadata", &[]).await.unwrap();
+    let metadata = receipt.text();
+    assert!(metadata.contains(r#""name":"appraisedValue""#), "{metadata}");
+    assert!(!metadata.contains("param0"), "{metadata}");
+    assert_eq!(metadata.matches("EVALUATE").count(), 11, "{metadata}");
+}

@@ -20,7 +20,7 @@ use weft_coin::answers::{Page, Record};
 use weft_coin::{
     Address, Amount, Coin, Encoding, Hex, Input, Output, Payment, Refusal, Scope, SignedPayment,
 };
-use weft_contract::{Context, Contract, ContractError, Functions, Json};
+use weft_contract::{Context, Contract, ContractError, Function, Functions, Json};
 use weft_crypto::{Digest, Timestamp, sha256};
 
 const SUPPLY: &str = "supply";
@@ -57,13 +57,24 @@ impl Currency {
 pub fn contract(currency: Currency) -> impl Contract {
     let [to_mint, to_pay] = [currency.clone(), currency.clone()];
     Functions::new()
-        .on("Mint", move |ctx, to, amount| mint(ctx, to_mint.clone(), to, amount))
-        .on("Pay", move |ctx, signed| pay(ctx, to_pay.clone(), signed))
-        .on("Currency", move |_: Context| std::future::ready(Ok(Json(currency.clone()))))
-        .on("Supply", supply)
-        .on("Balance", balance)
-        .on("Unspent", unspent)
-        .on("History", history)
+        .with(
+            Function::new("Mint", move |ctx, to, amount| mint(ctx, to_mint.clone(), to, amount))
+                .parameters(["to", "amount"]),
+        )
+        .with(
+            Function::new("Pay", move |ctx, signed| pay(ctx, to_pay.clone(), signed))
+                .parameters(["signedPayment"]),
+        )
+        .with(
+            Function::new("Currency", move |_: Context| {
+                std::future::ready(Ok(Json(currency.clone())))
+            })
+            .read_only(),
+        )
+        .with(Function::new("Supply", supply).read_only())
+        .with(Function::new("Balance", balance).parameters(["address"]).read_only())
+        .with(Function::new("Unspent", unspent).parameters(["address", "bookmark"]).read_only())
+        .with(Function::new("History", history).parameters(["address", "bookmark"]).read_only())
 }
 
 /// Creates coins, and returns the id that their output is named after.

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::ContractError;
+use crate::{ContractError, Schema};
 
 /// An argument or result in JSON.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -17,6 +17,12 @@ pub trait FromArgument: Sized + Send {
     /// # Errors
     /// Fails with the fault, such as `"x" is not a whole number`.
     fn from_argument(argument: &Bytes) -> Result<Self, String>;
+
+    /// The argument's type in the contract's metadata. Default: text.
+    #[must_use]
+    fn argument_schema() -> Schema {
+        Schema::string()
+    }
 }
 
 /// A type that a function can return.
@@ -26,6 +32,15 @@ pub trait IntoPayload {
     /// # Errors
     /// Fails for values that have no form in bytes.
     fn into_payload(self) -> Result<Bytes, ContractError>;
+
+    /// The result's type in the contract's metadata, or `None` without a result. Default: text.
+    #[must_use]
+    fn payload_schema() -> Option<Schema>
+    where
+        Self: Sized,
+    {
+        Some(Schema::string())
+    }
 }
 
 fn text(argument: &Bytes) -> Result<&str, String> {
@@ -56,11 +71,19 @@ impl<T: DeserializeOwned + Send> FromArgument for Json<T> {
             .map(Json)
             .map_err(|e| format!("it is not as expected: {e}"))
     }
+
+    fn argument_schema() -> Schema {
+        Schema::read_by::<T>()
+    }
 }
 
 impl IntoPayload for () {
     fn into_payload(self) -> Result<Bytes, ContractError> {
         Ok(Bytes::new())
+    }
+
+    fn payload_schema() -> Option<Schema> {
+        None
     }
 }
 
@@ -92,6 +115,10 @@ impl<T: Serialize> IntoPayload for Json<T> {
     fn into_payload(self) -> Result<Bytes, ContractError> {
         to_json("the result", &self.0)
     }
+
+    fn payload_schema() -> Option<Schema> {
+        Some(Schema::json())
+    }
 }
 
 /// Writes a value as JSON; `what` names it in the error.
@@ -121,7 +148,7 @@ pub fn from_json<T: DeserializeOwned>(what: &str, json: &[u8]) -> Result<T, Cont
 
 /// Numbers and truth values, which travel as text.
 macro_rules! as_text {
-    ($what:literal: $($type:ty)*) => { $(
+    ($what:literal: $($type:ty => $schema:expr),*) => { $(
         impl FromArgument for $type {
             fn from_argument(argument: &Bytes) -> Result<Self, String> {
                 let text = text(argument)?;
@@ -130,16 +157,34 @@ macro_rules! as_text {
                     format!(concat!("{:?} is not ", $what), text)
                 })
             }
+
+            fn argument_schema() -> Schema {
+                $schema
+            }
         }
 
         impl IntoPayload for $type {
             fn into_payload(self) -> Result<Bytes, ContractError> {
                 Ok(self.to_string().into())
             }
+
+            fn payload_schema() -> Option<Schema> {
+                Some($schema)
+            }
         }
     )* };
 }
 
-as_text!("a whole number in range": u8 u16 u32 u64 u128 usize i8 i16 i32 i64 i128 isize);
-as_text!("a number": f32 f64);
-as_text!("true or false": bool);
+macro_rules! bounded_integers {
+    ($($type:ty)*) => {
+        as_text!("a whole number in range":
+            $($type => Schema::integer().minimum(<$type>::MIN).maximum(<$type>::MAX)),*);
+    };
+}
+
+bounded_integers!(u8 u16 u32 u64 usize i8 i16 i32 i64 isize);
+// `serde_json` has no numbers for the other bounds of 128 bits.
+as_text!("a whole number in range": u128 => Schema::integer().minimum(0));
+as_text!("a whole number in range": i128 => Schema::integer());
+as_text!("a number": f32 => Schema::number(), f64 => Schema::number());
+as_text!("true or false": bool => Schema::boolean());
