@@ -193,6 +193,385 @@ spec:
                     pattern: ^([0-9]+([.][0-9]*)?(ns|us|µs|ms|s|m|h))+$
                     type: string
                 type: object
+              console:
+                description: |-
+                  Runs a console in the cluster: web pages, an HTTP API and a SQL index of the organization's
+                  channels. `weft up` ignores it: run `weft console` there.
+                nullable: true
+                properties:
+                  channels:
+                    description: Ids of the channels that it follows; all that the organization's peers have when absent.
+                    items:
+                      maxLength: 249
+                      pattern: ^[a-z][a-z0-9.-]*$
+                      type: string
+                    maxItems: 1000
+                    type: array
+                  collections:
+                    description: Collections whose private values it stores in its index; none when absent.
+                    items:
+                      maxLength: 512
+                      pattern: ^[A-Za-z0-9_-]+/[A-Za-z0-9._-]+$
+                      type: string
+                    maxItems: 200
+                    type: array
+                  database:
+                    description: A PostgreSQL database for the index and the audit log; SQLite on a volume when absent.
+                    nullable: true
+                    properties:
+                      caSecretRef:
+                        description: Secret with `ca.crt`, the CAs of the server's certificate; the public ones when absent.
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      secretRef:
+                        description: Secret with `url`, such as `postgres://USER:PASSWORD@HOST/DATABASE`.
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - secretRef
+                    type: object
+                  hosts:
+                    description: Names by which it is reached besides the host of `url`, its Service's names and `localhost`.
+                    items:
+                      maxLength: 253
+                      pattern: ^[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9])?$
+                      type: string
+                    maxItems: 20
+                    type: array
+                  image:
+                    description: Container image with the program `weft`; the operator's own when absent.
+                    nullable: true
+                    pattern: ^[a-zA-Z0-9][a-zA-Z0-9._:/@-]*$
+                    type: string
+                  limits:
+                    description: Limits of requests.
+                    nullable: true
+                    properties:
+                      bodyBytes:
+                        default: 1048576
+                        description: Largest request body, bytes.
+                        format: int64
+                        maximum: 4294967295.0
+                        minimum: 1.0
+                        type: integer
+                      requestsPerSecond:
+                        default: 50
+                        description: Requests a second of one person or token. A burst may have four times as many.
+                        format: int64
+                        maximum: 4294967295.0
+                        minimum: 1.0
+                        type: integer
+                      streams:
+                        default: 256
+                        description: Event streams and exports that are open at once. One person or token gets a share of them.
+                        format: int64
+                        maximum: 4294967295.0
+                        minimum: 1.0
+                        type: integer
+                    type: object
+                  oidc:
+                    description: Login of people by OpenID Connect.
+                    nullable: true
+                    properties:
+                      caSecretRef:
+                        description: Secret with `ca.crt`, the CAs of the provider's certificate; the public ones when absent.
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      clientId:
+                        description: The client's id.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      clientSecretRef:
+                        description: Secret with `clientSecret`; a public client has none.
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      groupsClaim:
+                        description: The claim that lists a person's groups; `groups` when absent.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      issuer:
+                        description: The provider's issuer URL.
+                        maxLength: 2048
+                        pattern: ^https?://[^/?#@ ]+(/[^?# ]*)?$
+                        type: string
+                      nameClaim:
+                        description: The claim that names a person; `email` when absent.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        type: string
+                      scopes:
+                        description: Scopes besides `openid`; `email` and `profile` when absent.
+                        items:
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        maxItems: 20
+                        nullable: true
+                        type: array
+                    required:
+                    - clientId
+                    - issuer
+                    type: object
+                  resources:
+                    description: CPU and memory requests and limits of the container.
+                    nullable: true
+                    properties:
+                      claims:
+                        description: |-
+                          Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
+
+                          This field depends on the DynamicResourceAllocation feature gate.
+
+                          This field is immutable. It can only be set for containers.
+                        items:
+                          description: ResourceClaim references one entry in PodSpec.ResourceClaims.
+                          properties:
+                            name:
+                              description: Name must match the name of one entry in pod.spec.resourceClaims of the Pod where this field is used. It makes that resource available inside a container.
+                              type: string
+                            request:
+                              description: Request is the name chosen for a request in the referenced claim. If empty, everything from the claim is made available, otherwise only the result of this request.
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        type: array
+                      limits:
+                        additionalProperties:
+                          description: An amount such as `2`, `500m` or `512Mi`.
+                          pattern: ^[+]?([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                          x-kubernetes-int-or-string: true
+                        description: 'Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                        type: object
+                      requests:
+                        additionalProperties:
+                          description: An amount such as `2`, `500m` or `512Mi`.
+                          pattern: ^[+]?([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                          x-kubernetes-int-or-string: true
+                        description: 'Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/'
+                        type: object
+                    type: object
+                  roles:
+                    description: Who may see and do what. A person or token without a role sees nothing.
+                    items:
+                      description: What some people and API tokens may see and do. The roles of one person add up.
+                      properties:
+                        allow:
+                          description: What it may do besides reading.
+                          items:
+                            description: What a role may do besides reading.
+                            enum:
+                            - Query
+                            - Submit
+                            - Webhooks
+                            - Audit
+                            type: string
+                          maxItems: 10
+                          type: array
+                        channels:
+                          description: Ids of the channels that it may read; `*` stands for all.
+                          items:
+                            maxLength: 249
+                            pattern: ^([*]|[a-z][a-z0-9.-]*)$
+                            type: string
+                          maxItems: 1000
+                          type: array
+                        collections:
+                          description: Collections whose indexed private values it may read, each as `CHAINCODE/COLLECTION`.
+                          items:
+                            maxLength: 512
+                            pattern: ^[A-Za-z0-9_-]+/[A-Za-z0-9._-]+$
+                            type: string
+                          maxItems: 200
+                          type: array
+                        groups:
+                          description: Groups whose members have it, by the groups claim of their login.
+                          items:
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          maxItems: 200
+                          type: array
+                        identity:
+                          description: |-
+                            The ledger identity that signs its calls, which `Query` and `Submit` need. In a manifest, a
+                            user of the organization.
+                          maxLength: 40
+                          nullable: true
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        name:
+                          description: Its name, for messages.
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        people:
+                          description: People who have it, by the name claim of their OpenID Connect login.
+                          items:
+                            maxLength: 320
+                            minLength: 1
+                            type: string
+                          maxItems: 1000
+                          type: array
+                        tokens:
+                          description: Names of the API tokens that have it.
+                          items:
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                            type: string
+                          maxItems: 100
+                          type: array
+                      required:
+                      - channels
+                      - name
+                      type: object
+                    maxItems: 100
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  storage:
+                    description: The volume with the index and the audit log. A console with a `database` has none.
+                    nullable: true
+                    properties:
+                      className:
+                        description: Name of the StorageClass; the peers' when absent. An existing volume keeps its class.
+                        maxLength: 253
+                        nullable: true
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        type: string
+                      size:
+                        description: Size of the volume; `10Gi` when absent. It may grow later and never shrinks.
+                        nullable: true
+                        pattern: ^[+]?([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
+                        type: string
+                    type: object
+                  tlsSecretRef:
+                    description: Secret with `tls.crt` and `tls.key`, with which it serves HTTPS; plain HTTP when absent.
+                    nullable: true
+                    properties:
+                      name:
+                        description: Name of the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  tokens:
+                    description: API tokens.
+                    items:
+                      description: An API token.
+                      properties:
+                        name:
+                          description: Its name in roles and in the audit log.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        secretRef:
+                          description: 'Secret with `token`: at least 32 random characters.'
+                          properties:
+                            name:
+                              description: Name of the Secret.
+                              maxLength: 253
+                              minLength: 1
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              type: string
+                          required:
+                          - name
+                          type: object
+                      required:
+                      - name
+                      - secretRef
+                      type: object
+                    maxItems: 100
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  url:
+                    description: The address at which people open it, such as `https://ledger.example`. `oidc` needs it.
+                    maxLength: 300
+                    nullable: true
+                    pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
+                    type: string
+                  user:
+                    description: The organization's user that reads the ledger; `admin` when absent.
+                    maxLength: 40
+                    nullable: true
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                  webhooks:
+                    description: Where webhooks may go; nowhere when absent.
+                    nullable: true
+                    properties:
+                      allow:
+                        description: A webhook's URL must be one of these, or lie below one.
+                        items:
+                          maxLength: 2048
+                          pattern: ^https?://[^/?#@ ]+(/[^?# ]*)?$
+                          type: string
+                        maxItems: 100
+                        type: array
+                      caSecretRef:
+                        description: Secret with `ca.crt`, the CAs of the receivers' certificates; the public ones when absent.
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: 'a console needs a login: set oidc or tokens'
+                  rule: has(self.oidc) || (has(self.tokens) && size(self.tokens) > 0)
               deletionPolicy:
                 default: Retain
                 description: What happens to volumes and CA keys when this object is deleted.
@@ -740,6 +1119,8 @@ spec:
             x-kubernetes-validations:
             - message: 'an external organization runs its own peers: set peers.replicas to 0'
               rule: '!has(self.external) || self.peers.replicas == 0'
+            - message: 'a console reads from the organization''s own peers: remove console, or run a peer'
+              rule: '!has(self.console) || self.peers.replicas > 0'
           status:
             description: The last observed state of an organization.
             nullable: true

@@ -19,6 +19,7 @@ mod backup;
 mod ca;
 mod chaincode;
 mod channel;
+mod console;
 pub mod container;
 mod destination;
 mod engines;
@@ -42,6 +43,10 @@ pub use access::{Address, GatewayOptions, ServiceOptions, ServiceType};
 pub use ca::{CaServerSpec, CaSpec, IssuerRef, RolloverSpec};
 pub use chaincode::{ChaincodeSpec, CollectionSpec, IndexSpec};
 pub use channel::{ChannelSpec, PolicyOverrides};
+pub use console::{
+    ConsoleDatabase, ConsoleLimits, ConsoleOidc, ConsolePermission, ConsoleRole, ConsoleSpec,
+    ConsoleStorage, ConsoleToken, ConsoleWebhooks,
+};
 pub use destination::{Destination, OciDestination, RestoreFrom, S3Destination, VolumeDestination};
 pub use engines::{KafkaOptions, KafkaSasl, KafkaTls, PaxosOptions, SaslMechanism, WorkOptions};
 pub use network::{

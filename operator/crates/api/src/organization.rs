@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ca::CaSpec;
+use crate::console::ConsoleSpec;
 use crate::patterns::{HOST_PORT, MSP_ID, USER_NAME};
 use crate::rules::{by_name, fixed, keeps_crypto, numbers, rule};
 use crate::shared::{
@@ -50,6 +51,7 @@ use crate::status::OrganizationStatus;
 #[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers)]
 #[schemars(transform = rule("!has(self.external) || self.peers.replicas == 0", "an external organization runs its own peers: set peers.replicas to 0"))]
+#[schemars(transform = rule("!has(self.console) || self.peers.replicas > 0", "a console reads from the organization's own peers: remove console, or run a peer"))]
 pub struct OrganizationSpec {
     /// Name of the LedgerNetwork, in the same namespace.
     #[schemars(transform = fixed("an organization cannot move to another network"))]
@@ -74,6 +76,10 @@ pub struct OrganizationSpec {
     /// Set for an organization that runs elsewhere and takes part by its public bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalOrganization>,
+    /// Runs a console in the cluster: web pages, an HTTP API and a SQL index of the organization's
+    /// channels. `weft up` ignores it: run `weft console` there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console: Option<ConsoleSpec>,
     /// What happens to volumes and CA keys when this object is deleted.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,

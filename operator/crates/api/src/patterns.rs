@@ -65,7 +65,27 @@ pub const BASE64: &str =
 /// Name of an archive's volume claim. No claim of a node or of a CA server has such a name.
 pub const ARCHIVE_CLAIM: &str = "^([a-z0-9][-a-z0-9]*)?archive$";
 
-const WORDS: [(&str, &str); 25] = [
+/// URL with or without a path, and without a query.
+pub const URL_PATH: &str = "^https?://[^/?#@ ]+(/[^?# ]*)?$";
+
+/// One host: a name or an IPv4 address.
+pub const HOST_NAME: &str = "^[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9])?$";
+
+/// Id of a channel.
+pub const CHANNEL_ID: &str = "^[a-z][a-z0-9.-]*$";
+
+/// The same, or `*`.
+pub const CHANNEL_IDS: &str = "^([*]|[a-z][a-z0-9.-]*)$";
+
+/// A chaincode and one of its collections, which may be implicit.
+pub const COLLECTION_PATH: &str = "^[A-Za-z0-9_-]+/[A-Za-z0-9._-]+$";
+
+const WORDS: [(&str, &str); 30] = [
+    (URL_PATH, "a URL without a query, such as https://example.com/path"),
+    (HOST_NAME, "a host name, without a port"),
+    (CHANNEL_ID, "a channel id: a-z, 0-9, dots and dashes, the first a letter"),
+    (CHANNEL_IDS, "a channel id, or *"),
+    (COLLECTION_PATH, "CHAINCODE/COLLECTION, such as asset/prices"),
     (
         ARCHIVE_CLAIM,
         "a name of a-z, 0-9 and inner dashes that ends in archive, such as org1-archive",

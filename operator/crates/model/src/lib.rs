@@ -7,11 +7,14 @@
 //! - [`pki`]: which certificates a network needs, and when each is renewed.
 //! - [`channel_config`]: a channel's genesis block, and the next change of its config.
 //! - [`node_settings`]: a node's settings file with the manifest's overrides.
+//! - [`console`]: the settings file of a console.
 //! - [`text`]: pieces of user-facing sentences.
 
 mod changes;
 pub mod channel_config;
 mod consensus;
+pub mod console;
+mod console_spec;
 pub mod manifest;
 mod network;
 pub mod node_settings;

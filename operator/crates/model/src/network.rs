@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use weft_api::{
-    BlockSource, CaSpec, CryptoSuite, EncryptionSpec, ExternalOrdering, ExternalOrganization,
-    NodeSpec, PolicyOverrides, UserSpec,
+    BlockSource, CaSpec, ConsoleSpec, CryptoSuite, EncryptionSpec, ExternalOrdering,
+    ExternalOrganization, NodeSpec, PolicyOverrides, UserSpec,
 };
 use weft_crypto::Suite;
 use weft_package::IndexFile;
@@ -125,6 +125,8 @@ pub struct Organization {
     pub external: Option<ExternalOrganization>,
     /// Where its CAs come from.
     pub ca: CaSpec,
+    /// Its console in a cluster.
+    pub console: Option<ConsoleSpec>,
 }
 
 impl Organization {

@@ -26,6 +26,7 @@ use crate::problem::{
 
 mod checker;
 mod collections;
+mod console;
 mod indexes;
 mod join;
 mod nodes;
@@ -285,6 +286,7 @@ impl Checker {
             self.problem(&object, "spec.peers.node.storage.archive", message);
         }
         let snapshot_join = self.snapshot_join(&object, &spec.peers);
+        self.console(&object, spec, &users);
         Some(Organization {
             snapshot_join,
             block_source: spec.peers.block_source.unwrap_or_default(),
@@ -297,6 +299,7 @@ impl Checker {
             encryption: spec.peers.encryption.clone(),
             external: spec.external.clone(),
             ca: self.ca(&object, "spec.ca", &spec.ca, network.spec.crypto),
+            console: spec.console.clone(),
         })
     }
 

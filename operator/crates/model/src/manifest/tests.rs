@@ -46,6 +46,7 @@ fn the_examples_are_read_and_written_again() {
         include_str!("../../../../../examples/solo-network.yaml"),
         include_str!("../../../../../examples/gm.yaml"),
         include_str!("../../../../../examples/gm-mixed.yaml"),
+        include_str!("../../../../../examples/cluster/console.yaml"),
         include_str!("../../../../../examples/cluster/gm.yaml"),
         include_str!("../../../../../examples/cluster/minimal.yaml"),
         include_str!("../../../../../examples/cluster/network.yaml"),

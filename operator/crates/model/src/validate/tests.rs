@@ -346,6 +346,14 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
             "mspId: Org2MSP",
             "mspId: Org2MSP\n  external: {bundleRef: {name: a}}",
         ),
+        ("a console needs a login", "mspId: Org2MSP", "mspId: Org2MSP\n  console: {}"),
+        (
+            "a console reads from",
+            "kind: Channel",
+            "kind: Organization\nmetadata: {name: org3}\nspec: {networkRef: basic, mspId: Org3MSP, \
+             peers: {replicas: 0}, console: {tokens: [{name: a, secretRef: {name: a}}]}}\n---\n\
+             apiVersion: weft.dev/v1alpha1\nkind: Channel",
+        ),
         ("\"admin\" is always there", "name: user1", "name: admin"),
         ("set exactly one of command", "command: [asset-contract]", "initRequired: true"),
         (
