@@ -392,6 +392,8 @@ spec:
                   fieldPath: metadata.name
             - name: WEFT_NODE_IMAGE
               value: "weft-node:0.1.0"
+            - name: WEFT_CONSOLE_IMAGE
+              value: "weft-operator:0.1.0"
             - name: WEFT_GO_IMAGE
               value: "golang:1.26"
             - name: WEFT_NODEJS_IMAGE

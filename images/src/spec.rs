@@ -46,7 +46,8 @@ pub const IMAGES: &[Image] = &[
         packages: &["weft-operator", "weft-cli", "weft-kubectl"],
         programs: &["weft-operator", "weft", "kubectl-weft"],
         description: "Operator of Weft networks on Kubernetes, with the weft and kubectl weft commands",
-        ports: &[],
+        // `weft console`.
+        ports: &[7080],
         // Otherwise each thread's arena keeps as much as the segments of a backup once took in it.
         environment: &[
             "PATH=/usr/bin",

@@ -43,6 +43,9 @@ pub struct RunArgs {
     /// Image of nodes whose spec names none.
     #[arg(long, env = "WEFT_NODE_IMAGE", default_value = concat!("weft-node:", env!("CARGO_PKG_VERSION")))]
     pub node_image: String,
+    /// Image of consoles whose spec names none: the operator's own, which has the program `weft`.
+    #[arg(long, env = "WEFT_CONSOLE_IMAGE", default_value = concat!("weft-operator:", env!("CARGO_PKG_VERSION")))]
+    pub console_image: String,
     /// Image in which source packages in Go are built and run.
     #[arg(long, env = "WEFT_GO_IMAGE", default_value = "golang:1.26")]
     pub go_image: String,
@@ -274,6 +277,7 @@ async fn reconcile(
         events: Events::new(client.clone(), args.identity.clone()),
         connections: Connections::default(),
         node_image: args.node_image.clone(),
+        console_image: args.console_image.clone(),
         toolchains: Toolchains {
             go: args.go_image.clone(),
             node: args.nodejs_image.clone(),
@@ -313,6 +317,7 @@ struct Shared {
     events: Events,
     connections: Connections,
     node_image: String,
+    console_image: String,
     toolchains: Toolchains,
     backup_dir: Option<PathBuf>,
     workload_identity: Arc<WorkloadIdentity>,
@@ -335,6 +340,7 @@ async fn in_scope(
         metrics: metrics.clone(),
         connections: shared.connections.clone(),
         node_image: shared.node_image.clone(),
+        console_image: shared.console_image.clone(),
         toolchains: shared.toolchains.clone(),
         backup_dir: shared.backup_dir.clone(),
         workload_identity: shared.workload_identity.clone(),

@@ -72,6 +72,8 @@ spec:
                   fieldPath: metadata.name
             - name: WEFT_NODE_IMAGE
               value: {{ include "weft-operator.image" (list .Values.nodeImage .Chart.AppVersion) | quote }}
+            - name: WEFT_CONSOLE_IMAGE
+              value: {{ include "weft-operator.image" (list .Values.image .Chart.AppVersion) | quote }}
             {{- with .Values.toolchainImages }}
             - name: WEFT_GO_IMAGE
               value: {{ .go | quote }}

@@ -31,6 +31,8 @@ pub struct Context {
     pub connections: Connections,
     /// Image of nodes whose spec names none.
     pub node_image: String,
+    /// Image of consoles whose spec names none.
+    pub console_image: String,
     /// The images in which source packages are built and run.
     pub toolchains: Toolchains,
     /// The volume for backups.

@@ -108,9 +108,21 @@ fn within(stores: &Stores, namespace: &str, network: &str) -> Vec<Target> {
     targets
 }
 
-/// An update changed, also by a label that approves it.
-pub fn of_update(update: &ChannelUpdate, _: &Stores, _: &mut Seen) -> Vec<Target> {
-    vec![Target::Update(update.name_any())]
+/// An update changed, also by a label that approves it. Consoles show it.
+pub fn of_update(update: &ChannelUpdate, stores: &Stores, _: &mut Seen) -> Vec<Target> {
+    let namespace = update.namespace().unwrap_or_default();
+    let mut targets = vec![Target::Update(update.name_any())];
+    if let Some(channel) = find(&stores.channels, &namespace, &update.spec.channel_ref) {
+        targets.extend(with_console(stores, &namespace, &channel.spec.network_ref));
+    }
+    targets
+}
+
+/// The organizations of a network that have a console.
+fn with_console(stores: &Stores, namespace: &str, network: &str) -> Vec<Target> {
+    let has = |one: &Organization| one.spec.network_ref == network && one.spec.console.is_some();
+    let found = select(&stores.organizations, namespace, has);
+    found.iter().map(|one| Target::Organization(one.name_any())).collect()
 }
 
 /// A backup changed: its schedule's status.
@@ -261,6 +273,10 @@ pub fn of_part<K: Resource>(part: &K, stores: &Stores) -> Vec<Target> {
     let mut targets = vec![Target::Network(network.to_owned())];
     if label_of(part, label::COMPONENT) == Some(component::RESTORE) {
         targets.extend(within(stores, &namespace, network));
+    }
+    // Their profiles have the orderers' CAs.
+    if label_of(part, label::COMPONENT) == Some(component::MSP) {
+        targets.extend(with_console(stores, &namespace, network));
     }
     if is_node {
         let channels = select(&stores.channels, &namespace, |one| one.spec.network_ref == network);

@@ -33,6 +33,15 @@ const SOON: Duration = Duration::from_secs(2);
 /// When one is that cannot be sent.
 const LATE: Duration = Duration::from_secs(300);
 
+/// The reason of an update that no longer fits its channel's config.
+const OUTDATED: &str = "Outdated";
+
+/// Whether an update is neither applied nor outdated, as far as its status says.
+pub fn is_pending(object: &ChannelUpdate) -> bool {
+    let conditions = status_of(object).conditions;
+    !is_true(&conditions, kind::READY) && !conditions.iter().any(|one| one.reason == OUTDATED)
+}
+
 /// Reconciles an update.
 ///
 /// # Errors
@@ -47,7 +56,7 @@ pub async fn reconcile(
         true => applied(),
         false => follow(context, object, &mut status).await?,
     };
-    let is_settled = ready.status == Some(true) || ready.reason == "Outdated";
+    let is_settled = ready.status == Some(true) || ready.reason == OUTDATED;
     let report = Report::plain(status, ready, if is_settled { LATE } else { SOON });
     Ok(report::conclude(context, object.as_ref(), report).await?)
 }
@@ -96,7 +105,7 @@ async fn follow(
         }
         Ok(UpdateState::Unfit(why)) => {
             status.missing.clear();
-            no("Outdated", format!("does not fit the channel's config: {why}"))
+            no(OUTDATED, format!("does not fit the channel's config: {why}"))
         }
         Ok(UpdateState::Open { changes, signed, missing }) => {
             (status.changes, status.signed) = (changes, signed);

@@ -3,6 +3,7 @@
 mod access;
 mod backups;
 mod cas;
+mod console;
 mod contracts;
 mod controllers;
 mod data;

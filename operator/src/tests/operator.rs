@@ -56,6 +56,7 @@ pub fn context(server: &ApiServer, registry: &Registry) -> (Context, Requests, w
         metrics,
         connections: Connections::default(),
         node_image: "weft-node:0.1.0".to_owned(),
+        console_image: "weft-operator:0.1.0".to_owned(),
         toolchains: Toolchains {
             go: "golang:1".to_owned(),
             node: "node:22".to_owned(),
@@ -96,6 +97,7 @@ impl Operator {
             && self.sees(&stores.organizations, false)
             && self.sees(&stores.channels, false)
             && self.sees(&stores.chaincodes, false)
+            && self.sees(&stores.updates, false)
             && self.sees(&stores.stateful_sets, true)
             && self.sees(&stores.deployments, true)
             && self.sees(&stores.pods, true)

@@ -30,6 +30,8 @@ pub mod kind {
     pub const ROLLED_OVER: &str = "RolledOver";
     /// The CA server answers.
     pub const CA_SERVER: &str = "CaServerReady";
+    /// An organization's console serves. Only where it has one.
+    pub const CONSOLE: &str = "ConsoleReady";
     /// The bundle of an external ordering service is valid.
     pub const EXTERNAL: &str = "ExternalOrderingReady";
     /// The volumes are of the wanted class, and have room. Only while they are not.

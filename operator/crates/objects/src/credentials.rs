@@ -43,7 +43,7 @@ pub struct Outline {
     is_ours: bool,
 }
 
-/// Why nodes cannot have a Secret.
+/// Why a pod cannot have a Secret.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
     /// It does not exist, or lacks a key.
@@ -76,6 +76,27 @@ impl From<&Secret> for Outline {
     }
 }
 
+impl Outline {
+    /// The Secret `name` among those that were `found`, if a pod may mount its `key`.
+    ///
+    /// # Errors
+    /// [`SecretError`], which names `field`.
+    pub(crate) fn usable<'a>(
+        found: &'a BTreeMap<String, Outline>,
+        field: &'static str,
+        name: &str,
+        key: &'static str,
+    ) -> Result<&'a Outline, SecretError> {
+        match found.get(name) {
+            Some(secret) if secret.is_ours => {
+                Err(SecretError::Ours { field, name: name.to_owned() })
+            }
+            Some(secret) if secret.keys.contains(key) => Ok(secret),
+            _ => Err(SecretError::Missing { field, name: name.to_owned(), key }),
+        }
+    }
+}
+
 impl Credentials {
     /// The names of the Secrets.
     pub fn secrets(&self) -> BTreeSet<&str> {
@@ -94,15 +115,8 @@ impl Credentials {
         let mut versions = BTreeSet::new();
         for (field, name, keys) in self.references().chain(self.archive_references()) {
             for key in keys {
-                let secret = found.get(name).filter(|one| one.is_ours || one.keys.contains(*key));
-                let name = name.to_owned();
-                match secret {
-                    None => return Err(SecretError::Missing { field, name, key }),
-                    Some(secret) if secret.is_ours => {
-                        return Err(SecretError::Ours { field, name });
-                    }
-                    Some(secret) => versions.insert(format!("{name}={}", secret.version)),
-                };
+                let secret = Outline::usable(found, field, name, key)?;
+                versions.insert(format!("{name}={}", secret.version));
             }
         }
         Ok(versions.into_iter().reduce(|all, one| format!("{all},{one}")))

@@ -10,6 +10,8 @@
 //! | group | record of the last roll-over (Secret) | `NAME-rollover` |
 //! | group | revocation lists (Secret) | `NAME-revoked` |
 //! | group | CA server: Service, StatefulSet, settings, volume, registrar (Secret) | `NAME-ca-server` |
+//! | organization | console: Service, StatefulSet, settings, volume | `NAME-console` |
+//! | organization | console: connection profile, pending updates (ConfigMaps), access to the orderers (NetworkPolicy) | `NAME-console-profile`, `NAME-console-updates`, `NAME-console-orderers` |
 //! | group | MSP without keys (ConfigMap) | `NAME-msp` |
 //! | group | identity of a user (Secret) | `NAME-user-USER` |
 //! | group | certificate of a contract that registers (Secret) | `NAME-contract-CHAINCODE` |
@@ -40,7 +42,7 @@ pub const MANAGER: &str = "weft-operator";
 
 /// Labels.
 pub mod label {
-    /// The program: `weft-node`, or `chaincode`.
+    /// The program: `weft-node`, `weft-console` or `chaincode`.
     pub const NAME: &str = "app.kubernetes.io/name";
     /// The object that it was made for.
     pub const INSTANCE: &str = "app.kubernetes.io/instance";
@@ -93,6 +95,9 @@ pub mod annotation {
     pub const FORCE_DELETE: &str = "weft.dev/force-delete";
     /// On pod templates: hash of the settings, so that a change of them restarts the node.
     pub const SETTINGS_HASH: &str = "weft.dev/settings-hash";
+    /// On a ConfigMap whose keys come and go: hash of their names. An object that has all wanted
+    /// keys is otherwise taken for current, and would keep a removed one.
+    pub const KEYS_HASH: &str = "weft.dev/keys-hash";
     /// On a node's pod template: the versions of the user's Secrets that it needs, so that a change
     /// of one restarts the node.
     pub const SECRET_VERSIONS: &str = "weft.dev/secret-versions";
@@ -136,6 +141,8 @@ pub mod component {
     pub const CA: &str = "authority";
     /// A CA server.
     pub const CA_SERVER: &str = "ca-server";
+    /// A console.
+    pub const CONSOLE: &str = "console";
     /// A user's identity.
     pub const USER: &str = "user";
     /// The certificate with which a contract registers.
@@ -170,6 +177,8 @@ pub mod port {
     pub const CA: u16 = 7054;
     /// A CA server's operations.
     pub const CA_OPERATIONS: u16 = 9443;
+    /// A console's pages and API.
+    pub const CONSOLE: u16 = weft_model::console::PORT;
     /// Where administrators copy the stores of a node or CA server.
     pub const BACKUP: u16 = 7055;
     /// Where a contract's program listens.
@@ -247,6 +256,10 @@ pub mod key {
     pub const MSP_ID: &str = "mspId";
     /// Settings ConfigMap: the node's settings.
     pub const SETTINGS: &str = "node.yaml";
+    /// A console's settings ConfigMap: its settings.
+    pub const CONSOLE_SETTINGS: &str = "console.yaml";
+    /// A console's profile ConfigMap: the connection profile.
+    pub const PROFILE: &str = "profile.json";
     /// Restore ConfigMap: the record, JSON.
     pub const RESTORE: &str = "restore.json";
     /// Update ConfigMap, binary: the encoded `ConfigUpdate`.
@@ -259,7 +272,7 @@ pub mod key {
     pub const GENESIS: &str = "genesis.block";
 }
 
-/// Paths in a node's container.
+/// Paths in the container of a node or console.
 pub mod path {
     /// The settings ConfigMap.
     pub const SETTINGS: &str = "/etc/weft/settings";
@@ -273,6 +286,12 @@ pub mod path {
     pub const ENCRYPTION: &str = "/etc/weft/encryption";
     /// The credentials and keys for a node's archive.
     pub const ARCHIVE_SECRETS: &str = "/etc/weft/archive";
+    /// A console's files from the Secrets that its spec names.
+    pub const SECRETS: &str = "/etc/weft/secrets";
+    /// A console's connection profile.
+    pub const PROFILE: &str = "/etc/weft/profile";
+    /// The pending config updates that a console shows.
+    pub const UPDATES: &str = "/etc/weft/updates";
     /// The volume of a node's archive.
     pub const ARCHIVE: &str = "/var/lib/weft-archive";
     /// The volume.
@@ -338,6 +357,26 @@ impl Group {
     /// Every object of its CA server.
     pub fn ca_server(&self) -> String {
         format!("{}-ca-server", self.name())
+    }
+
+    /// The Service, StatefulSet, settings, NetworkPolicy and volume of its console.
+    pub fn console(&self) -> String {
+        format!("{}-console", self.name())
+    }
+
+    /// The ConfigMap with its console's connection profile.
+    pub fn console_profile(&self) -> String {
+        format!("{}-profile", self.console())
+    }
+
+    /// The ConfigMap with the pending config updates that its console shows.
+    pub fn console_updates(&self) -> String {
+        format!("{}-updates", self.console())
+    }
+
+    /// The NetworkPolicy that admits its console to the orderers.
+    pub fn console_orderers(&self) -> String {
+        format!("{}-orderers", self.console())
     }
 
     /// The ConfigMap with the MSP, without keys.

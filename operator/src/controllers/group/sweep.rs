@@ -62,7 +62,7 @@ pub async fn retained(
     group: &Group,
 ) -> Result<(), GroupError> {
     let (organization, nodes) = labels_of(group);
-    for component in [nodes, component::CA_SERVER, component::CA] {
+    for component in [nodes, component::CA_SERVER, component::CONSOLE, component::CA] {
         context
             .delete_where(namespace, |one: &PersistentVolumeClaim| {
                 in_group(one, network, organization, component)

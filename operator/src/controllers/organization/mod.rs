@@ -1,5 +1,6 @@
-//! `Organization`: CAs, identities and peers. The steps are those of [`super::group`].
+//! `Organization`: CAs, identities, peers and the console. The steps are those of [`super::group`].
 
+mod console;
 mod contracts;
 mod status;
 mod validate;
@@ -56,7 +57,8 @@ pub async fn reconcile(
             let rollover = super::rollover::advance(context, &snapshot, &objects).await?;
             let volumes = volumes::advance(context, &snapshot, &objects).await?;
             let packages = contracts::condition(context, organization).await;
-            let others = rollover.into_iter().chain(packages).collect();
+            let console = console::apply(context, organization, &snapshot, &objects).await?;
+            let others = rollover.into_iter().chain(packages).chain(console).collect();
             volumes.add_to(status::report(context, organization, &objects, others))
         }
     };
@@ -78,6 +80,7 @@ async fn external(
     member: &model::Organization,
 ) -> Result<Report<OrganizationStatus>, ReconcileError> {
     let namespace = organization.namespace().unwrap_or_default();
+    console::remove(context, organization).await?;
     let part = match super::msps::of_external(context, &namespace, member, None).await? {
         Ok(_) => Finding::yes(kind::CERTIFICATES, "BundleRead", "the public bundle is valid"),
         Err(error) => Finding::no(kind::CERTIFICATES, "BundleUnusable", error.to_string()),

@@ -27,7 +27,7 @@ pub enum Volume {
 impl Volume {
     /// Compares a claim with what it should be. `can_move`: whether the group can do without one node's
     /// ledgers, so that a claim of another class will be replaced.
-    pub(super) fn plan(
+    pub fn plan(
         mut desired: PersistentVolumeClaim,
         live: Option<&PersistentVolumeClaim>,
         can_move: bool,

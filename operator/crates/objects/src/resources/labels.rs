@@ -23,6 +23,8 @@ pub type Labels = BTreeMap<String, String>;
 pub const NODE_PROGRAM: &str = "weft-node";
 /// Value of [`label::NAME`] on the programs of contracts.
 pub const CHAINCODE_PROGRAM: &str = "chaincode";
+/// Value of [`label::NAME`] on a console: policies that admit nodes do not admit it.
+pub const CONSOLE_PROGRAM: &str = "weft-console";
 /// Longest value of a label, and longest name of a Service, in characters (RFC 1123 label).
 pub const MAX_VALUE: usize = 63;
 
@@ -91,6 +93,13 @@ pub fn for_part(group: &Group, network: &str, component: &str) -> Labels {
     let mut labels = for_network(network, component);
     labels.insert(label::INSTANCE.to_owned(), value(instance));
     labels.extend(organization(group));
+    labels
+}
+
+/// Of what belongs to an organization's console.
+pub fn for_console(group: &Group, network: &str) -> Labels {
+    let mut labels = for_part(group, network, component::CONSOLE);
+    labels.insert(label::NAME.to_owned(), CONSOLE_PROGRAM.to_owned());
     labels
 }
 

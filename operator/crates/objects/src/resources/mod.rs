@@ -19,6 +19,7 @@
 //! | [`chaincode`] | Deployment, Service and NetworkPolicy of a contract's program |
 //! | [`package`] | Deployment and NetworkPolicy that build and run a package for a peer |
 //! | [`ca_server`] | all objects of a group's CA server |
+//! | [`console`] | all objects of an organization's console |
 //! | [`certificate_request`] | what asks cert-manager to sign a CA |
 //! | [`genesis`] | genesis block of a channel (ConfigMap) |
 //! | [`pending_update`] | deprecated copy of a `ChannelUpdate` (ConfigMap) |
@@ -29,6 +30,7 @@
 pub mod ca_server;
 pub mod certificate_request;
 pub mod chaincode;
+pub mod console;
 pub mod genesis;
 pub mod group;
 pub mod hash;

@@ -11,6 +11,8 @@
 //! | peer 9443 | the operator; scrapers |
 //! | both 7055 | the operator |
 //!
+//! A [console](super::console) has a policy that opens 7050 and 8443 of the orderers to its pod.
+//!
 //! Where a group is reached from outside of the cluster, by its Services or a Gateway, its gRPC port
 //! (7050, 7051) is open to everyone.
 //!

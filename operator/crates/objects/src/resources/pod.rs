@@ -26,7 +26,8 @@ const KAFKA: &str = "kafka";
 const ENCRYPTION: &str = "encryption";
 const ARCHIVE_SECRETS: &str = "archive-secrets";
 const ARCHIVE: &str = "archive";
-const DATA: &str = "data";
+/// Name of the volume that a program writes to.
+pub(super) const DATA: &str = "data";
 /// Seconds that a node has to stop: it answers pending calls and closes its stores.
 const TERMINATION_SECONDS: i64 = 30;
 /// Where the kubelet takes the last words of a container that failed from: the end of its log.
@@ -313,12 +314,12 @@ fn healthy() -> Probe {
     }
 }
 
-fn config_map(name: String) -> Volume {
+pub(super) fn config_map(name: String) -> Volume {
     let source = ConfigMapVolumeSource { name, ..ConfigMapVolumeSource::default() };
     Volume { config_map: Some(source), ..Volume::default() }
 }
 
-fn mounted((name, path, source): (&str, &str, Volume)) -> (Volume, VolumeMount) {
+pub(super) fn mounted((name, path, source): (&str, &str, Volume)) -> (Volume, VolumeMount) {
     let mount = VolumeMount {
         name: name.to_owned(),
         mount_path: path.to_owned(),
