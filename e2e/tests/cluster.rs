@@ -6,6 +6,7 @@ mod cluster_apply;
 mod cluster_backup;
 mod cluster_clients;
 mod cluster_consensus;
+mod cluster_console;
 mod cluster_faults;
 mod cluster_gm;
 mod cluster_helm;

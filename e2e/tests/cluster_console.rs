@@ -1,0 +1,142 @@
+//! The console in a cluster: logins, roles, a call, and an audit log that outlives the pod.
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+use anyhow::Context;
+use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use weft_e2e::cluster::fixture::{CHANNEL, READY};
+use weft_e2e::cluster::forward::Target;
+use weft_e2e::cluster::{Fixture, Namespace};
+use weft_objects::names::port;
+
+const MANIFEST: &str = include_str!("../../examples/cluster/console.yaml");
+const CONSOLE: &str = "org1-console";
+/// The token whose role may submit.
+const APP: &str = "app-0123456789abcdef0123456789abcdef";
+/// The token without a role.
+const GUEST: &str = "guest-0123456789abcdef0123456789abcdef";
+
+#[derive(Debug)]
+struct Answer {
+    status: u16,
+    head: String,
+    body: String,
+}
+
+impl Answer {
+    fn header(&self, name: &str) -> Option<&str> {
+        let mut headers = self.head.lines().filter_map(|line| line.split_once(": "));
+        headers.find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+    }
+
+    fn json(&self) -> anyhow::Result<Value> {
+        anyhow::ensure!(self.status == 200, "{self:?}");
+        Ok(serde_json::from_str(&self.body)?)
+    }
+}
+
+/// The console behind a port-forward.
+struct Console {
+    address: String,
+}
+
+impl Console {
+    /// HTTP/1.0, so that the answer has no chunks and ends with the connection.
+    async fn send(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> anyhow::Result<Answer> {
+        let mut request = format!("{method} {path} HTTP/1.0\r\nHost: {}\r\n", self.address);
+        for (name, value) in headers {
+            request += &format!("{name}: {value}\r\n");
+        }
+        request += &format!("Content-Length: {}\r\n\r\n{body}", body.len());
+        let mut stream = TcpStream::connect(&self.address).await?;
+        stream.write_all(request.as_bytes()).await?;
+        let mut text = String::new();
+        tokio::time::timeout(READY, stream.read_to_string(&mut text)).await??;
+        let (head, body) = text.split_once("\r\n\r\n").context("no answer")?;
+        let status = head.split(' ').nth(1).context("no status")?.parse()?;
+        Ok(Answer { status, head: head.to_owned(), body: body.to_owned() })
+    }
+
+    async fn get(&self, token: &str, path: &str) -> anyhow::Result<Value> {
+        let bearer = format!("Bearer {token}");
+        self.send("GET", path, &[("Authorization", &bearer)], "").await?.json()
+    }
+
+    /// Asks as the application until the answer is as expected.
+    async fn until(&self, namespace: &Namespace, path: &str, is_expected: impl Fn(&Value) -> bool) {
+        let ask = async || {
+            let answer = self.get(APP, path).await?;
+            anyhow::ensure!(is_expected(&answer), "{answer}");
+            Ok(Some(()))
+        };
+        namespace.until(path, ask).await.unwrap();
+    }
+}
+
+fn is_healthy(health: &Value) -> bool {
+    let nodes = health["nodes"].as_array().map_or(&[][..], Vec::as_slice);
+    let leads = |node: &&Value| node["kind"] == "orderer" && node["isLeader"] == true;
+    nodes.iter().all(|node| node["state"] == "up")
+        && nodes.iter().any(|node| node["kind"] == "peer")
+        && nodes.iter().filter(leads).count() == 1
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn a_token_sees_and_does_what_its_role_allows() {
+    let Fixture { namespace, .. } = Fixture::empty("console").await.unwrap();
+    for (name, token) in [("console-app", APP), ("console-guest", GUEST)] {
+        let secret = json!({
+            "apiVersion": "v1", "kind": "Secret", "metadata": {"name": name},
+            "stringData": {"token": token},
+        });
+        namespace.apply_one(&secret).await.unwrap();
+    }
+    namespace.apply(MANIFEST).await.unwrap();
+    namespace.wait_all_ready(READY).await.unwrap();
+    namespace.wait_condition("Organization", "org1", "ConsoleReady", "True", READY).await.unwrap();
+    let target = Target::Service(CONSOLE.to_owned(), port::CONSOLE);
+    let console = Console { address: namespace.forward(target).await.unwrap() };
+
+    let channels = "/api/v1/channels";
+    let has_channel = |list: &Value| {
+        list["items"][0]["name"] == CHANNEL && list["items"][0]["height"].as_u64() > Some(0)
+    };
+    console.until(&namespace, channels, has_channel).await;
+    assert_eq!(console.send("GET", channels, &[], "").await.unwrap().status, 401);
+    assert_eq!(console.get(GUEST, channels).await.unwrap()["items"], json!([]));
+
+    let channel = format!("{channels}/{CHANNEL}");
+    let bearer = format!("Bearer {APP}");
+    let headers = [("Authorization", &*bearer), ("Content-Type", "application/json")];
+    let submit = format!("{channel}/contracts/asset/submit");
+    let answer = console.send("POST", &submit, &headers, r#"{"function":"InitLedger"}"#).await;
+    let answer = answer.unwrap().json().unwrap();
+    let id = answer["transactionId"].as_str().unwrap();
+    console.until(&namespace, &format!("{channel}/transactions/{id}"), Value::is_object).await;
+    let audit = format!("{channel}/audit");
+    let has_call = |log: &Value| log["items"][0]["person"] == "token:app";
+    console.until(&namespace, &audit, has_call).await;
+    console.until(&namespace, &format!("{channel}/health"), is_healthy).await;
+
+    let origin = format!("http://{}", console.address);
+    let headers = [("Origin", &*origin), ("Content-Type", "application/x-www-form-urlencoded")];
+    let login = console.send("POST", "/login", &headers, &format!("token={APP}")).await.unwrap();
+    assert_eq!(login.status, 303, "{login:?}");
+    let cookie = login.header("Set-Cookie").unwrap().split(';').next().unwrap();
+    let path = format!("/channels/{CHANNEL}/transactions");
+    let page = console.send("GET", &path, &[("Cookie", cookie)], "").await.unwrap();
+    assert_eq!(page.status, 200, "{page:?}");
+    assert!(page.header("Content-Type").unwrap().starts_with("text/html"), "{page:?}");
+    assert!(page.body.contains("InitLedger"), "{page:?}");
+
+    namespace.delete_pod(CONSOLE).await.unwrap();
+    console.until(&namespace, &audit, has_call).await;
+}
