@@ -1,10 +1,13 @@
 //! A peer's blocks as a stream (Fabric: `peer/events.proto`, `Deliver`).
 
+use prost::{Message, Name};
+use tonic::Streaming;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use weft_protos::codec::BoundedCodec;
 use weft_protos::common::{Envelope, Status};
 use weft_protos::orderer::DeliverResponse;
+use weft_protos::peer::{self, BlockAndPrivateData, deliver_response::Type};
 use weft_rpc::clock::now;
 use weft_types::ChannelId;
 use weft_types::seek::{Position, Seek};
@@ -12,7 +15,36 @@ use weft_types::seek::{Position, Seek};
 use crate::connection::{MAX_MESSAGE, nonce};
 use crate::error::ClientError;
 use crate::peer::Peer;
-use crate::streams::Blocks;
+use crate::streams::{self, Blocks};
+
+const DELIVER: &str = "/protos.Deliver/Deliver";
+const DELIVER_WITH_PRIVATE_DATA: &str = "/protos.Deliver/DeliverWithPrivateData";
+
+/// The blocks of [`Peer::follow`].
+pub struct PeerBlocks {
+    node: String,
+    answers: Streaming<peer::DeliverResponse>,
+}
+
+impl PeerBlocks {
+    /// Waits for the next block. A call that is cancelled loses none.
+    ///
+    /// # Errors
+    /// [`ClientError::Deliver`] with the peer's status, [`ClientError::Rpc`] when the stream breaks.
+    pub async fn next(&mut self) -> Result<BlockAndPrivateData, ClientError> {
+        match streams::next(&self.node, "deliver", &mut self.answers).await?.r#type {
+            Some(Type::BlockAndPrivateData(both)) => Ok(both),
+            Some(Type::Block(block)) => {
+                Ok(BlockAndPrivateData { block: Some(block), ..BlockAndPrivateData::default() })
+            }
+            Some(Type::Status(status)) => Err(ClientError::Deliver {
+                node: self.node.clone(),
+                status: Status::try_from(status).unwrap_or(Status::Unknown),
+            }),
+            _ => Err(ClientError::answer(&self.node, "neither a block nor a status")),
+        }
+    }
+}
 
 impl Peer {
     /// The blocks of a channel from a position on, also those to come.
@@ -38,7 +70,33 @@ impl Peer {
         }
     }
 
+    /// As [`Peer::blocks`], with the private data that the signer may read if `with_private_data`.
+    ///
+    /// # Errors
+    /// [`ClientError::Rpc`] when the peer cannot be reached.
+    pub async fn follow(
+        &self,
+        channel: &ChannelId,
+        from: Position,
+        with_private_data: bool,
+    ) -> Result<PeerBlocks, ClientError> {
+        let method = if with_private_data { DELIVER_WITH_PRIVATE_DATA } else { DELIVER };
+        let answers = self.open(channel, Seek::from(from), method).await?;
+        Ok(PeerBlocks { node: self.address().to_owned(), answers })
+    }
+
     async fn deliver(&self, channel: &ChannelId, seek: Seek) -> Result<Blocks, ClientError> {
+        // A peer's answers with a block or a status have the form of an orderer's.
+        let answers = self.open::<DeliverResponse>(channel, seek, DELIVER).await?;
+        Ok(Blocks { node: self.address().to_owned(), answers })
+    }
+
+    async fn open<Answer: Message + Name + Default + 'static>(
+        &self,
+        channel: &ChannelId,
+        seek: Seek,
+        method: &'static str,
+    ) -> Result<Streaming<Answer>, ClientError> {
         let connection = self.connection();
         let request =
             seek.sign(channel, &*self.signer, now(), nonce()?, connection.tls_cert_hash());
@@ -46,10 +104,8 @@ impl Peer {
         let failed = |status| ClientError::rpc(self.address(), "deliver", status);
         let mut rpc = Grpc::new(connection.channel()).max_decoding_message_size(MAX_MESSAGE);
         rpc.ready().await.map_err(|error| failed(tonic::Status::unavailable(error.to_string())))?;
-        // A peer's answers with a block or a status have the form of an orderer's.
-        let codec = BoundedCodec::<Envelope, DeliverResponse>::default();
-        let method = PathAndQuery::from_static("/protos.Deliver/Deliver");
-        let answers = rpc.streaming(request, method, codec).await.map_err(failed)?.into_inner();
-        Ok(Blocks { node: self.address().to_owned(), answers })
+        let codec = BoundedCodec::<Envelope, Answer>::default();
+        let method = PathAndQuery::from_static(method);
+        Ok(rpc.streaming(request, method, codec).await.map_err(failed)?.into_inner())
     }
 }

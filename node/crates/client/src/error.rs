@@ -165,6 +165,24 @@ impl ClientError {
         }
     }
 
+    /// The words with which a contract or a peer refused a call, without the node and the method.
+    /// `None` if the call got no answer, or may succeed later.
+    pub fn refusal(&self) -> Option<&str> {
+        use tonic::Code::{Cancelled, DeadlineExceeded};
+        match self {
+            _ if self.can_retry() => None,
+            ClientError::Proposal { message, .. } => Some(message),
+            ClientError::Rpc { status, endorsers, .. } => {
+                // A status with a source was made here, of a failure of the connection.
+                let is_answer = std::error::Error::source(status.as_ref()).is_none()
+                    && !matches!(status.code(), Cancelled | DeadlineExceeded);
+                let message = endorsers.first().map_or(status.message(), |first| &first.message);
+                is_answer.then(|| contract_words(message))
+            }
+            _ => None,
+        }
+    }
+
     /// Whether the same call may succeed later: the node is starting, electing a leader, or cannot
     /// be reached.
     pub fn can_retry(&self) -> bool {

@@ -21,6 +21,7 @@ mod error;
 mod gateway;
 pub mod inspect;
 pub mod lifecycle;
+mod members;
 mod operations;
 mod orderer;
 mod participation;
@@ -32,8 +33,10 @@ mod suite;
 
 pub use connection::{Connection, ConnectionSpec};
 pub use copies::Copies;
+pub use deliver::PeerBlocks;
 pub use error::{ClientError, EndorserError};
 pub use gateway::{Call, Gateway, Submitted};
+pub use members::Member;
 pub use operations::Operations;
 pub use orderer::Orderer;
 pub use participation::{ChannelInfo, Participation};

@@ -204,7 +204,7 @@ impl Peer {
     }
 
     /// Sends one query to the peer's discovery service.
-    async fn discover(
+    pub(crate) async fn discover(
         &self,
         channel: &ChannelId,
         query: query::Query,

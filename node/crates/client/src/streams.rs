@@ -43,7 +43,7 @@ impl Blocks {
     }
 }
 
-async fn next<T>(
+pub(crate) async fn next<T>(
     node: &str,
     call: &'static str,
     answers: &mut Streaming<T>,
