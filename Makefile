@@ -60,6 +60,7 @@ run: deps ## start examples/basic.yaml, run a transaction, say what to try next
 	@echo; $(BIN)/weft status --dir $(DIR)
 	@echo; echo "next:"
 	@echo "  export PATH=$(BIN):\$$PATH WEFT_DIR=$(abspath $(DIR))"
+	@echo "  weft console                              # see the ledger in a browser"
 	@echo "  weft invoke TransferAsset asset1 ada; weft query GetAssetHistory asset1"
 	@echo "  weft up -f examples/grown.yaml --detach   # one more peer, one more organization"
 	@echo "  weft bench                                # throughput and latency"

@@ -10,6 +10,7 @@ use crate::bench::BenchArgs;
 use crate::block::{BlockArgs, TxArgs};
 use crate::ca::CaCommand;
 use crate::channel::InspectArgs;
+use crate::console::ConsoleArgs;
 use crate::genesis::GenesisArgs;
 use crate::help;
 use crate::identity::IdentityCommand;
@@ -126,6 +127,8 @@ pub enum Command {
     Schema,
     /// Show nodes, heights and certificates.
     Status(StatusArgs),
+    /// Serve web pages, an HTTP API and a SQL index of a ledger, of Weft or of Fabric.
+    Console(ConsoleArgs),
     /// Submit a transaction and wait until it is committed.
     Invoke(InvokeArgs),
     /// Call a function without a transaction.

@@ -21,6 +21,7 @@ pub mod call;
 pub mod channel;
 pub mod choice;
 pub mod cluster;
+mod console;
 pub mod genesis;
 mod help;
 pub mod identity;
@@ -122,6 +123,7 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
             Some(step) => offline::run(step, reach).await,
             None => block::transaction(args.show, output, reach).await,
         },
+        Command::Console(args) => console::run(&dir, args, output).await,
         Command::Key(command) => key::run(command),
         Command::Lab(command) => lab::run(command, output),
         Command::Proof(command) => proof::run(command, reach).await,

@@ -197,6 +197,7 @@ fn hint(dir: &Path, connection: &ConnectionFile, detached: bool) -> Result<(), C
         eprintln!("  {weft} query --dir {dir} FUNCTION ARGUMENT...");
     }
     eprintln!("  {weft} status --dir {dir}");
+    eprintln!("  {weft} console --dir {dir}    # see the ledger in a browser");
     eprintln!("  client programs connect with {}", file.display());
     if detached {
         eprintln!("  {weft} down --dir {dir}");
@@ -207,18 +208,18 @@ fn hint(dir: &Path, connection: &ConnectionFile, detached: bool) -> Result<(), C
 }
 
 /// Ctrl-C and SIGTERM.
-struct Signals {
+pub(crate) struct Signals {
     interrupt: Signal,
     terminate: Signal,
 }
 
 impl Signals {
-    fn new() -> std::io::Result<Signals> {
+    pub(crate) fn new() -> std::io::Result<Signals> {
         let (interrupt, terminate) = (SignalKind::interrupt(), SignalKind::terminate());
         Ok(Signals { interrupt: signal(interrupt)?, terminate: signal(terminate)? })
     }
 
-    async fn asked_to_end(&mut self) {
+    pub(crate) async fn asked_to_end(&mut self) {
         tokio::select! {
             _ = self.interrupt.recv() => {}
             _ = self.terminate.recv() => {}

@@ -62,6 +62,9 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Bench(_) => {
             Err(elsewhere("bench", "it measures processes, which it starts itself"))
         }
+        Command::Console(_) => {
+            Err(elsewhere("console", "in a cluster: set spec.console of an Organization"))
+        }
         Command::Supervise => Err(elsewhere("supervise", "a cluster has its operator")),
         Command::Validate(args) => network::validate(args, Place::Cluster, output),
         Command::Diff(args) => diff::diff(&open().await?, args, output).await,

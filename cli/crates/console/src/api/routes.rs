@@ -1,0 +1,183 @@
+//! Turns an operation into a route and its entry in the OpenAPI document.
+
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::extract::rejection::BytesRejection;
+use axum::http::{StatusCode, header};
+use axum::response::Response;
+use axum::routing::{self, MethodRouter};
+use axum::{Json, Router};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+use weft_index::read::Page;
+
+use super::document::{self, Document, JSON, ROOT};
+use crate::app::App;
+use crate::operations::overview;
+use crate::operations::parameters::Answer;
+use crate::problem::{Kind, Problem};
+use crate::scope::Scope;
+use crate::sessions::Visitor;
+
+const CSRF_HEADER: &str = "x-csrf-token";
+
+/// What a request states: its parameters, or its body.
+pub(super) trait Input: DeserializeOwned + JsonSchema + Send + 'static {}
+impl<T: DeserializeOwned + JsonSchema + Send + 'static> Input for T {}
+
+/// An operation under way.
+pub(super) trait Work<T>: Future<Output = Answer<T>> + Send + 'static {}
+impl<T, F: Future<Output = Answer<T>> + Send + 'static> Work<T> for F {}
+
+pub(super) struct Routes {
+    router: Router<Arc<App>>,
+    document: Document,
+}
+
+impl Routes {
+    /// It has the one route that is on no channel.
+    pub(super) fn new() -> Self {
+        let path = format!("{ROOT}/channels");
+        let mut document = Document::new();
+        let answer = document.output::<Page<overview::Channel>>();
+        document.add(("get", &path), "listChannels", (JSON, answer))["summary"] =
+            "The channels that you may read".into();
+        let channels = async |State(app): State<Arc<App>>, visitor: Visitor| {
+            overview::channels(&app, &visitor.person).await.map(Json)
+        };
+        Self { router: Router::new().route(&path, routing::get(channels)), document }
+    }
+
+    pub(super) fn get<P: Input, T: Serialize + JsonSchema, F: Work<T>>(
+        &mut self,
+        path: &str,
+        id: &str,
+        summary: &str,
+        run: fn(Scope, P) -> F,
+    ) {
+        let handler =
+            move |scope: Scope| async move { run(scope.clone(), scope.parse()?).await.map(Json) };
+        let answer = self.document.output::<T>();
+        self.add::<P>(("get", path), [id, summary], (JSON, answer), routing::get(handler));
+    }
+
+    pub(super) fn stream<P: Input>(
+        &mut self,
+        path: &str,
+        id: &str,
+        summary: &str,
+        run: fn(Scope, P) -> Answer<Response>,
+    ) {
+        let handler = move |scope: Scope| async move { run(scope.clone(), scope.parse()?) };
+        let answer = ("text/event-stream", json!({"type": "string"}));
+        let operation = self.add::<P>(("get", path), [id, summary], answer, routing::get(handler));
+        let description = "The id of the last event received; the stream continues after it.";
+        push_parameter(
+            operation,
+            json!({"name": "Last-Event-ID", "in": "header", "description": description, "schema": {"type": "string"}}),
+        );
+    }
+
+    pub(super) fn post<P: Input, B: Input, T: Serialize + JsonSchema, F: Work<T>>(
+        &mut self,
+        path: &str,
+        id: &str,
+        summary: &str,
+        run: fn(Scope, P, B) -> F,
+    ) {
+        let handler = move |scope: Scope, body: Result<Bytes, BytesRejection>| async move {
+            check_csrf(&scope)?;
+            let body = read_body(&scope, body)?;
+            run(scope.clone(), scope.parse()?, body).await.map(Json)
+        };
+        let body = document::body(self.document.input::<B>());
+        let answer = self.document.output::<T>();
+        let operation =
+            self.add::<P>(("post", path), [id, summary], (JSON, answer), routing::post(handler));
+        operation["requestBody"] = body;
+        if id.starts_with("submit") {
+            push_parameter(operation, document::idempotency_key());
+        }
+    }
+
+    pub(super) fn delete<P: Input, T: Serialize + JsonSchema, F: Work<T>>(
+        &mut self,
+        path: &str,
+        id: &str,
+        summary: &str,
+        run: fn(Scope, P) -> F,
+    ) {
+        let handler = move |scope: Scope| async move {
+            check_csrf(&scope)?;
+            run(scope.clone(), scope.parse()?).await.map(Json)
+        };
+        let answer = self.document.output::<T>();
+        self.add::<P>(("delete", path), [id, summary], (JSON, answer), routing::delete(handler));
+    }
+
+    /// The routes, and that of their document.
+    pub(super) fn into_router(self) -> Router<Arc<App>> {
+        let document = Bytes::from(self.document.finish("Weft console", Map::new()).to_string());
+        let serve = move |_: Visitor| async move { ([(header::CONTENT_TYPE, JSON)], document) };
+        self.router.route(&format!("{ROOT}/openapi.json"), routing::get(serve))
+    }
+
+    fn add<P: Input>(
+        &mut self,
+        (method, path): (&str, &str),
+        [id, summary]: [&str; 2],
+        answer: (&str, Value),
+        handler: MethodRouter<Arc<App>>,
+    ) -> &mut Value {
+        let path = format!("{ROOT}/channels/{{channel}}{path}");
+        self.router = std::mem::take(&mut self.router).route(&path, handler);
+        let mut parameters = vec![
+            json!({"name": "channel", "in": "path", "required": true, "schema": {"type": "string"}}),
+        ];
+        parameters.extend(self.document.parameters::<P>(&path));
+        let operation = self.document.add((method, &path), id, answer);
+        operation["summary"] = summary.into();
+        operation["parameters"] = parameters.into();
+        operation
+    }
+}
+
+fn push_parameter(operation: &mut Value, parameter: Value) {
+    if let Some(parameters) = operation["parameters"].as_array_mut() {
+        parameters.push(parameter);
+    }
+}
+
+fn check_csrf(scope: &Scope) -> Answer<()> {
+    scope.visitor.check_csrf(scope.headers.get(CSRF_HEADER).map(|value| value.as_bytes()))
+}
+
+fn read_body<B: Input>(scope: &Scope, body: Result<Bytes, BytesRejection>) -> Answer<B> {
+    let body = body.map_err(|error| match error.status() {
+        StatusCode::PAYLOAD_TOO_LARGE => Problem::too_large(scope.app.settings.limits.body_bytes),
+        _ => Problem::bad_request(error.body_text()),
+    })?;
+    let media_type = scope
+        .headers
+        .get(header::CONTENT_TYPE)
+        .and_then(|value| value.to_str().ok()?.split(';').next());
+    if !media_type.is_some_and(|name| name.trim().eq_ignore_ascii_case(JSON)) {
+        return Err(Problem::new(
+            Kind::MediaType,
+            "send the header Content-Type: application/json",
+        ));
+    }
+    let json = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body).trim_ascii_start();
+    // Serde would also read a struct from an array.
+    if !json.starts_with(b"{") {
+        return Err(Problem::bad_request("the body must be a JSON object"));
+    }
+    let mut reader = serde_json::Deserializer::from_slice(json);
+    let read = serde_path_to_error::deserialize(&mut reader).map_err(|error| error.to_string());
+    read.and_then(|body| reader.end().map(|()| body).map_err(|error| error.to_string()))
+        .map_err(Problem::bad_request)
+}

@@ -1,0 +1,142 @@
+//! What the tasks of one channel and its requests share.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use schemars::JsonSchema;
+use serde::Serialize;
+use tokio::sync::{Notify, watch};
+use weft_crypto::Certificate;
+use weft_types::ChannelId;
+
+use crate::network::Network;
+use crate::profile::Node;
+
+/// A channel that the console follows.
+pub(crate) struct Channel {
+    pub id: ChannelId,
+    /// The height of the index, after each commit.
+    pub height: watch::Sender<u64>,
+    /// Why the index gets no blocks.
+    pub failure: Mutex<Option<String>>,
+    /// What the nodes answered last; `None` until they were asked.
+    pub survey: watch::Sender<Option<Arc<Survey>>>,
+    /// Somebody looks at the nodes, so they are asked more often.
+    pub viewed: Notify,
+    pub webhooks_changed: Notify,
+    /// The metadata of each contract, with the sequence of the definition that it was read under.
+    pub metadata: Mutex<HashMap<String, (i64, Arc<serde_json::Value>)>>,
+}
+
+/// The nodes of a channel at one moment.
+#[derive(Debug, Default)]
+pub(crate) struct Survey {
+    pub nodes: Vec<NodeStatus>,
+    /// The height of the index before the nodes were asked.
+    pub indexed_before: u64,
+}
+
+/// A peer or an orderer of a channel.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct NodeStatus {
+    /// Its name in the connection profile, or else its address.
+    pub name: String,
+    /// What it is.
+    pub kind: NodeKind,
+    /// Its organization; empty if that is unknown.
+    pub msp_id: String,
+    /// `host:port`.
+    pub address: String,
+    /// How it is.
+    pub state: NodeState,
+    /// Its ledger height; for a node that is down, the last one known.
+    pub height: Option<u64>,
+    /// How many blocks it lacks, if it is behind or down.
+    pub blocks_behind: u64,
+    /// Whether it leads the ordering service; `null` where its metrics cannot be read.
+    pub is_leader: Option<bool>,
+    /// Whether the console asks it directly. Other peers are known by gossip.
+    pub is_asked: bool,
+    /// Why it does not answer.
+    pub error: Option<String>,
+    /// The certificate that it serves in TLS, or with which it gossips.
+    #[serde(skip)]
+    pub certificate: Option<Certificate>,
+}
+
+/// What a node is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum NodeKind {
+    Orderer,
+    Peer,
+}
+
+/// How a node is, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum NodeState {
+    /// It answers, and has the blocks that others had some seconds ago.
+    Up,
+    /// It answers, and lacks such blocks.
+    Behind,
+    /// It is not in the profile, and has never answered: its address may be for another network.
+    Unknown,
+    /// It does not answer.
+    Down,
+}
+
+impl Channel {
+    pub(crate) fn new(id: ChannelId, height: u64) -> Self {
+        Self {
+            id,
+            height: watch::Sender::new(height),
+            failure: Mutex::default(),
+            survey: watch::Sender::new(None),
+            viewed: Notify::new(),
+            webhooks_changed: Notify::new(),
+            metadata: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn height(&self) -> u64 {
+        *self.height.borrow()
+    }
+
+    pub(crate) fn survey(&self) -> Arc<Survey> {
+        self.survey.borrow().clone().unwrap_or_default()
+    }
+
+    /// The channel's peers in the order in which they are tried. With `only_own`, other organizations'
+    /// peers are left out if the organization has some: they must not get private data, nor have it.
+    pub(crate) fn peers<'a>(&self, network: &'a Network, only_own: bool) -> Vec<&'a Node> {
+        let mut peers = network.peers_of(self.id.as_str());
+        let is_own = |peer: &&Node| peer.msp_id == network.profile().msp_id;
+        if only_own && peers.iter().any(is_own) {
+            peers.retain(is_own);
+        }
+        let survey = self.survey();
+        peers.sort_by_key(|peer| {
+            survey.peer(&peer.name).map_or(NodeState::Unknown, |status| status.state)
+        });
+        peers
+    }
+}
+
+impl Survey {
+    pub(crate) fn peer(&self, name: &str) -> Option<&NodeStatus> {
+        self.asked_peers().find(|peer| peer.name == name)
+    }
+
+    pub(crate) fn asked_peers(&self) -> impl Iterator<Item = &NodeStatus> {
+        self.nodes.iter().filter(|node| node.kind == NodeKind::Peer && node.is_asked)
+    }
+}
+
+impl NodeStatus {
+    pub(crate) fn answers(&self) -> bool {
+        matches!(self.state, NodeState::Up | NodeState::Behind)
+    }
+}

@@ -1,0 +1,158 @@
+//! A channel's config, its versions, and their differences.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use weft_config::inspect::{self, GroupView};
+use weft_config::{Bundle, ConsensusState, OrdererConfig};
+use weft_index::read::{ConfigVersion, Page};
+
+use super::difference::{self, Difference};
+use super::parameters::{Answer, List, paging, whole};
+use crate::problem::Problem;
+use crate::scope::Scope;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AtBlock {
+    /// The config that was in force after this block; the current one when absent.
+    pub block: Option<u64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Between {
+    /// The block of the earlier config; the config before `to` when absent.
+    pub from: Option<u64>,
+    /// The block of the later config; the current one when absent.
+    pub to: Option<u64>,
+}
+
+/// A version of a channel's config.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Config {
+    /// Its block.
+    pub block: u64,
+    /// Its number; the first config has 0.
+    pub sequence: u64,
+    /// The member organizations.
+    pub members: Vec<Member>,
+    /// The ordering service.
+    pub ordering: Option<Ordering>,
+    /// The rule of each policy above the organizations' own, by its path.
+    pub policies: BTreeMap<String, String>,
+    /// The whole config, decoded as `weft channel inspect` prints it.
+    pub tree: Value,
+}
+
+/// A member organization.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Member {
+    /// Its MSP id.
+    pub msp_id: String,
+    /// `host:port` of its anchor peers.
+    pub anchor_peers: Vec<String>,
+}
+
+/// A channel's ordering service.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Ordering {
+    /// The consensus type, such as `etcdraft` or `BFT`.
+    pub consensus: &'static str,
+    /// Whether it takes no transactions, for a change of that type.
+    pub is_in_maintenance: bool,
+    /// The MSP ids of its organizations.
+    pub organizations: Vec<String>,
+    /// `host:port` of its consenters.
+    pub consenters: Vec<String>,
+    /// The most transactions in a block.
+    pub max_message_count: u32,
+    /// The most bytes in a block.
+    pub absolute_max_bytes: u32,
+    /// The longest wait for more transactions, such as `2s`.
+    pub batch_timeout: String,
+}
+
+pub(crate) async fn config(scope: Scope, AtBlock { block }: AtBlock) -> Answer<Config> {
+    let (block, bundle) = bundle_at(&scope, block).await?;
+    let tree = tree_of(&bundle)?;
+    let organizations =
+        bundle.application().into_iter().flat_map(|application| application.orgs.values());
+    let members = organizations.map(|member| Member {
+        msp_id: member.org.msp_id.to_string(),
+        anchor_peers: member
+            .anchor_peers
+            .iter()
+            .map(|peer| format!("{}:{}", peer.host, peer.port))
+            .collect(),
+    });
+    let groups = tree.groups.iter().map(|(name, group)| (format!("/Channel/{name}"), group));
+    let mut policies = BTreeMap::new();
+    for (path, group) in groups.chain([("/Channel".to_owned(), &tree)]) {
+        policies.extend(
+            group
+                .policies
+                .iter()
+                .map(|(name, policy)| (format!("{path}/{name}"), policy.rule.clone())),
+        );
+    }
+    Ok(Config {
+        block,
+        sequence: bundle.sequence(),
+        members: members.collect(),
+        ordering: bundle.orderer().map(ordering),
+        policies,
+        tree: serde_json::to_value(&tree).map_err(Problem::internal)?,
+    })
+}
+
+pub(crate) async fn versions(
+    scope: Scope,
+    List { limit, cursor }: List,
+) -> Answer<Page<ConfigVersion>> {
+    scope.read(move |reader| reader.configs(&paging(limit, cursor))).await
+}
+
+pub(crate) async fn differences(
+    scope: Scope,
+    Between { from, to }: Between,
+) -> Answer<Page<Difference>> {
+    let (block, after) = bundle_at(&scope, to).await?;
+    let from = from.unwrap_or(block.saturating_sub(1));
+    // The first indexed config has none before it.
+    let Some((_, before)) = scope.read(move |reader| reader.config_at(from)).await? else {
+        return Ok(whole(Vec::new()));
+    };
+    Ok(whole(difference::between(&tree_of(&before)?, &tree_of(&after)?)))
+}
+
+pub(super) async fn bundle_at(scope: &Scope, block: Option<u64>) -> Answer<(u64, Bundle)> {
+    let found = scope.read(move |reader| reader.config_at(block.unwrap_or(u64::MAX))).await?;
+    found.ok_or_else(|| Problem::not_found("config in the index"))
+}
+
+fn tree_of(bundle: &Bundle) -> Answer<GroupView> {
+    inspect::view(bundle.channel_id(), bundle.config())
+        .channel
+        .ok_or_else(|| Problem::not_found("config"))
+}
+
+fn ordering(config: &OrdererConfig) -> Ordering {
+    let listed =
+        config.consensus.listed().unwrap_or_default().iter().map(|consenter| &consenter.endpoint);
+    let endpoints = listed.chain(config.consenters.iter().map(|consenter| &consenter.endpoint));
+    Ordering {
+        consensus: config.consensus.name(),
+        is_in_maintenance: config.state == ConsensusState::Maintenance,
+        organizations: config.orgs.values().map(|one| one.org.msp_id.to_string()).collect(),
+        consenters: endpoints.map(ToString::to_string).collect(),
+        max_message_count: config.batch_size.max_message_count,
+        absolute_max_bytes: config.batch_size.absolute_max_bytes,
+        batch_timeout: weft_base::duration::format(config.batch_timeout),
+    }
+}

@@ -1,0 +1,19 @@
+//! All that can be asked on a channel. Each operation takes a [`Scope`](crate::scope::Scope) and typed
+//! parameters, and returns a typed answer. The API's document is generated from these types, and the
+//! pages show the same answers.
+
+pub(crate) mod calls;
+pub(crate) mod certificates;
+pub(crate) mod config;
+pub(crate) mod contracts;
+mod difference;
+pub(crate) mod input;
+pub(crate) mod ledger;
+pub(crate) mod metadata;
+pub(crate) mod overview;
+pub(crate) mod parameters;
+pub(crate) mod pending;
+pub(crate) mod search;
+pub(crate) mod state;
+mod submission;
+pub(crate) mod webhooks;

@@ -1,0 +1,174 @@
+//! Creates, lists and deletes webhooks. `deliveries` posts them.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use weft_api::ConsolePermission;
+use weft_crypto::random_bytes;
+use weft_index::Position;
+use weft_index::read::{EventFilter, Page};
+use weft_index::records::{self, Action};
+
+use super::parameters::{Answer, Nothing, whole};
+use crate::app::now;
+use crate::outbound;
+use crate::problem::{Kind, Problem};
+use crate::scope::Scope;
+
+const MAX_WEBHOOKS: usize = 20;
+const MAX_TEXT_BYTES: usize = 2048;
+
+/// What a webhook posts.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(inline)]
+pub(crate) enum Posts {
+    Blocks,
+    Events,
+}
+
+/// A webhook to create.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) struct NewWebhook {
+    /// Where it posts. The console's settings must allow it.
+    pub url: String,
+    pub kind: Posts,
+    /// Only events of this contract.
+    pub chaincode: Option<String>,
+    /// Only events of this name.
+    pub event: Option<String>,
+    /// The first block; the next one when absent.
+    pub from_block: Option<u64>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct OneWebhook {
+    /// Its id.
+    pub webhook: String,
+}
+
+/// A webhook.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Webhook {
+    /// Its id.
+    pub id: String,
+    /// Where it posts.
+    pub url: String,
+    pub kind: Posts,
+    /// The contract whose events it posts.
+    pub chaincode: Option<String>,
+    /// The name of the events that it posts.
+    pub event: Option<String>,
+    /// Who created it.
+    pub created_by: String,
+    /// Its checkpoint: all before this place is delivered.
+    pub next: Position,
+    /// Why its last attempt failed.
+    pub failure: Option<String>,
+    /// The key of its signatures. Only the answer to its creation has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub secret: Option<String>,
+}
+
+impl From<records::Webhook> for Webhook {
+    fn from(stored: records::Webhook) -> Self {
+        let kind = if stored.events.is_some() { Posts::Events } else { Posts::Blocks };
+        let EventFilter { chaincode, name: event } = stored.events.unwrap_or_default();
+        let records::Webhook { id, url, person: created_by, next, failure, .. } = stored;
+        Self { id, url, kind, chaincode, event, created_by, next, failure, secret: None }
+    }
+}
+
+pub(crate) async fn list(scope: Scope, _: Nothing) -> Answer<Page<Webhook>> {
+    Ok(whole(stored(&scope).await?.into_iter().map(Webhook::from).collect()))
+}
+
+pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answer<Webhook> {
+    if stored(&scope).await?.len() >= MAX_WEBHOOKS {
+        return Err(Problem::bad_request(format!(
+            "a channel has at most {MAX_WEBHOOKS} webhooks; delete one"
+        )));
+    }
+    let filters: Vec<&String> = wanted.chaincode.iter().chain(&wanted.event).collect();
+    if wanted.kind == Posts::Blocks && !filters.is_empty() {
+        return Err(Problem::bad_request(
+            "chaincode and event are for webhooks of the kind events",
+        ));
+    }
+    if filters.into_iter().chain([&wanted.url]).any(|text| text.len() > MAX_TEXT_BYTES) {
+        return Err(Problem::bad_request(format!(
+            "url, chaincode and event have at most {MAX_TEXT_BYTES} bytes"
+        )));
+    }
+    let url = outbound::allowed(&wanted.url, &scope.app.settings.webhooks.allow);
+    let url = url.ok_or_else(|| {
+        Problem::new(Kind::Forbidden, "the URL is not among the console's webhooks.allow")
+    })?;
+    let filter = EventFilter { chaincode: wanted.chaincode, name: wanted.event };
+    let hook = records::Webhook {
+        id: hex::encode(random_bytes::<8>().map_err(Problem::internal)?),
+        person: scope.visitor.person.name(),
+        url: url.into(),
+        events: (wanted.kind == Posts::Events).then_some(filter),
+        secret: random_bytes::<32>().map_err(Problem::internal)?.to_vec(),
+        next: Position::start_of(wanted.from_block.unwrap_or(scope.channel.height())),
+        failure: None,
+    };
+    let answer = Webhook {
+        secret: Some(format!("whsec_{}", STANDARD.encode(&hook.secret))),
+        ..hook.clone().into()
+    };
+    let action = action(&scope, "create-webhook", &hook.url);
+    change(scope, move |records| {
+        records.add_webhook(&action.channel, hook).and_then(|()| records.log(action))
+    })
+    .await?;
+    Ok(answer)
+}
+
+pub(crate) async fn delete(
+    scope: Scope,
+    OneWebhook { webhook: id }: OneWebhook,
+) -> Answer<Webhook> {
+    let hook = stored(&scope).await?.into_iter().find(|hook| hook.id == id);
+    let hook = hook.ok_or_else(|| Problem::not_found("webhook"))?;
+    let action = action(&scope, "delete-webhook", &hook.url);
+    change(scope, move |records| records.delete_webhook(&id).and_then(|()| records.log(action)))
+        .await?;
+    Ok(hook.into())
+}
+
+async fn stored(scope: &Scope) -> Answer<Vec<records::Webhook>> {
+    scope.require(ConsolePermission::Webhooks)?;
+    scope.read(|reader| reader.webhooks()).await
+}
+
+/// In a task of its own, so that the deliveries learn of the change although the client has gone.
+async fn change(
+    scope: Scope,
+    work: impl FnOnce(&mut records::Records<'_>) -> Result<Option<u64>, weft_index::IndexError>
+    + Send
+    + 'static,
+) -> Answer<()> {
+    let changing = tokio::spawn(async move {
+        scope.app.index.record(work).await.map(|_| scope.channel.webhooks_changed.notify_one())
+    });
+    Ok(changing.await.map_err(Problem::internal)??)
+}
+
+fn action(scope: &Scope, action: &'static str, url: &str) -> Action {
+    Action {
+        time: now(),
+        channel: scope.channel.id.to_string(),
+        person: scope.visitor.person.name(),
+        action,
+        // A query may hold a secret.
+        target: url.split('?').next().unwrap_or_default().to_owned(),
+        outcome: "DONE".to_owned(),
+        ..Action::default()
+    }
+}

@@ -1,0 +1,196 @@
+//! How a ledger's text is shown: indented, compared, and with its invisible characters visible. Pure.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use similar::{ChangeTag, TextDiff};
+use weft_index::Data;
+
+/// The most of a value that a page shows. The API has the whole.
+const SHOWN_BYTES: usize = 64 * 1024;
+const SHOWN_LINES: usize = 200;
+const CONTEXT_LINES: usize = 4;
+const COMPARE_TIMEOUT: Duration = Duration::from_millis(20);
+
+/// A value, or the difference of two.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Listing {
+    lines: Vec<Line>,
+    is_cut: bool,
+    is_binary: bool,
+    is_unchanged: bool,
+}
+
+#[derive(Serialize)]
+struct Line {
+    /// `same`, `added`, `removed`, or `skipped` for unchanged lines that are left out.
+    kind: &'static str,
+    text: String,
+}
+
+/// A value by itself.
+pub(super) fn listing(value: &Data) -> Listing {
+    let text = text_of(Some(value));
+    let lines = text.lines().map(|line| Line { kind: "same", text: line.to_owned() });
+    Listing::new(lines.take(SHOWN_LINES + 1).collect(), [None, Some(value)])
+}
+
+/// What changed from one value to the next; `None` is no value.
+pub(super) fn difference(before: Option<&Data>, after: Option<&Data>) -> Listing {
+    let [old, new] = [before, after].map(text_of);
+    if let Some(same) = after.filter(|_| old == new) {
+        let is_unchanged = before.is_some_and(|before| raw(before) == raw(same));
+        return Listing { is_unchanged, ..listing(same) };
+    }
+    let compared =
+        TextDiff::configure().timeout(COMPARE_TIMEOUT).diff_lines(old.as_str(), new.as_str());
+    let mut lines = Vec::new();
+    for group in compared.grouped_ops(CONTEXT_LINES) {
+        if group.first().is_some_and(|first| first.old_range().start > 0) {
+            lines.push(Line { kind: "skipped", text: "…".to_owned() });
+        }
+        lines.extend(group.iter().flat_map(|step| compared.iter_changes(step)).map(|change| {
+            Line {
+                kind: match change.tag() {
+                    ChangeTag::Equal => "same",
+                    ChangeTag::Delete => "removed",
+                    ChangeTag::Insert => "added",
+                },
+                text: change.value().trim_end_matches('\n').to_owned(),
+            }
+        }));
+    }
+    Listing::new(lines, [before, after])
+}
+
+impl Listing {
+    fn new(mut lines: Vec<Line>, values: [Option<&Data>; 2]) -> Self {
+        let is_cut = lines.len() > SHOWN_LINES
+            || values.iter().flatten().any(|value| raw(value).len() > SHOWN_BYTES);
+        lines.truncate(SHOWN_LINES);
+        Self {
+            lines,
+            is_cut,
+            is_binary: values.iter().flatten().any(|value| value.text.is_none()),
+            is_unchanged: false,
+        }
+    }
+}
+
+fn raw(value: &Data) -> &str {
+    value.text.as_deref().or(value.base64.as_deref()).unwrap_or_default()
+}
+
+/// Whole lines, of at most [`SHOWN_BYTES`] before they are indented.
+fn text_of(value: Option<&Data>) -> String {
+    let Some(value) = value else { return String::new() };
+    let whole = raw(value);
+    let end = (0..=SHOWN_BYTES.min(whole.len()))
+        .rfind(|end| whole.is_char_boundary(*end))
+        .unwrap_or_default();
+    if value.json.is_some() { indent(&whole[..end]) + "\n" } else { format!("{}\n", &whole[..end]) }
+}
+
+/// Indents JSON as text, so that numbers keep their digits and members their order.
+fn indent(json: &str) -> String {
+    let mut indented = String::new();
+    let mut depth: usize = 0;
+    let mut letters = json.chars();
+    let new_line = |text: &mut String, depth: usize| *text += &format!("\n{}", "  ".repeat(depth));
+    while let Some(letter) = letters.next() {
+        match letter {
+            '"' => {
+                indented.push(letter);
+                while let Some(inner) = letters.next() {
+                    indented.push(inner);
+                    match inner {
+                        '\\' => indented.extend(letters.next()),
+                        '"' => break,
+                        _ => {}
+                    }
+                }
+            }
+            '{' | '[' | ',' => {
+                depth += usize::from(letter != ',');
+                indented.push(letter);
+                new_line(&mut indented, depth);
+            }
+            '}' | ']' => {
+                depth = depth.saturating_sub(1);
+                indented.truncate(indented.trim_end().len());
+                if !indented.ends_with(['{', '[']) {
+                    new_line(&mut indented, depth);
+                }
+                indented.push(letter);
+            }
+            ':' => indented += ": ",
+            ' ' | '\t' | '\r' | '\n' => {}
+            other => indented.push(other),
+        }
+    }
+    indented
+}
+
+/// Whether a character is invisible, or changes the direction of the text around it.
+pub(super) fn is_hidden(letter: char) -> bool {
+    let is_format = matches!(letter, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}');
+    is_format || (letter.is_control() && !matches!(letter, '\n' | '\t'))
+}
+
+/// The text with a visible sign for each hidden character.
+pub(super) fn visible(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for letter in text.chars() {
+        match letter {
+            _ if !is_hidden(letter) => shown.push(letter),
+            // Unicode's Control Pictures are in the order of the controls.
+            '\0'..' ' => shown.extend(char::from_u32(0x2400 + u32::from(letter))),
+            _ => shown += &format!("⟨U+{:04X}⟩", u32::from(letter)),
+        }
+    }
+    shown
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn compared(before: &str, after: &str) -> Vec<String> {
+        let listing =
+            difference(Some(&Data::of(before.as_bytes())), Some(&Data::of(after.as_bytes())));
+        listing.lines.iter().map(|line| format!("{} {}", line.kind, line.text)).collect()
+    }
+
+    #[test]
+    fn json_is_compared_by_its_members_with_all_digits() {
+        let found = compared(
+            r#"{"n":12345678901234567890123, "s":"a\", {","e":[ ]}"#,
+            r#"{"n":12345678901234567890124,"s":"a\", {","e":[]}"#,
+        );
+        let expected = [
+            "same {",
+            r#"removed   "n": 12345678901234567890123,"#,
+            r#"added   "n": 12345678901234567890124,"#,
+            r#"same   "s": "a\", {","#,
+            r#"same   "e": []"#,
+            "same }",
+        ];
+        assert_eq!(found, expected);
+    }
+
+    #[test]
+    fn a_change_beyond_the_shown_part_is_not_called_unchanged() {
+        let long = "é".repeat(SHOWN_BYTES);
+        let listing = difference(
+            Some(&Data::of(format!("x{long}a").as_bytes())),
+            Some(&Data::of(format!("x{long}b").as_bytes())),
+        );
+        assert!(listing.is_cut && !listing.is_unchanged);
+    }
+
+    #[test]
+    fn hidden_characters_get_signs() {
+        assert_eq!(visible("a\0b\u{1b}\u{202e}c\n"), "a␀b␛⟨U+202E⟩c\n");
+    }
+}

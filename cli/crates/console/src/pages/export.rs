@@ -1,0 +1,176 @@
+//! Tables as CSV (RFC 4180), with all their pages. No cell is a formula in a spreadsheet.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::http::header;
+use axum::response::IntoResponse as _;
+use axum::routing::{MethodRouter, get};
+use futures::{StreamExt as _, stream};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use weft_index::read::Page;
+
+use super::display;
+use crate::app::App;
+use crate::operations::parameters::{Answer, MAX_LIMIT};
+use crate::operations::{certificates, config, contracts, ledger, overview, state};
+use crate::problem::Problem;
+use crate::scope::Scope;
+
+/// Excel reads UTF-8 only after it.
+const BYTE_ORDER_MARK: &str = "\u{feff}";
+
+/// Each table's path, and its columns: fields of the API's items.
+pub(super) fn routes() -> [(&'static str, MethodRouter<Arc<App>>); 11] {
+    [
+        (
+            "/blocks.csv",
+            table(
+                ledger::blocks,
+                "number time transactions invalid size isConfig hash previousHash",
+            ),
+        ),
+        (
+            "/transactions.csv",
+            table(
+                ledger::transactions,
+                "block position id time code creator.mspId creator.name chaincode function arguments",
+            ),
+        ),
+        (
+            "/keys.csv",
+            table(
+                state::keys,
+                "chaincode collection key privateKey parts value block position time",
+            ),
+        ),
+        (
+            "/history.csv",
+            table(
+                state::history,
+                "block position transactionId time creator.mspId creator.name function operation value",
+            ),
+        ),
+        (
+            "/identities.csv",
+            table(ledger::identities, "name mspId units notBefore notAfter serial id"),
+        ),
+        (
+            "/certificates.csv",
+            table(
+                certificates::certificates,
+                "name mspId usage notBefore notAfter daysLeft serial",
+            ),
+        ),
+        (
+            "/contracts.csv",
+            table(
+                contracts::contracts,
+                "name definition.version definition.sequence definition.endorsementPolicy definition.approved definition.missing proposed",
+            ),
+        ),
+        ("/configs.csv", table(config::versions, "sequence block time signers")),
+        ("/differences.csv", table(config::differences, "path before after")),
+        (
+            "/nodes.csv",
+            table(
+                overview::nodes,
+                "name kind mspId address state height blocksBehind isLeader error",
+            ),
+        ),
+        (
+            "/audit.csv",
+            table(
+                ledger::audit,
+                "number time person action target identity function arguments transactionId outcome",
+            ),
+        ),
+    ]
+}
+
+fn table<P, T, F>(list: fn(Scope, P) -> F, columns: &'static str) -> MethodRouter<Arc<App>>
+where
+    P: DeserializeOwned + Send + 'static,
+    T: Serialize + Send + 'static,
+    F: Future<Output = Answer<Page<T>>> + Send + 'static,
+{
+    // The rows of the scope's page, and the scope of the next one.
+    let rows = move |mut scope: Scope| async move {
+        let parameters = scope.parse()?;
+        let page = list(scope.clone(), parameters).await?;
+        let items = serde_json::to_value(&page.items).map_err(Problem::internal)?;
+        let bytes = write(items.as_array().into_iter().flatten().map(|item| row(item, columns)))?;
+        let is_known = scope.app.sessions.visitor(&scope.headers).is_some();
+        is_known.then_some(()).ok_or_else(|| Problem::bad_request("the session has ended"))?;
+        scope.set("limit", MAX_LIMIT);
+        scope.set("cursor", page.next.as_deref().unwrap_or_default());
+        Answer::Ok((bytes, page.next.map(|_| scope)))
+    };
+    get(move |scope: Scope| async move {
+        let permit = scope.open_stream()?;
+        // A problem of the first page gets its own status. A later one breaks the download.
+        let (first, next) = rows(scope).await?;
+        let head = [
+            BYTE_ORDER_MARK.into(),
+            write([columns.split(' ').map(str::to_owned).collect()])?,
+            first,
+        ]
+        .concat();
+        let rest = stream::try_unfold((next, permit), move |(scope, permit)| async move {
+            let Some(scope) = scope else { return Ok(None) };
+            rows(scope)
+                .await
+                .map(|(bytes, next)| Some((bytes, (next, permit))))
+                .map_err(|problem| problem.detail)
+        });
+        let headers = [
+            (header::CONTENT_TYPE, "text/csv; charset=utf-8"),
+            (header::CONTENT_DISPOSITION, "attachment"),
+        ];
+        Answer::Ok(
+            (headers, Body::from_stream(stream::iter([Ok(head)]).chain(rest))).into_response(),
+        )
+    })
+}
+
+fn write(rows: impl IntoIterator<Item = Vec<String>>) -> Answer<Vec<u8>> {
+    let mut builder = csv::WriterBuilder::new();
+    // Quoted, text stays one cell also where a spreadsheet splits at semicolons.
+    let mut writer = builder
+        .terminator(csv::Terminator::CRLF)
+        .quote_style(csv::QuoteStyle::NonNumeric)
+        .from_writer(Vec::new());
+    rows.into_iter().try_for_each(|row| writer.write_record(row)).map_err(Problem::internal)?;
+    writer.into_inner().map_err(Problem::internal)
+}
+
+fn row(item: &Value, columns: &str) -> Vec<String> {
+    columns
+        .split(' ')
+        .map(|column| cell(column.split('.').fold(item, |value, field| &value[field])))
+        .collect()
+}
+
+fn cell(value: &Value) -> String {
+    let text = match plain(value) {
+        Value::Null => String::new(),
+        Value::String(text) => display::visible(&text),
+        other => display::visible(&other.to_string()),
+    };
+    // As OWASP advises. Spreadsheets in Chinese and Japanese also read the wide forms.
+    let is_formula = text.starts_with(['\t', '\n'])
+        || text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
+    if is_formula { format!("'{text}") } else { text }
+}
+
+/// The value with each of the API's forms of bytes as one string.
+fn plain(value: &Value) -> Value {
+    match (value, value.get("text"), value["base64"].as_str()) {
+        (_, Some(text), _) => text.clone(),
+        (_, _, Some(encoded)) => format!("base64:{encoded}").into(),
+        (Value::Array(items), ..) => items.iter().map(plain).collect(),
+        (other, ..) => other.clone(),
+    }
+}

@@ -1,0 +1,115 @@
+//! The web pages: templates that the server renders, one style sheet and one small script, all in
+//! `web/`. A page shows the answers of operations. It works without the script, which only keeps it
+//! current.
+
+mod display;
+mod export;
+mod form;
+mod frame;
+mod language;
+mod plot;
+mod templates;
+mod views;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse as _, Redirect, Response};
+use axum::routing::{MethodRouter, get};
+use serde_json::{Value, json};
+
+pub(crate) use self::frame::{Frame, local_path};
+use self::frame::{LANGUAGE_COOKIE, THEME_COOKIE};
+use crate::app::App;
+use crate::operations::parameters::Answer;
+use crate::problem::Problem;
+use crate::scope::Scope;
+use crate::sessions::Visitor;
+
+const PREFERENCE_LIFETIME: Duration = Duration::from_secs(365 * 24 * 3600);
+
+pub(crate) fn router() -> Router<Arc<App>> {
+    let of_channel = [
+        ("", page("overview", views::overview)),
+        ("/blocks", page("blocks", views::blocks)),
+        ("/blocks/{block}", page("block", views::block)),
+        ("/transactions", page("transactions", views::transactions)),
+        ("/transactions/{transaction}", page("transaction", views::transaction)),
+        ("/state", page("state", views::state)),
+        ("/key", page("key", views::key)),
+        ("/contracts", page("contracts", views::contracts)),
+        ("/contracts/{chaincode}", page("contract", form::show).post(form::send)),
+        ("/config", page("config", views::config)),
+        ("/certificates", page("certificates", views::certificates)),
+        ("/identities", page("identities", views::identities)),
+        ("/identities/{identity}", page("identity", views::identity)),
+        ("/audit", page("audit", views::audit)),
+        ("/search", page("search", views::search)),
+    ];
+    let router = Router::new().route("/", get(home)).route("/preferences", get(prefer));
+    let routes = of_channel.into_iter().chain(export::routes());
+    routes.fold(router, |router, (path, handler)| {
+        router.route(&format!("/channels/{{channel}}{path}"), handler)
+    })
+}
+
+/// The files that pages load. Their URLs change with their content, so browsers may keep them.
+pub(crate) fn assets() -> Router<Arc<App>> {
+    templates::ASSETS.into_iter().fold(Router::new(), |router, (name, media_type, content)| {
+        let headers = [
+            (header::CONTENT_TYPE, media_type),
+            (header::CACHE_CONTROL, "max-age=31536000, immutable"),
+        ];
+        router.route(&format!("/assets/{name}"), get(move || async move { (headers, content) }))
+    })
+}
+
+/// The page of a request that failed.
+pub(crate) fn problem(frame: &Frame, problem: &Problem) -> Response {
+    if problem.status() == StatusCode::UNAUTHORIZED {
+        let back = serde_urlencoded::to_string([("back", frame.here())]).unwrap_or_default();
+        return Redirect::to(&format!("/login?{back}")).into_response();
+    }
+    frame.render("problem", problem.status(), json!({ "problem": problem }))
+}
+
+/// A view gives the content of a template. With `redirect` in it, that page is shown instead.
+fn page<F>(template: &'static str, view: fn(Scope) -> F) -> MethodRouter<Arc<App>>
+where
+    F: Future<Output = Answer<Value>> + Send + 'static,
+{
+    get(move |frame: Frame, mut scope: Scope| async move {
+        // A form sends its empty fields too.
+        scope.parameters.retain(|(_, value)| !value.is_empty());
+        let content = view(scope).await?;
+        Answer::Ok(match content["redirect"].as_str() {
+            Some(target) => Redirect::to(target).into_response(),
+            None => frame.render(template, StatusCode::OK, content),
+        })
+    })
+}
+
+async fn home(State(app): State<Arc<App>>, visitor: Visitor, frame: Frame) -> Response {
+    if let Some(first) = app.channels_of(&visitor.person).first() {
+        return Redirect::to(&format!("/channels/{}", first.id)).into_response();
+    }
+    let has_role = app.settings.roles.iter().any(|role| visitor.person.has(role));
+    let failure = app.failure.lock().clone().filter(|_| has_role);
+    let status = if has_role { StatusCode::OK } else { StatusCode::FORBIDDEN };
+    frame.render("home", status, json!({"hasRole": has_role, "failure": failure}))
+}
+
+/// Keeps the choice of a language or a theme.
+async fn prefer(State(app): State<Arc<App>>, frame: Frame) -> Response {
+    let back = Redirect::to(local_path(frame.parameter("back").unwrap_or("/")));
+    let (name, value) = match (frame.parameter("language"), frame.parameter("theme")) {
+        (Some(language @ ("en" | "zh")), _) => (LANGUAGE_COOKIE, language),
+        (_, Some(theme @ ("light" | "dark" | "auto"))) => (THEME_COOKIE, theme),
+        _ => return back.into_response(),
+    };
+    ([(header::SET_COOKIE, app.sessions.set_cookie(name, value, PREFERENCE_LIFETIME))], back)
+        .into_response()
+}

@@ -1,0 +1,198 @@
+//! The templates, their files and their functions. Every value that a template prints is escaped.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use minijinja::value::{Kwargs, Serde};
+use minijinja::{AutoEscape, Environment, Error, ErrorKind, Value, escape_formatter};
+use weft_client::inspect::explain;
+use weft_crypto::sha256_parts;
+use weft_types::ValidationCode;
+
+use super::{display, language};
+
+/// Name, media type and content of the files that pages load.
+pub(super) const ASSETS: [(&str, &str, &str); 3] = [
+    (
+        "console.css",
+        "text/css; charset=utf-8",
+        concat!(include_str!("../../web/layout.css"), include_str!("../../web/content.css")),
+    ),
+    ("console.js", "text/javascript; charset=utf-8", include_str!("../../web/console.js")),
+    ("icon.svg", "image/svg+xml", include_str!("../../web/icon.svg")),
+];
+
+macro_rules! templates {
+    ($($name:literal)*) => { &[$(($name, include_str!(concat!("../../web/templates/", $name, ".html")))),*] };
+}
+
+const TEMPLATES: &[(&str, &str)] = templates!(
+    "audit" "block" "blocks" "certificates" "config" "contract" "contracts" "home" "icons" "identities"
+    "identity" "key" "layout" "login" "overview" "parts" "problem" "search" "state" "transaction"
+    "transactions"
+);
+
+/// One for each language.
+static ENVIRONMENTS: LazyLock<BTreeMap<&str, Environment<'static>>> =
+    LazyLock::new(|| language::LANGUAGES.map(|language| (language, environment(language))).into());
+
+pub(super) fn render(
+    name: &str,
+    language: &str,
+    content: &serde_json::Value,
+) -> Result<String, Error> {
+    let environment = ENVIRONMENTS.get(language).ok_or(ErrorKind::TemplateNotFound)?;
+    environment.get_template(name)?.render(Serde(content))
+}
+
+fn environment(language: &'static str) -> Environment<'static> {
+    let mut environment = Environment::new();
+    environment.set_loader(|name| {
+        Ok(TEMPLATES
+            .iter()
+            .find(|(known, _)| *known == name)
+            .map(|(_, source)| (*source).to_owned()))
+    });
+    environment.set_auto_escape_callback(|_| AutoEscape::Html);
+    environment.set_formatter(|output, state, value| match value.as_str() {
+        _ if value.is_none() => Ok(()),
+        Some(text) if !value.is_safe() && text.contains(display::is_hidden) => {
+            escape_formatter(output, state, &display::visible(text).into())
+        }
+        _ => escape_formatter(output, state, value),
+    });
+    environment.add_global(
+        "assets",
+        sha256_parts(ASSETS.map(|(_, _, content)| content)).to_string()[..12].to_owned(),
+    );
+    environment.add_function("t", move |text: &str, values: Kwargs| {
+        let value = |name: &str| {
+            values.peek::<Value>(name).map(|value| value.to_string()).unwrap_or_default()
+        };
+        language::translate(language, text, value)
+    });
+    environment.add_function("url", url);
+    environment.add_filter("number", number);
+    environment.add_filter("size", size);
+    environment.add_filter("cut", cut);
+    environment.add_filter("meaning", |code: &str| {
+        ValidationCode::from_str_name(code).map_or("", explain)
+    });
+    environment
+}
+
+/// A path with a query: the parameters of `kept`, changed by the named ones. None leaves one out.
+fn url(
+    path: &str,
+    kept: Option<Serde<BTreeMap<String, String>>>,
+    changes: Kwargs,
+) -> Result<String, Error> {
+    let mut parameters = kept.map(|kept| kept.0).unwrap_or_default();
+    for name in changes.args() {
+        match changes.get::<Option<Value>>(name)? {
+            Some(value) => parameters.insert(name.to_owned(), value.to_string()),
+            None => parameters.remove(name),
+        };
+    }
+    changes.assert_all_used()?;
+    let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(parameters).finish();
+    Ok(if query.is_empty() { path.to_owned() } else { format!("{path}?{query}") })
+}
+
+/// With separators of thousands, and with decimals only where they matter.
+fn number(value: f64) -> String {
+    if value < 100.0 && value.fract() != 0.0 {
+        return format!("{value:.*}", if value < 1.0 { 2 } else { 1 });
+    }
+    let digits = format!("{value:.0}");
+    let groups = digits.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy);
+    groups.collect::<Vec<_>>().join(",")
+}
+
+fn size(bytes: f64) -> String {
+    let (unit, factor) = [("MiB", 1024.0 * 1024.0), ("KiB", 1024.0)]
+        .into_iter()
+        .find(|(_, factor)| bytes >= *factor)
+        .unwrap_or(("B", 1.0));
+    format!("{} {unit}", number(bytes / factor))
+}
+
+/// The first characters of a text.
+fn cut(text: &str, count: usize) -> String {
+    text.char_indices()
+        .nth(count)
+        .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::problem::Kind::*;
+
+    /// The texts of all `t("…")`, of the validation codes and of the problems' titles.
+    fn english() -> BTreeSet<&'static str> {
+        let calls = |source: &'static str| {
+            let starts = source
+                .match_indices("t(\"")
+                .filter(move |(at, _)| !source[..*at].ends_with(char::is_alphanumeric));
+            starts.map(move |(at, _)| source[at + 3..].split('"').next().unwrap())
+        };
+        let codes = (0..=255).filter_map(|code| ValidationCode::try_from(code).ok()).map(explain);
+        let kinds = [
+            BadRequest,
+            Unauthenticated,
+            Forbidden,
+            NotFound,
+            Method,
+            InvalidTransaction,
+            TooLarge,
+            MediaType,
+            Refused,
+            KeyReused,
+            TooMany,
+            Internal,
+            Unavailable,
+            Pending,
+        ];
+        TEMPLATES
+            .iter()
+            .flat_map(|(_, source)| calls(source))
+            .chain(codes)
+            .chain(kinds.map(|kind| kind.describe().2))
+            .collect()
+    }
+
+    fn names(text: &str) -> BTreeSet<&str> {
+        text.split('{').skip(1).filter_map(|piece| piece.split('}').next()).collect()
+    }
+
+    #[test]
+    fn every_text_has_its_translation_and_no_other() {
+        let translated: BTreeSet<&str> = language::CHINESE.keys().map(String::as_str).collect();
+        assert_eq!(
+            english().symmetric_difference(&translated).collect::<Vec<_>>(),
+            Vec::<&&str>::new()
+        );
+        for (english, chinese) in language::CHINESE.iter() {
+            assert_eq!(names(english), names(chinese), "{english}");
+        }
+    }
+
+    #[test]
+    fn every_template_compiles_and_marks_nothing_as_safe() {
+        for (name, source) in TEMPLATES {
+            ENVIRONMENTS["en"].get_template(name).unwrap();
+            assert!(!source.contains("safe") && !source.contains("autoescape"), "{name}");
+        }
+    }
+
+    #[test]
+    fn numbers_are_easy_to_read() {
+        assert_eq!(
+            [0.0, 0.034, 12.34, 999.6, 1_234_567.0].map(number),
+            ["0", "0.03", "12.3", "1,000", "1,234,567"]
+        );
+    }
+}

@@ -1,0 +1,151 @@
+//! Errors of requests, as problem documents (RFC 9457).
+
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use schemars::JsonSchema;
+use serde::Serialize;
+use weft_base::report;
+use weft_client::ClientError;
+use weft_index::IndexError;
+
+pub(crate) const MEDIA_TYPE: &str = "application/problem+json";
+
+/// The kinds of problems. `docs/reference/console-api.md` lists them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    BadRequest,
+    Unauthenticated,
+    Forbidden,
+    NotFound,
+    Method,
+    InvalidTransaction,
+    TooLarge,
+    MediaType,
+    Refused,
+    KeyReused,
+    TooMany,
+    Internal,
+    Unavailable,
+    Pending,
+}
+
+impl Kind {
+    /// Its status, the last part of its type, and its title.
+    pub(crate) fn describe(self) -> (u16, &'static str, &'static str) {
+        match self {
+            Self::BadRequest => (400, "bad-request", "The request is not valid"),
+            Self::Unauthenticated => (401, "unauthenticated", "Log in first"),
+            Self::Forbidden => (403, "forbidden", "You are not allowed to do this"),
+            Self::NotFound => (404, "not-found", "Not found"),
+            Self::Method => (405, "method", "The method is not allowed"),
+            Self::InvalidTransaction => (409, "invalid-transaction", "The transaction is invalid"),
+            Self::TooLarge => (413, "too-large", "The request is too large"),
+            Self::MediaType => (415, "media-type", "The body must be JSON"),
+            Self::Refused => (422, "refused", "The contract or the peer refused the call"),
+            Self::KeyReused => {
+                (422, "key-reused", "The idempotency key belongs to another request")
+            }
+            Self::TooMany => (429, "too-many", "Too many requests"),
+            Self::Internal => (500, "internal", "The console failed"),
+            Self::Unavailable => (503, "unavailable", "A service does not answer"),
+            Self::Pending => (504, "pending", "The transaction is not committed yet"),
+        }
+    }
+}
+
+/// Why a request failed.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Problem {
+    /// The kind of problem, such as `urn:weft:problem:refused`.
+    pub r#type: String,
+    /// The same in words.
+    pub title: &'static str,
+    /// The HTTP status.
+    pub status: u16,
+    /// What went wrong. For a refused call, the contract's own message.
+    pub detail: String,
+    /// The transaction, if one was made.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub transaction_id: Option<String>,
+    /// The validation code of an invalid transaction.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub code: Option<Box<str>>,
+}
+
+impl Problem {
+    pub(crate) fn new(kind: Kind, detail: impl Into<String>) -> Self {
+        let (status, name, title) = kind.describe();
+        let r#type = format!("urn:weft:problem:{name}");
+        Self { r#type, title, status, detail: detail.into(), transaction_id: None, code: None }
+    }
+
+    pub(crate) fn bad_request(detail: impl Into<String>) -> Self {
+        Self::new(Kind::BadRequest, detail)
+    }
+
+    pub(crate) fn not_found(what: &str) -> Self {
+        Self::new(Kind::NotFound, format!("there is no such {what}"))
+    }
+
+    pub(crate) fn too_large(limit: u32) -> Self {
+        Self::new(Kind::TooLarge, format!("a body has at most {limit} bytes"))
+    }
+
+    /// A fault of the console. Its cause goes to the log, not to the client.
+    pub(crate) fn internal(error: impl std::error::Error) -> Self {
+        tracing::error!(error = report(&error), "a request failed");
+        Self::new(Kind::Internal, "the console's log has the cause")
+    }
+
+    pub(crate) fn of_transaction(self, id: &str) -> Self {
+        Self { transaction_id: Some(id.to_owned()), ..self }
+    }
+
+    pub(crate) fn status(&self) -> StatusCode {
+        StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+    }
+}
+
+impl From<IndexError> for Problem {
+    fn from(error: IndexError) -> Self {
+        match error {
+            IndexError::Cursor | IndexError::Selector(_) | IndexError::QueryOption { .. } => {
+                Self::bad_request(report(&error))
+            }
+            IndexError::Sqlite(_) | IndexError::Postgres(_) => {
+                tracing::warn!(error = report(&error), "a query failed");
+                let detail = "the database failed, or the query took too long; the console's log has the cause";
+                Self::new(Kind::Unavailable, detail)
+            }
+            other => Self::internal(other),
+        }
+    }
+}
+
+impl From<ClientError> for Problem {
+    fn from(error: ClientError) -> Self {
+        match error.refusal() {
+            Some(words) => Self::new(Kind::Refused, words),
+            None => Self::new(Kind::Unavailable, report(&error)),
+        }
+    }
+}
+
+impl IntoResponse for Problem {
+    /// The problem is also an extension of the response, so that a page can replace the document.
+    fn into_response(self) -> Response {
+        let body = serde_json::to_vec(&self).unwrap_or_default();
+        let mut response =
+            (self.status(), [(header::CONTENT_TYPE, MEDIA_TYPE)], body).into_response();
+        let advice = match self.status() {
+            StatusCode::UNAUTHORIZED => Some((header::WWW_AUTHENTICATE, "Bearer")),
+            StatusCode::TOO_MANY_REQUESTS => Some((header::RETRY_AFTER, "1")),
+            _ => None,
+        };
+        let advice = advice.map(|(name, value)| (name, HeaderValue::from_static(value)));
+        response.headers_mut().extend(advice);
+        response.extensions_mut().insert(self);
+        response
+    }
+}

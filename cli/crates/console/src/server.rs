@@ -1,0 +1,224 @@
+//! Starts a console, and serves it.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::DefaultBodyLimit;
+use axum::routing::get;
+use axum::{Router, middleware};
+use parking_lot::{Mutex, RwLock};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use weft_api::ConsoleRole;
+use weft_base::shares::Shares;
+use weft_index::{Index, Location};
+use weft_model::console::{PORT, Settings};
+use weft_rpc::https::{HttpsOptions, HttpsServer};
+use weft_rpc::listen::{ListenOptions, Security};
+use weft_rpc::tls::{ClientAuth, ReloadingTls, TlsFiles, WatchGuard};
+
+use crate::app::App;
+use crate::error::ConsoleError;
+use crate::login::{self, Provider};
+use crate::network::{Description, Network, ProfileSource};
+use crate::problem::{Kind, Problem};
+use crate::rate::Rate;
+use crate::sessions::{Sessions, random_text};
+use crate::supervise::Supervisor;
+use crate::{api, files, guard, outbound, pages};
+
+/// Behind a proxy all connections come from one address.
+const CONNECTIONS: usize = 4096;
+const HEADER_TIMEOUT: Duration = Duration::from_secs(20);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
+const TLS_RELOAD_INTERVAL: Duration = Duration::from_secs(10);
+
+/// What a console is started with.
+pub struct Options {
+    /// Its settings. They name a database, unless `database_url` does.
+    pub settings: Settings,
+    /// The network's nodes.
+    pub profile: ProfileSource,
+    /// A PostgreSQL URL that overrides the settings' database.
+    pub database_url: Option<String>,
+    /// What the person who starts it may do, if the settings have no login.
+    pub owner: ConsoleRole,
+}
+
+/// A console that listens, and follows its channels.
+pub struct Console {
+    server: HttpsServer,
+    router: Router,
+    supervisor: Supervisor,
+    url: String,
+    token: Option<String>,
+    _reloading: Option<WatchGuard>,
+}
+
+impl Console {
+    /// Opens the keys, the port and the index.
+    ///
+    /// # Errors
+    /// [`ConsoleError`] says which of them cannot be used.
+    pub async fn start(options: Options) -> Result<Self, ConsoleError> {
+        let Options { mut settings, profile, database_url, owner } = options;
+        check(&settings)?;
+        let network = Network::open(Description::read(&profile, &settings)?)?;
+        let provider = settings
+            .oidc
+            .as_ref()
+            .zip(settings.url.as_ref())
+            .map(|(oidc, url)| Provider::new(oidc, url));
+        let provider = provider.transpose()?;
+        let client = outbound::client(settings.webhooks.ca.as_deref())?;
+        let (server, reloading) = listen(&settings).await?;
+        let url = url_of(&settings, server.local_addr());
+        let sessions = Sessions::new(server.local_addr().port(), url.starts_with("https:"));
+        let token = (!settings.has_login())
+            .then(random_text)
+            .transpose()
+            .map_err(ConsoleError::step("make a token"))?;
+        match &token {
+            Some(token) => {
+                sessions.set_owner_token(token);
+                settings.roles = vec![owner];
+            }
+            // Deleting a token's file revokes it, and must not keep the others out.
+            None => {
+                if let Err(error) = sessions.read_tokens(&settings) {
+                    tracing::warn!(error = weft_base::report(&error), "a token does not work");
+                }
+            }
+        }
+        let app = Arc::new(App {
+            index: Index::open(location(&settings, database_url)?)
+                .await
+                .map_err(ConsoleError::Index)?,
+            network: RwLock::new(Arc::new(network)),
+            channels: RwLock::default(),
+            failure: Mutex::default(),
+            sessions,
+            rate: Mutex::new(Rate::new(settings.limits.requests_per_second)),
+            streams: Shares::new(settings.limits.streams as usize),
+            is_stopping: watch::Sender::new(false),
+            settings,
+        });
+        let router = router(&app, provider);
+        let mut supervisor =
+            Supervisor { app, source: Arc::new(profile), client, tasks: JoinSet::new() };
+        supervisor.find_channels().await;
+        Ok(Self { server, router, supervisor, url, token, _reloading: reloading })
+    }
+
+    /// The address at which people open it.
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// The token of a console without a login. It lasts as long as the process.
+    pub fn token(&self) -> Option<&str> {
+        self.token.as_deref()
+    }
+
+    /// Serves until `shutdown` is done.
+    pub async fn serve(self, shutdown: impl Future<Output = ()> + Send) {
+        let app = self.supervisor.app.clone();
+        let shutdown = async move {
+            shutdown.await;
+            app.is_stopping.send_replace(true);
+        };
+        tokio::select! {
+            () = self.server.serve(self.router, shutdown) => {}
+            () = self.supervisor.run() => {}
+        }
+    }
+}
+
+fn check(settings: &Settings) -> Result<(), ConsoleError> {
+    let mut faults = settings.faults();
+    let has_path = |url: &String| outbound::parse(url).is_none_or(|url| url.path() != "/");
+    if settings.url.as_ref().is_some_and(has_path) {
+        faults.push("url must be like https://ledger.example, without a path".to_owned());
+    }
+    let unusable = settings.webhooks.allow.iter().filter(|url| outbound::parse(url).is_none());
+    faults.extend(unusable.map(|url| format!("webhooks.allow: {url:?} is no http or https URL")));
+    let unusable = settings.channels.iter().filter_map(|id| weft_types::ChannelId::new(id).err());
+    faults.extend(unusable.map(|error| error.to_string()));
+    if faults.is_empty() { Ok(()) } else { Err(ConsoleError::Settings(faults.join("\n"))) }
+}
+
+async fn listen(settings: &Settings) -> Result<(HttpsServer, Option<WatchGuard>), ConsoleError> {
+    let address = settings.listen.clone().unwrap_or_else(|| format!("127.0.0.1:{PORT}"));
+    let is_loopback = address.rsplit_once(':').is_some_and(|(host, _)| outbound::is_loopback(host));
+    if !is_loopback && !settings.has_login() {
+        let fault = format!(
+            "a console without a login listens on loopback, such as 127.0.0.1:{PORT}; for {address}, set oidc or tokens in --settings"
+        );
+        return Err(ConsoleError::Settings(fault));
+    }
+    let tls = settings.tls.clone().map(|pair| {
+        let files = TlsFiles {
+            cert: pair.cert,
+            key: pair.key,
+            root_cas: Vec::new(),
+            client_root_cas: Vec::new(),
+            crls: Vec::new(),
+        };
+        ReloadingTls::load(files).map_err(ConsoleError::step("use the console's TLS certificate"))
+    });
+    let tls = tls.transpose()?;
+    let security =
+        tls.as_ref().map_or(Security::Plain, |tls| Security::tls(tls, ClientAuth::Optional));
+    let listen = ListenOptions {
+        max_connections: CONNECTIONS,
+        stranger_connections: CONNECTIONS,
+        handshake_timeout: HEADER_TIMEOUT,
+    };
+    let options = HttpsOptions { listen, shutdown_timeout: SHUTDOWN_TIMEOUT };
+    let server =
+        HttpsServer::bind(&address, options, security).await.map_err(ConsoleError::Listen)?;
+    Ok((server, tls.map(|tls| tls.watch(TLS_RELOAD_INTERVAL))))
+}
+
+fn url_of(settings: &Settings, bound: SocketAddr) -> String {
+    let scheme = if settings.tls.is_some() { "https" } else { "http" };
+    match &settings.url {
+        Some(url) => url.trim_end_matches('/').to_owned(),
+        None if bound.ip().is_loopback() => format!("{scheme}://{bound}"),
+        None => format!("{scheme}://localhost:{}", bound.port()),
+    }
+}
+
+fn location(settings: &Settings, url: Option<String>) -> Result<Location, ConsoleError> {
+    let database = &settings.database;
+    let of_file = || database.url_file.as_deref().map(files::secret).transpose();
+    match (url.map_or_else(of_file, |url| Ok(Some(url)))?, &database.path) {
+        (Some(url), _) => {
+            Ok(Location::Postgres { url, roots: files::roots(database.ca.as_deref())? })
+        }
+        (None, Some(path)) => {
+            let directory = path.parent().unwrap_or(Path::new(""));
+            std::fs::create_dir_all(directory)
+                .map_err(ConsoleError::step(format!("create {}", directory.display())))?;
+            Ok(Location::Sqlite(path.clone()))
+        }
+        (None, None) => Err(ConsoleError::Settings("the settings name no database".to_owned())),
+    }
+}
+
+fn router(app: &Arc<App>, provider: Option<Provider>) -> Router {
+    let guarded = api::router()
+        .merge(pages::router())
+        .merge(login::router(provider))
+        .route("/channels/{channel}/live", get(api::heights))
+        .fallback(async || Problem::not_found("page or route"))
+        .method_not_allowed_fallback(async || {
+            Problem::new(Kind::Method, "the route does not have this method")
+        })
+        .layer(DefaultBodyLimit::max(app.settings.limits.body_bytes as usize))
+        .layer(middleware::from_fn_with_state(app.clone(), guard::guard));
+    // These say nothing about the ledger, and a probe knows no host name.
+    guarded.merge(pages::assets()).route("/healthz", get(async || "OK")).with_state(app.clone())
+}

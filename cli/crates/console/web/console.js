@@ -1,0 +1,94 @@
+// Keeps a page current. Whenever the index grows, it loads the page again and replaces the parts that
+// are marked `data-live`. Pages work without it.
+
+/** How often a page that is marked `data-poll` is loaded without a new block, milliseconds. */
+const POLL_MS = 3000;
+/** When a stream that the server has refused is opened again, milliseconds. */
+const REOPEN_MS = 5000;
+
+const toggle = document.querySelector('button.live');
+/** @type {EventSource | undefined} */
+let stream;
+let isLoading = false;
+let isStale = false;
+
+/** @returns {boolean} Whether the page is on the screen and not paused. */
+function isFollowing() {
+    return !document.hidden && toggle?.getAttribute('aria-pressed') === 'true';
+}
+
+/**
+ * Replaces a part, unless the reader is selecting text in it or moving through it by keyboard.
+ * @param {Element} part
+ * @param {Document} fresh
+ */
+function replace(part, fresh) {
+    const next = fresh.getElementById(part.id);
+    const selection = getSelection();
+    const isSelected = selection?.isCollapsed === false && selection.containsNode(part, true);
+    if (next && !isSelected && !part.querySelector(':focus-visible') && !next.isEqualNode(part)) {
+        part.replaceWith(next);
+    }
+}
+
+/** @returns {Promise<void>} */
+async function refresh() {
+    isStale = true;
+    if (isLoading) {
+        return;
+    }
+    isLoading = true;
+    while (isStale && isFollowing()) {
+        isStale = false;
+        const response = await fetch(location.href).catch(() => undefined);
+        if (response?.redirected) {
+            location.reload();
+        }
+        const html = response?.ok ? await response.text().catch(() => '') : '';
+        toggle?.classList.toggle('lost', html === '');
+        const fresh = new DOMParser().parseFromString(html, 'text/html');
+        for (const part of document.querySelectorAll('[data-live]')) {
+            replace(part, fresh);
+        }
+    }
+    isLoading = false;
+}
+
+/** A hidden page has no stream: a browser opens only six connections to one host. */
+function connect() {
+    stream?.close();
+    if (!isFollowing()) {
+        return;
+    }
+    const opened = new EventSource(toggle?.getAttribute('data-stream') ?? '');
+    opened.addEventListener('message', refresh);
+    opened.addEventListener('error', () => {
+        toggle?.classList.add('lost');
+        if (opened.readyState === EventSource.CLOSED) {
+            refresh();
+            setTimeout(connect, REOPEN_MS);
+        }
+    });
+    stream = opened;
+}
+
+if (toggle) {
+    toggle.removeAttribute('hidden');
+    toggle.addEventListener('click', () => {
+        toggle.setAttribute('aria-pressed', String(toggle.getAttribute('aria-pressed') !== 'true'));
+        connect();
+    });
+    document.addEventListener('visibilitychange', connect);
+    if (document.querySelector('[data-poll]')) {
+        setInterval(refresh, POLL_MS);
+    }
+    connect();
+}
+
+document.addEventListener('keydown', (event) => {
+    const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select');
+    if (event.key === '/' && !isTyping) {
+        event.preventDefault();
+        document.getElementById('search')?.focus();
+    }
+});

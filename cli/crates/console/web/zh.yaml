@@ -1,0 +1,325 @@
+# The pages' texts in Chinese, by their English form. A test compares this file with the templates.
+
+# Around every page
+Log out: 退出登录
+Sections: 栏目
+Skip to the content: 跳到正文
+Channel: 通道
+Overview: 概览
+Blocks: 区块
+Transactions: 交易
+State: 状态
+Contracts: 合约
+Config: 配置
+Certificates: 证书
+Identities: 身份
+Audit log: 审计日志
+Search: 搜索
+Block, transaction, hash, key or identity: 区块、交易、哈希、键或身份
+Live: 实时更新
+Paused: 已暂停
+Not connected: 连接已断开
+System: 跟随系统
+Light: 浅色
+Dark: 深色
+Times are in UTC: 时间均为 UTC
+First page: 第一页
+Next page: 下一页
+Show all: 查看全部
+Filter: 筛选
+All: 全部
+None: 无
+Time: 时间
+Name: 名称
+Size: 大小
+Result: 结果
+History: 历史
+
+# Login and errors
+Log in: 登录
+This token is not valid: 令牌无效
+It may be mistyped or revoked, or the console has started again.: 令牌可能输入有误或已被撤销，也可能是控制台已重新启动。
+Log in with your organization's account: 使用组织账号登录
+Open the link that weft console has printed, or paste its token here.: 请打开 weft console 输出的链接，或在此粘贴其中的令牌。
+Token: 令牌
+Log in with a token: 使用令牌登录
+No channel: 没有通道
+The console knows no channel that you may read. It looks for new ones every few seconds.: 目前没有您可以查看的通道。控制台每隔几秒会查找新通道。
+No peer answers: 没有对等节点响应
+You have no role: 您没有任何角色
+Ask the console's operator to give {person} a role.: 请联系控制台的运维人员，为 {person} 分配角色。
+Something new appears once it is committed and indexed. It may also be on another channel.: 新内容在提交并写入索引后才会出现。它也可能在其他通道上。
+Back to the start: 返回首页
+The request is not valid: 请求无效
+Log in first: 请先登录
+You are not allowed to do this: 您无权执行此操作
+Not found: 未找到
+The method is not allowed: 不支持该请求方法
+The transaction is invalid: 交易无效
+The request is too large: 请求过大
+The body must be JSON: 请求体必须是 JSON
+The contract or the peer refused the call: 合约或对等节点拒绝了调用
+The idempotency key belongs to another request: 该幂等键已用于其他请求
+Too many requests: 请求过于频繁
+The console failed: 控制台出错
+A service does not answer: 服务没有响应
+The transaction is not committed yet: 交易尚未提交到账本
+
+# Overview
+Healthy: 运行正常
+Needs attention: 需要关注
+Not working: 无法工作
+The nodes that the console reaches are up to date, and so is the index.: 控制台可访问的节点和索引均已同步到最新区块。
+No peer answers. The pages show what is indexed.: 没有对等节点响应。页面显示的是已索引的内容。
+No orderer serves blocks, so no transaction can be committed.: 没有排序节点提供区块，交易无法提交。
+The index gets no blocks.: 索引收不到区块。
+"The index has more blocks than every peer. It is of another ledger, or the peers were restored: start with a new database.": 索引中的区块比所有对等节点都多。它属于另一个账本，或对等节点已从备份恢复：请使用新的数据库启动。
+"{name} does not answer.": "{name} 没有响应。"
+"{name} is behind. Missing blocks: {count}.": "{name} 落后 {count} 个区块。"
+The certificate of {name} has expired.: "{name} 的证书已过期。"
+"The certificate of {name} expires soon. Days left: {count}.": "{name} 的证书将在 {count} 天后过期。"
+"{count}% of the last five minutes' transactions are invalid.": 最近五分钟有 {count}% 的交易无效。
+"The index is catching up. Blocks left: {count}.": 索引正在追赶，还剩 {count} 个区块。
+"No peer had some blocks, so keys may be missing or stale. Blocks not indexed: {count}.": 有 {count} 个区块在所有对等节点上都不存在，部分键可能缺失或过时。
+Ledger height: 账本高度
+Member organizations: 成员组织
+Activity: 活动
+5 minutes: 5 分钟
+1 hour: 1 小时
+24 hours: 24 小时
+now: 现在
+Transactions a second: 每秒交易数
+Latency from client to console: 从客户端到控制台的延迟
+Invalid transactions: 无效交易
+Network: 网络
+Ordering service: 排序服务
+Leader: 领导者
+Up: 正常
+Behind: 落后
+Down: 离线
+Not reachable from here: 无法从此处访问
+height {height}: 高度 {height}
+No orderer is known: 没有已知的排序节点
+No peer is known: 没有已知的对等节点
+Latest transactions: 最新交易
+
+# Blocks and transactions
+Block: 区块
+Block {number}: 区块 {number}
+Hash: 哈希
+Previous hash: 前一区块哈希
+Data hash: 数据哈希
+"{count} invalid": "{count} 笔无效"
+No blocks: 没有区块
+None is indexed yet. The overview says whether the peers answer.: 尚未索引任何区块。可在概览页查看对等节点是否响应。
+Earlier: 上一个
+Later: 下一个
+Signed by: 已签名
+Verified: 已验证
+Hashes, the link to the block before, and the orderers' signatures: 哈希、与前一区块的链接，以及排序节点的签名
+"Hashes only: no earlier config is known to verify signatures by": 仅哈希：没有可用于验证签名的先前配置
+Show what it changed: 查看变更内容
+Transaction: 交易
+Call: 调用
+Creator: 发起者
+Valid: 有效
+Invalid: 无效
+Conflict: 冲突
+Config update: 配置更新
+No transactions: 没有交易
+They appear here as they are committed.: 交易提交后会显示在这里。
+Open the transaction: 查看交易
+"{creator} called {function} of {chaincode}": "{creator} 调用了 {chaincode} 的 {function}"
+"Valid: {meaning}": 有效：{meaning}
+"Invalid: {meaning}": 无效：{meaning}
+None of its writes took effect.: 其写入均未生效。
+Changed key: 被修改的键
+The transaction that won: 先提交的交易
+position {position}: 位置 {position}
+Endorsers: 背书节点
+Contract: 合约
+Arguments: 参数
+Response: 返回值
+Event: 事件
+Some reads or writes are left out: 部分读写未显示
+The SQL index has all of them.: SQL 索引中有完整记录。
+Writes: 写入
+Reads: 读取
+New: 新建
+Deleted: 已删除
+Purged: 已清除
+"A private value. Its hash:": 私有数据，其哈希为：
+Version read: 读到的版本
+Did not exist: 当时不存在
+A range: 范围
+The same value was written again.: 再次写入了相同的值。
+Binary data, shown in base64.: 二进制数据，以 base64 显示。
+Only the beginning is shown; the API has the whole value.: 仅显示开头部分，完整的值可通过 API 获取。
+
+# Validation codes
+its writes took effect: 其写入已生效
+its envelope is empty: 信封为空
+its payload cannot be decoded: 载荷无法解码
+its headers break a rule: 头部不符合规则
+its creator is not a valid identity or did not sign it: 发起者不是有效身份，或未对其签名
+the endorsed transaction is malformed: 已背书的交易格式有误
+the config does not follow from the one before: 配置无法由前一配置得出
+its payload is of an unsupported type: 载荷类型不受支持
+its id is not the hash of its nonce and creator: 交易 ID 不是随机数与发起者的哈希
+an earlier transaction has the same id: 先前已有相同 ID 的交易
+its endorsements do not satisfy the endorsement policy: 背书不满足背书策略
+a key that it read was changed before it was committed: 它读取的键在提交前已被修改
+a range that it read was changed before it was committed: 它读取的范围在提交前已被修改
+its type is unknown: 类型未知
+it names another channel: 它指向其他通道
+it cannot be encoded: 无法编码
+it has no action: 不包含任何操作
+the chaincode's definition was replaced: 链码定义已被替换
+it ran on another version of the chaincode: 它运行在链码的其他版本上
+its header's extension is malformed: 头部扩展格式有误
+its channel header is malformed: 通道头部格式有误
+the endorsed response is malformed: 已背书的响应格式有误
+its read-write set is malformed: 读写集格式有误
+it writes where transactions may not write: 它写入了交易无权写入的位置
+its writes are malformed: 写集格式有误
+the chaincode is not defined on the channel: 通道上未定义该链码
+it is not validated yet: 尚未验证
+it is invalid for another reason: 因其他原因无效
+
+# State
+Key: 键
+Keys: 键
+Value: 值
+Last changed: 最后修改时间
+Last changed by: 最后修改的交易
+The state is incomplete: 状态不完整
+"No peer had these blocks, so keys that they wrote are missing or stale:": 所有对等节点都没有以下区块，它们写入的键缺失或已过时：
+Kinds of keys: 键的类型
+All keys: 所有键
+Simple keys: 简单键
+First attribute starts with: 第一个属性的前缀
+Key starts with: 键的前缀
+Selector: 选择器
+Find: 查找
+No match so far: 暂无匹配
+A selector examines some thousand keys at a time. The next page goes on.: 选择器每次只检查一部分键，请翻到下一页继续。
+No keys match: 没有匹配的键
+Try a shorter prefix, another selector, or another kind of keys.: 请尝试更短的前缀、其他选择器或其他类型的键。
+No keys: 没有键
+Keys appear here when a transaction writes them.: 交易写入键之后，它们会显示在这里。
+Limit the time: 限定时间范围
+From: 开始时间
+Until: 结束时间
+The key did not change in this time.: 该键在这段时间内没有变化。
+
+# Contracts
+Version: 版本
+Sequence: 序号
+Endorsement policy: 背书策略
+Approvals: 批准情况
+Not committed: 未提交
+Missing: 未批准
+"{names}, for version {version}": "{names}（版本 {version}）"
+Complete: 全部批准
+Ready to commit: 可以提交
+No contracts: 没有合约
+A contract appears here when an organization approves its definition.: 有组织批准合约定义后，合约会显示在这里。
+Needs a first call: 需要初始化
+Approved by: 已批准
+Not approved by: 未批准
+Collections: 私有数据集合
+Proposed definition: 待提交的定义
+Committed definition: 已提交的定义
+Indexes: 索引
+The peer does not list indexes. Only peers of Weft do, for their administrators.: 该对等节点不提供索引列表。只有 Weft 的对等节点会向其管理员提供。
+Being built: 构建中
+Call a function: 调用函数
+Functions: 函数
+Function: 函数
+Any function: 任意函数
+Committed: 已提交
+The contract answered: 合约已返回结果
+one on each line: 每行一个
+Transient data: 瞬态数据
+NAME=VALUE on each line. It is in no transaction and no log.: 每行一个 NAME=VALUE。这些数据不会进入交易或日志。
+Query: 查询
+Submit a transaction: 提交交易
+Your role is read-only, so you cannot call functions.: 您的角色为只读，不能调用函数。
+
+# Config
+Version {sequence}, from block {block}: 版本 {sequence}，来自区块 {block}
+Current version: 当前版本
+Pending change: 待签名的变更
+Cannot be applied: 无法应用
+Needs signatures: 需要签名
+Ready to submit: 可以提交
+Changes: 变更内容
+Reason: 原因
+Not signed by: 未签名
+Differences from the config of block {block}: 与区块 {block} 的配置的差异
+What this version changed: 此版本的变更
+There is no earlier version in the index, or nothing differs.: 索引中没有更早的版本，或两者没有差异。
+"Anchor peers: {peers}": 锚节点：{peers}
+No anchor peers: 没有锚节点
+In maintenance: 维护中
+Consensus: 共识
+Consenters: 共识节点
+Up to {count} transactions and {size}; the batch timeout is {timeout}.: 最多 {count} 笔交易、{size}；出块超时为 {timeout}。
+Who decides: 由谁决定
+Decision: 事项
+Rule: 规则
+Policy: 策略
+Change the members: 变更成员
+Commit a contract: 提交合约定义
+Endorse by default: 默认背书
+Submit transactions: 提交交易
+Read the ledger: 读取账本
+Change the ordering service: 变更排序服务
+Sign blocks: 签署区块
+Any organization: 任一组织
+A majority of the organizations: 过半数组织
+All organizations: 所有组织
+"{count}, each by its policy {policy}": "{count}，各自按其 {policy} 策略"
+Compare: 比较
+With version {sequence}: 与版本 {sequence} 比较
+The whole config: 完整配置
+Changes that are still being signed appear here if the setting pendingUpdates names their directory.: 在 pendingUpdates 设置中指定目录后，仍在收集签名的变更会显示在这里。
+
+# Certificates and identities
+The first to expire comes first. The timeline compresses the far future.: 最早过期的排在最前。时间轴对较远的将来做了压缩。
+Use: 用途
+Expires: 过期时间
+Expired: 已过期
+"{count} d": "{count} 天"
+Timeline: 时间轴
+today: 今天
+1 month: 1 个月
+1 year: 1 年
+Administrator: 管理员
+Consenter: 共识节点
+Node: 节点
+Console: 控制台
+Identity: 身份
+Everybody who has created, endorsed or signed something on this channel.: 在此通道上发起、背书或签名过的所有身份。
+Name starts with: 名称的前缀
+Units: 组织单位
+First block: 首次出现的区块
+No identities: 没有身份
+Names are compared with their case.: 名称区分大小写。
+Organization: 组织
+Serial number: 序列号
+Certificate: 证书
+This identity has only endorsed or signed.: 此身份只做过背书或签名。
+
+# Audit log and search
+What people and tokens have submitted through this console.: 用户和令牌通过此控制台提交的内容。
+Person: 用户
+Created a webhook: 创建了 Webhook
+Deleted a webhook: 删除了 Webhook
+Refused: 被拒绝
+Pending: 待定
+Done: 完成
+No entries: 没有记录
+Nothing has been submitted through this console.: 尚未通过此控制台提交任何内容。
+Nothing found: 没有找到结果
+Enter a block's number or hash, or the start of a transaction id, a key or a name. To search values, use a selector on the State page.: 请输入区块号或区块哈希，或者交易 ID、键、名称的开头。要按值搜索，请在“状态”页使用选择器。

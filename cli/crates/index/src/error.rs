@@ -1,0 +1,50 @@
+//! Errors of the index.
+
+use weft_base::FormatError;
+use weft_query::QueryError;
+
+/// The index cannot be read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum IndexError {
+    /// SQLite failed.
+    #[error("failed to use the SQLite index")]
+    Sqlite(#[source] rusqlite::Error),
+    /// PostgreSQL failed, or cannot be reached.
+    #[error("failed to use the PostgreSQL index")]
+    Postgres(#[source] tokio_postgres::Error),
+    /// The roots of PostgreSQL's certificate cannot be used.
+    #[error("failed to set up TLS to PostgreSQL")]
+    Tls(#[source] rustls::Error),
+    /// The database has a newer schema.
+    #[error(transparent)]
+    Format(FormatError),
+    /// The stored checkpoint is not the one that a batch continues.
+    #[error("failed to index channel {channel}: another console writes to the same database")]
+    Overtaken {
+        /// The channel.
+        channel: String,
+    },
+    /// A stored value cannot be decoded.
+    #[error("failed to read {what} from the index: it is damaged")]
+    Damaged {
+        /// The value.
+        what: &'static str,
+    },
+    /// A cursor is not from the same list.
+    #[error("the cursor is not from this list; start again without it")]
+    Cursor,
+    /// A selector cannot be run.
+    #[error(transparent)]
+    Selector(QueryError),
+    /// A query has an option that needs a peer's indexes or bookmarks.
+    #[error(
+        "the console lists matches in the order of their keys: remove {option:?} from the query"
+    )]
+    QueryOption {
+        /// The option.
+        option: &'static str,
+    },
+    /// The work on a blocking thread ended early.
+    #[error("failed to finish a query of the index")]
+    Interrupted(#[source] tokio::task::JoinError),
+}

@@ -1,0 +1,33 @@
+//! A ledger's blocks, transactions and state in SQL: an SQLite file, or a PostgreSQL database.
+//! `docs/reference/console-sql.md` describes the tables, which users query themselves.
+//!
+//! A block passes three steps, and the first two are pure:
+//!
+//! 1. [`Chain::advance`] verifies it.
+//! 2. [`Batch::add`] turns it into rows.
+//! 3. [`Index::commit`] writes the rows of some blocks and their checkpoint in one transaction.
+//!
+//! [`Index::read`] lends a [`Reader`], whose queries each use an index of the database and return a
+//! bounded page. [`records`] has what the console keeps for itself: its audit log and webhooks.
+//!
+//! A ledger's content is hostile. It reaches SQL only as parameters, in a form that both databases
+//! accept, so that no transaction can stop the index.
+
+mod chain;
+mod data;
+mod error;
+mod index;
+pub mod read;
+pub mod records;
+mod schema;
+mod sql;
+mod text;
+mod write;
+
+pub use chain::{Chain, ChainError, Verified};
+pub use data::{Data, Key, Position, Time};
+pub use error::IndexError;
+pub use index::Index;
+pub use read::Reader;
+pub use sql::Location;
+pub use write::{Arrival, Batch, identity_id};

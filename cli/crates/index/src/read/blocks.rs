@@ -1,0 +1,103 @@
+//! Blocks.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::identities::Signer;
+use super::reader::{Page, Paging, Reader};
+use crate::data::Time;
+use crate::error::IndexError;
+use crate::sql::{Cell, Row};
+
+const SELECT: &str =
+    "SELECT block, hash, previous_hash, data_hash, time, transactions, invalid, size,
+    is_config, signatures_verified FROM blocks WHERE channel = ?";
+
+/// A block.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Block {
+    /// Its number.
+    pub number: u64,
+    /// The hash of its header, which the next block names.
+    pub hash: String,
+    /// The hash of the block before.
+    pub previous_hash: String,
+    /// The hash of its transactions.
+    pub data_hash: String,
+    /// When the console saw it arrive, or else the time of its newest transaction.
+    pub time: Time,
+    /// The number of its transactions.
+    pub transactions: u64,
+    /// The invalid ones among them.
+    pub invalid: u64,
+    /// Its size in bytes.
+    pub size: u64,
+    /// Whether it changes the channel's config.
+    pub is_config: bool,
+    /// Whether the orderers' signatures were verified. A genesis block has none, and after a gap the
+    /// config to verify them by may be unknown.
+    pub signatures_verified: bool,
+}
+
+/// A block with its signers.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct BlockDetail {
+    /// The block.
+    #[serde(flatten)]
+    pub block: Block,
+    /// The orderers that signed the peer's copy.
+    pub signers: Vec<Signer>,
+}
+
+impl Block {
+    fn read(row: &mut Row) -> Self {
+        Self {
+            number: row.number(),
+            hash: row.text(),
+            previous_hash: row.text(),
+            data_hash: row.text(),
+            time: row.time(),
+            transactions: row.number(),
+            invalid: row.number(),
+            size: row.number(),
+            is_config: row.flag(),
+            signatures_verified: row.flag(),
+        }
+    }
+}
+
+impl Reader<'_> {
+    /// Blocks, newest first.
+    pub fn blocks(&mut self, paging: &Paging) -> Result<Page<Block>, IndexError> {
+        let sql =
+            self.sql(SELECT).when("AND block < ?", paging.number()?).then("ORDER BY block DESC");
+        self.page(sql, paging.limit, |row| {
+            let block = Block::read(row);
+            let cursor = block.number.to_string();
+            (block, cursor)
+        })
+    }
+
+    /// Up to `limit` blocks from a number on, oldest first.
+    pub fn blocks_from(&mut self, first: u64, limit: usize) -> Result<Vec<Block>, IndexError> {
+        let sql = self.sql(SELECT).then("AND block >= ? ORDER BY block LIMIT ?");
+        self.connection.all(sql.bind(first).bind(limit), Block::read)
+    }
+
+    /// A block by its number or its hash.
+    pub fn block(&mut self, name: &str) -> Result<Option<BlockDetail>, IndexError> {
+        let sql = match name.parse::<u64>() {
+            Ok(number) => self.sql(SELECT).then("AND block = ?").bind(number),
+            Err(_) => self.sql(SELECT).then("AND hash = ?").bind(Cell::name(&name.to_lowercase())),
+        };
+        let Some(block) = self.connection.all(sql, Block::read)?.pop() else { return Ok(None) };
+        let sql = self.sql(
+            "SELECT i.identity, i.msp_id, i.name FROM block_signers s
+             JOIN identities i ON i.channel = s.channel AND i.identity = s.identity
+             WHERE s.channel = ? AND s.block = ?",
+        );
+        let signers = self.connection.all(sql.bind(block.number), Signer::read)?;
+        Ok(Some(BlockDetail { block, signers }))
+    }
+}

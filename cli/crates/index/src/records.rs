@@ -1,0 +1,281 @@
+//! What the console keeps for itself: the audit log and the webhooks. Unlike the other tables, these
+//! cannot be built again from the ledger.
+
+use bytes::Bytes;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::data::{Data, Position, Time};
+use crate::error::IndexError;
+use crate::read::{EventFilter, Page, Paging, Reader};
+use crate::sql::{Cell, Connection, Row, Sql};
+use crate::text;
+
+/// The outcome of a transaction that is sent, or about to be, and not known to be committed.
+pub const PENDING: &str = "PENDING";
+
+const SELECT_WEBHOOKS: &str = "SELECT id, person, url, kind, chaincode, event, secret, next_block,
+    next_position, failure FROM console_webhooks WHERE channel = ?";
+
+/// Changes of the console's records.
+pub struct Records<'a> {
+    connection: &'a mut Connection,
+}
+
+/// Something that a person did.
+#[derive(Clone, Debug, Default)]
+pub struct Action {
+    /// When.
+    pub time: Time,
+    /// On which channel.
+    pub channel: String,
+    /// Who.
+    pub person: String,
+    /// `submit`, `create-webhook` or `delete-webhook`.
+    pub action: &'static str,
+    /// The chaincode, or the webhook's URL.
+    pub target: String,
+    /// The ledger identity that signed.
+    pub identity: Option<String>,
+    /// The function and its arguments. Transient data is never recorded.
+    pub input: Vec<Bytes>,
+    /// What came of it so far.
+    pub outcome: String,
+    /// The signed transaction.
+    pub submission: Option<Submission>,
+}
+
+/// A signed transaction, kept so that a repeated request sends the same one.
+#[derive(Clone, Debug, Default)]
+pub struct Submission {
+    /// Its id.
+    pub tx_id: String,
+    /// A hash of the person and the request's idempotency key, if it has one.
+    pub idempotency_key: Option<String>,
+    /// A keyed hash of that request.
+    pub request_hash: Option<String>,
+    /// The encoded envelope, until its outcome is known.
+    pub envelope: Option<Vec<u8>>,
+    /// What the contract returned.
+    pub result: Vec<u8>,
+}
+
+/// A submission as it is stored.
+#[derive(Clone, Debug)]
+pub struct Stored {
+    /// Its number in the audit log.
+    pub number: u64,
+    /// [`PENDING`], or its validation code.
+    pub outcome: String,
+    /// Its block, once it is committed.
+    pub block: Option<u64>,
+    /// The transaction.
+    pub submission: Submission,
+}
+
+/// An entry of the audit log.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct AuditEntry {
+    /// Its number.
+    pub number: u64,
+    /// When it happened.
+    pub time: Time,
+    /// Who did it: a person's name, or `token:NAME`.
+    pub person: String,
+    /// `submit`, `create-webhook` or `delete-webhook`.
+    pub action: String,
+    /// The chaincode, or the webhook's URL.
+    pub target: String,
+    /// The ledger identity that signed.
+    pub identity: Option<String>,
+    /// The function.
+    pub function: Option<String>,
+    /// Its arguments.
+    pub arguments: Vec<Data>,
+    /// The transaction.
+    pub transaction_id: Option<String>,
+    /// A validation code, `REFUSED` if no peer endorsed it, `PENDING` if it is not known to be
+    /// committed, or `DONE`.
+    pub outcome: String,
+}
+
+/// A webhook.
+#[derive(Clone, Debug)]
+pub struct Webhook {
+    /// Its id.
+    pub id: String,
+    /// Who created it.
+    pub person: String,
+    /// Where it posts.
+    pub url: String,
+    /// The events that it posts; `None` posts blocks.
+    pub events: Option<EventFilter>,
+    /// The key of its signatures.
+    pub secret: Vec<u8>,
+    /// Its checkpoint: all before this place is delivered.
+    pub next: Position,
+    /// Why its last attempt failed.
+    pub failure: Option<String>,
+}
+
+impl<'a> Records<'a> {
+    pub(crate) fn new(connection: &'a mut Connection) -> Self {
+        Self { connection }
+    }
+
+    /// Adds to the audit log and returns the entry's number; `None` if its idempotency key is taken.
+    pub fn log(&mut self, action: Action) -> Result<Option<u64>, IndexError> {
+        let function = action.input.first().map(|name| Cell::name(&String::from_utf8_lossy(name)));
+        let arguments: Value =
+            action.input.iter().skip(1).map(|bytes| Data::to_stored(bytes)).collect();
+        let tx_id = action.submission.as_ref().map(|submission| submission.tx_id.clone());
+        let submission = action.submission.unwrap_or_default();
+        let sql = Sql::new(
+            "INSERT INTO console_audit (time, channel, person, action, target, identity, function,
+             arguments, tx_id, outcome, idempotency_key, request_hash, envelope, result)
+             VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING RETURNING number",
+        );
+        let cells: [Cell; 14] = [
+            action.time.into(),
+            action.channel.into(),
+            text::escape(&action.person).into(),
+            action.action.into(),
+            Cell::name(&action.target),
+            action.identity.as_deref().map(Cell::name).into(),
+            function.into(),
+            arguments.to_string().into(),
+            tx_id.into(),
+            action.outcome.into(),
+            submission.idempotency_key.into(),
+            submission.request_hash.into(),
+            submission.envelope.into(),
+            submission.result.into(),
+        ];
+        Ok(self
+            .connection
+            .first(cells.into_iter().fold(sql, Sql::bind))?
+            .map(|mut row| row.number()))
+    }
+
+    /// Records that a submission is committed.
+    pub fn settle(&mut self, number: u64, code: &str, block: u64) -> Result<(), IndexError> {
+        let sql = Sql::new(
+            "UPDATE console_audit SET outcome = ?, block = ?, envelope = NULL WHERE number = ?",
+        );
+        self.connection.execute(sql.bind(code).bind(block).bind(number)).map(drop)
+    }
+
+    /// Adds a webhook.
+    pub fn add_webhook(&mut self, channel: &str, hook: Webhook) -> Result<(), IndexError> {
+        let kind = if hook.events.is_some() { "events" } else { "blocks" };
+        let EventFilter { chaincode, name } = hook.events.unwrap_or_default();
+        let [chaincode, name] = [chaincode, name].map(|text| text.as_deref().map(text::escape));
+        let sql =
+            Sql::new("INSERT INTO console_webhooks VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, NULL)");
+        let sql = sql.bind(hook.id).bind(channel).bind(text::escape(&hook.person)).bind(hook.url);
+        let sql = sql.bind(kind).bind(chaincode).bind(name).bind(hook.secret);
+        self.connection.execute(sql.bind(hook.next.block).bind(hook.next.position)).map(drop)
+    }
+
+    /// Stores a webhook's checkpoint, and the failure of its last attempt.
+    pub fn update_webhook(
+        &mut self,
+        id: &str,
+        next: Position,
+        failure: Option<&str>,
+    ) -> Result<(), IndexError> {
+        let sql = Sql::new(
+            "UPDATE console_webhooks SET next_block = ?, next_position = ?, failure = ? WHERE id = ?",
+        );
+        let sql = sql.bind(next.block).bind(next.position).bind(failure.map(Cell::name)).bind(id);
+        self.connection.execute(sql).map(drop)
+    }
+
+    /// Deletes a webhook.
+    pub fn delete_webhook(&mut self, id: &str) -> Result<(), IndexError> {
+        self.connection
+            .execute(Sql::new("DELETE FROM console_webhooks WHERE id = ?").bind(id))
+            .map(drop)
+    }
+}
+
+impl Reader<'_> {
+    /// The audit log, newest first. An entry that was left pending shows what the ledger has.
+    pub fn audit(&mut self, paging: &Paging) -> Result<Page<AuditEntry>, IndexError> {
+        let sql = self.sql(
+            "SELECT number, time, person, action, target, identity, function, arguments, tx_id, outcome
+             FROM console_audit WHERE channel = ?",
+        );
+        let sql = sql.when("AND number < ?", paging.number()?).then("ORDER BY number DESC");
+        let mut page = self.page(sql, paging.limit, audit_entry)?;
+        for entry in page.items.iter_mut().filter(|entry| entry.outcome == PENDING) {
+            if let Some(committed) =
+                self.transaction(entry.transaction_id.as_deref().unwrap_or_default())?
+            {
+                entry.outcome = committed.code;
+            }
+        }
+        Ok(page)
+    }
+
+    /// The submission with an idempotency key.
+    pub fn submission(&mut self, idempotency_key: &str) -> Result<Option<Stored>, IndexError> {
+        let sql = Sql::new(
+            "SELECT number, outcome, block, tx_id, idempotency_key, request_hash, envelope, result
+             FROM console_audit WHERE idempotency_key = ?",
+        );
+        Ok(self.connection.first(sql.bind(idempotency_key))?.map(|mut row| Stored {
+            number: row.number(),
+            outcome: row.text(),
+            block: row.maybe_number(),
+            submission: Submission {
+                tx_id: row.text(),
+                idempotency_key: row.maybe_text(),
+                request_hash: row.maybe_text(),
+                envelope: row.maybe_bytes(),
+                result: row.maybe_bytes().unwrap_or_default(),
+            },
+        }))
+    }
+
+    /// The channel's webhooks.
+    pub fn webhooks(&mut self) -> Result<Vec<Webhook>, IndexError> {
+        self.connection.all(self.sql(SELECT_WEBHOOKS).then("ORDER BY id"), |row| {
+            let id = row.text();
+            let person = row.name();
+            let url = row.text();
+            let has_events = row.text() == "events";
+            let filter = EventFilter { chaincode: row.maybe_name(), name: row.maybe_name() };
+            let secret = row.maybe_bytes().unwrap_or_default();
+            let events = has_events.then_some(filter);
+            Webhook {
+                id,
+                person,
+                url,
+                events,
+                secret,
+                next: row.position(),
+                failure: row.maybe_name(),
+            }
+        })
+    }
+}
+
+fn audit_entry(row: &mut Row) -> (AuditEntry, String) {
+    let entry = AuditEntry {
+        number: row.number(),
+        time: row.time(),
+        person: row.name(),
+        action: row.text(),
+        target: row.name(),
+        identity: row.maybe_name(),
+        function: row.maybe_name(),
+        arguments: row.arguments(),
+        transaction_id: row.maybe_name(),
+        outcome: row.text(),
+    };
+    let cursor = entry.number.to_string();
+    (entry, cursor)
+}

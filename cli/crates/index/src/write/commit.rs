@@ -1,0 +1,151 @@
+//! Writes a batch. The caller has begun a transaction.
+
+use super::batch::{Batch, Counts, StateKey, Table};
+use crate::data::Position;
+use crate::error::IndexError;
+use crate::sql::{Cell, Connection, Insert, Sql};
+
+const KEEP_FIRST: &str = "ON CONFLICT DO NOTHING";
+
+const STATE: Insert = Insert {
+    into: "INSERT INTO state",
+    conflict: "ON CONFLICT (channel, chaincode, collection, key) DO UPDATE SET
+        block = excluded.block, position = excluded.position, time = excluded.time,
+        value_json = excluded.value_json, value_text = excluded.value_text,
+        value_bytes = excluded.value_bytes",
+};
+const NAMESPACES: Insert = Insert { into: "INSERT INTO namespaces", conflict: KEEP_FIRST };
+const APPROVALS: Insert = Insert {
+    into: "INSERT INTO approvals",
+    conflict: "ON CONFLICT (channel, chaincode, sequence, msp_id) DO UPDATE SET
+        version = excluded.version, block = excluded.block, position = excluded.position,
+        definition = excluded.definition",
+};
+const ACTIVITY: Insert = Insert {
+    into: "INSERT INTO activity",
+    conflict: "ON CONFLICT (channel, second) DO UPDATE SET
+        transactions = activity.transactions + excluded.transactions,
+        invalid = activity.invalid + excluded.invalid, timed = activity.timed + excluded.timed,
+        latency_ms = activity.latency_ms + excluded.latency_ms",
+};
+
+const ERASE_WRITES: &str = "UPDATE writes
+    SET full_key = NULL, value_json = NULL, value_text = NULL, value_bytes = NULL
+    WHERE channel = ? AND chaincode = ? AND collection = ?";
+
+impl Table {
+    fn insert(self) -> Insert {
+        let (into, conflict) = match self {
+            Self::Gaps => ("INSERT INTO gaps", ""),
+            Self::Blocks => ("INSERT INTO blocks", ""),
+            Self::BlockSigners => ("INSERT INTO block_signers", ""),
+            Self::Transactions => ("INSERT INTO transactions", ""),
+            Self::Endorsements => ("INSERT INTO endorsements", ""),
+            Self::Reads => ("INSERT INTO reads", ""),
+            Self::RangeReads => ("INSERT INTO range_reads", ""),
+            Self::Writes => ("INSERT INTO writes", ""),
+            Self::Events => ("INSERT INTO events", ""),
+            Self::Identities => ("INSERT INTO identities", KEEP_FIRST),
+            Self::Configs => ("INSERT INTO configs", KEEP_FIRST),
+        };
+        Insert { into, conflict }
+    }
+}
+
+pub(crate) fn commit(connection: &mut Connection, batch: Batch) -> Result<(), IndexError> {
+    move_checkpoint(connection, &batch)?;
+    let channel = batch.channel.as_str();
+    for (table, rows) in batch.rows {
+        connection.insert(&table.insert(), &rows)?;
+    }
+    let mut written = Vec::new();
+    for (place, row) in batch.state {
+        match row {
+            Some(row) => written.push(row),
+            None => delete(connection, channel, place)?,
+        }
+    }
+    connection.insert(&STATE, &written)?;
+    for (place, at) in batch.purges {
+        purge(connection, channel, place, at)?;
+    }
+    let namespace = |[chaincode, collection]: [String; 2]| {
+        vec![channel.into(), chaincode.into(), collection.into()]
+    };
+    connection
+        .insert(&NAMESPACES, &batch.namespaces.into_iter().map(namespace).collect::<Vec<_>>())?;
+    connection.insert(&APPROVALS, &batch.approvals.into_values().collect::<Vec<_>>())?;
+    let period = |(second, counts): (i64, Counts)| -> Vec<Cell> {
+        let Counts { transactions, invalid, timed, latency_ms } = counts;
+        vec![
+            channel.into(),
+            second.into(),
+            transactions.into(),
+            invalid.into(),
+            timed.into(),
+            latency_ms.into(),
+        ]
+    };
+    connection.insert(&ACTIVITY, &batch.activity.into_iter().map(period).collect::<Vec<_>>())
+}
+
+/// First, so that of two consoles on one database the second waits, and then writes nothing.
+fn move_checkpoint(connection: &mut Connection, batch: &Batch) -> Result<(), IndexError> {
+    let channel = batch.channel.as_str();
+    if batch.from == 0 {
+        let first =
+            Sql::new("INSERT INTO channels VALUES (?, 0, NULL, NULL, 0, 0)").then(KEEP_FIRST);
+        connection.execute(first.bind(channel))?;
+    }
+    let mut total = Counts::default();
+    batch.activity.values().for_each(|counts| total.merge(*counts));
+    let update = Sql::new(
+        "UPDATE channels SET height = ?, last_hash = ?, config_block = ?,
+         transactions = transactions + ?, invalid = invalid + ? WHERE channel = ? AND height = ?",
+    );
+    let update = update.bind(batch.height).bind(batch.last_hash.clone()).bind(batch.config_block);
+    let update = update.bind(total.transactions).bind(total.invalid).bind(channel).bind(batch.from);
+    match connection.execute(update)? {
+        1 => Ok(()),
+        _ => Err(IndexError::Overtaken { channel: channel.to_owned() }),
+    }
+}
+
+fn delete(connection: &mut Connection, channel: &str, place: StateKey) -> Result<(), IndexError> {
+    let sql = Sql::new(
+        "DELETE FROM state WHERE channel = ? AND chaincode = ? AND collection = ? AND key = ?",
+    );
+    connection.execute(place.into_iter().fold(sql.bind(channel), Sql::bind)).map(drop)
+}
+
+fn purge(
+    connection: &mut Connection,
+    channel: &str,
+    place: StateKey,
+    at: Position,
+) -> Result<(), IndexError> {
+    let sql =
+        Sql::new(ERASE_WRITES).then("AND key = ? AND (block, position) < (?, ?)").bind(channel);
+    let sql = place.into_iter().fold(sql, Sql::bind).bind(at.block).bind(at.position);
+    connection.execute(sql).map(drop)
+}
+
+/// Erases what was written to a collection before a block. `names` are channel, chaincode and
+/// collection.
+pub(crate) fn erase(
+    connection: &mut Connection,
+    names: &[String; 3],
+    before_block: u64,
+) -> Result<(), IndexError> {
+    // The conditions of the index `private_writes`, so that erased rows are not read again.
+    const UNERASED: &str = "AND block < ? AND collection <> '' AND full_key IS NOT NULL";
+    let of_collection = |sql: Sql| names.iter().map(|name| Cell::name(name)).fold(sql, Sql::bind);
+    let state = Sql::new(
+        "DELETE FROM state WHERE channel = ? AND chaincode = ? AND collection = ? AND block < ?
+         AND key IN (SELECT key FROM writes WHERE channel = ? AND chaincode = ? AND collection = ?",
+    );
+    let state = of_collection(of_collection(state).bind(before_block)).then(UNERASED).then(")");
+    connection.execute(state.bind(before_block))?;
+    let writes = of_collection(Sql::new(ERASE_WRITES)).then(UNERASED);
+    connection.execute(writes.bind(before_block)).map(drop)
+}

@@ -1,0 +1,159 @@
+//! `weft console`: web pages, an HTTP API and a SQL index of a ledger.
+
+mod local;
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde::Serialize;
+use weft_api::ConsolePermission::{Audit, Query, Submit, Webhooks};
+use weft_api::ConsoleRole;
+use weft_console::{Console, Credentials, Options, Profile, ProfileSource};
+use weft_model::console::{ALL_CHANNELS, Settings};
+use weft_settings::Logging;
+
+use crate::answer::{CommandError, Output, UsageError, put};
+use crate::network::Signals;
+
+/// The index of a console on a connection profile, in the working directory.
+const DEFAULT_DATABASE: &str = "weft-console.db";
+
+/// Arguments of `console`.
+#[derive(Debug, Args)]
+pub struct ConsoleArgs {
+    /// A connection profile of any network of Weft or Fabric; the network of --dir when absent.
+    #[arg(long, value_name = "FILE")]
+    profile: Option<PathBuf>,
+    /// The MSP directory of the user who reads and calls, if the profile has no identity.
+    #[arg(long, value_name = "DIR", requires = "profile")]
+    msp: Option<PathBuf>,
+    /// The organization whose view it shows: its name or MSP id. When absent, the first with peers.
+    #[arg(long, value_name = "ORG", conflicts_with = "profile")]
+    org: Option<String>,
+    /// The user of that organization who signs calls; its first user when absent.
+    #[arg(long, value_name = "NAME", conflicts_with = "profile")]
+    user: Option<String>,
+    /// Where it listens; 127.0.0.1:7080 when absent. Port 0 picks a free one.
+    #[arg(long, value_name = "HOST:PORT")]
+    listen: Option<String>,
+    /// The index: an SQLite file, or a postgres:// URL. When absent, a file in the network's
+    /// directory, or weft-console.db for a profile.
+    #[arg(long, value_name = "FILE|URL", env = "WEFT_CONSOLE_DATABASE", hide_env_values = true)]
+    database: Option<String>,
+    /// Follow only this channel; can be repeated.
+    #[arg(long, value_name = "ID")]
+    channel: Vec<String>,
+    /// Store the private values of this collection in the index; can be repeated.
+    #[arg(long, value_name = "CHAINCODE/COLLECTION")]
+    collection: Vec<String>,
+    /// Allow no transactions and no webhooks.
+    #[arg(long)]
+    read_only: bool,
+    /// A settings file: logins, roles, webhooks, TLS and limits.
+    #[arg(long, value_name = "FILE")]
+    settings: Option<PathBuf>,
+}
+
+/// Where a console is.
+#[derive(Serialize)]
+struct Started<'a> {
+    url: &'a str,
+    /// Absent if it has a login.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    token: Option<&'a str>,
+}
+
+/// Runs a console until Ctrl-C.
+pub(super) async fn run(dir: &Path, args: ConsoleArgs, output: Output) -> Result<(), CommandError> {
+    let options = args.into_options(dir)?;
+    let spec = if options.settings.has_login() { "info" } else { "warn" };
+    weft_ops::logging::init(&Logging {
+        spec: spec.to_owned(),
+        format: options.settings.log_format,
+        ..Logging::default()
+    })?;
+    let file = options.settings.database.path.clone().filter(|_| options.database_url.is_none());
+    let mut signals = Signals::new()?;
+    let console = Console::start(options).await?;
+    let started = Started { url: console.url(), token: console.token() };
+    let link = started.token.map(|token| format!("/login?token={token}")).unwrap_or_default();
+    match output.structured(&started)? {
+        Some(text) => put(&text)?,
+        None => put(&format!("{}{link}\n", started.url))?,
+    }
+    if output == Output::Text && started.token.is_some() {
+        eprintln!("open this link in a browser; Ctrl-C stops the console");
+        eprintln!("its token is also the bearer token of {}/api/v1", started.url);
+        file.inspect(|path| eprintln!("the SQL index is {}", path.display()));
+    }
+    console.serve(signals.asked_to_end()).await;
+    Ok(())
+}
+
+impl ConsoleArgs {
+    fn into_options(self, dir: &Path) -> Result<Options, CommandError> {
+        let mut settings = self
+            .settings
+            .as_deref()
+            .map(weft_console::read_settings)
+            .transpose()?
+            .unwrap_or_default();
+        settings.listen = self.listen.or(settings.listen);
+        settings.channels.extend(self.channel);
+        settings.collections.extend(self.collection);
+        let mut owner = ConsoleRole {
+            channels: vec![ALL_CHANNELS.to_owned()],
+            collections: settings.collections.clone(),
+            allow: vec![Query, Submit, Webhooks, Audit],
+            ..ConsoleRole::default()
+        };
+        if self.read_only {
+            for role in settings.roles.iter_mut().chain([&mut owner]) {
+                role.allow.retain(|permission| ![Submit, Webhooks].contains(permission));
+            }
+        }
+        let (profile, default_database) = match self.profile.or(settings.profile.clone()) {
+            Some(path) => (of_file(path, self.msp), PathBuf::from(DEFAULT_DATABASE)),
+            None => {
+                let network = local::Network::open(dir, self.org.as_deref())?;
+                owner.identity = Some(network.add_users(&mut settings, self.user)?);
+                let database = network.database();
+                (network.into_source(), database)
+            }
+        };
+        let database_url = choose_database(&mut settings, self.database, default_database)?;
+        Ok(Options { settings, profile, database_url, owner })
+    }
+}
+
+fn of_file(path: PathBuf, msp: Option<PathBuf>) -> ProfileSource {
+    Box::new(move || {
+        let profile = Profile::read(&path)?;
+        let identity = msp.as_deref().map(Credentials::of_msp).transpose()?;
+        Ok(Profile { identity: identity.or(profile.identity), ..profile })
+    })
+}
+
+/// Puts a file into the settings, and returns a URL.
+fn choose_database(
+    settings: &mut Settings,
+    given: Option<String>,
+    default: PathBuf,
+) -> Result<Option<String>, UsageError> {
+    let database = &mut settings.database;
+    match given.as_deref().map(|text| text.split_once("://").ok_or(text)) {
+        Some(Ok(("postgres" | "postgresql", _))) => return Ok(given),
+        Some(Ok(_)) => {
+            return Err(UsageError(
+                "--database takes the path of an SQLite file, or a postgres:// URL",
+            ));
+        }
+        Some(Err(path)) => {
+            database.path = Some(path.into());
+            database.url_file = None;
+        }
+        None if database.url_file.is_none() => _ = database.path.get_or_insert(default),
+        None => {}
+    }
+    Ok(None)
+}
