@@ -13,7 +13,7 @@ use weft_base::report;
 use weft_client::{ClientError, Peer, PeerBlocks};
 use weft_config::Bundle;
 use weft_index::{Arrival, Batch, Chain, ChainError, IndexError};
-use weft_protos::common::Status;
+use weft_protos::common::{BlockchainInfo, Status};
 use weft_types::seek::Position;
 
 use crate::app::{App, now};
@@ -140,27 +140,41 @@ impl Follower {
         if info.height < chain.height {
             return Err(Stop::Behind { height: info.height });
         }
+        let Err(stop) = self.stream(node, &network, &peer, &mut chain, info.height).await;
+        // Fabric's peer ends the stream with a status, and Weft's with an error that says more.
+        let may_lack = match &stop {
+            Stop::Peer(ClientError::Deliver { status, .. }) => *status == Status::NotFound,
+            Stop::Peer(error) => error.refusal().is_some(),
+            _ => false,
+        };
+        let first_block =
+            if may_lack { self.first_block(&peer, &info, chain.height).await } else { None };
+        Err(first_block.map_or(stop, |first_block| Stop::Lacks { first_block }))
+    }
+
+    /// `opened_at` is the peer's height before the stream.
+    async fn stream(
+        &mut self,
+        node: &Node,
+        network: &Arc<Network>,
+        peer: &Peer,
+        chain: &mut Chain,
+        opened_at: u64,
+    ) -> Result<Infallible, Stop> {
+        let id = self.channel.id.clone();
         let opening = peer.follow(&id, Position::Block(chain.height), self.wants_private_data());
         // Fabric's peer sends the stream's headers only with its first block.
         let mut opening = std::pin::pin!(opening);
         let mut blocks = loop {
             tokio::select! {
                 opened = &mut opening => break opened.map_err(Stop::Peer)?,
-                () = tokio::time::sleep(IDLE_TIME) => self.on_idle(node, &network, &chain, info.height)?,
+                () = tokio::time::sleep(IDLE_TIME) => self.on_idle(node, network, chain, opened_at)?,
             }
         };
-        while Arc::ptr_eq(&network, &self.app.network()) {
-            match self.gather(&mut blocks, &mut chain, info.height).await {
-                Ok(batch) if batch.is_empty() => {
-                    self.on_idle(node, &network, &chain, info.height)?
-                }
-                Ok(batch) => self.start_writing(batch).await?,
-                Err(Stop::Peer(ClientError::Deliver { status: Status::NotFound, .. })) => {
-                    let snapshot =
-                        info.bootstrapping_snapshot_info.map(|info| info.last_block_in_snapshot);
-                    return Err(self.why_not_found(&peer, chain.height, snapshot).await);
-                }
-                Err(stop) => return Err(stop),
+        while Arc::ptr_eq(network, &self.app.network()) {
+            match self.gather(&mut blocks, chain, opened_at).await? {
+                batch if batch.is_empty() => self.on_idle(node, network, chain, opened_at)?,
+                batch => self.start_writing(batch).await?,
             }
         }
         Err(Stop::Renewed)
@@ -260,20 +274,19 @@ impl Follower {
         Ok(())
     }
 
-    /// `snapshot` is the last block of the snapshot by which the peer joined.
-    async fn why_not_found(&self, peer: &Peer, wanted: u64, snapshot: Option<u64>) -> Stop {
+    /// The peer's oldest block, if that comes after `wanted`.
+    async fn first_block(&self, peer: &Peer, info: &BlockchainInfo, wanted: u64) -> Option<u64> {
         // Fabric's peer does not serve its oldest block by that name after a snapshot.
-        if let Some(last) = snapshot.filter(|last| *last >= wanted) {
-            return Stop::Lacks { first_block: last + 1 };
+        let after_snapshot = info
+            .bootstrapping_snapshot_info
+            .as_ref()
+            .map(|snapshot| snapshot.last_block_in_snapshot + 1);
+        if after_snapshot > Some(wanted) {
+            return after_snapshot;
         }
-        match within(ANSWER_TIMEOUT, peer.address(), peer.first_block(&self.channel.id)).await {
-            Ok(first_block) if first_block > wanted => Stop::Lacks { first_block },
-            Ok(_) => Stop::Peer(ClientError::Deliver {
-                node: peer.address().to_owned(),
-                status: Status::NotFound,
-            }),
-            Err(error) => Stop::Peer(error),
-        }
+        let oldest =
+            within(ANSWER_TIMEOUT, peer.address(), peer.first_block(&self.channel.id)).await;
+        oldest.ok().filter(|oldest| *oldest > wanted)
     }
 
     /// Records that the blocks before `first_block` are lost to the index.

@@ -86,7 +86,8 @@ if (toggle) {
 }
 
 document.addEventListener('keydown', (event) => {
-    const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select');
+    const isTyping =
+        event.target instanceof Element && event.target.matches('input, textarea, select');
     if (event.key === '/' && !isTyping) {
         event.preventDefault();
         document.getElementById('search')?.focus();

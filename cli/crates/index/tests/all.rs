@@ -1,1 +1,7 @@
-//! x
+//! The tests of the index, in one program. They use SQLite; the console's tests run on both databases.
+
+#![allow(clippy::unwrap_used, clippy::panic)]
+
+mod chain;
+mod content;
+mod ledger;

@@ -148,11 +148,16 @@ async fn check_endorsers(scope: &Scope, endorsers: &[String]) -> Answer<()> {
     if endorsers.is_empty() {
         return Ok(());
     }
-    let Some((_, config)) = scope.read(|reader| reader.config_at(u64::MAX)).await? else { return Ok(()) };
+    let Some((_, config)) = scope.read(|reader| reader.config_at(u64::MAX)).await? else {
+        return Ok(());
+    };
     let members = config.application().into_iter().flat_map(|application| application.msp_ids());
     let members: Vec<&str> = members.map(|id| id.as_str()).collect();
     if endorsers.iter().all(|id| members.contains(&id.as_str())) {
         return Ok(());
     }
-    Err(Problem::bad_request(format!("endorsers must be among the members: {}", members.join(", "))))
+    Err(Problem::bad_request(format!(
+        "endorsers must be among the members: {}",
+        members.join(", ")
+    )))
 }

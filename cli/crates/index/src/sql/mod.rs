@@ -3,18 +3,17 @@
 
 mod cell;
 mod postgres;
+mod purpose;
 mod sqlite;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 pub(crate) use cell::{Cell, Row};
+pub(crate) use purpose::Purpose;
 use rustls::pki_types::CertificateDer;
 
 use crate::error::IndexError;
 
-/// Longest time of a reader's statement.
-const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// A result ends after the row that brings it to this size, bytes.
 const RESULT_BYTES: usize = 4 * 1024 * 1024;
 
@@ -30,13 +29,6 @@ pub enum Location {
         /// The CAs of the server's certificate.
         roots: Vec<CertificateDer<'static>>,
     },
-}
-
-/// What a connection is for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
-    Read,
-    Write,
 }
 
 /// A statement and its parameters.

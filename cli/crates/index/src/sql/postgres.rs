@@ -16,7 +16,8 @@ use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Client, Config, Statement};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::{Cell, Purpose, READ_TIMEOUT};
+use super::cell::Cell;
+use super::purpose::{Purpose, READ_TIMEOUT};
 use crate::data::Time;
 use crate::error::IndexError;
 

@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 use rusqlite::types::{Assign, ToSql, ValueRef};
 use rusqlite::{Connection, Result, params_from_iter};
 
-use super::{Cell, Purpose, READ_TIMEOUT};
+use super::cell::Cell;
+use super::purpose::{Purpose, READ_TIMEOUT};
 
 /// How long to wait for another program that has the file locked.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,0 +1,68 @@
+//! A channel's blocks, and an index of them.
+
+use std::collections::BTreeMap;
+
+use weft_index::{Arrival, Batch, Chain, Index, IndexError, Location, Reader, Time};
+use weft_protos::common::{Block, Envelope};
+use weft_testkit::draft::{CHANNEL, Draft};
+use weft_testkit::{Network, tx};
+use weft_types::block::metadata;
+use weft_types::{TxFilter, ValidationCode};
+
+pub struct Ledger {
+    pub network: Network,
+    pub blocks: Vec<Block>,
+    pub index: Index,
+    _directory: tempfile::TempDir,
+}
+
+impl Ledger {
+    pub async fn new() -> Self {
+        let network = Network::new(1, 1);
+        let directory = tempfile::tempdir().unwrap();
+        let index = Index::open(Location::Sqlite(directory.path().join("index.db"))).await.unwrap();
+        Self { blocks: vec![network.genesis(CHANNEL)], network, index, _directory: directory }
+    }
+
+    pub fn draft(&self) -> Draft {
+        Draft::new(self.network.org(1).client.clone())
+    }
+
+    /// A transaction that writes one key; the empty value deletes it.
+    pub fn write(&self, key: &str, value: &str) -> Envelope {
+        let mut draft = self.draft();
+        draft.set.write("asset", key, value);
+        draft.envelope()
+    }
+
+    pub fn append(&mut self, transactions: impl IntoIterator<Item = (Envelope, ValidationCode)>) {
+        let (envelopes, codes): (Vec<_>, Vec<_>) = transactions.into_iter().unzip();
+        let orderer = &self.network.orderers[0].identity;
+        let mut block = tx::next_block(self.blocks.last().unwrap(), 0, &envelopes, orderer);
+        metadata::set_filter(&mut block, TxFilter::from_codes(&codes));
+        self.blocks.push(block);
+    }
+
+    /// The blocks that `chain` lacks.
+    pub fn batch(&self, mut chain: Chain) -> Batch {
+        let mut batch = Batch::new(CHANNEL, &chain);
+        let private = BTreeMap::new();
+        let arrival =
+            Arrival { now: Time::default(), is_live: false, private: &private, collections: &[] };
+        for block in &self.blocks[chain.height as usize..] {
+            batch.add(&chain.advance(block.clone()).unwrap(), &arrival);
+        }
+        batch
+    }
+
+    pub async fn catch_up(&self) {
+        self.index.commit(self.batch(self.read(|reader| reader.chain()).await)).await.unwrap();
+    }
+
+    pub async fn read<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut Reader<'_>) -> Result<T, IndexError> + Send + 'static,
+    ) -> T {
+        self.index.read(CHANNEL, work).await.unwrap()
+    }
+}
