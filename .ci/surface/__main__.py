@@ -26,6 +26,8 @@ RECORD = Path(".ci/surface/record")
 SDKS = ("weft_client", "weft_contract")
 # Beside the crates of the command line, these define JSON that users read.
 JSON_CRATES = ("weft_client", "weft_coin", "weft_config", "weft_ops", "weft_proof")
+# Only templates read these types.
+TEMPLATED = "weft_console::pages::"
 
 Surface = dict[str, list[Item]]
 
@@ -74,7 +76,8 @@ def from_rustdoc(build: Build) -> Surface:
         api = Api(public)
         surface = {f"rust-{name.removeprefix('weft_')}": api.of_crate(name) for name in SDKS}
         surface["rust-named-types"] = api.of_named_types()
-        surface["json-types"] = json_types.documents(private, [*build.crates("cli"), *JSON_CRATES])
+        documents = json_types.documents(private, [*build.crates("cli"), *JSON_CRATES])
+        surface["json-types"] = [item for item in documents if not item.name.startswith(TEMPLATED)]
     except (KeyError, TypeError) as error:
         version = public.crate(SDKS[0]).json.get("format_version")
         raise SurfaceError(

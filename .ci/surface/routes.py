@@ -9,6 +9,7 @@ from record import Item, SurfaceError
 from source import Group, Nodes
 
 METHODS = ("get", "head", "post", "put", "patch", "delete")
+CONSOLE_TABLE = "cli/crates/console/src/api/mod.rs"
 
 
 def routes(checkout: Path) -> Iterator[Item]:
@@ -16,6 +17,7 @@ def routes(checkout: Path) -> Iterator[Item]:
         yield from of_router(path, nodes)
     for nodes in source.files(checkout, "node/crates/services/enrolling", "fn route(").values():
         yield from of_ca(nodes)
+    yield from of_console((checkout / CONSOLE_TABLE).read_text(encoding="utf-8"))
     for file in checkout.glob("node/crates/protocol/protos/proto/**/*.proto"):
         yield from of_proto(file.read_text(encoding="utf-8"))
 
@@ -54,6 +56,14 @@ def _ca_routes(request: list[Nodes], status: str) -> Iterator[Item]:
             for resource in filter(None, map(source.string, resources)):
                 for method in filter(None, map(source.string, methods)):
                     yield Item(f"{method} /api/v1/{resource}{suffix}", f"HTTP {status}")
+
+
+def of_console(text: str) -> Iterator[Item]:
+    """The console's table: `routes.get(PATH, ...)`, with paths that start at a channel."""
+    for kind, path in re.findall(r'routes\s*\.(get|post|delete|stream)\(\s*"(.*?)"', text):
+        method = "GET" if kind == "stream" else kind.upper()
+        route = re.sub(r"\{\w+\}", "{}", path)
+        yield Item(f"{method} /api/v1/channels/{{}}{route}", "HTTP of the console")
 
 
 def of_proto(text: str) -> Iterator[Item]:

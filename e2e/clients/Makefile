@@ -17,11 +17,14 @@ export JAVA_CONTRACT JAVA_ENROLLMENT JAVA_GM JAVA_GM_CLIENT
 JAVA := $(addsuffix /.built,$(JAVA_CONTRACT) $(JAVA_ENROLLMENT) $(JAVA_GM) $(JAVA_GM_CLIENT))
 MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 
+SCHEMATHESIS := tests/console/.venv/.installed
+
 # The twin of the coin contract, in TypeScript.
 COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
 .PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed fabric-leaders idle-channels pruned-disk
+.PHONY: fabric-console console-figures
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -36,6 +39,9 @@ pruned-disk: ## measure the disk of nodes that prune under load
 
 idle-channels: ## measure the CPU, memory and disk of empty channels
 	@node tests/growth/idle.mjs $(or $(CHANNELS),100)
+
+console-figures: node_modules/.installed ## measure the console on TRANSACTIONS (1000000) and a tenth of them
+	@node tests/console/figures.mjs $(or $(TRANSACTIONS),1000000)
 
 # These two take built programs from FABRIC_SAMPLES; see README.md.
 go: node_modules/.installed ## run contracts in Go of fabric-samples
@@ -77,6 +83,9 @@ fabric-snapshot-speed: node_modules/.installed ## measure joins and exports of F
 fabric-leaders: node_modules/.installed ## pass blocks between peers of Fabric and of Weft
 	@node tests/growth/leaders.mjs
 
+fabric-console: node_modules/.installed $(SCHEMATHESIS) ## run the console's API tests against peers of Fabric
+	@node tests/console/fabric.mjs
+
 # These also need CouchDB; see tests/couchdb/server.mjs.
 fabric-couchdb: node_modules/.installed ## compare the endorsements of a Fabric peer on CouchDB and of a Weft peer
 	@node tests/couchdb/endorsements.mjs
@@ -84,7 +93,7 @@ fabric-couchdb: node_modules/.installed ## compare the endorsements of a Fabric 
 fabric-query-speed: node_modules/.installed ## measure queries and indexed writes of Fabric on CouchDB and of Weft
 	@node tests/couchdb/speed.mjs $(or $(DOCUMENTS),200000) $(or $(FACTOR),10) $(or $(ROUNDS),3) $(or $(SECONDS),10)
 
-install: node_modules/.installed .venv/.installed $(COIN)/dist/contract.js $(if $(MAVEN),$(JAVA)) ## install what is missing, as the lock files say
+install: node_modules/.installed .venv/.installed $(SCHEMATHESIS) $(COIN)/dist/contract.js $(if $(MAVEN),$(JAVA)) ## install what is missing, as the lock files say
 
 node_modules/.installed: package.json package-lock.json
 $(COIN)/node_modules/.installed: $(COIN)/package.json $(COIN)/package-lock.json
@@ -96,8 +105,10 @@ $(COIN)/dist/contract.js: $(COIN)/node_modules/.installed $(COIN)/tsconfig.json 
 	npm run --silent --prefix $(COIN) build
 
 .venv/.installed: requirements.txt
-	python3 -m venv .venv
-	.venv/bin/pip install --quiet --disable-pip-version-check --no-deps -r requirements.txt
+$(SCHEMATHESIS): tests/console/requirements.txt
+.venv/.installed $(SCHEMATHESIS):
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-deps -r $<
 	@touch $@
 
 $(JAVA_CONTRACT)/.built: contracts/java/pom.xml $(shell find contracts/java/src -name '*.java')

@@ -99,7 +99,7 @@ async function takeDown() {
     }
 }
 
-/** Runs `steps(check)`. Each `await check(what, body)` is a test; the first failure ends the run, as steps build on each other. */
+/** Runs `steps(check, context)`. Each `await check(what, body)` is a test; the first failure ends the run, as steps build on each other. */
 export function scenario(title, steps) {
     for (const signal of ['SIGINT', 'SIGTERM']) {
         process.once(signal, () => takeDown().finally(() => process.exit(1)));
@@ -111,7 +111,7 @@ export function scenario(title, steps) {
             return outcome;
         };
         try {
-            await steps(check);
+            await steps(check, context);
         } catch (error) {
             new Set([dir, ...networks]).forEach((folder) => console.error(logTails(folder)));
             console.error(error);

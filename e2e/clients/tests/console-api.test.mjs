@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// The console's HTTP API and SQL index, on SQLite and on PostgreSQL.
+
+import { after, test } from 'node:test';
+import { Network } from '../lib/network.mjs';
+import { testApi } from './console/api.mjs';
+import { postgres, postgresPrograms, sqlite } from './console/databases.mjs';
+import { asset, nodeContract, smallNetwork, Workplace } from './console/harness.mjs';
+
+const workplace = new Workplace();
+after(() => workplace.close());
+await workplace.up([...smallNetwork(), asset(), nodeContract()]);
+const network = new Network(workplace.dir);
+const contracts = { asset: network.contract('asset'), nodejs: network.contract('nodejs') };
+
+function on(context, database) {
+    context.after(() => database.close());
+    const start = (settings) => workplace.start(['--database', database.location], settings);
+    return testApi(context, { start, database, contracts });
+}
+
+test('on SQLite', (context) => on(context, sqlite(workplace.file('index.db'))));
+
+test('on PostgreSQL', { skip: !postgresPrograms() && 'it is not installed' }, async (context) =>
+    on(context, await postgres()),
+);

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+// Measures the console on a ledger of TRANSACTIONS and on one of a tenth, on both databases.
+//
+//     make console-figures WEFT_BIN=RELEASE_PROGRAMS
+//
+// LEDGERS    a directory in which the two ledgers are kept for the next run
+// DATABASES  SQLite, PostgreSQL, or both
+
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { until } from '../../lib/network.mjs';
+import { launch, open } from './browser.mjs';
+import { postgres, sqlite } from './databases.mjs';
+import { asset, CHANNEL, smallNetwork, Workplace } from './harness.mjs';
+
+const LARGE = Number(process.argv[2]);
+const REQUESTS = 200;
+const COMMITS = 30;
+const percentile = (values, share) =>
+    values.toSorted((a, b) => a - b)[Math.ceil(values.length * share) - 1];
+const pick = (values) => values[Math.floor(Math.random() * values.length)];
+
+/** Nine in ten transactions write a new key; the others transfer an asset, with three writes and an event. */
+async function ledger(size) {
+    const workplace = new Workplace(
+        process.env.LEDGERS && path.join(process.env.LEDGERS, `${size}`),
+    );
+    const isFilled = fs.existsSync(workplace.dir);
+    await workplace.up([...smallNetwork(), asset()]);
+    for (const [workload, count] of isFilled
+        ? []
+        : Object.entries({ transfer: size / 10, put: size - size / 10 })) {
+        await workplace.weft(
+            'bench',
+            '--workload',
+            workload,
+            '--transactions',
+            `${count}`,
+            '--clients',
+            '256',
+            '--warm-up',
+            '0',
+        );
+    }
+    return workplace;
+}
+
+/** Indexes a ledger from its start. */
+async function index(workplace, database) {
+    const status = JSON.parse(await workplace.weft('status', '-o', 'json'));
+    const started = performance.now();
+    const api = await workplace.start(['--database', database.location]);
+    const hasAll = async () => {
+        await new Promise((resolve) => setTimeout(resolve, 200));
+        return (await api.get('')).height >= status.nodes[0].heights[0][1];
+    };
+    await until('all blocks are indexed', hasAll, 3_600_000);
+    const { transactions, height } = await api.get('');
+    return {
+        api,
+        height,
+        transactions,
+        rate: transactions / ((performance.now() - started) / 1000),
+    };
+}
+
+/** Each page, as a function that gives the URL of one chosen at random. */
+async function pagesOf({ api, height }) {
+    const samples = [];
+    for (let count = 0; count < REQUESTS; count += 1) {
+        const block = Math.floor(height * (0.02 + 0.97 * Math.random()));
+        const found = await api.get(`/transactions/${block}.0`);
+        samples.push({
+            ...found,
+            hash: (await api.get(`/blocks/${block}`)).hash,
+            key: found.writes[0],
+        });
+    }
+    const [hot] = (await api.get('/keys', { chaincode: 'asset', simple: true })).items;
+    const query = (parameters) => new URLSearchParams({ chaincode: 'asset', ...parameters });
+    const pages = {
+        overview: () => '',
+        'overview, 24 hours': () => '?window=24h',
+        blocks: (one) => `/blocks?cursor=${one.block}`,
+        block: (one) => `/blocks/${one.block}`,
+        transactions: (one) => `/transactions?cursor=${one.block}.0`,
+        'transactions of a contract': () => '/transactions?chaincode=_lifecycle',
+        'invalid transactions': () => '/transactions?valid=false',
+        transaction: (one) => `/transactions/${one.id}`,
+        state: (one) =>
+            `/state?${query({ type: 'blob', prefix: one.key.parts?.[1].slice(0, -2) ?? '' })}`,
+        'selector without a match': () =>
+            `/state?${query({ simple: false, selector: '{"Owner": "nobody"}' })}`,
+        key: (one) => `/key?${query({ key: one.key.key })}`,
+        'key with a long history': () => `/key?${query({ key: hot.key })}`,
+        contracts: () => '/contracts',
+        contract: () => '/contracts/asset',
+        config: () => '/config',
+        certificates: () => '/certificates',
+        identities: () => '/identities',
+        identity: (one) => `/identities/${one.creator.id}`,
+        audit: () => '/audit',
+        'search, transaction': (one) => `/search?q=${one.id.slice(0, 12)}`,
+        'search, hash': (one) => `/search?q=${one.hash}`,
+        'search, key': (one) => `/search?q=${one.key.parts?.[1] ?? one.key.key}`,
+    };
+    return Object.entries(pages).map(([name, of]) => [
+        name,
+        () => `/channels/${CHANNEL}${of(pick(samples))}`,
+    ]);
+}
+
+async function timeOf(api, route) {
+    const started = performance.now();
+    const response = await api.fetch(route, { redirect: 'follow' });
+    await response.arrayBuffer();
+    assert.equal(response.status, 200, route);
+    return performance.now() - started;
+}
+
+/** From the client's timestamp, so with endorsement and ordering, until a browser shows the transaction. */
+async function timesToPage(api) {
+    const browser = await launch();
+    const page = await open(browser, api);
+    await page.goto(`/channels/${CHANNEL}/transactions`);
+    await page.getByRole('button', { name: 'Live' }).waitFor();
+    const times = [];
+    for (let count = 0; count < COMMITS; count += 1) {
+        const key = `live-${Date.now()}`;
+        const started = performance.now();
+        const shown = page.waitForFunction(
+            (text) => document.body.textContent.includes(text),
+            key,
+            { polling: 10 },
+        );
+        await Promise.all([
+            api.submit('Put', [key, '1']),
+            shown.then(() => times.push(performance.now() - started)),
+        ]);
+    }
+    await browser.close();
+    return times;
+}
+
+async function measure(name, workplaces, databases) {
+    const indexed = [];
+    for (const [number, workplace] of workplaces.entries()) {
+        indexed.push(await index(workplace, databases[number]));
+    }
+    const pages = await Promise.all(indexed.map(pagesOf));
+    console.log(
+        `\n${name}: ${indexed.map((one) => `${one.transactions} transactions at ${one.rate.toFixed(0)} a second`).join('; ')}`,
+    );
+    console.log('| Page | p95, a tenth | p95, all | Ratio |\n| --- | --- | --- | --- |');
+    for (const [number, [page]] of pages[0].entries()) {
+        const times = [[], []];
+        // In turn, so that a slow moment of the machine hits both.
+        for (let count = 0; count < 2 * REQUESTS; count += 1) {
+            times[count % 2].push(
+                await timeOf(indexed[count % 2].api, pages[count % 2][number][1]()),
+            );
+        }
+        const [small, large] = times.map((some) => percentile(some, 0.95));
+        console.log(
+            `| ${page} | ${small.toFixed(1)} ms | ${large.toFixed(1)} ms | ${(large / small).toFixed(2)} |`,
+        );
+    }
+    const { api } = indexed[1];
+    const live = await timesToPage(api);
+    console.log(
+        `to the page: median ${percentile(live, 0.5).toFixed(0)} ms, longest ${Math.max(...live).toFixed(0)} ms`,
+    );
+    const peak = /VmHWM:\s+(\d+)/.exec(
+        fs.readFileSync(`/proc/${api.process.pid}/status`, 'utf8'),
+    )[1];
+    console.log(`peak memory: ${(peak / 1024).toFixed(0)} MiB`);
+    const size =
+        name === 'SQLite'
+            ? fs.statSync(databases[1].location).size
+            : (await databases[1].rows("SELECT pg_database_size('postgres')"))[0][0];
+    console.log(`database: ${(size / 1024 / 1024).toFixed(0)} MiB`);
+    await Promise.all(indexed.map((one) => one.api.stop()));
+}
+
+const workplaces = [];
+const scratch = new Workplace();
+try {
+    workplaces.push(await ledger(LARGE / 10));
+    workplaces.push(await ledger(LARGE));
+    const kinds = {
+        SQLite: (number) => sqlite(scratch.file(`${number}.db`)),
+        PostgreSQL: postgres,
+    };
+    for (const name of Object.keys(kinds).filter((kind) =>
+        (process.env.DATABASES ?? kind).includes(kind),
+    )) {
+        const databases = [await kinds[name](0), await kinds[name](1)];
+        await measure(name, workplaces, databases).finally(() =>
+            Promise.all(databases.map((one) => one.close())),
+        );
+    }
+} finally {
+    await Promise.all(workplaces.map((one) => (process.env.LEDGERS ? one.stop() : one.close())));
+    await scratch.close();
+}
