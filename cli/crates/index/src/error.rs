@@ -7,10 +7,10 @@ use weft_query::QueryError;
 #[derive(Debug, thiserror::Error)]
 pub enum IndexError {
     /// SQLite failed.
-    #[error("failed to use the SQLite index")]
-    Sqlite(#[source] rusqlite::Error),
+    #[error("SQLite: {0}")]
+    Sqlite(rusqlite::Error),
     /// PostgreSQL failed, or cannot be reached.
-    #[error("failed to use the PostgreSQL index")]
+    #[error("PostgreSQL")]
     Postgres(#[source] tokio_postgres::Error),
     /// The roots of PostgreSQL's certificate cannot be used.
     #[error("failed to set up TLS to PostgreSQL")]
@@ -44,7 +44,10 @@ pub enum IndexError {
         /// The option.
         option: &'static str,
     },
-    /// The work on a blocking thread ended early.
+    /// A connection's thread cannot start.
+    #[error("failed to start a thread of the index")]
+    Thread(#[source] std::io::Error),
+    /// The work on a connection's thread ended early.
     #[error("failed to finish a query of the index")]
-    Interrupted(#[source] tokio::task::JoinError),
+    Interrupted,
 }

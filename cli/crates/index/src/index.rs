@@ -1,11 +1,7 @@
 //! An open index: one connection that writes, and a few that read.
 
-use std::sync::Arc;
-
-use parking_lot::Mutex;
-use tokio::sync::Semaphore;
-
 use crate::error::IndexError;
+use crate::pool::Pool;
 use crate::read::Reader;
 use crate::records::Records;
 use crate::schema;
@@ -17,8 +13,8 @@ const READERS: usize = 4;
 /// An open index. Clones share it.
 #[derive(Clone)]
 pub struct Index {
-    readers: Arc<Pool>,
-    writer: Arc<Pool>,
+    readers: Pool,
+    writer: Pool,
 }
 
 impl Index {
@@ -27,8 +23,8 @@ impl Index {
     /// # Errors
     /// When the database cannot be reached, or has a newer schema.
     pub async fn open(location: Location) -> Result<Self, IndexError> {
-        let readers = Pool::new(location.clone(), Purpose::Read, READERS);
-        let writer = Pool::new(location, Purpose::Write, 1);
+        let readers = Pool::new(location.clone(), Purpose::Read, READERS)?;
+        let writer = Pool::new(location, Purpose::Write, 1)?;
         writer.run(schema::migrate).await?;
         Ok(Self { readers, writer })
     }
@@ -87,44 +83,22 @@ impl Index {
         self.write(move |connection| work(&mut Records::new(connection))).await
     }
 
+    /// Moves SQLite's log into its file, so that the file alone can be copied after a shutdown.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn flush(&self) -> Result<(), IndexError> {
+        let flush = |connection: &mut Connection| match connection.is_sqlite() {
+            true => connection.script("PRAGMA wal_checkpoint(TRUNCATE)"),
+            false => Ok(()),
+        };
+        self.writer.run(flush).await
+    }
+
     async fn write<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Connection) -> Result<T, IndexError> + Send + 'static,
     ) -> Result<T, IndexError> {
         self.writer.run(|connection| connection.transaction(work)).await
-    }
-}
-
-/// Connections that are opened on demand, and again after the server has closed them.
-struct Pool {
-    location: Location,
-    purpose: Purpose,
-    permits: Arc<Semaphore>,
-    idle: Mutex<Vec<Connection>>,
-}
-
-impl Pool {
-    fn new(location: Location, purpose: Purpose, size: usize) -> Arc<Self> {
-        let permits = Arc::new(Semaphore::new(size));
-        Arc::new(Self { location, purpose, permits, idle: Mutex::default() })
-    }
-
-    async fn run<T: Send + 'static>(
-        self: &Arc<Self>,
-        work: impl FnOnce(&mut Connection) -> Result<T, IndexError> + Send + 'static,
-    ) -> Result<T, IndexError> {
-        // The thread keeps the permit: it goes on when its caller is cancelled.
-        let permit = self.permits.clone().acquire_owned().await;
-        let pool = self.clone();
-        let on_thread = move || {
-            let idle = pool.idle.lock().pop().filter(|connection| !connection.is_closed());
-            let open = || Connection::open(&pool.location, pool.purpose);
-            let mut connection = idle.map_or_else(open, Ok)?;
-            let done = work(&mut connection);
-            pool.idle.lock().push(connection);
-            drop(permit);
-            done
-        };
-        tokio::task::spawn_blocking(on_thread).await.map_err(IndexError::Interrupted)?
     }
 }

@@ -17,6 +17,7 @@ mod chain;
 mod data;
 mod error;
 mod index;
+mod pool;
 pub mod read;
 pub mod records;
 mod schema;

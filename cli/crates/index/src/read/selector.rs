@@ -20,7 +20,7 @@ use crate::sql::Row;
 
 /// The most keys that one page examines.
 const EXAMINED_KEYS: usize = 20_000;
-const FETCHED_KEYS: usize = 2_000;
+const FETCHED_KEYS: usize = 1_000;
 /// The most time for one page, against selectors with costly patterns.
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 

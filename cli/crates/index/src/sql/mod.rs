@@ -6,6 +6,7 @@ mod postgres;
 mod purpose;
 mod sqlite;
 
+use std::fmt;
 use std::path::PathBuf;
 
 pub(crate) use cell::{Cell, Row};
@@ -29,6 +30,16 @@ pub enum Location {
         /// The CAs of the server's certificate.
         roots: Vec<CertificateDer<'static>>,
     },
+}
+
+/// It names the database without the URL's user, password and parameters.
+impl fmt::Display for Location {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Sqlite(path) => write!(f, "the index {}", path.display()),
+            Self::Postgres { url, .. } => write!(f, "the index {}", postgres::describe(url)),
+        }
+    }
 }
 
 /// A statement and its parameters.

@@ -12,6 +12,7 @@ use futures::TryStreamExt as _;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::runtime::Handle;
+use tokio_postgres::config::Host;
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Client, Config, Statement};
 use tokio_postgres_rustls::MakeRustlsConnect;
@@ -24,6 +25,7 @@ use crate::error::IndexError;
 type Result<T> = std::result::Result<T, tokio_postgres::Error>;
 type Converted<T> = std::result::Result<T, Box<dyn Error + Sync + Send>>;
 
+const DEFAULT_PORT: u16 = 5432;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// After this long without an acknowledgement, a server that vanished counts as gone.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -44,9 +46,7 @@ impl Postgres {
         roots: &[CertificateDer<'static>],
         purpose: Purpose,
     ) -> std::result::Result<Self, IndexError> {
-        // The driver verifies the certificate and its name whenever it uses TLS.
-        let url = url.replace("sslmode=verify-full", "sslmode=require");
-        let mut config: Config = url.parse().map_err(IndexError::Postgres)?;
+        let mut config = parse(url).map_err(IndexError::Postgres)?;
         config.application_name("weft console").connect_timeout(CONNECT_TIMEOUT);
         config.keepalives_idle(SILENCE_TIMEOUT).tcp_user_timeout(SILENCE_TIMEOUT);
         let runtime = Handle::current();
@@ -125,6 +125,22 @@ impl Postgres {
         let statement = self.runtime.block_on(self.client.prepare(&numbered(text)))?;
         self.prepared.insert(text.to_owned(), statement.clone());
         Ok(statement)
+    }
+}
+
+fn parse(url: &str) -> Result<Config> {
+    // The driver verifies the certificate and its name whenever it uses TLS.
+    url.replace("sslmode=verify-full", "sslmode=require").parse()
+}
+
+/// The first server of a URL.
+pub(super) fn describe(url: &str) -> String {
+    let config = parse(url).unwrap_or_default();
+    match config.get_hosts().first() {
+        Some(Host::Tcp(host)) => {
+            format!("at {host}:{}", config.get_ports().first().unwrap_or(&DEFAULT_PORT))
+        }
+        _ => "in PostgreSQL".to_owned(),
     }
 }
 

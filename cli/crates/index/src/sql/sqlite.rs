@@ -22,7 +22,7 @@ const WRITER_PRAGMAS: &str = "
     PRAGMA journal_mode = WAL;
     PRAGMA synchronous = FULL;
     PRAGMA secure_delete = ON;
-    PRAGMA cache_size = -16384;
+    PRAGMA cache_size = -12288;
     PRAGMA wal_autocheckpoint = 32768;
     PRAGMA journal_size_limit = 134217728;";
 const READER_PRAGMAS: &str = "PRAGMA query_only = ON; PRAGMA cache_size = -1024;";
