@@ -21,7 +21,8 @@ const DEFAULT_DATABASE: &str = "weft-console.db";
 /// Arguments of `console`.
 #[derive(Debug, Args)]
 pub struct ConsoleArgs {
-    /// A connection profile of any network of Weft or Fabric; the network of --dir when absent.
+    /// A connection profile of any network of Weft or Fabric, as `weft connection-profile` writes one.
+    /// When absent, the network of --dir.
     #[arg(long, value_name = "FILE")]
     profile: Option<PathBuf>,
     /// The MSP directory of the user who reads and calls, if the profile has no identity.

@@ -24,6 +24,11 @@ impl Network {
     pub(super) fn open(dir: &Path, named: Option<&str>) -> Result<Self, CommandError> {
         let (layout, mut state, network) = network(dir)?;
         check_no_twin(&layout, &state)?;
+        if !state.processes.values().any(|process| process.is_running()) {
+            eprintln!(
+                "the network is stopped: the console shows what is indexed until you run `weft up`"
+            );
+        }
         let nodes = nodes::nodes(&network, &layout, &mut state)?;
         let first = nodes
             .iter()
@@ -49,7 +54,7 @@ impl Network {
             self.organization.users.iter().map(|user| user.name.as_str()).collect();
         let caller = caller.unwrap_or_else(|| names.get(1).copied().unwrap_or(ADMIN).to_owned());
         if !names.contains(&caller.as_str()) {
-            return Err(unknown("user of the organization", &caller, names.into_iter()));
+            return Err(unknown("user", &caller, names.into_iter()));
         }
         let is_used = |name: &&str| {
             *name == caller

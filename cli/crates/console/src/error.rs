@@ -30,11 +30,8 @@ pub enum ConsoleError {
         #[source]
         source: Cause,
     },
-    /// The index cannot be opened.
-    #[error(transparent)]
-    Index(weft_index::IndexError),
     /// The port cannot be opened.
-    #[error(transparent)]
+    #[error("{0}; --listen chooses another address")]
     Listen(weft_rpc::listen::ListenError),
 }
 

@@ -23,7 +23,7 @@ use crate::network::{Network, within};
 use crate::profile::Node;
 
 /// Memory for the batches that all channels gather, bytes. As much again is being written.
-const BATCH_BYTES: usize = 8 * 1024 * 1024;
+const BATCH_BYTES: usize = 4 * 1024 * 1024;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// While it catches up, a batch that is not full waits this long for more blocks.
 const GATHER_TIME: Duration = Duration::from_millis(200);
@@ -46,7 +46,9 @@ enum Stop {
     Index(IndexError),
     #[error("its ledger begins with block {first_block}")]
     Lacks { first_block: u64 },
-    #[error("its ledger height is {height}, below the index's")]
+    #[error(
+        "its ledger height is {height}, below the index's: it is behind, or has another ledger"
+    )]
     Behind { height: u64 },
     #[error("another peer has more blocks")]
     Stalled,
@@ -240,10 +242,7 @@ impl Follower {
         let Some(writing) = &mut self.writing else { return Ok(()) };
         let written = writing.await;
         self.writing = None;
-        written
-            .map_err(IndexError::Interrupted)
-            .and_then(|written| written)
-            .map_err(Stop::Index)?;
+        written.unwrap_or(Err(IndexError::Interrupted)).map_err(Stop::Index)?;
         self.report(None);
         Ok(())
     }

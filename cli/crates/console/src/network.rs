@@ -48,7 +48,7 @@ pub(crate) struct Actor {
 impl Description {
     /// Reads the profile and the identities' certificates.
     pub(crate) fn read(source: &ProfileSource, settings: &Settings) -> Result<Self, ConsoleError> {
-        let profile = source().map_err(ConsoleError::step("find the network's nodes"))?;
+        let profile = source().map_err(ConsoleError::step("load the connection profile"))?;
         if profile.peers.is_empty() {
             return Err(ConsoleError::Settings("the connection profile has no peers".to_owned()));
         }

@@ -55,7 +55,7 @@ impl FromRequestParts<Arc<App>> for Scope {
         // A channel that a person may not read does not exist for that person.
         let grant = visitor.person.grant(&app.settings.roles, &id);
         let found = grant.zip(app.channels.read().get(&id).cloned());
-        let (grant, channel) = found.ok_or_else(|| Problem::not_found("channel"))?;
+        let (grant, channel) = found.ok_or_else(|| no_channel(app, &visitor))?;
         parameters.extend(query_of(parts.uri.query()));
         let headers = parts.headers.clone();
         Ok(Self {
@@ -67,6 +67,15 @@ impl FromRequestParts<Arc<App>> for Scope {
             headers,
             parameters,
         })
+    }
+}
+
+fn no_channel(app: &App, visitor: &Visitor) -> Problem {
+    let readable = app.channels_of(&visitor.person);
+    let ids: Vec<&str> = readable.iter().map(|channel| channel.id.as_str()).collect();
+    match ids.is_empty() {
+        true => Problem::not_found("channel"),
+        false => Problem::not_found(&format!("channel; you may read {}", ids.join(", "))),
     }
 }
 

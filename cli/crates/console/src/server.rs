@@ -1,7 +1,6 @@
 //! Starts a console, and serves it.
 
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -92,10 +91,10 @@ impl Console {
                 }
             }
         }
+        let location = location(&settings, database_url)?;
+        let opening = format!("open {location}");
         let app = Arc::new(App {
-            index: Index::open(location(&settings, database_url)?)
-                .await
-                .map_err(ConsoleError::Index)?,
+            index: Index::open(location).await.map_err(ConsoleError::step(opening))?,
             network: RwLock::new(Arc::new(network)),
             channels: RwLock::default(),
             failure: Mutex::default(),
@@ -125,13 +124,16 @@ impl Console {
     /// Serves until `shutdown` is done.
     pub async fn serve(self, shutdown: impl Future<Output = ()> + Send) {
         let app = self.supervisor.app.clone();
-        let shutdown = async move {
+        let shutdown = async {
             shutdown.await;
             app.is_stopping.send_replace(true);
         };
         tokio::select! {
             () = self.server.serve(self.router, shutdown) => {}
             () = self.supervisor.run() => {}
+        }
+        if let Ok(Err(error)) = tokio::time::timeout(SHUTDOWN_TIMEOUT, app.index.flush()).await {
+            tracing::warn!(error = weft_base::report(&error), "failed to flush the index");
         }
     }
 }
@@ -151,8 +153,12 @@ fn check(settings: &Settings) -> Result<(), ConsoleError> {
 
 async fn listen(settings: &Settings) -> Result<(HttpsServer, Option<WatchGuard>), ConsoleError> {
     let address = settings.listen.clone().unwrap_or_else(|| format!("127.0.0.1:{PORT}"));
-    let is_loopback = address.rsplit_once(':').is_some_and(|(host, _)| outbound::is_loopback(host));
-    if !is_loopback && !settings.has_login() {
+    let Some((host, _)) = address.rsplit_once(':') else {
+        return Err(ConsoleError::Settings(format!(
+            "listen must be HOST:PORT, such as 127.0.0.1:{PORT}"
+        )));
+    };
+    if !outbound::is_loopback(host) && !settings.has_login() {
         let fault = format!(
             "a console without a login listens on loopback, such as 127.0.0.1:{PORT}; for {address}, set oidc or tokens in --settings"
         );
@@ -198,12 +204,7 @@ fn location(settings: &Settings, url: Option<String>) -> Result<Location, Consol
         (Some(url), _) => {
             Ok(Location::Postgres { url, roots: files::roots(database.ca.as_deref())? })
         }
-        (None, Some(path)) => {
-            let directory = path.parent().unwrap_or(Path::new(""));
-            std::fs::create_dir_all(directory)
-                .map_err(ConsoleError::step(format!("create {}", directory.display())))?;
-            Ok(Location::Sqlite(path.clone()))
-        }
+        (None, Some(path)) => Ok(Location::Sqlite(path.clone())),
         (None, None) => Err(ConsoleError::Settings("the settings name no database".to_owned())),
     }
 }

@@ -75,6 +75,9 @@ fn environment(language: &'static str) -> Environment<'static> {
     environment.add_filter("number", number);
     environment.add_filter("size", size);
     environment.add_filter("cut", cut);
+    environment.add_test("readable", |text: Value| {
+        text.as_str().is_some_and(|text| !text.contains(display::is_hidden))
+    });
     environment.add_filter("meaning", |code: &str| {
         ValidationCode::from_str_name(code).map_or("", explain)
     });
