@@ -68,10 +68,9 @@ export async function cutOff(workplace, context) {
     ]);
     const pid = new Network(workplace.dir).pid('peer0.org2');
     const args = fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
-    fs.appendFileSync(
-        args.find((arg) => arg.endsWith('node.yaml')),
-        `\naddressOverrides: ${addressOverrides}\n`,
-    );
+    const file = args.find((arg) => arg.endsWith('node.yaml'));
+    const settings = fs.readFileSync(file, 'utf8');
+    fs.writeFileSync(file, settings.replace(/(?<=^addressOverrides: )\[\]$/m, addressOverrides));
     // The network's supervisor starts it again.
     process.kill(pid, 'SIGKILL');
 }
