@@ -177,7 +177,7 @@ impl Connector {
         let transport = self.transport(&dialer)?;
         Ok(transport.connect_with_connector_lazy(service_fn(move |_: Uri| {
             let dialer = dialer.clone();
-            async move { dialer.dial().await.map(for_http2) }
+            async move { dialer.dial_again_if_stale().await.map(for_http2) }
         })))
     }
 

@@ -7,6 +7,7 @@ mod deliver;
 mod handshake;
 mod https;
 mod profiles;
+mod redial;
 mod revocation;
 mod server;
 mod session;

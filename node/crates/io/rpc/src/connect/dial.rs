@@ -13,7 +13,7 @@ use rustls::{ProtocolVersion, SignatureScheme};
 use rustls_pki_types::{CertificateDer, ServerName};
 use tokio::io::{AsyncBufRead as _, AsyncBufReadExt as _, AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
@@ -65,6 +65,18 @@ pub(super) struct Dialed {
 impl Dialer {
     pub(crate) async fn dial(&self) -> Result<Box<dyn Io>, ConnectError> {
         self.dial_shown().await.map(|dialed| dialed.io)
+    }
+
+    /// For a channel that connects on first use. It drives a dial only while a call waits, so the
+    /// failure of one that was abandoned would reach the next call, however much later that comes.
+    pub(super) async fn dial_again_if_stale(&self) -> Result<Box<dyn Io>, ConnectError> {
+        let began = Instant::now();
+        match self.dial().await {
+            Err(_) if began.elapsed() > self.limit.saturating_add(self.limit / 2) => {
+                self.dial().await
+            }
+            outcome => outcome,
+        }
     }
 
     pub(super) async fn dial_shown(&self) -> Result<Dialed, ConnectError> {
