@@ -62,8 +62,8 @@ fn is_settings(value: &Value) -> bool {
 }
 
 fn validate_example(text: &str) -> Result<(), String> {
-    // A chart's values are neither a manifest nor settings.
-    if text.starts_with("# values.yaml") {
+    // A chart's values and the console's settings are neither a manifest nor a node's settings.
+    if text.starts_with("# values.yaml") || text.starts_with("# console.yaml") {
         return Ok(());
     }
     let stream = weft_yaml::Stream::new(text).map_err(|error| error.to_string())?;
