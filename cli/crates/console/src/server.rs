@@ -16,7 +16,7 @@ use weft_index::{Index, Location};
 use weft_model::console::{PORT, Settings};
 use weft_rpc::https::{HttpsOptions, HttpsServer};
 use weft_rpc::listen::{ListenOptions, Security};
-use weft_rpc::tls::{ClientAuth, ReloadingTls, TlsFiles, WatchGuard};
+use weft_rpc::tls::{ReloadingTls, TlsFiles, WatchGuard};
 
 use crate::app::App;
 use crate::error::ConsoleError;
@@ -175,8 +175,7 @@ async fn listen(settings: &Settings) -> Result<(HttpsServer, Option<WatchGuard>)
         ReloadingTls::load(files).map_err(ConsoleError::step("use the console's TLS certificate"))
     });
     let tls = tls.transpose()?;
-    let security =
-        tls.as_ref().map_or(Security::Plain, |tls| Security::tls(tls, ClientAuth::Optional));
+    let security = tls.clone().map_or(Security::Plain, Security::ServerTls);
     let listen = ListenOptions {
         max_connections: CONNECTIONS,
         stranger_connections: CONNECTIONS,

@@ -107,6 +107,8 @@ pub enum Security {
         /// The CAs of clients' certificates.
         client_roots: RootSet,
     },
+    /// TLS that asks for no client certificate. A browser would prompt its user for one.
+    ServerTls(ReloadingTls),
     /// None, for ports on loopback or a trusted network.
     Plain,
 }
@@ -118,8 +120,15 @@ impl Security {
     }
 
     fn acceptor(self, alpn: Alpn) -> Result<Option<Acceptor>, TlsError> {
-        let Self::Tls { tls, client_auth, client_roots } = self else { return Ok(None) };
-        let acceptor = Acceptor { tls, client_auth, client_roots, alpn };
+        let acceptor = match self {
+            Self::Tls { tls, client_auth, client_roots } => {
+                Acceptor { tls, client_auth: Some(client_auth), client_roots, alpn }
+            }
+            Self::ServerTls(tls) => {
+                Acceptor { tls, client_auth: None, client_roots: RootSet::new(), alpn }
+            }
+            Self::Plain => return Ok(None),
+        };
         acceptor.current()?;
         Ok(Some(acceptor))
     }

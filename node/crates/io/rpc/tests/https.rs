@@ -87,6 +87,16 @@ async fn requests_carry_the_client_certificate() {
 }
 
 #[tokio::test]
+async fn server_tls_asks_for_no_client_certificate() {
+    let ca = Ca::new("ca");
+    let client = Client::new(ca.client_of(&ca), ClientOptions::default());
+    let asking = start(Security::tls(&ca.tls(), ClientAuth::Optional)).await;
+    assert_ne!(client.get(&format!("{}/who", asking.url)).await.unwrap().text(), "nobody");
+    let server = start(Security::ServerTls(ca.tls())).await;
+    assert_eq!(client.get(&format!("{}/who", server.url)).await.unwrap().text(), "nobody");
+}
+
+#[tokio::test]
 async fn methods_and_bodies_arrive() {
     let server = start(Security::Plain).await;
     let client = Client::new(Ca::new("ca").anonymous(), ClientOptions::default());

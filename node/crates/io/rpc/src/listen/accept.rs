@@ -38,7 +38,8 @@ pub(super) enum AcceptError {
 #[derive(Debug, Clone)]
 pub(super) struct Acceptor {
     pub(super) tls: ReloadingTls,
-    pub(super) client_auth: ClientAuth,
+    /// `None` asks for no certificate.
+    pub(super) client_auth: Option<ClientAuth>,
     pub(super) client_roots: RootSet,
     pub(super) alpn: Alpn,
 }
@@ -113,7 +114,7 @@ mod tests {
             (gm.clone(), standard.clone(), "does not offer GM TLS", "refused standard TLS"),
             (standard, gm, "offers no algorithms of standard TLS", "refused GM TLS"),
         ] {
-            let (client_auth, client_roots) = (ClientAuth::Optional, RootSet::new());
+            let (client_auth, client_roots) = (Some(ClientAuth::Optional), RootSet::new());
             let acceptor = Acceptor { tls, client_auth, client_roots, alpn: Alpn::H2 };
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let endpoint = Endpoint::tls(listener.local_addr().unwrap().to_string());

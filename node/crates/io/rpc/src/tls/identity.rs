@@ -4,7 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rustls::ServerConfig;
-use rustls::server::NoServerSessionStorage;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoClientAuth, NoServerSessionStorage};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -65,16 +66,19 @@ impl TlsIdentity {
     /// The configuration of a server with this certificate.
     pub(crate) fn server_config(
         &self,
-        auth: ClientAuth,
+        auth: Option<ClientAuth>,
         alpn: Alpn,
         client_roots: &RootSet,
     ) -> Result<ServerConfig, TlsError> {
         let offer = Offer::Only(self.profile);
-        let verifier = ClientVerifier::new(client_roots.clone(), auth, offer);
+        let verifier: Arc<dyn ClientCertVerifier> = match auth {
+            Some(auth) => Arc::new(ClientVerifier::new(client_roots.clone(), auth, offer)),
+            None => Arc::new(NoClientAuth),
+        };
         let mut config = ServerConfig::builder_with_provider(offer.provider())
             .with_protocol_versions(offer.versions())
             .map_err(|source| TlsError::Protocol { source })?
-            .with_client_cert_verifier(Arc::new(verifier))
+            .with_client_cert_verifier(verifier)
             .with_cert_resolver(Arc::new(SingleCertAndKey::from(self.certified())));
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
