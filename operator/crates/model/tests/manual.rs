@@ -62,9 +62,14 @@ fn is_settings(value: &Value) -> bool {
 }
 
 fn validate_example(text: &str) -> Result<(), String> {
-    // A chart's values and the console's settings are neither a manifest nor a node's settings.
-    if text.starts_with("# values.yaml") || text.starts_with("# console.yaml") {
+    // A chart's values are neither a manifest nor settings.
+    if text.starts_with("# values.yaml") {
         return Ok(());
+    }
+    if text.starts_with("# console.yaml") {
+        let settings: weft_model::console::Settings =
+            weft_yaml::from_str(text).map_err(|error| error.to_string())?;
+        return settings.faults().into_iter().next().map_or(Ok(()), Err);
     }
     let stream = weft_yaml::Stream::new(text).map_err(|error| error.to_string())?;
     let documents: Vec<_> =
