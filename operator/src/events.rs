@@ -187,7 +187,7 @@ fn is_alarming(finding: &Finding) -> bool {
     let on_its_way = [
         "Starting",
         "Waiting",
-        "Joining",
+        "JoiningBySnapshot",
         "RollingOut",
         "Hibernated",
         "Paused",
@@ -226,6 +226,7 @@ mod tests {
         use weft_objects::conditions::kind;
         assert!(is_alarming(&Finding::no(kind::CERTIFICATES, "CaGone", "a")));
         assert!(!is_alarming(&Finding::no(kind::PEERS, "Starting", "a")));
+        assert!(!is_alarming(&Finding::no(kind::PEERS, "JoiningBySnapshot", "a")));
         assert!(!is_alarming(&Finding::yes(kind::PEERS, "Serving", "a")));
     }
 
