@@ -30,6 +30,7 @@ fn no_two_settings_share_a_variable() {
         "peer": settings::<PeerSettings>(),
         "ca": settings::<CaSettings>(),
         "signer": settings::<SignerSettings>(),
+        "console": {"schema": schema_for!(weft_model::console::Settings), "variables": []},
     });
     describe::print("settings", &nodes);
 }

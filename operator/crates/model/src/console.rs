@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use weft_api::{ConsoleLimits, ConsolePermission, ConsoleRole};
 use weft_settings::LogFormat;
@@ -15,7 +16,7 @@ pub const PORT: u16 = 7080;
 pub const ALL_CHANNELS: &str = "*";
 
 /// The settings of a console.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Settings {
     /// `host:port`; loopback and [`PORT`] when absent.
@@ -68,7 +69,7 @@ pub struct Settings {
 }
 
 /// A certificate and its key, as PEM files.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KeyPair {
     /// The certificate.
@@ -78,7 +79,7 @@ pub struct KeyPair {
 }
 
 /// An identity of the profile's organization.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Identity {
     /// Its certificate.
@@ -91,7 +92,7 @@ pub struct Identity {
 }
 
 /// Where the index is.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Database {
     /// An SQLite file.
@@ -106,7 +107,7 @@ pub struct Database {
 }
 
 /// An OpenID Connect provider, and the console as its client.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Oidc {
     /// The provider's issuer URL.
@@ -131,7 +132,7 @@ pub struct Oidc {
 }
 
 /// Where webhooks may go.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Webhooks {
     /// A webhook's URL must be one of these, or lie below one.
