@@ -76,7 +76,7 @@ spec:
                       type: boolean
                     to:
                       description: |-
-                        The `host` or `host:port` to dial instead: a load balancer, a Gateway, a port of a machine. A `*`
+                        The `host` or `host:port` to dial instead: a load balancer, a Gateway, a node port. A `*`
                         is the text that it stood for.
                       maxLength: 261
                       minLength: 1
@@ -215,8 +215,8 @@ spec:
                     properties:
                       affinity:
                         description: |-
-                          Which machines and other pods it prefers or avoids, as in a pod's `affinity`. When absent, the
-                          nodes of a group prefer different machines.
+                          Which Kubernetes nodes and pods it prefers or avoids, as in a pod's `affinity`. When absent, the
+                          nodes of a group prefer different Kubernetes nodes.
                         nullable: true
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
@@ -248,7 +248,7 @@ spec:
                       nodeSelector:
                         additionalProperties:
                           type: string
-                        description: Labels of the machines on which the pod may run.
+                        description: Labels of the Kubernetes nodes on which the pod may run.
                         type: object
                       priorityClassName:
                         description: Name of the pod's PriorityClass.
@@ -271,7 +271,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
                       tolerations:
-                        description: Taints of machines that the pod tolerates, as in a pod's `tolerations`.
+                        description: Taints of Kubernetes nodes that the pod tolerates, as in a pod's `tolerations`.
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
@@ -279,7 +279,7 @@ spec:
                         type: array
                       topologySpreadConstraints:
                         description: |-
-                          How pods are spread over zones or machines, as in a pod's `topologySpreadConstraints`. Without
+                          How pods are spread over zones or hosts, as in a pod's `topologySpreadConstraints`. Without
                           a `labelSelector`, one counts the nodes of the same group, or the pods of the same contract.
                         items:
                           type: object
@@ -694,7 +694,7 @@ spec:
                         properties:
                           generation:
                             description: |-
-                              Raising it begins a roll-over; the first CAs are generation 0. For CAs of your own, name their
+                              Raising it begins a rollover; the first CAs are generation 0. For CAs of your own, name their
                               new Secrets in the same change.
                             format: int64
                             maximum: 4294967295.0
@@ -962,8 +962,8 @@ spec:
                         properties:
                           affinity:
                             description: |-
-                              Which machines and other pods it prefers or avoids, as in a pod's `affinity`. When absent, the
-                              nodes of a group prefer different machines.
+                              Which Kubernetes nodes and pods it prefers or avoids, as in a pod's `affinity`. When absent, the
+                              nodes of a group prefer different Kubernetes nodes.
                             nullable: true
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
@@ -995,7 +995,7 @@ spec:
                           nodeSelector:
                             additionalProperties:
                               type: string
-                            description: Labels of the machines on which the pod may run.
+                            description: Labels of the Kubernetes nodes on which the pod may run.
                             type: object
                           priorityClassName:
                             description: Name of the pod's PriorityClass.
@@ -1018,7 +1018,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
                           tolerations:
-                            description: Taints of machines that the pod tolerates, as in a pod's `tolerations`.
+                            description: Taints of Kubernetes nodes that the pod tolerates, as in a pod's `tolerations`.
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -1026,7 +1026,7 @@ spec:
                             type: array
                           topologySpreadConstraints:
                             description: |-
-                              How pods are spread over zones or machines, as in a pod's `topologySpreadConstraints`. Without
+                              How pods are spread over zones or hosts, as in a pod's `topologySpreadConstraints`. Without
                               a `labelSelector`, one counts the nodes of the same group, or the pods of the same contract.
                             items:
                               type: object
@@ -1377,7 +1377,7 @@ spec:
                     default: 3
                     description: |-
                       Number of orderers. With Raft and Paxos, three survive the loss of one, five of two. With BFT,
-                      four survive one that fails or lies, seven two. With Kafka and ProofOfWork, one has to run.
+                      four survive one that is Byzantine, seven two. With Kafka and ProofOfWork, one has to run.
                     format: int64
                     maximum: 25.0
                     minimum: 0.0
@@ -1391,7 +1391,7 @@ spec:
                         default: 100
                         description: |-
                           The most by which one config update changes a stake. A larger change takes several updates.
-                          An orderer that joins or leaves changes by its whole stake.
+                          That includes the stake of an orderer that joins or leaves.
                         format: int64
                         maximum: 4294967295.0
                         minimum: 1.0
@@ -1566,7 +1566,7 @@ spec:
                             pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
                             type: string
                           prefix:
-                            description: Folder in it, such as `weft/production`.
+                            description: Directory in it, such as `weft/production`.
                             maxLength: 200
                             nullable: true
                             pattern: ^[A-Za-z0-9_][A-Za-z0-9._-]*(/[A-Za-z0-9_][A-Za-z0-9._-]*)*$

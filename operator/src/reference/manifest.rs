@@ -14,10 +14,10 @@ A manifest is a YAML file of one or more documents, separated by `---`, each an 
 `apiVersion: weft.dev/v1alpha1`. `weft validate -f FILE` checks one and starts nothing;
 `weft up -f FILE` carries it out. `examples/basic.yaml` is a complete one.
 
-Both read what `kubectl apply -f` reads: YAML with merge keys (`<<`) or JSON, a `kind: List`, a folder
+Both read what `kubectl apply -f` reads: YAML with merge keys (`<<`) or JSON, a `kind: List`, a directory
 of files, `-` for standard input, and `-f` several times. As there, `yes`, `no`, `on` and `off` without
 quotes are booleans. Objects of other API groups are left out.
-Relative paths start at the folder of the first file. [YAML files](yaml.md) has the limits.
+Relative paths start at the directory of the first file. [YAML files](yaml.md) has the limits.
 
 Every object has a `metadata.name`; `weft up` keeps no namespaces. Durations are written
 `500ms`, `30s`, `15m`, `1h` or `1m30s`. Unknown fields are refused. An empty default means that

@@ -20,7 +20,7 @@ limits:
 ```
 
 Unknown keys and values that cannot be used are refused at the start, all of them together.
-Relative paths start at the folder of the settings file. Durations are written `500ms`,
+Relative paths start at the directory of the settings file. Durations are written `500ms`,
 `30s`, `15m`, `1h` or `1m30s`; sizes are in bytes. [YAML files](yaml.md) has the limits.
 
 Each setting has an environment variable that overrides the file: `WEFT_`, then the path in
@@ -33,7 +33,7 @@ In a manifest, `node.config` sets the same paths, such as `limits.maxConnections
 Settings marked *Deprecated* below come from an earlier release. The node accepts them and logs one
 warning for each; `--print-config` shows the warnings without starting the node.
 
-Without `--config`, orderers and peers read [Fabric's settings](../operate/migrate-from-fabric.md#fabrics-settings).
+Without `--config`, orderers and peers read [Fabric's settings](fabric-settings.md).
 
 ";
 
@@ -65,7 +65,7 @@ where
     for (_, path) in override_names::<T>() {
         rows.push(walk.setting(&path, &defaults)?);
     }
-    rows.extend(walk.lists()?);
+    rows.extend(walk.lists("", &schema)?);
     page.push_str(&format!("## {title}\n\n"));
     table::append(page, &["Setting", "Value", "Default", "Meaning"], &rows);
     Ok(())
@@ -88,10 +88,12 @@ impl Walk<'_> {
     }
 
     /// Lists of mappings, which no variable sets.
-    fn lists(&self) -> Result<Vec<Vec<String>>, ReferenceError> {
+    fn lists(&self, prefix: &str, parent: &Value) -> Result<Vec<Vec<String>>, ReferenceError> {
         let mut rows = Vec::new();
-        let properties = self.root.get("properties").and_then(Value::as_object);
+        let properties = self.resolve(parent).get("properties").and_then(Value::as_object);
         for (name, schema) in properties.into_iter().flatten() {
+            let name = &format!("{prefix}{name}");
+            rows.extend(self.lists(&format!("{name}."), schema)?);
             let Some(item) = schema.get("items").map(|items| self.resolve(items)) else { continue };
             let Some(fields) = item.get("properties").and_then(Value::as_object) else { continue };
             rows.push(self.row(name, schema, "")?);

@@ -13,6 +13,7 @@ fn every_setting_has_a_row() {
         assert!(peer.contains(&format!("| `{path}` |")), "{path}");
     }
     assert!(peer.contains("| `knownPeers[].address` | string |  | `host:port`. Required. |"));
+    assert!(peer.contains("| `chaincode.externalBuilders[].path` |"));
     assert!(peer.contains("| `gateway.endorsementTimeout` | string | `30s` |"), "{peer}");
     assert!(peer.contains("| `tls.clientAuth` | `optional`, `required` | `optional` |"), "{peer}");
 }

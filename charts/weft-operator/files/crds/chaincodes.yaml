@@ -300,7 +300,7 @@ spec:
                     fields:
                       description: |-
                         Fields of the values by which the index is sorted, such as `[docType, owner.name]`. It
-                        serves both directions of `sort`.
+                        serves both directions of `sort`. A peer accepts at most 32 fields.
                       items:
                         maxLength: 1000
                         minLength: 1
@@ -369,8 +369,8 @@ spec:
                 properties:
                   affinity:
                     description: |-
-                      Which machines and other pods it prefers or avoids, as in a pod's `affinity`. When absent, the
-                      nodes of a group prefer different machines.
+                      Which Kubernetes nodes and pods it prefers or avoids, as in a pod's `affinity`. When absent, the
+                      nodes of a group prefer different Kubernetes nodes.
                     nullable: true
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
@@ -402,7 +402,7 @@ spec:
                   nodeSelector:
                     additionalProperties:
                       type: string
-                    description: Labels of the machines on which the pod may run.
+                    description: Labels of the Kubernetes nodes on which the pod may run.
                     type: object
                   priorityClassName:
                     description: Name of the pod's PriorityClass.
@@ -425,7 +425,7 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
                   tolerations:
-                    description: Taints of machines that the pod tolerates, as in a pod's `tolerations`.
+                    description: Taints of Kubernetes nodes that the pod tolerates, as in a pod's `tolerations`.
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -433,7 +433,7 @@ spec:
                     type: array
                   topologySpreadConstraints:
                     description: |-
-                      How pods are spread over zones or machines, as in a pod's `topologySpreadConstraints`. Without
+                      How pods are spread over zones or hosts, as in a pod's `topologySpreadConstraints`. Without
                       a `labelSelector`, one counts the nodes of the same group, or the pods of the same contract.
                     items:
                       type: object
@@ -502,7 +502,7 @@ spec:
                 type: boolean
               source:
                 description: |-
-                  Directory with the contract's source in Go, JavaScript or Java, relative to the manifest.
+                  Directory of the source in Go, JavaScript, TypeScript or Java, relative to the manifest.
                   `weft up` packs it with its indexes, and the peers build and run it. For a cluster, use
                   `kubectl weft chaincode deploy`.
                 maxLength: 4096

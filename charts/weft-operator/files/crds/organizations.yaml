@@ -101,7 +101,7 @@ spec:
                     properties:
                       generation:
                         description: |-
-                          Raising it begins a roll-over; the first CAs are generation 0. For CAs of your own, name their
+                          Raising it begins a rollover; the first CAs are generation 0. For CAs of your own, name their
                           new Secrets in the same change.
                         format: int64
                         maximum: 4294967295.0
@@ -653,7 +653,7 @@ spec:
                       secretRef:
                         description: |-
                           Secret with `keys`: one key of 32 or more hexadecimal digits in each line, the current one
-                          first. With `weft up`, the file `ORGANIZATION/secrets/NAME/keys` of the network's folder.
+                          first. With `weft up`, the file `ORGANIZATION/secrets/NAME/keys` of the network's directory.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -727,8 +727,8 @@ spec:
                         properties:
                           affinity:
                             description: |-
-                              Which machines and other pods it prefers or avoids, as in a pod's `affinity`. When absent, the
-                              nodes of a group prefer different machines.
+                              Which Kubernetes nodes and pods it prefers or avoids, as in a pod's `affinity`. When absent, the
+                              nodes of a group prefer different Kubernetes nodes.
                             nullable: true
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
@@ -760,7 +760,7 @@ spec:
                           nodeSelector:
                             additionalProperties:
                               type: string
-                            description: Labels of the machines on which the pod may run.
+                            description: Labels of the Kubernetes nodes on which the pod may run.
                             type: object
                           priorityClassName:
                             description: Name of the pod's PriorityClass.
@@ -783,7 +783,7 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
                           tolerations:
-                            description: Taints of machines that the pod tolerates, as in a pod's `tolerations`.
+                            description: Taints of Kubernetes nodes that the pod tolerates, as in a pod's `tolerations`.
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -791,7 +791,7 @@ spec:
                             type: array
                           topologySpreadConstraints:
                             description: |-
-                              How pods are spread over zones or machines, as in a pod's `topologySpreadConstraints`. Without
+                              How pods are spread over zones or hosts, as in a pod's `topologySpreadConstraints`. Without
                               a `labelSelector`, one counts the nodes of the same group, or the pods of the same contract.
                             items:
                               type: object

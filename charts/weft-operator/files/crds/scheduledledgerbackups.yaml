@@ -127,7 +127,7 @@ spec:
                         pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
                         type: string
                       prefix:
-                        description: Folder in it, such as `weft/production`.
+                        description: Directory in it, such as `weft/production`.
                         maxLength: 200
                         nullable: true
                         pattern: ^[A-Za-z0-9_][A-Za-z0-9._-]*(/[A-Za-z0-9_][A-Za-z0-9._-]*)*$

@@ -83,7 +83,7 @@ pub struct Address {
     /// stands for any text.
     #[schemars(regex(pattern = HOSTS), length(min = 1, max = 253))]
     pub from: String,
-    /// The `host` or `host:port` to dial instead: a load balancer, a Gateway, a port of a machine. A `*`
+    /// The `host` or `host:port` to dial instead: a load balancer, a Gateway, a node port. A `*`
     /// is the text that it stood for.
     #[schemars(regex(pattern = HOSTS_PORT), length(min = 1, max = 261))]
     pub to: String,

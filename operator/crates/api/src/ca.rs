@@ -71,7 +71,7 @@ fn default_kind() -> String {
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 pub struct RolloverSpec {
-    /// Raising it begins a roll-over; the first CAs are generation 0. For CAs of your own, name their
+    /// Raising it begins a rollover; the first CAs are generation 0. For CAs of your own, name their
     /// new Secrets in the same change.
     pub generation: u32,
     /// The least time that applications get to fetch the new roots, and again to fetch their new

@@ -75,7 +75,7 @@ pub struct ChaincodeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 4096))]
     pub working_dir: Option<String>,
-    /// Directory with the contract's source in Go, JavaScript or Java, relative to the manifest.
+    /// Directory of the source in Go, JavaScript, TypeScript or Java, relative to the manifest.
     /// `weft up` packs it with its indexes, and the peers build and run it. For a cluster, use
     /// `kubectl weft chaincode deploy`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -175,7 +175,7 @@ pub struct IndexSpec {
     #[schemars(regex(pattern = COLLECTION_NAME), length(min = 1, max = 90))]
     pub name: String,
     /// Fields of the values by which the index is sorted, such as `[docType, owner.name]`. It
-    /// serves both directions of `sort`.
+    /// serves both directions of `sort`. A peer accepts at most 32 fields.
     #[schemars(length(min = 1, max = 100), inner(length(min = 1, max = 1000)))]
     pub fields: Vec<String>,
     /// The design document by which a query's `use_index` names it; `name` when absent.

@@ -48,7 +48,7 @@ pub struct S3Destination {
     /// Name of the bucket, which has to exist.
     #[schemars(regex(pattern = OBJECT_NAME), length(min = 3, max = 63))]
     pub bucket: String,
-    /// Folder in it, such as `weft/production`.
+    /// Directory in it, such as `weft/production`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = PATH), length(max = 200))]
     pub prefix: Option<String>,

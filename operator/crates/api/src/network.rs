@@ -140,7 +140,7 @@ pub struct OrderingSpec {
     #[schemars(transform = rule(FIXED_ENGINE, "the consensus type can change only between BFT and ProofOfStake"))]
     pub consensus: ConsensusType,
     /// Number of orderers. With Raft and Paxos, three survive the loss of one, five of two. With BFT,
-    /// four survive one that fails or lies, seven two. With Kafka and ProofOfWork, one has to run.
+    /// four survive one that is Byzantine, seven two. With Kafka and ProofOfWork, one has to run.
     #[serde(default = "default_replicas")]
     #[schemars(range(min = 0, max = 25))]
     pub replicas: u32,
@@ -353,7 +353,7 @@ pub struct StakeOptions {
     #[schemars(length(max = 25), inner(range(min = 1)))]
     pub orderers: Vec<u32>,
     /// The most by which one config update changes a stake. A larger change takes several updates.
-    /// An orderer that joins or leaves changes by its whole stake.
+    /// That includes the stake of an orderer that joins or leaves.
     #[serde(default = "default_max_change")]
     #[schemars(range(min = 1))]
     pub max_change: u32,

@@ -171,7 +171,7 @@ pub enum JoinFrom {
 #[schemars(deny_unknown_fields)]
 pub struct EncryptionSpec {
     /// Secret with `keys`: one key of 32 or more hexadecimal digits in each line, the current one
-    /// first. With `weft up`, the file `ORGANIZATION/secrets/NAME/keys` of the network's folder.
+    /// first. With `weft up`, the file `ORGANIZATION/secrets/NAME/keys` of the network's directory.
     pub secret_ref: SecretRef,
     /// What is encrypted.
     #[serde(default)]

@@ -15,18 +15,18 @@ use crate::patterns::OBJECT_NAME;
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 pub struct PodOptions {
-    /// Labels of the machines on which the pod may run.
+    /// Labels of the Kubernetes nodes on which the pod may run.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub node_selector: BTreeMap<String, String>,
-    /// Taints of machines that the pod tolerates, as in a pod's `tolerations`.
+    /// Taints of Kubernetes nodes that the pod tolerates, as in a pod's `tolerations`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
     pub tolerations: Vec<Verbatim>,
-    /// Which machines and other pods it prefers or avoids, as in a pod's `affinity`. When absent, the
-    /// nodes of a group prefer different machines.
+    /// Which Kubernetes nodes and pods it prefers or avoids, as in a pod's `affinity`. When absent, the
+    /// nodes of a group prefer different Kubernetes nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub affinity: Option<Verbatim>,
-    /// How pods are spread over zones or machines, as in a pod's `topologySpreadConstraints`. Without
+    /// How pods are spread over zones or hosts, as in a pod's `topologySpreadConstraints`. Without
     /// a `labelSelector`, one counts the nodes of the same group, or the pods of the same contract.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 10))]

@@ -12,7 +12,7 @@ pub struct AddressOverride {
     /// The `host` or `host:port` to dial instead. A `*` is the text that it stood for. Required.
     pub to: String,
     /// Whether the node's TLS certificate has the new host. Default false: it has the announced one,
-    /// as behind a port of a machine or a gateway.
+    /// as behind a node port or a gateway.
     pub moved: bool,
 }
 

@@ -14,7 +14,7 @@ use crate::pruning::{Archive, Keep};
 pub struct Msp {
     /// MSP id of the organization, such as `Org1MSP`. Required.
     pub id: String,
-    /// The MSP folder in Fabric's layout (`signcerts`, `keystore`, `cacerts`, …). Required. The
+    /// The MSP directory in Fabric's layout (`signcerts`, `keystore`, `cacerts`, …). Required. The
     /// running node adopts a renewed certificate and changed revocation lists; see
     /// `tls.reloadInterval`.
     pub dir: PathBuf,
@@ -51,7 +51,7 @@ pub struct Tls {
     pub client_root_cas: Vec<PathBuf>,
     /// PEM or DER files with certificate revocation lists for TLS certificates. Default none.
     pub crls: Vec<PathBuf>,
-    /// How often the files above and the MSP folder (`msp.dir`) are checked for changes, which
+    /// How often the files above and the MSP directory (`msp.dir`) are checked for changes, which
     /// apply without a restart. Default 10 s; `0s` never.
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
