@@ -15,6 +15,7 @@ mod ca_server;
 mod changes;
 mod coins;
 mod commands;
+mod deletion;
 mod directory_copies;
 mod encryption;
 mod fatal_errors;

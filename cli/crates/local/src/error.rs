@@ -113,6 +113,15 @@ pub enum LocalError {
         /// The folder.
         folder: PathBuf,
     },
+    /// A deletion was interrupted.
+    #[error(
+        "the network in {} is partly deleted; finish that with `weft down --delete --dir {}`",
+        directory.display(), shell::argument(directory)
+    )]
+    PartlyDeleted {
+        /// The network's directory.
+        directory: PathBuf,
+    },
     /// A file.
     #[error(transparent)]
     File(FileError),

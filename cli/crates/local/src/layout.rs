@@ -80,6 +80,11 @@ impl Layout {
         self.root.join("lock")
     }
 
+    /// Exists while the directory is being deleted.
+    pub fn deletion_marker(&self) -> PathBuf {
+        self.root.join("being-deleted")
+    }
+
     /// One of an organization's first two roots.
     pub fn ca(&self, organization: &str, use_: RootUse) -> PathBuf {
         self.root.join(organization).join(use_.label())

@@ -13,6 +13,7 @@ mod chaincodes;
 mod channels;
 pub mod connection;
 pub mod copies;
+mod deletion;
 mod earlier;
 mod environment;
 mod error;

@@ -420,6 +420,7 @@ impl Runner {
 
 /// The record of the network, or a new one.
 fn load(layout: &Layout, network: &Network) -> Result<State, LocalError> {
+    super::deletion::check_not_begun(layout)?;
     let state = State::load(layout)?.unwrap_or_default();
     if !state.network.is_empty() && state.network != network.name {
         let folder = layout.root().to_owned();

@@ -11,8 +11,8 @@ use weft_model::text::report;
 use weft_rpc::clock;
 use weft_types::Timestamp;
 
+use super::deletion;
 use super::error::LocalError;
-use super::files::FileError;
 use super::layout::Layout;
 use super::lock::Lock;
 use super::logs;
@@ -337,9 +337,7 @@ pub async fn down(folder: &Path, delete: bool) -> Result<usize, LocalError> {
     let stopped = stop_all(&layout, &mut state).await?;
     drop(lock);
     if delete {
-        let path = layout.root().to_owned();
-        std::fs::remove_dir_all(&path)
-            .map_err(|source| LocalError::File(FileError { action: "delete", path, source }))?;
+        deletion::delete(&layout)?;
     }
     Ok(stopped)
 }
