@@ -137,7 +137,6 @@ where
 
 fn write(rows: impl IntoIterator<Item = Vec<String>>) -> Answer<Vec<u8>> {
     let mut builder = csv::WriterBuilder::new();
-    // Quoted, text stays one cell also where a spreadsheet splits at semicolons.
     let mut writer = builder
         .terminator(csv::Terminator::CRLF)
         .quote_style(csv::QuoteStyle::NonNumeric)
@@ -159,10 +158,21 @@ fn cell(value: &Value) -> String {
         Value::String(text) => display::visible(&text),
         other => display::visible(&other.to_string()),
     };
-    // As OWASP advises. Spreadsheets in Chinese and Japanese also read the wide forms.
-    let is_formula = text.starts_with(['\t', '\n'])
-        || text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
-    if is_formula { format!("'{text}") } else { text }
+    // A spreadsheet that expects another separator ignores our quotes, and starts cells in this one.
+    let mut cell = String::with_capacity(text.len());
+    for piece in text.split_inclusive([';', '\t', '\n']) {
+        if is_formula(piece) || (cell.is_empty() && piece.starts_with(['\t', '\n'])) {
+            cell.push('\'');
+        }
+        cell += piece;
+    }
+    cell
+}
+
+/// As OWASP advises. Spreadsheets in Chinese and Japanese also read the wide forms.
+fn is_formula(text: &str) -> bool {
+    text.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '"')
+        .starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠'])
 }
 
 /// The value with each of the API's forms of bytes as one string.
@@ -172,5 +182,25 @@ fn plain(value: &Value) -> Value {
         (_, _, Some(encoded)) => format!("base64:{encoded}").into(),
         (Value::Array(items), ..) => items.iter().map(plain).collect(),
         (other, ..) => other.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_formula_starts_where_a_spreadsheet_may_split_a_cell() {
+        for (text, expected) in [
+            ("=1+1", "'=1+1"),
+            (" ＠x", "' ＠x"),
+            ("\tx", "'\tx"),
+            ("a;=1+1;b", "a;'=1+1;b"),
+            ("a; \"=1+1", "a;' \"=1+1"),
+            ("a\n+1\t-1", "a\n'+1\t'-1"),
+            ("a=1; b-2,-3\n\nc", "a=1; b-2,-3\n\nc"),
+        ] {
+            assert_eq!(cell(&text.into()), expected);
+        }
     }
 }
