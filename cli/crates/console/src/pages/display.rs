@@ -9,6 +9,8 @@ use weft_index::Data;
 /// The most of a value that a page shows. The API has the whole.
 const SHOWN_BYTES: usize = 64 * 1024;
 const SHOWN_LINES: usize = 200;
+/// Deeper levels get no more indentation, which would multiply the size of a value.
+const INDENTED_LEVELS: usize = 12;
 const CONTEXT_LINES: usize = 4;
 const COMPARE_TIMEOUT: Duration = Duration::from_millis(20);
 
@@ -97,7 +99,9 @@ fn indent(json: &str) -> String {
     let mut indented = String::new();
     let mut depth: usize = 0;
     let mut letters = json.chars();
-    let new_line = |text: &mut String, depth: usize| *text += &format!("\n{}", "  ".repeat(depth));
+    let new_line = |text: &mut String, depth: usize| {
+        *text += &format!("\n{}", "  ".repeat(depth.min(INDENTED_LEVELS)))
+    };
     while let Some(letter) = letters.next() {
         match letter {
             '"' => {
@@ -187,6 +191,12 @@ mod tests {
             Some(&Data::of(format!("x{long}b").as_bytes())),
         );
         assert!(listing.is_cut && !listing.is_unchanged);
+    }
+
+    #[test]
+    fn deep_json_is_not_indented_to_megabytes() {
+        let json = format!("{}{}0{}", "[".repeat(120), "0,".repeat(30_000), "]".repeat(120));
+        assert!(text_of(Some(&Data::of(json.as_bytes()))).len() < 1024 * 1024);
     }
 
     #[test]
