@@ -106,8 +106,7 @@ impl Profile {
     /// # Errors
     /// [`ConsoleError::File`].
     pub fn read(path: &Path) -> Result<Self, ConsoleError> {
-        let document: Document =
-            weft_yaml::from_str(&files::text(path)?).map_err(ConsoleError::file(path))?;
+        let document = Document::parse(&files::text(path)?).map_err(ConsoleError::file(path))?;
         let directory = path.parent().unwrap_or(Path::new(""));
         document.resolve(directory).map_err(ConsoleError::file(path))
     }
@@ -183,6 +182,17 @@ struct WalletCredentials {
 }
 
 impl Document {
+    fn parse(text: &str) -> Result<Self, String> {
+        let fault = match weft_yaml::from_str::<Self>(text) {
+            Ok(document) if !document.peers.is_empty() => return Ok(document),
+            Ok(_) => "it has no peers".to_owned(),
+            Err(error) => weft_base::report(&error),
+        };
+        Err(format!(
+            "it is not a connection profile ({fault}); `weft connection-profile` writes one"
+        ))
+    }
+
     fn resolve(self, directory: &Path) -> Result<Profile, ConsoleError> {
         let own = self.own_organization()?;
         let msp_of = |peer: &str| {
@@ -347,6 +357,15 @@ orderers:
         let expected = read(YAML.as_bytes()).unwrap().peers;
         for bytes in [json.as_bytes(), windows.as_bytes(), &wide] {
             assert_eq!(read(bytes).unwrap().peers, expected);
+        }
+    }
+
+    #[test]
+    fn another_kind_of_file_is_called_so() {
+        let manifest = "kind: LedgerNetwork\n---\nkind: Channel\n";
+        for text in [manifest, "kind: Channel", r#"{"organizations": []}"#, "plain text", ""] {
+            let fault = read(text.as_bytes()).err().unwrap();
+            assert!(fault.contains("not a connection profile"), "{text}: {fault}");
         }
     }
 
