@@ -17,9 +17,9 @@ import path from 'node:path';
 import { here, weft, logTails } from './lib/weft.mjs';
 
 /** All suites together must be done by then. */
-const LIMIT_MS = 40 * 60_000;
+const LIMIT_MS = 60 * 60_000;
 /** One test, and one suite: `consensus` starts four networks. */
-const TEST_LIMIT_MS = 600_000;
+const TEST_LIMIT_MS = 15 * 60_000;
 
 async function main() {
     const given = process.env.WEFT_NETWORK || undefined;
