@@ -32,6 +32,15 @@ fn network() -> Vec<Value> {
     objects
 }
 
+/// As with `kubectl apply`, an object replaces the one of its kind and name.
+fn applied_to_network(applied: &[Value]) -> Vec<Value> {
+    let id = |object: &Value| (object["kind"].clone(), object["metadata"]["name"].clone());
+    let mut objects = network();
+    objects.retain(|old| applied.iter().all(|new| id(new) != id(old)));
+    objects.extend_from_slice(applied);
+    objects
+}
+
 fn validate(objects: &[Value]) -> Result<(), String> {
     let text: String = objects.iter().map(Value::to_string).collect();
     let mut reading = Reading::default();
@@ -80,7 +89,7 @@ fn validate_example(text: &str) -> Result<(), String> {
         [only] if only.get("data").is_some() || is_settings(only) => Ok(()),
         [only] if only.get("apiVersion").is_none() => validate_excerpt(only),
         all if all.iter().any(|object| object["kind"] == "LedgerNetwork") => validate(all),
-        some => validate(&[&network(), some].concat()),
+        some => validate(&applied_to_network(some)),
     }
 }
 
