@@ -86,3 +86,27 @@ async fn pages_of_large_values_are_short_and_lose_no_key() {
         assert_eq!(pages, ["01234", "567"], "{selector:?}");
     }
 }
+
+#[tokio::test]
+async fn a_page_of_large_matches_is_short_when_many_keys_lie_between_them() {
+    let mut ledger = Ledger::new().await;
+    let value = format!(r#"{{"n": 1, "text": "{}"}}"#, "x".repeat(900_000));
+    for number in 0..8 {
+        ledger.append([(ledger.write(&number.to_string(), &value), Valid)]);
+    }
+    let between: Vec<_> =
+        (0..1000).map(|number| (ledger.write(&format!("3-{number}"), "{}"), Valid)).collect();
+    ledger.append(between);
+    ledger.catch_up().await;
+    let mut paging = Paging::first(100);
+    for expected in ["01234", "567"] {
+        let asked = paging.clone();
+        let page = ledger.read(move |reader| {
+            reader.select(&space(), &KeyFilter::default(), r#"{"n": 1}"#, &asked)
+        });
+        let page = page.await;
+        assert_eq!(page.items.into_iter().map(|entry| entry.key.key).collect::<String>(), expected);
+        paging.cursor = page.next;
+    }
+    assert_eq!(paging.cursor, None);
+}

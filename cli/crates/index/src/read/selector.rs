@@ -16,7 +16,7 @@ use super::reader::{Page, Paging, Reader, Shown, text_cursor};
 use super::state::{Entry, KeyFilter, Space};
 use crate::data::{Data, Key, Position, Time};
 use crate::error::IndexError;
-use crate::sql::Row;
+use crate::sql::{RESULT_BYTES, Row};
 
 /// The most keys that one page examines.
 const EXAMINED_KEYS: usize = 20_000;
@@ -53,6 +53,7 @@ impl Reader<'_> {
         }
         let deadline = Instant::now() + TIME_LIMIT;
         let mut after = paging.text()?;
+        let mut page_bytes = 0;
         for _ in 0..EXAMINED_KEYS / FETCHED_KEYS {
             let sql =
                 self.select_keys(space, filter, after.take()).then("LIMIT ?").bind(FETCHED_KEYS);
@@ -65,7 +66,8 @@ impl Reader<'_> {
             for row in matches.map_err(IndexError::Selector)? {
                 let Found { stored_key, key, at, time } = row.version;
                 items.push(Entry { key, at, time, value: Data::of(&row.value) });
-                if items.len() == paging.limit {
+                page_bytes += row.key.len() + row.value.len();
+                if items.len() == paging.limit || page_bytes >= RESULT_BYTES {
                     return Ok(Page { items, next: Some(text_cursor(&stored_key)) });
                 }
             }

@@ -16,7 +16,7 @@ use rustls::pki_types::CertificateDer;
 use crate::error::IndexError;
 
 /// A result ends after the row that brings it to this size, bytes.
-const RESULT_BYTES: usize = 4 * 1024 * 1024;
+pub(crate) const RESULT_BYTES: usize = 4 * 1024 * 1024;
 
 /// Where an index is.
 #[derive(Clone)]
