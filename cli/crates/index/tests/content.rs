@@ -62,51 +62,50 @@ async fn malformed_transactions_get_rows_and_take_no_valid_ones_id() {
     assert_eq!(ledger.read(move |reader| reader.transaction(&id)).await.unwrap().at.position, 3);
 }
 
-#[tokio::test]
-async fn pages_of_large_values_are_short_and_lose_no_key() {
+const SELECTOR: &str = r#"{"n": 1}"#;
+
+/// The keys 0 to 7 match [`SELECTOR`], and five of their values fill a page.
+async fn ledger_of_large_values() -> Ledger {
     let mut ledger = Ledger::new().await;
     let value = format!(r#"{{"n": 1, "text": "{}"}}"#, "x".repeat(900_000));
     for number in 0..8 {
         ledger.append([(ledger.write(&number.to_string(), &value), Valid)]);
     }
     ledger.catch_up().await;
-    for selector in [None, Some(r#"{"n": 1}"#)] {
-        let mut paging = Paging::first(100);
-        let mut pages = Vec::new();
-        while pages.is_empty() || paging.cursor.is_some() {
-            let asked = paging.clone();
-            let page = ledger.read(move |reader| match selector {
-                Some(selector) => reader.select(&space(), &KeyFilter::default(), selector, &asked),
-                None => reader.keys(&space(), &KeyFilter::default(), &asked),
-            });
-            let page = page.await;
-            pages.push(page.items.into_iter().map(|entry| entry.key.key).collect::<String>());
-            paging.cursor = page.next;
-        }
-        assert_eq!(pages, ["01234", "567"], "{selector:?}");
+    ledger
+}
+
+/// The keys of each page, joined.
+async fn pages(ledger: &Ledger, selector: Option<&'static str>) -> Vec<String> {
+    let mut paging = Paging::first(100);
+    let mut pages = Vec::new();
+    while pages.is_empty() || paging.cursor.is_some() {
+        let asked = paging.clone();
+        let page = ledger.read(move |reader| match selector {
+            Some(selector) => reader.select(&space(), &KeyFilter::default(), selector, &asked),
+            None => reader.keys(&space(), &KeyFilter::default(), &asked),
+        });
+        let page = page.await;
+        pages.push(page.items.into_iter().map(|entry| entry.key.key).collect());
+        paging.cursor = page.next;
+    }
+    pages
+}
+
+#[tokio::test]
+async fn pages_of_large_values_are_short_and_lose_no_key() {
+    let ledger = ledger_of_large_values().await;
+    for selector in [None, Some(SELECTOR)] {
+        assert_eq!(pages(&ledger, selector).await, ["01234", "567"], "{selector:?}");
     }
 }
 
 #[tokio::test]
 async fn a_page_of_large_matches_is_short_when_many_keys_lie_between_them() {
-    let mut ledger = Ledger::new().await;
-    let value = format!(r#"{{"n": 1, "text": "{}"}}"#, "x".repeat(900_000));
-    for number in 0..8 {
-        ledger.append([(ledger.write(&number.to_string(), &value), Valid)]);
-    }
+    let mut ledger = ledger_of_large_values().await;
     let between: Vec<_> =
         (0..1000).map(|number| (ledger.write(&format!("3-{number}"), "{}"), Valid)).collect();
     ledger.append(between);
     ledger.catch_up().await;
-    let mut paging = Paging::first(100);
-    for expected in ["01234", "567"] {
-        let asked = paging.clone();
-        let page = ledger.read(move |reader| {
-            reader.select(&space(), &KeyFilter::default(), r#"{"n": 1}"#, &asked)
-        });
-        let page = page.await;
-        assert_eq!(page.items.into_iter().map(|entry| entry.key.key).collect::<String>(), expected);
-        paging.cursor = page.next;
-    }
-    assert_eq!(paging.cursor, None);
+    assert_eq!(pages(&ledger, Some(SELECTOR)).await, ["01234", "567"]);
 }
