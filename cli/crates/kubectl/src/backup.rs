@@ -48,9 +48,27 @@ pub(crate) async fn take(
     .await
 }
 
+async fn backup_to_restore(
+    context: &Context,
+    name: &str,
+) -> Result<Stored<LedgerBackup>, ClusterError> {
+    let step = format!("read LedgerBackup {name}");
+    match context.api().get(name).await {
+        // The object is lost with its namespace, but the data is still at the destination.
+        Err(kube::Error::Api(status)) if status.reason == "NotFound" => {
+            let message = format!(
+                "{}; to restore without this object, apply a LedgerNetwork with spec.restoreFrom",
+                status.message
+            );
+            Err(ClusterError::answer(step, status.code, &message))
+        }
+        found => found.map_err(ClusterError::at(step)),
+    }
+}
+
 /// Asks for a restore, and waits for it.
 pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), CommandError> {
-    let backup: Stored<LedgerBackup> = context.get(&args.backup).await?;
+    let backup = backup_to_restore(context, &args.backup).await?;
     let LedgerBackup { spec, status, .. } = backup.object;
     let id = status.filter(|status| status.taken_at.is_some()).and_then(|status| status.id);
     let from = RestoreFrom {
@@ -102,4 +120,21 @@ pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), 
         Ok(conditions)
     })
     .await
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_apiserver::ApiServer;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_restore_without_its_ledger_backup_names_the_other_way() {
+        let server = ApiServer::new();
+        let context = Context { client: server.client(), namespace: "empty".to_owned() };
+        let args = RestoreArgs { backup: "last".to_owned(), replace: Vec::new(), into: None };
+        let error = restore(&context, args).await.unwrap_err().to_string();
+        assert!(error.starts_with("failed to read LedgerBackup last: "), "{error}");
+        assert!(error.ends_with("apply a LedgerNetwork with spec.restoreFrom"), "{error}");
+    }
 }

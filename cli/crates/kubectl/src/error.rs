@@ -243,7 +243,8 @@ impl ClusterError {
         }
     }
 
-    fn answer(step: String, code: u16, message: &str) -> ClusterError {
+    /// What an answer of the API server means for the step.
+    pub(super) fn answer(step: String, code: u16, message: &str) -> ClusterError {
         let message = message.trim().to_owned();
         // For a resource that it does not serve, the server answers 404 without an object's name.
         let unserved = message.starts_with("404 page not found")
