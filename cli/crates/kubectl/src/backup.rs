@@ -55,7 +55,7 @@ async fn backup_to_restore(
     let step = format!("read LedgerBackup {name}");
     match context.api().get(name).await {
         // The object is lost with its namespace, but the data is still at the destination.
-        Err(kube::Error::Api(status)) if status.reason == "NotFound" => {
+        Err(kube::Error::Api(status)) if status.is_not_found() => {
             let message = format!(
                 "{}; to restore without this object, apply a LedgerNetwork with spec.restoreFrom",
                 status.message
