@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 automountServiceAccountToken: false
@@ -20,7 +20,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 rules:
@@ -187,7 +187,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -214,7 +214,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
@@ -255,7 +255,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 roleRef:
@@ -275,7 +275,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 rules:
@@ -304,7 +304,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 roleRef:
@@ -324,7 +324,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -345,7 +345,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -363,7 +363,7 @@ spec:
       labels:
         app.kubernetes.io/name: weft-operator
         app.kubernetes.io/instance: weft-operator
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.2.0"
         app.kubernetes.io/component: operator
         app.kubernetes.io/part-of: weft
     spec:
@@ -381,7 +381,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: operator
-          image: weft-operator:0.1.0
+          image: weft-operator:0.2.0
           imagePullPolicy: IfNotPresent
           args:
             - run
@@ -391,9 +391,9 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: WEFT_NODE_IMAGE
-              value: "weft-node:0.1.0"
+              value: "weft-node:0.2.0"
             - name: WEFT_CONSOLE_IMAGE
-              value: "weft-operator:0.1.0"
+              value: "weft-operator:0.2.0"
             - name: WEFT_GO_IMAGE
               value: "golang:1.26"
             - name: WEFT_NODEJS_IMAGE
@@ -471,7 +471,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -497,7 +497,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -523,7 +523,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -549,7 +549,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -575,7 +575,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -590,7 +590,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -605,7 +605,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
@@ -620,7 +620,7 @@ metadata:
   labels:
     app.kubernetes.io/name: weft-operator
     app.kubernetes.io/instance: weft-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: weft
 spec:
