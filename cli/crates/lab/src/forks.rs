@@ -9,8 +9,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use serde::Serialize;
-use weft_consensus::sim::{HASH_MS, Make, Sent, Violation, World, WorldOptions, read_kind};
-use weft_consensus::{Engine, Entry, NodeId};
+use weft_engine::{Engine, Entry, NodeId};
+use weft_sim::{HASH_MS, Make, Sent, Violation, World, WorldOptions, read_kind};
 use weft_work::hash::Hash;
 use weft_work::{Options, WorkEngine, blocks_in};
 

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Serialize;
-use weft_consensus::bft::testing::{Lie, Said, make, options, promises, said, with_liars};
-use weft_consensus::sim::{Rng, Sent, Violation, World, WorldOptions};
-use weft_consensus::{Entry, NodeId};
+use weft_bft::testing::{Lie, Said, make, options, promises, said, with_liars};
+use weft_engine::{Entry, NodeId};
+use weft_sim::{Rng, Sent, Violation, World, WorldOptions};
 
 use crate::story::{Moment, Story, list};
 

@@ -1,7 +1,7 @@
 //! Shares of the hash rate, and who finds the next block.
 
 use serde::Serialize;
-use weft_consensus::rng::Rng;
+use weft_engine::rng::Rng;
 
 /// A number that is no [`Share`].
 #[derive(Clone, Copy, Debug, PartialEq, thiserror::Error)]

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 
 /// What happened in a run, and how it ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

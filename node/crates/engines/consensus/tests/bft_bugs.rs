@@ -3,8 +3,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use crate::common::{bft_chaos, elect, followers, load};
-use weft_consensus::bft::testing::{self, Bug, Lie, options, with_bug, with_liars};
-use weft_consensus::sim::{Chaos, Make, Network, Violation as V, World, WorldOptions, explore};
+use weft_bft::testing::{self, Bug, Lie, options, with_bug, with_liars};
+use weft_sim::{Chaos, Make, Network, Violation as V, World, WorldOptions, explore};
 
 /// Seeds within which a bug has to be found.
 const SEEDS: u64 = 1_000;

@@ -3,9 +3,9 @@
 
 use crate::common::*;
 use bytes::Bytes;
-use weft_consensus::bft::testing;
-use weft_consensus::sim::{World, WorldOptions};
-use weft_consensus::{ConsenterSetError, EngineError, Role};
+use weft_bft::testing;
+use weft_engine::{ConsenterSetError, EngineError, Role};
+use weft_sim::{World, WorldOptions};
 
 fn bft_world(size: u64, seed: u64) -> World {
     let options =

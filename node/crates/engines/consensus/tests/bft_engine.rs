@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use crate::common::{applied, elect, settle, spec, try_propose};
 use bytes::Bytes;
-use weft_consensus::bft::testing::{make, options, promises, restore};
-use weft_consensus::bft::{BftEngine, Options, RestoreError as E, StoreError};
-use weft_consensus::sim::{Promise, World, WorldOptions};
-use weft_consensus::{Action, Engine, Entry, Event, LogWrite, Millis, NodeId, Role, Spec, Start};
+use weft_bft::testing::{make, options, promises, restore};
+use weft_bft::{BftEngine, Options, RestoreError as E, StoreError};
+use weft_engine::{Action, Engine, Entry, Event, LogWrite, Millis, NodeId, Role, Spec, Start};
+use weft_sim::{Promise, World, WorldOptions};
 
 fn engines(size: u64) -> Vec<BftEngine> {
     (1..=size).map(|id| restore(options(), spec(id, applied(size, 0, 1))).unwrap()).collect()

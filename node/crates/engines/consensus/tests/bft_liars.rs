@@ -4,10 +4,10 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use crate::common::{bft_chaos, stake_chaos};
-use weft_consensus::bft::testing::{
+use weft_bft::testing::{
     Lie, drawing, make, make_with, options, rotating, smart, smart_promises, with_liars,
 };
-use weft_consensus::sim::{Chaos, Rng, explore};
+use weft_sim::{Chaos, Rng, explore};
 use weft_testkit::seeds;
 
 /// Four or seven consenters with a liar, whose leaders are drawn by stake.

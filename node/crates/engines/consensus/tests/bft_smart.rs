@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use crate::common::{elect, load, settle};
-use weft_consensus::bft::testing::{self, make_with, smart};
-use weft_consensus::sim::{World, WorldOptions};
+use weft_bft::testing::{self, make_with, smart};
+use weft_sim::{World, WorldOptions};
 
 fn world(seed: u64) -> World {
     let promises = testing::smart_promises;

@@ -2,12 +2,10 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use crate::common::{elect, load, settle, stake_chaos};
-use weft_consensus::NodeId;
-use weft_consensus::bft::Options;
-use weft_consensus::bft::testing::{
-    self, Bug, Lie, drawing, make_with, seeds, with_bug, with_liars,
-};
-use weft_consensus::sim::{Make, World, WorldOptions};
+use weft_bft::Options;
+use weft_bft::testing::{self, Bug, Lie, drawing, make_with, seeds, with_bug, with_liars};
+use weft_engine::NodeId;
+use weft_sim::{Make, World, WorldOptions};
 
 /// Consenter 2 is always the liar, if there is one.
 const LIAR: NodeId = 2;

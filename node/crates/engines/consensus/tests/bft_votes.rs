@@ -11,12 +11,12 @@ use std::sync::{Arc, Mutex};
 use crate::common::{bft_chaos, stake_chaos};
 use bytes::Bytes;
 use prost::Message;
-use weft_consensus::bft::testing::{Lie, drawing, make, make_with, options, restore, with_liars};
-use weft_consensus::sim::{Chaos, Make, Rng, explore, no_promises};
-use weft_consensus::{
+use weft_bft::testing::{Lie, drawing, make, make_with, options, restore, with_liars};
+use weft_engine::{
     Action, ConsenterSet, ConsenterSetError, Engine, EngineError, Event, Millis, NodeId,
     Properties, Proposal, Spec, Start, Statement, Status,
 };
+use weft_sim::{Chaos, Make, Rng, explore, no_promises};
 
 /// `smartbftprotos.ViewMetadata`, as far as it names the attempt.
 #[derive(Clone, PartialEq, Message)]

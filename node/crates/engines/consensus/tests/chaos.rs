@@ -4,8 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use crate::common::{bft_chaos, chaos, options, rotating_chaos, smart_chaos, stake_chaos};
-use weft_consensus::raft;
-use weft_consensus::sim::{Chaos, Counts, explore};
+use weft_sim::{Chaos, Counts, explore};
 use weft_testkit::seeds;
 
 fn add(a: Counts, b: Counts) -> Counts {
@@ -22,7 +21,7 @@ fn add(a: Counts, b: Counts) -> Counts {
 
 #[test]
 fn raft_survives_every_seed() {
-    survive(|| chaos(raft::testing::make(options())), 200);
+    survive(|| chaos(weft_raft::testing::make(options())), 200);
 }
 
 #[test]
@@ -78,7 +77,7 @@ fn survive(chaos: fn() -> Chaos, count: u64) {
 
 #[test]
 fn a_seed_replays() {
-    for chaos in [chaos(raft::testing::make(options())), bft_chaos()] {
+    for chaos in [chaos(weft_raft::testing::make(options())), bft_chaos()] {
         for seed in [3, 4, 5] {
             assert_eq!(explore(&chaos, seed), explore(&chaos, seed));
         }

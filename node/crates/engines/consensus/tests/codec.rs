@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use proptest::prelude::*;
-use weft_consensus::{Change, Entry, EntryError, EntryKind, Hashes, LoggedBlock};
+use weft_engine::{Change, Entry, EntryError, EntryKind, Hashes, LoggedBlock};
 
 fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
@@ -41,7 +41,7 @@ fn refused() {
 
 #[test]
 fn the_kind_is_read_from_the_envelopes() {
-    let none = weft_consensus::ConsenterSet::genesis(&[bytes("a")]).unwrap();
+    let none = weft_engine::ConsenterSet::genesis(&[bytes("a")]).unwrap();
     let entry = block(1, &["a", "b"]).into_entry(|_, _| Ok(EntryKind::Normal), &none).unwrap();
     assert!(!entry.is_config());
     let config = |_: &[Bytes], _: &_| Ok(EntryKind::Config { change: Change::None });

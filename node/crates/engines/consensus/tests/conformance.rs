@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use crate::common::options;
-use weft_consensus::solo::SoloEngine;
-use weft_consensus::suite::{self, Claims, Subject};
-use weft_consensus::{Engine, Spec, bft, raft};
+use weft_engine::solo::SoloEngine;
+use weft_engine::{Engine, Spec};
+use weft_sim::suite::{self, Claims, Subject};
 
 #[test]
 fn solo() {
@@ -23,7 +23,7 @@ fn solo() {
 #[test]
 fn raft() {
     let election_ms = 2 * options().election_timeout_ms();
-    let make = raft::testing::make(options());
+    let make = weft_raft::testing::make(options());
     let claims =
         Claims { replaces_lost_leader: true, signs_blocks: false, one_leader_a_term: true };
     let subject = Subject { make, sizes: vec![1, 2, 3, 4, 5], election_ms, claims };
@@ -32,27 +32,27 @@ fn raft() {
 
 #[test]
 fn bft() {
-    check_bft(bft::testing::options(), true);
+    check_bft(weft_bft::testing::options(), true);
 }
 
 #[test]
 fn bft_with_the_view_changes_of_fabric() {
-    check_bft(bft::testing::smart(), true);
+    check_bft(weft_bft::testing::smart(), true);
 }
 
 #[test]
 fn bft_with_drawn_leaders() {
-    check_bft(bft::testing::drawing(), false);
+    check_bft(weft_bft::testing::drawing(), false);
 }
 
 #[test]
 fn bft_with_rotating_leaders() {
-    check_bft(bft::testing::rotating(), false);
+    check_bft(weft_bft::testing::rotating(), false);
 }
 
-fn check_bft(options: bft::Options, one_leader_a_term: bool) {
+fn check_bft(options: weft_bft::Options, one_leader_a_term: bool) {
     let claims = Claims { replaces_lost_leader: true, signs_blocks: true, one_leader_a_term };
-    let (make, sizes) = (bft::testing::make_with(options), vec![1, 4, 5, 7]);
+    let (make, sizes) = (weft_bft::testing::make_with(options), vec![1, 4, 5, 7]);
     let subject = Subject { make, sizes, election_ms: 1_000, claims };
     suite::run(&subject).unwrap_or_else(|failed| panic!("{failed}"));
 }

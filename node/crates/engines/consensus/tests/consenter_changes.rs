@@ -6,7 +6,7 @@ use crate::common;
 
 use crate::common::*;
 use bytes::Bytes;
-use weft_consensus::{ConsenterSetError, EngineError, Event, Role};
+use weft_engine::{ConsenterSetError, EngineError, Event, Role};
 
 #[test]
 fn from_one_to_five_and_back_to_three() {
@@ -104,7 +104,7 @@ fn changes_that_lose_the_quorum_are_refused() {
         }
     }
     // Replacing a certificate and removing the inactive node keep the quorum.
-    let rotated = |world: &weft_consensus::sim::World, id: u64| {
+    let rotated = |world: &weft_sim::World, id: u64| {
         let mut keys = keys(world, Some(id), None);
         keys.push(Bytes::from(format!("rotated-{id}")));
         keys

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use weft_consensus::consenter_set::Difference;
-use weft_consensus::{Consenter, ConsenterSet, ConsenterSetError as E};
+use weft_engine::consenter_set::Difference;
+use weft_engine::{Consenter, ConsenterSet, ConsenterSetError as E};
 
 fn keys(text: &str) -> Vec<Bytes> {
     text.chars().map(|c| Bytes::from(c.to_string())).collect()

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use crate::common::{ELECTION_MS, applied, options, spec};
 use bytes::Bytes;
-use weft_consensus::raft::RaftEngine;
-use weft_consensus::sim::read_kind;
-use weft_consensus::{Action, Engine, Entry, Event, Millis, NodeId, Role, Spec};
+use weft_engine::{Action, Engine, Entry, Event, Millis, NodeId, Role, Spec};
+use weft_raft::RaftEngine;
+use weft_sim::read_kind;
 
 /// Delay of good links, and the final delay of the leader's links, milliseconds.
 const WELL: u64 = 2;

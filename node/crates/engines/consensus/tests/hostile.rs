@@ -10,12 +10,12 @@ use prost::Message as _;
 use raft::eraftpb::{
     ConfState, Entry as RaftEntry, Message, MessageType, Snapshot, SnapshotMetadata,
 };
-use weft_consensus::raft::{RaftEngine, RestoreError};
-use weft_consensus::sim::read_kind;
-use weft_consensus::{
+use weft_engine::{
     Action, Engine, EngineError, Entry, Event, LogWrite, MessageError, Millis, NodeId, Severity,
     Spec, Start,
 };
+use weft_raft::{RaftEngine, RestoreError};
+use weft_sim::read_kind;
 
 fn engine(node: NodeId, size: u64) -> RaftEngine {
     RaftEngine::restore(options(), read_kind, spec(node, applied(size, 0, 1))).unwrap()

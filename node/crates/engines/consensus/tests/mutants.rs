@@ -10,12 +10,12 @@ use crate::common::{chaos, options};
 use bytes::Bytes;
 use prost::Message as _;
 use raft::eraftpb::{Message, MessageType};
-use weft_consensus::raft::{RaftEngine, testing};
-use weft_consensus::sim::{Make, Violation, explore};
-use weft_consensus::{
+use weft_engine::{
     Action, ConsenterSet, ConsenterSetError, Engine, EngineError, Event, LogWrite, Millis, NodeId,
     Persist, Properties, Spec, Start, Status,
 };
+use weft_raft::{RaftEngine, testing};
+use weft_sim::{Make, Violation, explore};
 
 /// Seeds within which a bug has to be found.
 const SEEDS: u64 = 1_000;

@@ -5,9 +5,9 @@ use crate::common::{applied, options, spec};
 use bytes::Bytes;
 use prost::Message as _;
 use raft::eraftpb::{Message, MessageType};
-use weft_consensus::raft::RaftEngine;
-use weft_consensus::sim::read_kind;
-use weft_consensus::{Action, Engine, Entry, Event, Millis, NodeId};
+use weft_engine::{Action, Engine, Entry, Event, Millis, NodeId};
+use weft_raft::RaftEngine;
+use weft_sim::read_kind;
 
 struct Cluster {
     engines: Vec<RaftEngine>,

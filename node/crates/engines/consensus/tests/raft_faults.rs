@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use crate::common::*;
-use weft_consensus::sim::World;
-use weft_consensus::{Event, NodeId, Role};
+use weft_engine::{Event, NodeId, Role};
+use weft_sim::World;
 
 fn term(world: &World, id: NodeId) -> u64 {
     world.status(id).unwrap().term

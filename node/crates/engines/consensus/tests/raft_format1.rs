@@ -7,12 +7,12 @@ use bytes::Bytes;
 use prost::Message as _;
 use prost::encoding::encode_varint;
 use raft::eraftpb::{self, ConfChange, ConfChangeType, EntryType};
-use weft_consensus::raft::{RaftEngine, RestoreError};
-use weft_consensus::sim::read_kind;
-use weft_consensus::{
+use weft_engine::{
     Action, Applied, ConsenterSet, Engine, Entry, Event, LogWrite, Millis, NodeId, ProposedBlock,
     Spec, Start,
 };
+use weft_raft::{RaftEngine, RestoreError};
+use weft_sim::read_kind;
 
 use crate::common::{applied, options, spec};
 
@@ -173,7 +173,7 @@ impl Cluster {
     fn give(&mut self, node: NodeId, event: Event) {
         let Some(engine) = self.engines.get_mut(&node) else { return };
         let taken = engine.receive(Millis(self.now), event);
-        assert!(!matches!(taken, Err(weft_consensus::EngineError::Broken { .. })), "{taken:?}");
+        assert!(!matches!(taken, Err(weft_engine::EngineError::Broken { .. })), "{taken:?}");
         for action in engine.drain() {
             if matches!(action, Action::Persist(_) | Action::Deliver(_)) {
                 self.writes += 1;

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use crate::common::{applied, options, spec};
 use bytes::Bytes;
-use weft_consensus::raft::{Options, OptionsError, RaftEngine, RestoreError as E};
-use weft_consensus::sim::read_kind;
-use weft_consensus::{
+use weft_engine::{
     Action, Applied, Engine, Entry, Event, LogWrite, Millis, NodeId, Role, Spec, Start,
 };
+use weft_raft::{Options, OptionsError, RaftEngine, RestoreError as E};
+use weft_sim::read_kind;
 
 type Store = BTreeMap<Bytes, Bytes>;
 

@@ -7,8 +7,8 @@
 //! consenter, and its age does not matter.
 
 use bytes::Bytes;
-use weft_consensus::NodeId;
 use weft_crypto::{Certificate, Digest, PublicKey, SignatureError, der, sha256};
+use weft_engine::NodeId;
 use weft_protos::ext::decode;
 use weft_protos::msp::SerializedIdentity;
 use weft_protos::orderer::NodeAuthRequest;

@@ -5,8 +5,8 @@ mod mining;
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGaugeVec, Opts, Registry,
 };
-use weft_consensus::partition::Fault;
-use weft_consensus::{Role, Status};
+use weft_engine::partition::Fault;
+use weft_engine::{Role, Status};
 use weft_ops::field;
 use weft_ordering::outcome::Loss;
 

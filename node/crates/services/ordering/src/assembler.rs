@@ -6,8 +6,8 @@
 //! sign the same bytes, and the delivered block has their signatures.
 
 use bytes::Bytes;
-use weft_consensus::{ConsenterSignature, ProposedBlock};
 use weft_crypto::Suite;
+use weft_engine::{ConsenterSignature, ProposedBlock};
 use weft_ledger::block_store::Tip;
 use weft_protos::common::{Block, MetadataSignature};
 use weft_types::block::metadata::{self, MetadataError, OrdererMetadata};
@@ -69,8 +69,8 @@ impl AssembledBlock {
 
 #[cfg(test)]
 mod tests {
-    use weft_consensus::{Applied, ConsenterSet, Entry};
     use weft_crypto::der;
+    use weft_engine::{Applied, ConsenterSet, Entry};
     use weft_protos::common::BlockMetadataIndex;
     use weft_types::SignError;
 

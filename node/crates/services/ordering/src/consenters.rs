@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use bytes::Bytes;
 use weft_config::{Bundle, Endpoint};
-use weft_consensus::{Applied, ConsenterSet, NodeId};
+use weft_engine::{Applied, ConsenterSet, NodeId};
 
 use crate::protocol::{self, Consenter, NodeIdentity, ProtocolError};
 

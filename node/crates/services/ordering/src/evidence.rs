@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use weft_config::Bundle;
 use weft_config::evidence::{Equivocation, Vote};
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 use weft_ledger::block_store::Tip;
 use weft_protos::common::{Block, BlockHeader, BlockMetadataIndex};
 use weft_protos::evidence::SignedHeader;

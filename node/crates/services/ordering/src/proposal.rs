@@ -16,8 +16,8 @@
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_consensus::{ConsenterSignature, Decision, NodeId, Proposal, Statement};
 use weft_crypto::{Suite, der};
+use weft_engine::{ConsenterSignature, Decision, NodeId, Proposal, Statement};
 use weft_protos::common::{
     Block, BlockData, BlockHeader, BlockMetadata, BlockMetadataIndex, IdentifierHeader, Metadata,
 };
@@ -222,7 +222,7 @@ pub fn decided(
 mod tests {
     use std::sync::Arc;
 
-    use weft_consensus::{Applied, ConsenterSet, Entry, ProposedBlock};
+    use weft_engine::{Applied, ConsenterSet, Entry, ProposedBlock};
     use weft_ledger::block_store::Tip;
 
     use super::*;

@@ -228,7 +228,7 @@ pub fn sources(own: &str, bundle: &Bundle) -> Vec<Source> {
 #[cfg(test)]
 mod tests {
     use weft_config::{Consensus, WorkConfig, genesis};
-    use weft_consensus::Entry;
+    use weft_engine::Entry;
     use weft_ledger::block_store::Tip;
     use weft_testkit::{Network, OrdererNode, tx};
     use weft_types::Signer;

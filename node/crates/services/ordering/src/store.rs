@@ -14,7 +14,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message as _;
 use weft_config::evidence::{Equivocation, EvidenceError};
-use weft_consensus::{LogWrite, NodeId, Persist};
+use weft_engine::{LogWrite, NodeId, Persist};
 use weft_ledger::block_store::{BlockAppend, BlockStore, BlockStoreError, Tip};
 use weft_ledger::kv::column::{CONSENSUS_LOG, CONSENSUS_STATE};
 use weft_ledger::kv::{Batch, Direction, Durability, Entries, KeyRange, Kv, KvError, KvRead};

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use weft_consensus::bft::testing::{Node, drawing, options, rotating, smart};
-use weft_consensus::bft::{Options, ViewChanges};
-use weft_consensus::{Entry, Event, NodeId, Severity};
+use weft_bft::testing::{Node, drawing, options, rotating, smart};
+use weft_bft::{Options, ViewChanges};
+use weft_engine::{Entry, Event, NodeId, Severity};
 
 use crate::parts;
 

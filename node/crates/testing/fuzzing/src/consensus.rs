@@ -1,11 +1,11 @@
 //! Messages between orderers, at a leader and at a follower.
 
 use bytes::Bytes;
-use weft_consensus::raft::{Options, RaftEngine};
-use weft_consensus::{
+use weft_engine::{
     Action, Applied, ConsenterSet, Engine, Entry, EntryKind, Event, LoggedBlock, Millis, NodeId,
     Severity, Spec, Start,
 };
+use weft_raft::{Options, RaftEngine};
 
 /// Longest message in an input: its length is two bytes.
 const LENGTH: usize = 2;

@@ -8,13 +8,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use weft_consensus::partition::Reply;
-use weft_consensus::sim::{HASH_MS, Make, World, WorldOptions, read_kind};
-use weft_consensus::{
+use weft_engine::partition::Reply;
+use weft_engine::{
     Action, ConsenterSet, ConsenterSetError, Engine, EngineError, Event, Millis, Mining,
     Properties, Spec, Status,
 };
 use weft_paxos::PaxosEngine;
+use weft_sim::{HASH_MS, Make, World, WorldOptions, read_kind};
 use weft_work::WorkEngine;
 
 use crate::{edits, parts};

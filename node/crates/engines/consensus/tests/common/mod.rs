@@ -1,12 +1,11 @@
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use bytes::Bytes;
-use weft_consensus::bft;
-use weft_consensus::raft::{Options, testing};
-use weft_consensus::sim::{Chaos, Make, World, WorldOptions, one_vote};
-use weft_consensus::{
+use weft_engine::{
     Applied, ConsenterSet, EngineError, Entry, Millis, NodeId, Role, Severity, Spec, Start,
 };
+use weft_raft::{Options, testing};
+use weft_sim::{Chaos, Make, World, WorldOptions, one_vote};
 
 /// Small limits, so that short runs reach them. The election timeout is 1 s.
 pub fn options() -> Options {
@@ -51,33 +50,33 @@ pub fn chaos(make: Make) -> Chaos {
 /// BFT without liars. A lost log is not replaced, see the engine's text.
 pub fn bft_chaos() -> Chaos {
     Chaos {
-        make: bft::testing::make(),
-        promises: bft::testing::promises,
+        make: weft_bft::testing::make(),
+        promises: weft_bft::testing::promises,
         sizes: vec![1, 4, 4, 4, 5, 7],
         elected: false,
         replaces_logs: false,
-        ..chaos(bft::testing::make())
+        ..chaos(weft_bft::testing::make())
     }
 }
 
 /// BFT with the view changes of Fabric's orderers.
 pub fn smart_chaos() -> Chaos {
     Chaos {
-        make: bft::testing::make_with(bft::testing::smart()),
-        promises: bft::testing::smart_promises,
+        make: weft_bft::testing::make_with(weft_bft::testing::smart()),
+        promises: weft_bft::testing::smart_promises,
         ..bft_chaos()
     }
 }
 
 /// BFT with leaders that take turns.
 pub fn rotating_chaos() -> Chaos {
-    Chaos { make: bft::testing::make_with(bft::testing::rotating()), ..bft_chaos() }
+    Chaos { make: weft_bft::testing::make_with(weft_bft::testing::rotating()), ..bft_chaos() }
 }
 
 /// BFT with leaders drawn by stake. The largest consenter has just less than a third.
 pub fn stake_chaos() -> Chaos {
     Chaos {
-        make: bft::testing::make_with(bft::testing::drawing()),
+        make: weft_bft::testing::make_with(weft_bft::testing::drawing()),
         votes: |id| [4, 6, 6, 5, 1, 2, 3][(id as usize - 1) % 7],
         ..bft_chaos()
     }

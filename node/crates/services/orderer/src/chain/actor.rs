@@ -10,7 +10,7 @@ use rayon::prelude::*;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 use tracing::{debug, error, warn};
-use weft_consensus::{Millis, NodeId, Role};
+use weft_engine::{Millis, NodeId, Role};
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::carry;
 use weft_ordering::chain::{Answer, Check, Core, Effect, Input, Now, Submit, Ticket, View};
@@ -426,7 +426,7 @@ fn all_cores(envelopes: &[Bytes], check: Check<'_>) -> Option<(usize, Rejection)
 }
 
 /// The nodes that a leader hears; none for other nodes.
-fn active_nodes(engine: &weft_consensus::Status) -> Vec<NodeId> {
+fn active_nodes(engine: &weft_engine::Status) -> Vec<NodeId> {
     let others = engine.followers.iter().filter(|(_, follower)| follower.active);
     let own = (engine.role == Role::Leader).then_some(engine.node);
     others.map(|(id, _)| *id).chain(own).collect()

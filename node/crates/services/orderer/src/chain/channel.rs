@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::warn;
 use weft_config::Bundle;
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::ChannelStatus;
 use weft_ordering::chain::{Core, Stored};

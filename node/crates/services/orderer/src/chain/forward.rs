@@ -12,7 +12,7 @@ use std::sync::{Arc, Weak};
 
 use tokio::sync::watch;
 use tokio::time::timeout;
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 use weft_ordering::chain::ChannelStatus;
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, Status};

@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
-use weft_consensus::Puzzle;
+use weft_engine::Puzzle;
 use weft_ordering::chain::{ChainError, Input};
 use weft_types::ChannelId;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use weft_config::Bundle;
-use weft_consensus::partition::Request;
+use weft_engine::partition::Request;
 use weft_ordering::chain::Input;
 
 use super::published::Published;

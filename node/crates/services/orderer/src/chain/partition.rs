@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use weft_brokers::{Session, Topic};
 use weft_config::{Bundle, Consensus};
-use weft_consensus::partition::{Fault, Reply, Request};
+use weft_engine::partition::{Fault, Reply, Request};
 use weft_ordering::chain::{Input, Ticket};
 
 use super::published::Published;

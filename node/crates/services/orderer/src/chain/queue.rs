@@ -6,7 +6,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use weft_base::shares::{Share, Shares};
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, Status};
 use weft_settings::OrdererLimits;

@@ -9,7 +9,7 @@ use futures::stream::FuturesUnordered;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use weft_config::Bundle;
-use weft_consensus::Puzzle;
+use weft_engine::Puzzle;
 use weft_ordering::chain::{Answer, ChainError, Input, Ticket};
 use weft_ordering::pull::{Ahead, ChainEnd, Fork, Pulled};
 use weft_protos::common::Status;

@@ -13,8 +13,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 use tracing::debug;
-use weft_consensus::NodeId;
 use weft_crypto::PublicKey;
+use weft_engine::NodeId;
 use weft_protos::orderer::cluster_node_service_server::ClusterNodeService;
 use weft_protos::orderer::cluster_node_service_step_request::Payload;
 use weft_protos::orderer::{

@@ -22,7 +22,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::debug;
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 use weft_ordering::consenters::{ClusterView, Node};
 use weft_protos::orderer::{SubmitRequest, SubmitResponse};
 use weft_rpc::connect::{ClientIdentity, Endpoint, EndpointTls, Roots};

@@ -10,7 +10,7 @@ use parking_lot::RwLock;
 use prost::Message as _;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 use weft_msp::CurrentIdentity;
 use weft_protos::etcdraft::ClusterMetadata;
 use weft_protos::orderer::{SubmitRequest, SubmitResponse};

@@ -1,7 +1,7 @@
 //! The metrics of channels that proof of work orders.
 
 use prometheus::{GaugeVec, IntCounterVec, Opts, Registry};
-use weft_consensus::Mining;
+use weft_engine::Mining;
 use weft_ops::field;
 
 /// A gauge: its name, its help, and its value.

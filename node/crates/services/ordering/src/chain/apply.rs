@@ -6,7 +6,7 @@ use bytes::Bytes;
 use tracing::{debug, info};
 use weft_config::Bundle;
 use weft_config::block as config_block;
-use weft_consensus::{Action, Delivered, Event, Hashes, NodeId, Persist, ProposedBlock};
+use weft_engine::{Action, Delivered, Event, Hashes, NodeId, Persist, ProposedBlock};
 use weft_ledger::block_store::Tip;
 use weft_ledger::kv::Durability;
 use weft_msp::ValidAt;
@@ -292,8 +292,8 @@ impl Core {
 
 #[cfg(test)]
 mod tests {
-    use weft_consensus::{Applied, ConsenterSet, Entry};
     use weft_crypto::Suite;
+    use weft_engine::{Applied, ConsenterSet, Entry};
 
     use super::*;
     use crate::assembler::assemble;

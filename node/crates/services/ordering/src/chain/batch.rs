@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use weft_config::{BatchSize, OrdererConfig};
-use weft_consensus::{Change, Millis};
+use weft_engine::{Change, Millis};
 
 use super::io::Ticket;
 use super::pace::{Pace, Sample};

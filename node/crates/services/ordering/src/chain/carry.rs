@@ -1,6 +1,6 @@
 //! Effects on the store and signatures: the same on a real disk and a simulated one.
 
-use weft_consensus::{ConsenterSignature, NodeId, Statement};
+use weft_engine::{ConsenterSignature, NodeId, Statement};
 use weft_ledger::kv::Durability;
 use weft_protos::common::Block;
 use weft_types::block::metadata::MetadataError;

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use weft_consensus::{Index, Millis};
+use weft_engine::{Index, Millis};
 
 use super::io::{Answer, Submit, Ticket};
 use crate::outcome::Loss;

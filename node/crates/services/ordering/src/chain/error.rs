@@ -1,7 +1,7 @@
 //! Why a channel stops, or does not start.
 
 use weft_channels::Cure;
-use weft_consensus::EngineError;
+use weft_engine::EngineError;
 use weft_types::BlockNumber;
 use weft_types::block::metadata::MetadataError;
 

@@ -8,7 +8,7 @@
 
 use bytes::Bytes;
 use tracing::warn;
-use weft_consensus::{Event, NodeId, Status};
+use weft_engine::{Event, NodeId, Status};
 use weft_protos::common;
 
 use super::batch::Config;

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use tracing::{debug, info, warn};
 use weft_config::Bundle;
-use weft_consensus::{Change, Entry, Event, Hashes, Severity};
+use weft_engine::{Change, Entry, Event, Hashes, Severity};
 use weft_protos::common::Status;
 use weft_types::block;
 

@@ -10,8 +10,8 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_consensus::Millis;
 use weft_crypto::{Digest, Suite};
+use weft_engine::Millis;
 use weft_protos::common::{ConfigEnvelope, HeaderType};
 use weft_protos::ext::decode;
 use weft_types::{ParsedEnvelope, TxId};

@@ -4,8 +4,8 @@
 use tracing::{info, warn};
 use weft_config::Bundle;
 use weft_config::block::bundle_from_block;
-use weft_consensus::partition::Request;
-use weft_consensus::{Applied, Event, Millis, NodeId, Spec, Start};
+use weft_engine::partition::Request;
+use weft_engine::{Applied, Event, Millis, NodeId, Spec, Start};
 
 use super::apply::number_of;
 use super::error::ChainError;
@@ -359,7 +359,7 @@ impl Core {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use weft_consensus::ConsenterSet;
+    use weft_engine::ConsenterSet;
 
     use super::*;
 

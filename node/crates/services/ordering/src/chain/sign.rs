@@ -5,9 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use tracing::warn;
-use weft_consensus::{
-    Change, ConsenterSignature, Entry, Event, Proposal, ProposedBlock, Statement,
-};
+use weft_engine::{Change, ConsenterSignature, Entry, Event, Proposal, ProposedBlock, Statement};
 use weft_msp::ValidAt;
 use weft_types::block;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tracing::debug;
 use weft_config::Bundle;
-use weft_consensus::{
+use weft_engine::{
     Action, ConsenterSet, Engine, EngineError, Event, MessageError, Millis, NodeId, Proposal, Role,
     Severity, Spec,
 };
@@ -36,9 +36,9 @@ pub struct View {
     /// The status; without a failure, which the runner adds.
     pub status: ChannelStatus,
     /// The engine's status.
-    pub engine: Option<weft_consensus::Status>,
+    pub engine: Option<weft_engine::Status>,
     /// Its figures, if it mines.
-    pub mining: Option<weft_consensus::Mining>,
+    pub mining: Option<weft_engine::Mining>,
     /// Whether the node is in contact with its cluster.
     pub available: bool,
 }

@@ -2,7 +2,7 @@
 
 use weft_channels::Cure;
 use weft_config::evidence::Equivocation;
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 
 use crate::consenters::Relation;
 

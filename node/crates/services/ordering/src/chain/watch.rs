@@ -10,7 +10,7 @@ use prost::Message as _;
 use tracing::{error, info};
 use weft_config::evidence::Equivocation;
 use weft_config::{Bundle, OrdererConfig, update};
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 use weft_protos::common::{Block, ConfigEnvelope, HeaderType};
 use weft_protos::ext::decode;
 use weft_types::envelope::EnvelopeSpec;

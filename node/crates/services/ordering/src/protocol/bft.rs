@@ -5,14 +5,14 @@
 //! `ProofOfStake` is the same protocol with votes weighted by stake, and leaders drawn by it.
 
 use bytes::Bytes;
+use weft_bft::{BftEngine, Leaders, Options, ViewChanges};
 use weft_config::consensus::{BFT, PROOF_OF_STAKE};
 use weft_config::{BftConsenter, OrdererConfig};
-use weft_consensus::bft::{BftEngine, Leaders, Options, ViewChanges};
-use weft_consensus::{
+use weft_crypto::{Certificate, Suite};
+use weft_engine::{
     Applied, Consenter as Voter, ConsenterSet, ConsenterSetError, Engine, NodeId, Proposal,
     ProposedBlock, Spec,
 };
-use weft_crypto::{Certificate, Suite};
 use weft_protos::common::HeaderType;
 use weft_protos::ext::decode;
 use weft_protos::msp::SerializedIdentity;
@@ -207,8 +207,8 @@ fn key(identity: &Bytes) -> Option<(String, Vec<u8>)> {
 
 #[cfg(test)]
 mod tests {
+    use weft_bft::draw;
     use weft_config::capabilities::{Capabilities, Scope};
-    use weft_consensus::bft::draw;
     use weft_testkit::Network;
     use weft_testkit::network::bundle;
 

@@ -7,7 +7,7 @@ use weft_crypto::{Certificate, CertificateError};
 /// A consenter in a channel's configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Consenter {
-    /// Distinguishes it from the others, see [`weft_consensus::Consenter::identity`]. For an engine
+    /// Distinguishes it from the others, see [`weft_engine::Consenter::identity`]. For an engine
     /// that signs its blocks this is the serialized MSP identity that signs.
     pub identity: Bytes,
     /// How other consenters connect with it; `None` in a channel without a cluster.

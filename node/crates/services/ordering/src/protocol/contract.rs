@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use weft_config::OrdererConfig;
-use weft_consensus::{Applied, ConsenterSet, ConsenterSetError, Engine, ProposedBlock, Spec};
+use weft_engine::{Applied, ConsenterSet, ConsenterSetError, Engine, ProposedBlock, Spec};
 use weft_protos::common::HeaderType;
 use weft_settings::OrdererSettings;
 

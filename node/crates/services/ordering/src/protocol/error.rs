@@ -1,6 +1,6 @@
 //! Why a channel's consensus type cannot be used.
 
-use weft_consensus::ConsenterSetError;
+use weft_engine::ConsenterSetError;
 use weft_protos::ext::DecodeError;
 
 /// Why a channel's consensus type cannot be used.
@@ -27,7 +27,7 @@ pub enum ProtocolError {
     /// Configuration and metadata do not match.
     #[error("failed to assign the consenters' ids")]
     Consenters(#[source] ConsenterSetError),
-    /// The engine stopped at a fork before: [`weft_consensus::EngineError::Forked`].
+    /// The engine stopped at a fork before: [`weft_engine::EngineError::Forked`].
     #[error("{0}")]
     Forked(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The engine cannot be restored.

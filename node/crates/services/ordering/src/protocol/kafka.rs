@@ -4,7 +4,7 @@ use bytes::Bytes;
 use weft_config::block::bundle_from_block;
 use weft_config::consensus::KAFKA;
 use weft_config::{BatchSize, OrdererConfig};
-use weft_consensus::{Engine, Spec};
+use weft_engine::{Engine, Spec};
 use weft_kafka::{KafkaEngine, Limits, Options, first_bookmark};
 use weft_protos::common::{Block, BlockData};
 use weft_settings::OrdererSettings;

@@ -1,5 +1,5 @@
 //! A consenter that lies, for tests of whole networks: the feature `liar` builds an orderer that is
-//! one in every BFT channel. `weft_consensus::bft::testing` has more ways to lie, for the
+//! one in every BFT channel. `weft_bft::testing` has more ways to lie, for the
 //! simulation.
 //!
 //! - As the leader, it proposes another valid block to the last consenter than to the rest, and signs
@@ -10,11 +10,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_consensus::{
+use weft_crypto::Suite;
+use weft_engine::{
     Action, ConsenterSet, ConsenterSetError, ConsenterSignature, Engine, EngineError, Event,
     Millis, NodeId, Properties, Proposal, Statement, Status,
 };
-use weft_crypto::Suite;
 use weft_types::block;
 
 use crate::proposal;

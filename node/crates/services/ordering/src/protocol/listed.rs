@@ -5,7 +5,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use weft_config::block::bundle_from_block;
 use weft_config::{OrdererConfig, RaftConsenter};
-use weft_consensus::{Applied, Change, ConsenterSet, EntryKind, ProposedBlock};
+use weft_engine::{Applied, Change, ConsenterSet, EntryKind, ProposedBlock};
 use weft_protos::common::{Block, BlockData, Metadata};
 use weft_protos::ext::decode;
 use weft_protos::listed::BlockMetadata;
@@ -83,7 +83,7 @@ fn consenter(consenter: &RaftConsenter) -> Consenter {
 #[cfg(test)]
 mod tests {
     use weft_config::Endpoint;
-    use weft_consensus::Entry;
+    use weft_engine::Entry;
     use weft_testkit::Network;
 
     use super::*;

@@ -1,7 +1,7 @@
 //! The consensus types that this orderer runs. A [`Protocol`] contains all that the orderer has to
 //! know about one type: its section of the configuration, its consenters, its part of a block's
 //! metadata, and its engine. The rest of the orderer uses this trait and the
-//! [`Engine`](weft_consensus::Engine) contract, and names no type.
+//! [`Engine`](weft_engine::Engine) contract, and names no type.
 //!
 //! | Module | Type in the configuration |
 //! | --- | --- |

@@ -2,7 +2,7 @@
 
 use weft_config::consensus::PAXOS;
 use weft_config::{Consensus, OrdererConfig, PaxosOptions};
-use weft_consensus::{Engine, Spec};
+use weft_engine::{Engine, Spec};
 use weft_paxos::{Options, PaxosEngine};
 use weft_settings::OrdererSettings;
 

@@ -2,8 +2,8 @@
 
 use weft_config::consensus::RAFT;
 use weft_config::{OrdererConfig, RaftConfig};
-use weft_consensus::raft::{Options, RaftEngine};
-use weft_consensus::{Engine, Spec};
+use weft_engine::{Engine, Spec};
+use weft_raft::{Options, RaftEngine};
 use weft_settings::OrdererSettings;
 
 use super::contract::{Protocol, max_entry_bytes, millis, page_bytes};

@@ -4,8 +4,8 @@
 use bytes::Bytes;
 use weft_config::OrdererConfig;
 use weft_config::consensus::SOLO;
-use weft_consensus::solo::SoloEngine;
-use weft_consensus::{Engine, Spec};
+use weft_engine::solo::SoloEngine;
+use weft_engine::{Engine, Spec};
 use weft_settings::OrdererSettings;
 
 use super::consenter::{Consenter, NodeIdentity};

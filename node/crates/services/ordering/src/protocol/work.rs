@@ -2,7 +2,7 @@
 
 use weft_config::consensus::PROOF_OF_WORK;
 use weft_config::{Consensus, OrdererConfig};
-use weft_consensus::{Engine, Spec};
+use weft_engine::{Engine, Spec};
 use weft_settings::OrdererSettings;
 use weft_work::{Options, WorkEngine};
 

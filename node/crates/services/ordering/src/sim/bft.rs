@@ -168,7 +168,7 @@ fn the_last_founder_has_no_vote_with_an_empty_disk() {
         world.join(3);
         world.run(3_000).unwrap();
         let engine = world.hosts[3].running.as_ref().unwrap().core.view().engine.unwrap();
-        assert_eq!(engine.role, weft_consensus::Role::Quarantined);
+        assert_eq!(engine.role, weft_engine::Role::Quarantined);
     }
 }
 

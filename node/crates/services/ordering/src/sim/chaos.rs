@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use weft_config::{BatchSize, edit};
-use weft_consensus::sim::Network;
-use weft_consensus::sim::Rng;
-use weft_consensus::sim::brokers::BROKERS;
+use weft_sim::Network;
+use weft_sim::Rng;
+use weft_sim::brokers::BROKERS;
 
 use super::fixture::{self, ELECTION_MS, Kind, Voting};
 use super::host::Down;
@@ -246,7 +246,7 @@ impl Run {
             let running = self.world.hosts[host as usize].running.as_ref();
             let view = running.map(|running| running.core.view());
             view.and_then(|view| view.engine).is_some_and(|engine| {
-                let quarantined = engine.role == weft_consensus::Role::Quarantined;
+                let quarantined = engine.role == weft_engine::Role::Quarantined;
                 !quarantined && engine.catching_up_to.is_none()
             })
         })

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use weft_channels::{Created, Opened, Removal, Stores};
-use weft_consensus::sim::Rng;
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Batch, Column, Direction, Durability, Entry, KeyRange, Kv, KvError, KvRead};
+use weft_sim::Rng;
 use weft_types::ChannelId;
 
 /// The batches written, in their order, and how many of them are durable.

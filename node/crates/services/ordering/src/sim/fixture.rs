@@ -11,11 +11,11 @@ use weft_config::{
     BatchSize, BftOptions, Bundle, Consensus, Endpoint, PaxosConfig, PaxosOptions, RaftConfig,
     RaftConsenter, RaftOptions, capabilities, edit, genesis,
 };
-use weft_consensus::sim::Rng;
 use weft_crypto::{Digest, PrivateKey, Suite};
 use weft_msp::SigningIdentity;
 use weft_protos::common::{Block, Config, Envelope, HeaderType};
 use weft_settings::OrdererSettings;
+use weft_sim::Rng;
 use weft_testkit::clock::{ALWAYS, NOW};
 use weft_testkit::network::{Network, OrdererNode};
 use weft_testkit::org::identity_of;
@@ -268,7 +268,7 @@ fn work_genesis(consenters: usize) -> Block {
         block_interval: std::time::Duration::from_millis(BLOCK_MS),
         confirmations: 16,
         retarget_interval: 16,
-        difficulty: consenters as u64 * BLOCK_MS / weft_consensus::sim::HASH_MS,
+        difficulty: consenters as u64 * BLOCK_MS / weft_sim::HASH_MS,
     };
     let consenters = network.orderers.iter().take(consenters).map(OrdererNode::consenter).collect();
     let work = weft_config::WorkConfig { consenters, options };

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_config::Bundle;
-use weft_consensus::NodeId;
+use weft_engine::NodeId;
 use weft_testkit::network::OrdererNode;
 use weft_types::Signer as _;
 

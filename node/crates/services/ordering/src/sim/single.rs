@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use weft_consensus::sim::Rng;
-use weft_consensus::{Entry, Millis};
+use weft_engine::{Entry, Millis};
 use weft_ledger::kv::Durability;
 use weft_ledger::kv::memory::MemoryKv;
 use weft_protos::common::{Envelope, HeaderType, Status};
+use weft_sim::Rng;
 use weft_testkit::Org;
 use weft_testkit::clock::NOW;
 use weft_types::envelope::EnvelopeSpec;
@@ -143,7 +143,7 @@ fn a_new_channel_asks_the_other_consenters_for_their_height() {
     // If one of them is ahead, this node has lost its disk.
     single.give(Input::Probed { ahead: true }).unwrap();
     let role = single.core.view().engine.map(|engine| engine.role);
-    assert_eq!(role, Some(weft_consensus::Role::Quarantined));
+    assert_eq!(role, Some(weft_engine::Role::Quarantined));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Miners that hash for real under virtual time.
 
-use weft_consensus::Puzzle;
-use weft_consensus::sim::HASH_MS;
+use weft_engine::Puzzle;
+use weft_sim::HASH_MS;
 
 use super::{What, World};
 use crate::chain::Input;

@@ -11,12 +11,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_config::Bundle;
-use weft_consensus::sim::brokers::Brokers;
-use weft_consensus::sim::net::{Calendar, Cuts, Network};
-use weft_consensus::sim::{Promise, Reader, Rng, no_promises};
-use weft_consensus::{Millis, NodeId, Role, raft};
+use weft_engine::{Millis, NodeId, Role};
 use weft_msp::ValidAt;
 use weft_protos::common::Block;
+use weft_sim::brokers::Brokers;
+use weft_sim::net::{Calendar, Cuts, Network};
+use weft_sim::{Promise, Reader, Rng, no_promises};
 
 use super::fixture::{self, Kind};
 use super::host::{Down, Fetch, Host, Running};
@@ -91,7 +91,7 @@ pub struct World {
     sent: u64,
     replies: BTreeMap<Ticket, (u64, u64, Ticket, Bytes)>,
     replied: Ticket,
-    puzzles: BTreeMap<(u64, u64), Option<weft_consensus::Puzzle>>,
+    puzzles: BTreeMap<(u64, u64), Option<weft_engine::Puzzle>>,
     trace: u64,
 }
 
@@ -469,7 +469,7 @@ impl World {
             return running.answers.push_back(Input::Unreachable(to));
         };
         let promises: Reader = match self.kind {
-            Kind::Raft => raft::testing::promises,
+            Kind::Raft => weft_raft::testing::promises,
             Kind::Paxos => weft_paxos::testing::promises,
             _ => no_promises,
         };

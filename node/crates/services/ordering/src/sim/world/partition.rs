@@ -1,7 +1,7 @@
 //! The orderers' sessions with the brokers.
 
-use weft_consensus::partition::Request;
-use weft_consensus::sim::brokers::BROKERS;
+use weft_engine::partition::Request;
+use weft_sim::brokers::BROKERS;
 
 use super::{What, World};
 use crate::chain::{Input, Ticket};
