@@ -42,6 +42,8 @@ pub mod proof;
 pub mod snapshot;
 pub mod state;
 mod status;
+#[cfg(test)]
+mod surface;
 pub mod table;
 pub mod verbs;
 pub mod wallet;
@@ -54,6 +56,13 @@ pub use answer::{CommandError, Output, patiently, put, save};
 use args::{ChannelCommand, Cli, Command, Name, completions};
 use call::{Reached, Wanted};
 use weft_model::text::report;
+
+/// Runs `weft` with the arguments of this process.
+pub fn main() -> ExitCode {
+    let called = std::env::args_os().next();
+    let name = called.map_or(Name::Weft, |program| Name::of(Path::new(&program)));
+    start(name, async |cli| run(cli, name).await)
+}
 
 /// Reads the command line, awaits `run` and turns its result into the exit code. Files that the
 /// command and the programs started by it write are for their owner alone.

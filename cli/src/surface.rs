@@ -3,7 +3,7 @@
 #[path = "../../.ci/surface/describe.rs"]
 mod describe;
 
-use weft_cli::args::Name;
+use crate::args::Name;
 
 #[test]
 fn the_command_lines_are_consistent() {

@@ -1,0 +1,31 @@
+//! `weft`, `kubectl-weft` and `weft-operator` as one file, whose name chooses the program. They
+//! have most of their code in common, which is then optimized and stored once.
+//!
+//! Install it with hard links or copies: the programs start themselves and each other by the path
+//! of the running file, and that path has its symbolic links resolved.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+type Program = fn() -> ExitCode;
+
+/// The first prefix that matches counts. A name may have a suffix, such as a version.
+const PROGRAMS: &[(&str, Program)] = &[
+    #[cfg(feature = "operator")]
+    ("weft-operator", weft_operator::main),
+    ("kubectl", weft_kubectl::main),
+    ("weft", weft_cli::main),
+];
+
+fn main() -> ExitCode {
+    // The file comes first, so that a symbolic link of any name runs the program that it points to.
+    let file = std::env::current_exe().ok();
+    let called = std::env::args_os().next().map(PathBuf::from);
+    let program = file.iter().chain(&called).find_map(|path| program_at(path));
+    program.unwrap_or(weft_cli::main)()
+}
+
+fn program_at(path: &Path) -> Option<Program> {
+    let name = path.file_name()?.to_str()?;
+    PROGRAMS.iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, program)| *program)
+}
