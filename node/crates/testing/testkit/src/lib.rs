@@ -9,6 +9,7 @@
 //! - [`definition()`]: chaincode definitions, and how they lie in the state;
 //! - [`suite()`]: P-256 or GM, for all of the above; [`rerun_on_gm`] for tests that always run on GM;
 //! - [`seeds`]: campaigns of simulations;
+//! - [`skip`]: for tests that cannot run on a machine;
 //! - [`free_port`]: for servers that start again.
 //!
 //! Every test generates new keys; all other values are fixed. Certificates are valid from 2020 to
@@ -34,3 +35,4 @@ pub use network::{Network, OrdererNode};
 pub use org::{Org, TlsIdentity};
 pub use ports::free_port;
 pub use suite::{rerun_on_gm, suite};
+pub use weft_skip as skip;
