@@ -176,8 +176,8 @@ pub enum LocalError {
     },
     /// The next step would harm a channel.
     #[error(
-        "channel {channel}: {reason}: {message}\nput the data folder of an orderer ({}) back from a backup, or delete the network with `weft down --dir {} --delete` and start a new one",
-        folder.join("ordering/nodes/NAME/data").display(), shell::argument(folder)
+        "channel {channel}: {reason}: {message}\nrestore the whole directory {} from one backup, or delete the network with `weft down --dir {} --delete` and start a new one",
+        folder.display(), shell::argument(folder)
     )]
     Refused {
         /// The channel.
@@ -191,7 +191,7 @@ pub enum LocalError {
     },
     /// Two nodes have different chains under the same name.
     #[error(
-        "channel {channel}: block {number} is {found} at {node} and {expected} at {other}: they are on different chains; stop the network, and restore the data folder of the one that is wrong from a backup"
+        "channel {channel}: block {number} is {found} at {node} and {expected} at {other}: they are on different chains; stop the network, and restore its whole directory from one backup"
     )]
     Apart {
         /// The channel.

@@ -93,8 +93,8 @@ fn silent(orderers: &[Standing], known: Known<'_>) -> Option<Waiting> {
 
 fn lost(what: &str, known: Known<'_>) -> Refused {
     let message = format!(
-        "{} blocks of the channel are known, and {what}; it is not created again: restore the volume \
-         of an orderer",
+        "{} blocks of the channel are known, and {what}; it is not created again: restore all \
+         orderers together, from one backup",
         known.height()
     );
     Refused::new("LedgerLost", message)
