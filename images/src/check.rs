@@ -301,6 +301,14 @@ fn add_layer(plain: &[u8], nodes: &mut BTreeMap<String, Node>) -> anyhow::Result
         let path = entry.path()?.to_string_lossy().trim_matches('/').to_owned();
         let header = entry.header();
         let (kind, mode, user) = (header.entry_type(), header.mode()?, header.uid()?);
+        if kind.is_hard_link() {
+            let target = entry.link_name()?.unwrap_or_default();
+            let file = nodes.get(target.to_string_lossy().trim_matches('/'));
+            let file = file.with_context(|| format!("failed to find the target of /{path}"))?;
+            let link = Node { mode, user, ..file.clone() };
+            nodes.insert(path, link);
+            continue;
+        }
         let mut contents = Vec::new();
         entry.read_to_end(&mut contents)?;
         nodes.insert(path, Node { kind, mode, user, contents });

@@ -86,7 +86,17 @@ impl Layer {
         }
     }
 
+    /// The first program that has these permissions and contents.
+    fn first_program(&self, wanted_mode: u32, wanted: &[u8]) -> Option<&str> {
+        let is_equal = |entry: &Entry| {
+            matches!(entry, Entry::File { mode, contents }
+                if mode & 0o111 != 0 && *mode == wanted_mode && contents == wanted)
+        };
+        self.entries.iter().find(|(_, entry)| is_equal(entry)).map(|(path, _)| path.as_str())
+    }
+
     /// Writes the layer. `time` is the modification time of everything, in seconds since 1970.
+    /// Equal programs are stored once, with hard links.
     ///
     /// # Errors
     ///
@@ -110,8 +120,17 @@ impl Layer {
                     header.set_mode(*mode);
                     header.set_uid(0);
                     header.set_gid(0);
-                    header.set_size(contents.len() as u64);
-                    tar.append_data(&mut header, path, contents.as_slice())?;
+                    match self.first_program(*mode, contents) {
+                        Some(first) if first != path => {
+                            header.set_entry_type(tar::EntryType::Link);
+                            header.set_size(0);
+                            tar.append_link(&mut header, path, first)?;
+                        }
+                        _ => {
+                            header.set_size(contents.len() as u64);
+                            tar.append_data(&mut header, path, contents.as_slice())?;
+                        }
+                    }
                 }
             }
         }

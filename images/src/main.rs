@@ -12,7 +12,8 @@ use weft_images::build::Builder;
 use weft_images::{check, spec};
 
 #[derive(Parser)]
-#[command(name = "weft-images", version, about = "Builds Weft's container images")]
+#[command(name = "weft-images", version = weft_commit::version!())]
+#[command(about = "Builds Weft's container images")]
 struct Cli {
     #[command(subcommand)]
     command: Subcommands,

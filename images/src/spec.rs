@@ -22,6 +22,8 @@ pub struct Image {
     pub packages: &'static [&'static str],
     /// Programs in `/usr/bin`; the first is the entry point.
     pub programs: &'static [&'static str],
+    /// The file that has all of `programs` in it. Without one, they are files of their own.
+    pub multicall: Option<&'static str>,
     /// A description in one line.
     pub description: &'static str,
     /// TCP ports that its programs listen at with their default settings.
@@ -36,6 +38,7 @@ pub const IMAGES: &[Image] = &[
         name: "weft-node",
         packages: &["weft-node"],
         programs: &["weft-node"],
+        multicall: None,
         description: "Orderer or peer of a Weft network",
         // gRPC of orderer and peer, contracts that dial the peer, participation, copies, operations.
         ports: &[7050, 7051, 7052, 7053, 7055, 8443, 9443],
@@ -45,6 +48,7 @@ pub const IMAGES: &[Image] = &[
         name: "weft-operator",
         packages: &["weft-operator", "weft-cli", "weft-kubectl"],
         programs: &["weft-operator", "weft", "kubectl-weft"],
+        multicall: Some("weft-multicall"),
         description: "Operator of Weft networks on Kubernetes, with the weft and kubectl weft commands",
         // `weft console`.
         ports: &[7080],
@@ -58,6 +62,7 @@ pub const IMAGES: &[Image] = &[
         name: "asset-contract",
         packages: &["asset-contract"],
         programs: &["asset-contract"],
+        multicall: None,
         description: "Weft's sample contract: assets with owners",
         // By convention; its environment says where it listens.
         ports: &[9999],

@@ -4,11 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::path::Path;
 use std::process::{Command, Output};
-use std::sync::OnceLock;
+use std::sync::Mutex;
 
+use flate2::read::GzDecoder;
 use serde_json::{Value, json};
 use weft_images::archive::{self, Contents};
 use weft_images::check::{self, Image, Node};
@@ -40,21 +41,16 @@ fn build(folder: &Path, mode: u32, arguments: &[&str]) -> Output {
         .unwrap()
 }
 
-/// The folder of the images' archives, built once for all tests.
-fn images() -> &'static Path {
-    static FOLDER: OnceLock<(tempfile::TempDir, PathBuf)> = OnceLock::new();
-    let (_, out) = FOLDER.get_or_init(|| {
-        let folder = tempfile::tempdir().unwrap();
-        let output = build(folder.path(), 0o755, &[]);
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        let out = folder.path().join("out");
-        (folder, out)
-    });
-    out
-}
-
+/// The archive of an image. A test has a process of its own, so it builds only what it reads.
 fn archive_of(name: &str) -> Vec<u8> {
-    fs::read(images().join(format!("{name}.tar"))).unwrap()
+    static BUILT: Mutex<BTreeMap<String, Vec<u8>>> = Mutex::new(BTreeMap::new());
+    let build_archive = || {
+        let folder = tempfile::tempdir().unwrap();
+        let output = build(folder.path(), 0o755, &[name]);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        fs::read(folder.path().join(format!("out/{name}.tar"))).unwrap()
+    };
+    BUILT.lock().unwrap().entry(name.to_owned()).or_insert_with(build_archive).clone()
 }
 
 fn open(name: &str) -> Image {
@@ -100,13 +96,16 @@ fn file(mode: u32, contents: &[u8]) -> Node {
 
 #[test]
 fn two_builds_are_the_same_bytes() {
-    let again = tempfile::tempdir().unwrap();
     // Another folder, other permissions, other times of the files.
-    let output = build(again.path(), 0o700, &[]);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let [once, again] = [0o755, 0o700].map(|mode| {
+        let folder = tempfile::tempdir().unwrap();
+        let output = build(folder.path(), mode, &[]);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        folder
+    });
     for image in IMAGES {
         for name in [format!("{}.tar", image.name), format!("{}.cdx.json", image.name)] {
-            let first = fs::read(images().join(&name)).unwrap();
+            let first = fs::read(once.path().join("out").join(&name)).unwrap();
             let second = fs::read(again.path().join("out").join(&name)).unwrap();
             assert!(first == second, "{name} differs");
         }
@@ -150,6 +149,28 @@ fn an_image_has_programs_libraries_and_nothing_else_to_run() {
         elves.values().flat_map(|elf| &elf.needed).map(String::as_str).collect();
     for path in elves.keys().filter(|path| !runnable.contains(*path)) {
         assert!(needed.contains(path.rsplit('/').next().unwrap()), "{path} is not needed");
+    }
+}
+
+#[test]
+fn the_operators_programs_are_stored_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let programs = folder.path().join("programs");
+    fs::create_dir(&programs).unwrap();
+    // A stand-in that is much smaller than the stand-ins of the separate programs.
+    fs::copy("/bin/ls", programs.join("weft-multicall")).unwrap();
+    let output = build(folder.path(), 0o755, &["weft-operator"]);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let bytes = fs::read(folder.path().join("out/weft-operator.tar")).unwrap();
+    let image = check::open(&bytes).unwrap();
+    let layer = archive::blob_path(image.manifest["layers"][1]["digest"].as_str().unwrap());
+    let files = archive::read(&bytes).unwrap();
+    let root = folder.path().join("root");
+    tar::Archive::new(GzDecoder::new(files[&layer].as_slice())).unpack(&root).unwrap();
+    for name in ["kubectl-weft", "weft", "weft-operator"] {
+        let program = fs::metadata(root.join("usr/bin").join(name)).unwrap();
+        assert_eq!(program.nlink(), 3, "{name}");
+        assert!(program.len() <= fs::metadata("/bin/ls").unwrap().len(), "{name}");
     }
 }
 
