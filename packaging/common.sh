@@ -11,6 +11,8 @@ fail() {
 
 VERSION=$(sed -n '/^\[workspace.package\]/,/^$/s/^version = "\(.*\)"/\1/p' Cargo.toml)
 INSTALLED=(weft weft-node kubectl-weft asset-contract)
+# Where an installation has a prebuilt RocksDB, below its prefix.
+ROCKSDB_PLACE=lib/weft/rocksdb
 IMAGES=(weft-node weft-operator asset-contract)
 CHARTS=(weft-operator weft-network)
 HELM=${HELM:-helm}

@@ -3,7 +3,7 @@
 # Variables on make's command line reach the scripts as environment variables. Each script names its
 # own; all take PROGRAM_DIR, a directory of programs that are built already.
 
-# These goals never use the prebuilt RocksDB.
+# These goals choose their RocksDB in packaging/build.
 SHIPPING := release install uninstall images images-load dist push dist-check push-check
 .PHONY: $(SHIPPING)
 
@@ -11,16 +11,18 @@ DIST ?= dist
 WAYS ?= archive deb make cargo
 
 release: deps ## build the optimized programs that are installed and measured; TUNED=1 as for `make dist`
-	@packaging/build
+	@packaging/deps rocksdb
+	@packaging/build --quick
 
 install: deps ## build them and install them in PREFIX (/usr/local), with completions and man pages
+	@packaging/deps rocksdb
 	@packaging/install
 
 uninstall: ## remove what `make install` put in PREFIX
 	@packaging/install --remove
 
 images: deps ## build the container images of release programs as archives in dist/
-	@programs=$$(packaging/build); "$$programs/weft-images" build --bin-dir "$$programs" --out "$(DIST)"
+	@programs=$$(packaging/build --images); "$$programs/weft-images" build --bin-dir "$$programs" --out "$(DIST)"
 
 images-load: images ## build the images and load them into the Docker engine
 	@images/load "$(DIST)"/{weft-node,weft-operator,asset-contract}.tar
