@@ -16,9 +16,9 @@ endif
 
 include packaging/targets.mk
 
-# A RocksDB that is compiled already spares a first build most of its time. What ships and what is
-# measured has one that is compiled with it.
-ifneq ($(filter-out help docs down clean-run bench bench-functions $(SHIPPING),$(MAKECMDGOALS)),)
+# A RocksDB that is compiled already spares a first build most of its time. For what ships and what
+# is measured, packaging/build chooses.
+ifneq ($(filter-out help check check-scripts check-sources docs down test-tools verify-tools clean-run bench bench-functions $(SHIPPING),$(MAKECMDGOALS)),)
 ifndef ROCKSDB_LIB_DIR
 ROCKSDB_LIB_DIR := $(shell .ci/rocksdb)
 ifneq ($(ROCKSDB_LIB_DIR),)
@@ -26,6 +26,10 @@ export ROCKSDB_LIB_DIR
 endif
 endif
 endif
+
+# Records a command's time. The outermost stage ends with all times, the slowest tests and the skips.
+STAGE := .ci/stage
+SUBMAKE := $(MAKE) --no-print-directory
 
 BIN := $(CARGO_TARGET_DIR)/debug
 DIR ?= .weft
@@ -42,6 +46,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 ALL := --workspace --bins --tests
 
 .PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates fixtures e2e faults changes sim crosscheck queries fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
+.PHONY: check check-scripts check-sources verify-tools verify-programs e2e-core test-all check-compiler
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 17
@@ -86,13 +91,22 @@ test-client-programs: test-tools
 
 test-rust-programs: test-tools
 	cargo build --locked $(ALL)
-	@cargo nextest list --locked --workspace --cargo-quiet --list-type binaries-only --message-format json >$(TEST_PROGRAMS)
+	@cargo nextest list --locked --workspace --cargo-quiet --list-type binaries-only --message-format json >$(TEST_PROGRAMS).$$$$; \
+	  mv $(TEST_PROGRAMS).$$$$ $(TEST_PROGRAMS)
 
 TEST_PROGRAMS := $(CARGO_TARGET_DIR)/test-programs.json
 # Many tests wait for networks and timers, so more of them run than there are cores.
 TEST_THREADS ?= $(shell echo $$(($$(nproc) * 3 / 2)))
 
-test: test-clients test-rust ## everything that can be tested without a cluster; TESTS chooses Rust tests by name
+# Whether each Rust test gets a network namespace. Otherwise the clients' suites would take its ports.
+ISOLATED = $(shell .ci/isolate --check)
+NEXTEST_PROFILE = $(if $(ISOLATED),isolated,shared-ports)
+
+test: test-tools ## everything that can be tested without a cluster; TESTS chooses Rust tests by name
+	@$(STAGE) "make test" $(SUBMAKE) $(if $(ISOLATED),-j2) --keep-going test-clients test-rust
+
+test-all: test-tools ## what CI leaves out, in hours; PARTS chooses among the parts that .ci/test-all names
+	@$(STAGE) "make test-all" .ci/test-all $(PARTS)
 
 # The tests have no network, so Kafka is fetched first.
 test-kafka: test-tools
@@ -100,13 +114,13 @@ test-kafka: test-tools
 
 test-clients: test-programs test-kafka
 ifeq ($(TESTS),)
-	cargo test --locked --workspace --doc --quiet
-	$(MAKE) --no-print-directory -C e2e/clients test
+	$(STAGE) "doc tests" cargo test --locked --workspace --doc --quiet
+	$(STAGE) "client tests" $(SUBMAKE) -C e2e/clients test
 endif
 
 test-rust: test-programs test-kafka
-	cargo nextest run --binaries-metadata $(TEST_PROGRAMS) --test-threads $(TEST_THREADS) \
-	  --profile $(if $(shell .ci/isolate --check),isolated,shared-ports) $(TESTS)
+	WEFT_JUNIT=target/nextest/$(NEXTEST_PROFILE)/junit.xml $(STAGE) "Rust tests" cargo nextest run \
+	  --binaries-metadata $(TEST_PROGRAMS) --test-threads $(TEST_THREADS) --profile $(NEXTEST_PROFILE) $(TESTS)
 
 # What fails for real: processes, links, disks, clocks; floods; certificates; replays.
 FAULTS := $(patsubst e2e/tests/%.rs,%,$(wildcard e2e/tests/fault_*.rs)) flood replay
@@ -134,7 +148,12 @@ fixtures: ## keep the data that the programs in FROM write as the fixtures of RE
 	e2e/fixtures/write $(RELEASE) $(FROM)
 
 e2e: test-programs ## the end-to-end tests on the cluster of KUBECONFIG, or on one that kind makes
-	@e2e/cluster $(TESTS)
+	@$(STAGE) "cluster tests" e2e/cluster $(TESTS)
+
+# What CI runs of them: installation, clients, the console, and a backup with its restore.
+e2e-core: test-programs
+	@$(STAGE) "cluster tests" e2e/cluster cluster_readme cluster_clients cluster_console \
+	  cluster_backup::drill_of_the_whole_namespace $(TESTS)
 
 docs: ## build the manual as a searchable site, and check its links
 	@.ci/deps docs
@@ -144,26 +163,45 @@ docs: ## build the manual as a searchable site, and check its links
 # they use every core, and they lock the build directory.
 BESIDE := nice -n 5
 
-verify: test-programs ## structure, formatting, lints, docs, licences, generated files, public surface, costs of a transaction; writes nothing
+verify-tools:
 	@.ci/deps verify
-	python3 .ci/structure/tests.py -q
-	python3 .ci/structure
-	python3 .ci/lint/tests.py -q
+	@.ci/deps docs
+
+check: verify-tools ## all that needs no compiling: structure, formatting, scripts' lints, links, licences, the version
+	@$(SUBMAKE) --silent -C e2e/clients node_modules/.installed
+	@$(STAGE) "make check" $(SUBMAKE) -j2 --keep-going --output-sync=target check-scripts check-sources
+
+check-scripts:
 	python3 .ci/lint
-	@$(MAKE) --no-print-directory docs
+	python3 .ci/lint/tests.py -q
+	python3 .ci/structure/tests.py -q
+	python3 .ci/surface/tests.py -q
+	python3 .ci/tests.py -q
+
+check-sources: docs
 	cargo fmt --all --check
+	python3 .ci/structure
+	packaging/check-version
+	packaging/check-features
 	.ci/deny
+
+verify: verify-tools ## `make check`, then Clippy, API docs, generated files, public surface, costs of a transaction; writes nothing
+	@$(STAGE) "make verify" $(SUBMAKE) check verify-programs
+
+verify-programs: test-programs
 	$(BIN)/weft-operator crd --check crds
 	$(BIN)/weft-operator crd --check charts/weft-operator/files/crds
 	$(BIN)/weft-operator docs --check docs/reference
-	python3 .ci/surface/tests.py -q
 	python3 .ci/surface $(BIN)
-	packaging/check-features
 	e2e/bench/calls $(BIN)
 	$(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
 	$(BESIDE) cargo clippy --locked --workspace --all-targets -- -D warnings
 	RUSTDOC=$(CURDIR)/.ci/rustdoc-check RUSTDOCFLAGS="-D warnings" \
 	  $(BESIDE) cargo doc --locked --workspace --no-deps
+
+check-compiler: deps ## type-check the programs, and the node without Kafka, with the oldest Rust that the README names
+	.ci/oldest-rust cargo check --locked --workspace
+	.ci/oldest-rust cargo check --locked -p weft-node --no-default-features
 
 fix: ## format and regenerate
 	@.ci/deps verify
@@ -179,7 +217,7 @@ fix: ## format and regenerate
 	python3 .ci/surface $(BIN) --write
 
 bench: deps ## measure all workloads on a release build, and replace the table in the docs; with BEFORE, only compare
-	programs=$$(packaging/build); e2e/bench/table $(if $(BEFORE),before=$(BEFORE),--replace docs/reference/performance.md) release="$$programs"
+	programs=$$(packaging/build --quick); e2e/bench/table $(if $(BEFORE),before=$(BEFORE),--replace docs/reference/performance.md) release="$$programs"
 
 bench-functions: deps ## criterion benches of single functions
 	cargo bench --locked -p weft-gm -p weft-crypto -p weft-msp -p weft-types -p weft-validation -p weft-ledger-rocks

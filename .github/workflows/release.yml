@@ -79,4 +79,7 @@ jobs:
       - name: Draft the release
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" dist/* --draft --verify-tag --notes-file CHANGELOG.md
+        run: |
+          awk -v version="${GITHUB_REF_NAME#v}" '/^## / { wanted = $2 == version; next } wanted' CHANGELOG.md >notes.md
+          test -s notes.md
+          gh release create "$GITHUB_REF_NAME" dist/* --draft --verify-tag --notes-file notes.md

@@ -1,0 +1,47 @@
+"""Tests of `.ci/stage`: a failure or a skip inside a stage must not pass unseen."""
+
+import os
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+
+
+def stage(script, **variables):
+    environment = {"PATH": f"{HERE}:{os.environ['PATH']}", **variables}
+    command = ["stage", "outer", "bash", "-c", script]
+    return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+
+
+class Stages(unittest.TestCase):
+    def test_a_failure_is_the_exit_code_and_is_listed_once(self):
+        result = stage("stage first true; stage second sh -c 'exit 7'")
+        self.assertEqual(result.returncode, 7)
+        self.assertRegex(result.stdout, r"ok +first\n.*FAILED +second\n.*FAILED +outer\n")
+        self.assertEqual(result.stdout.count("Stages, in minutes"), 1)
+
+    def test_a_killed_command_fails(self):
+        self.assertEqual(stage("kill -9 $$").returncode, 137)
+
+    def test_a_missing_tool_is_listed_or_fails(self):
+        script = "stage inner skip --tool alerts promtool"
+        self.assertIn("alerts: promtool is not installed", stage(script).stdout)
+        self.assertEqual(stage(script, WEFT_REQUIRE_TOOLS="1").returncode, 1)
+
+    def test_the_ten_slowest_tests_come_from_all_runners(self):
+        script = """
+            for n in $(seq 12); do printf '%s\\tsuite-%s\\n' $n $n; done >>"$WEFT_TIMES"
+            echo '<a><testcase classname="crate" name="long" time="11.4"/></a>' >"$REPORT"
+        """
+        with tempfile.TemporaryDirectory() as directory:
+            report = f"{directory}/junit.xml"
+            result = stage(script, WEFT_JUNIT=report, REPORT=report)
+        listed = result.stdout.split("in seconds:\n")[1].split("\n\n")[0].splitlines()
+        expected = ["suite-12", "long", *(f"suite-{number}" for number in range(11, 3, -1))]
+        self.assertEqual([line.split()[-1] for line in listed], expected)
+
+
+if __name__ == "__main__":
+    unittest.main()
