@@ -2,11 +2,12 @@
 
 Fails on modules of a crate that use each other in a circle, on an import that runs up between the
 groups of ARCHITECTURE.md, and on a pure crate that names I/O, a thread or a clock. Test code is free.
+Without names, it also fails on a Rust file that is too long, and on a test that Cargo never runs.
 `--stats` prints the size of each crate instead.
 """
 
+import gc
 import json
-import re
 import subprocess
 import sys
 from pathlib import Path
@@ -14,10 +15,11 @@ from pathlib import Path
 from circles import circles
 from layers import Layers, outside
 from rust import read
+from sizes import long_files
+from unrun import unrun_tests
 
 HOUSE = Path.cwd()  # the checkout, where `make` runs
 KNOWN = HOUSE / ".ci/structure/known"
-TEST_ROOT = "the file that the crate's Cargo.toml lists as [[test]]"
 
 
 class Crate:
@@ -26,12 +28,6 @@ class Crate:
         self.folder = Path(package["manifest_path"]).parent
         self.dependencies = {d["name"].removeprefix("weft-") for d in package["dependencies"] if not d["kind"]}
         self.roots = [read(t["src_path"]) for t in package["targets"] if {"lib", "bin"} & set(t["kind"])]
-        self.tests = [Path(t["src_path"]) for t in package["targets"] if "test" in t["kind"]]
-
-    def unused_tests(self):
-        """Files in `tests` that are neither a test program nor a module of one, and so never run."""
-        modules = {name for root in self.tests for name in re.findall(r"^mod (\w+);", root.read_text(), re.MULTILINE)}
-        return sorted(file for file in self.folder.glob("tests/*.rs") if file not in self.tests and file.stem not in modules)
 
     def lines(self):
         """Lines of source, and lines of tests."""
@@ -95,11 +91,12 @@ def main(arguments):
         known = set(KNOWN.read_text().splitlines()) if KNOWN.exists() else set()
         wrong = layers.problems({crate.name: crate.dependencies for crate in crates}) + check(crates, layers, known)
         wrong += layers.misplaced({crate.name: str(show(crate.folder)) for crate in crates})
-        wrong += [f"{show(file)}: no test program has this file. Name it in {TEST_ROOT}." for crate in crates for file in crate.unused_tests()]
+        wrong += [f"{show(file)}: {text}" for file, text in (*unrun_tests(packages), *long_files(HOUSE))]
     if wrong:
         print(*wrong, f"problems of structure: {len(wrong)}", sep="\n\n")
     return bool(wrong)
 
 
 if __name__ == "__main__":
+    gc.disable()  # the trees of tokens live until the end, so collecting only costs time
     sys.exit(main(sys.argv[1:]))

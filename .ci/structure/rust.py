@@ -1,24 +1,15 @@
-"""Reads the modules of a Rust crate: the names that each defines, and the names that it uses.
+"""The modules of a Rust crate: the names that each defines, and the names that it uses.
 
 Only as much of the language as the checks need: `mod`, `use`, names of items, paths. Test code is
 left out. A path through a re-export leads to the file that defines the item.
 """
 
-import re
 from pathlib import Path
 
-TOKEN = re.compile(
-    r"""
-      (?P<skip>\s+ | //[^\n]* | /\*.*?\*/)
-    | (?P<text>[bc]?r(?P<hashes>\#*)".*?"(?P=hashes) | [bc]?"(?:\\.|[^"\\])*" | b?'(?:\\.[^']*|[^\\'])')
-    | (?P<word>(?:r\#)?\w+)
-    | (?P<mark>::|'\w+|.)
-    """,
-    re.VERBOSE | re.DOTALL,
-)
-OPEN, CLOSE = set("([{"), set(")]}")
+from module_files import module_file, parsed
+from source import Group, Nodes, attribute_at, separate_tests, split
+
 NAMED = {"fn", "struct", "enum", "union", "trait", "type", "const", "static"}
-TEST = re.compile(r"cfg\(((any|all)\()?(test|doctest)\b")
 
 
 class Module:
@@ -75,141 +66,78 @@ def resolve(module, path, seen=frozenset()):
 def read(root):
     """The module tree of a library or program, from its root file."""
     module = Module(Path(root))
-    _Reader(module, module.file.parent).module()
+    _collect(module, module.file.parent, parsed(module.file))
     return module
 
 
-class _Reader:
-    def __init__(self, module, folder, tokens=None):
-        self.into, self.folder, self.at = module, folder, 0
-        self.tokens = tokens or list(_tokens(module.file.read_text()))
+def _collect(module: Module, directory: Path, nodes: Nodes, is_top: bool = True) -> None:
+    """Adds the names in these nodes to a module, whose children's files are in `directory`."""
+    nodes, tests = separate_tests(nodes)
+    for item in tests:
+        module.test_lines += _count_lines(module.file.read_text(), item)
+    # The padding makes it safe to look two words ahead, and one back.
+    words = [node.removeprefix("r#") if isinstance(node, str) else node.bracket for node in nodes]
+    words += ["", ""]
+    at = 0
+    while at < len(nodes):
+        word = words[at]
+        end = at + 1
+        if isinstance(nodes[at], Group):
+            _collect(module, directory, nodes[at].nodes, is_top=False)
+        elif word == "#" and attribute_at(nodes, at):
+            end = words.index("[", at) + 1
+        elif word == "mod" and words[at + 2] in (";", "{"):
+            _add_child(module, directory, nodes, at)
+            end = at + 3
+        elif word == "use" and words[at + 1] != "<" and nodes[at] == "use":
+            end = words.index(";", at)
+            _add_imports(module, nodes[at + 1 : end], is_public=words[at - 1] in ("pub", "("))
+        elif word.isidentifier() and words[at - 1] != ".":
+            if is_top and word in NAMED and words[at + 1].isidentifier():
+                module.items.add(words[at + 1])
+            elif is_top and word == "macro_rules":
+                module.items.add(words[at + 2])
+            while words[end] == "::" and words[end + 1].isidentifier():
+                end += 2
+            if end > at + 1:
+                module.paths.add(tuple(words[at:end:2]))
+            module.words.add(word)
+        at = end
 
-    def word(self, ahead=0):
-        at = self.at + ahead
-        return self.tokens[at][0] if at < len(self.tokens) else ""
 
-    def module(self):
-        """Reads up to the end of the file, or to the bracket that closes an inline module."""
-        depth, elsewhere = 0, None
-        while self.at < len(self.tokens):
-            word, line = self.tokens[self.at]
-            if word == "#" and "[" in (self.word(1), self.word(2)):
-                attribute = self.group()
-                if TEST.search(attribute):
-                    self.skip_item()
-                    self.into.test_lines += self.tokens[self.at - 1][1] - line + 1
-                elif attribute.startswith("#[path="):
-                    elsewhere = attribute.split('"')[1]
-                continue
-            if word == "mod" and self.word(2) in (";", "{"):
-                self.child(elsewhere)
-                elsewhere = None
-                continue
-            if word == "use" and self.word(-1) != "+":
-                self.use()
-                continue
-            if depth == 0 and word in NAMED and self.word(1).isidentifier():
-                self.into.items.add(self.word(1))
-            elif depth == 0 and word == "macro_rules":
-                self.into.items.add(self.word(2))
-            depth += (word in OPEN) - (word in CLOSE)
-            if depth < 0:
-                return
-            self.path()
+def _add_child(parent: Module, directory: Path, nodes: Nodes, at: int) -> None:
+    name = nodes[at + 1].removeprefix("r#")
+    body = nodes[at + 2]
+    if isinstance(body, Group):
+        parent.children[name] = Module(parent.file, parent)
+        _collect(parent.children[name], directory / name, body.nodes)
+    elif found := module_file(parent.file, directory, nodes, at):
+        file, child_directory = found
+        parent.children[name] = Module(file, parent)
+        _collect(parent.children[name], child_directory, parsed(file))
 
-    def path(self):
-        names = [self.word()]
-        self.at += 1
-        if not names[0].isidentifier() or self.word(-2) == ".":
+
+def _add_imports(module: Module, tree: Nodes, is_public: bool, path: tuple[str, ...] = ()) -> None:
+    """Adds each name of a tree such as `a::{b, c as d}`."""
+    steps, *renamed = split(tree, "as")
+    for step in steps:
+        if isinstance(step, Group):
+            for branch in split(step.nodes):
+                _add_imports(module, branch, is_public, path)
             return
-        while self.word() == "::" and self.word(1).isidentifier():
-            names.append(self.word(1))
-            self.at += 2
-        if len(names) > 1:
-            self.into.paths.add(tuple(names))
-        self.into.words.add(names[0])
-
-    def child(self, elsewhere):
-        name, inline = self.word(1), self.word(2) == "{"
-        self.at += 3
-        if inline:
-            module = self.into.children[name] = Module(self.into.file, self.into)
-            reader = _Reader(module, self.folder / name, self.tokens)
-            reader.at = self.at
-            reader.module()
-            self.at = reader.at + 1
+        if step == "*":
+            module.globs.append(path)
             return
-        if elsewhere:
-            file = self.into.file.parent / elsewhere
-        else:
-            file = next((f for f in (self.folder / f"{name}.rs", self.folder / name / "mod.rs") if f.exists()), None)
-        if file:
-            module = self.into.children[name] = Module(file, self.into)
-            _Reader(module, file.parent if file.name == "mod.rs" else file.parent / file.stem).module()
-
-    def use(self):
-        shared = self.word(-1) in ("pub", ")")  # `pub use`, `pub(crate) use`
-        self.at += 1
-        for path, alias in self.use_tree(()):
-            if alias == "*":
-                self.into.globs.append(path)
-                continue
-            self.into.imports[alias if alias != "_" else path] = path
-            if shared:
-                self.into.reexports.add(alias)
-
-    def use_tree(self, path):
-        """`a::{b, c as d}` as (path, alias)s; stands behind the tree afterwards."""
-        found = []
-        while (word := self.word()) not in (";", ",", "}", ""):
-            self.at += 1
-            if word == "{":
-                while self.word() != "}":
-                    found += self.use_tree(path)
-                    self.at += self.word() == ","
-                self.at += 1
-                return found
-            if word == "*":
-                return [*found, (path, "*")]
-            if word == "as":
-                self.at += 1
-                return [(path, self.word(-1))]
-            if word != "::" and not (word == "self" and path):
-                path = (*path, word)
-        return [(path, path[-1])]
-
-    def group(self):
-        """The text of an attribute, or of whatever the next bracket opens."""
-        start, depth = self.at, 0
-        while self.at < len(self.tokens):
-            word = self.word()
-            self.at += 1
-            depth += (word in OPEN) - (word in CLOSE)
-            if depth == 0 and word in CLOSE:
-                break
-        return "".join(word for word, _ in self.tokens[start : self.at])
-
-    def skip_item(self):
-        """Passes an item, a field or a statement."""
-        while self.word() == "#":
-            self.group()
-        import_ = "use" in (self.word(), self.word(1))
-        field = self.word(1) == ":"
-        while self.at < len(self.tokens) and self.word() not in CLOSE:
-            word = self.word()
-            if word in OPEN:
-                self.group()
-                if word == "{" and not import_:
-                    return
-                continue
-            self.at += 1
-            if word == ";" or word == "," and field:
-                return
+        if step != "::" and not (step == "self" and path):
+            path = (*path, step.removeprefix("r#"))
+    alias = renamed[0][0] if renamed else path[-1]
+    module.imports[alias if alias != "_" else path] = path
+    if is_public:
+        module.reexports.add(alias)
 
 
-def _tokens(text):
-    line = 1
-    for match in TOKEN.finditer(text):
-        if match.lastgroup != "skip":
-            yield match[0].removeprefix("r#"), line
-        line += match[0].count("\n")
+def _count_lines(text: str, item: Nodes) -> int:
+    """The lines of an item that starts with an attribute."""
+    ends = [node.end for node in item if isinstance(node, Group)]
+    end = ends[-1] if isinstance(item[-1], Group) else text.index(item[-1], ends[-1])
+    return text.count("\n", ends[0], end) + 1

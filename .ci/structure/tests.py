@@ -1,5 +1,6 @@
 """The cases that the checks must tell apart, each as a small crate: `python3 .ci/structure/tests.py`."""
 
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -7,6 +8,8 @@ from pathlib import Path
 from circles import circles
 from layers import Layers, outside
 from rust import read
+from sizes import long_files
+from unrun import unrun_tests
 
 
 def crate(case, **files):
@@ -15,7 +18,7 @@ def crate(case, **files):
     case.addCleanup(folder.cleanup)
     for name, text in files.items():
         file = Path(folder.name, name.replace("__", "/") + ".rs")
-        file.parent.mkdir(exist_ok=True)
+        file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(text)
     return read(Path(folder.name, "lib.rs"))
 
@@ -54,6 +57,10 @@ class Circles(unittest.TestCase):
     def test_code_behind_a_test_item_counts(self):
         after = "#[cfg(test)] fn f(a: u8, b: u8) {} struct S { #[cfg(test)] x: u8, y: crate::a::A } pub struct B;"
         self.expect(["a", "b"], lib="mod a; mod b;", a="use crate::b::B; pub struct A;", b=after)
+        self.expect(["a", "b"], lib="mod a; mod b;", a="use crate::b::B; pub struct A;", b=after.replace("x:", "pub x:"))
+
+    def test_a_path_after_two_dots_counts(self):
+        self.expect(["a", "b"], lib="mod a; mod b;", a="use crate::b::B; fn f() {}", b="const B: S = S { ..crate::a::f() };")
 
 
 class Purity(unittest.TestCase):
@@ -94,6 +101,61 @@ class Between(unittest.TestCase):
 
     def test_a_pure_crate_has_pure_dependencies(self):
         self.expect({"config": ["tokio"]}, "config → tokio")
+
+
+class Sizes(unittest.TestCase):
+    def test_a_file_may_have_600_lines(self):
+        directory = crate(self, lib="\n" * 600, tests__long="\n" * 601, target__built="\n" * 601).file.parent
+        (directory / ".gitignore").write_text("target")
+        subprocess.run(["git", "init", "--quiet", directory], check=True)
+        self.assertEqual([file.name for file, _ in long_files(directory)], ["long.rs"])
+
+
+class Unrun(unittest.TestCase):
+    def found(self, kind="lib", test=False, doctest=False, page="", **files):
+        directory = crate(self, **{"lib": "", "tests__all": ""} | files).file.parent
+        (directory / "page.md").write_text(page)
+        targets = [
+            {"name": "a", "kind": [kind], "src_path": directory / "lib.rs", "test": test, "doctest": doctest},
+            {"name": "all", "kind": ["test"], "src_path": directory / "tests/all.rs", "test": True, "doctest": False},
+        ]
+        return [file.stem for file, _ in unrun_tests([{"manifest_path": directory / "Cargo.toml", "targets": targets}])]
+
+    def test_a_unit_test_needs_a_target_that_is_tested(self):
+        for attribute in ("#[test]", "#[tokio::test]", "#[tokio::test(start_paused = true)]"):
+            text = f"#[cfg(test)] mod tests {{ {attribute} fn f() {{}} }}"
+            self.assertEqual(self.found(lib=text), ["lib"])
+            self.assertEqual(self.found(lib=text, kind="bin"), ["lib"])
+            self.assertEqual(self.found(lib=text, test=True), [])
+
+    def test_a_unit_test_is_found_in_any_module_of_the_target(self):
+        test = "#[test] fn f() {}"
+        self.assertEqual(self.found(lib="mod a;", a="#[cfg(test)] mod b { mod c; }", a__b__c=test), ["c"])
+        self.assertEqual(self.found(lib='#[path = "b.rs"] #[cfg(test)] pub(crate) mod a; mod c;', b=test, c=test), ["b", "c"])
+        self.assertEqual(self.found(lib='// #[test]\nconst A: &str = "#[test]";', main=test), [])
+
+    def test_a_doc_test_needs_a_target_with_doc_tests(self):
+        texts = [f"/// ```{tags}\n/// f();\n/// ```" for tags in ("", "rust", "no_run", "compile_fail,E0308")]
+        texts += ["//! ~~~\n//! f();\n//! ~~~", "/// Call:\n///\n///     f();", "/**\n * ```\n * f();\n * ```\n */"]
+        texts += ["/// ```text\n/// a\n/// ```\n/// ```\n/// f();\n/// ```"]
+        for text in texts:
+            self.assertEqual(self.found(lib="mod a;", a=text), ["a"], text)
+            self.assertEqual(self.found(lib="mod a;", a=text, doctest=True), [], text)
+
+    def test_other_blocks_are_no_doc_tests(self):
+        texts = ["/// ```text\n///\n///     a\n/// ```", "// ```\n// f();\n// ```", 'const A: &str = "\n/// ```\n";']
+        for text in [*texts, "/// 10. An item.\n///\n///     Its second paragraph."]:
+            self.assertEqual(self.found(lib=text), [], text)
+
+    def test_an_included_page_may_have_doc_tests(self):
+        text = '#[cfg(doctest)] #[doc = include_str!("page.md")] struct Page;'
+        self.assertEqual(self.found(lib=text, page="```rust\nf();\n```"), ["lib"])
+        self.assertEqual(self.found(lib=text, page="```toml\n```"), [])
+
+    def test_every_file_of_tests_is_in_a_program(self):
+        files = {"tests__a": "", "tests__b__main": "mod c;", "tests__b__c": "", "tests__data__input": ""}
+        self.assertEqual(self.found(tests__all='mod a; #[path = "b/main.rs"] mod b;', **files), [])
+        self.assertEqual(self.found(tests__all="// mod a;", **files), ["a", "c", "main"])
 
 
 if __name__ == "__main__":

@@ -1,59 +1,119 @@
-"""Rust source as trees of tokens, for what a program shows only in rare states."""
+"""Rust source as trees of tokens. `.ci/structure` links to this file."""
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
 TOKEN = re.compile(
     r"""
-      (?P<skip>\s+ | //[^\n]* | /\*.*?\*/)
-    | [bc]?r(?P<hashes>\#*)".*?"(?P=hashes) | "(?:\\.|[^"\\])*" | '(?:\\.[^']*|[^\\'])'
-    | \w+ | :: | => | -> | \.\. | .
+    \s*+(?:
+      (?P<comment> //[^\n]* | /\*.*?\*/) | (?P<open> [(\[{]) | (?P<close> [)\]}])
+    | (?P<plain>
+        [bc]?r(?P<hashes>\#*)".*?"(?P=hashes) | [bc]?"(?:\\.|[^"\\])*" | b?'(?:\\.[^']*|[^\\'])'
+      | (?:r\#|')?\w+ | :: | => | -> | \.\. | .
+    ))
     """,
     re.VERBOSE | re.DOTALL,
 )
+TEST_ONLY = re.compile(r"\[cfg\(((any|all)\()?(test|doctest)\b")
+# After these, a comma separates generic parameters and does not end the item.
+DECLARATIONS = ("const", "enum", "fn", "impl", "let", "static", "struct", "trait", "type", "union")
+CLOSING = {"(": ")", "[": "]", "{": "}"}
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Group:
     """What stands between a pair of brackets."""
 
     bracket: str
     nodes: "tuple[str | Group, ...]"
+    # The offset in the text after the closing bracket.
+    end: int = field(default=0, compare=False)
+
+    def __str__(self) -> str:
+        return self.bracket + "".join(map(str, self.nodes)) + CLOSING[self.bracket]
 
 
 Node = str | Group
 Nodes = Sequence[Node]
-TEST_ONLY = ("#", Group("[", ("cfg", Group("(", ("test",)))))
+
+
+def parse_with_tests(text: str) -> Nodes:
+    """The tokens of a file, without comments."""
+    nodes: list[Node] = []
+    enclosing: list[tuple[str, list[Node]]] = []
+    for match in TOKEN.finditer(text):
+        kind = match.lastgroup
+        if kind == "plain":
+            nodes.append(match[kind])
+        elif kind == "open":
+            enclosing.append((match[kind], nodes))
+            nodes = []
+        elif kind == "close":
+            bracket, outer = enclosing.pop()
+            outer.append(Group(bracket, tuple(nodes), match.end()))
+            nodes = outer
+    return tuple(nodes)
 
 
 def parse(text: str) -> Nodes:
     """The tokens of a file, without comments and test code."""
-    stack: list[tuple[str, list[Node]]] = [("", [])]
-    for match in TOKEN.finditer(text):
-        token = match[0]
-        if token in ("(", "[", "{"):
-            stack.append((token, []))
-        elif token in (")", "]", "}"):
-            bracket, nodes = stack.pop()
-            stack[-1][1].append(Group(bracket, _without_tests(nodes)))
-        elif not match["skip"]:
-            stack[-1][1].append(token)
-    return _without_tests(stack[0][1])
+    return _without_tests(parse_with_tests(text))
 
 
 def _without_tests(nodes: Nodes) -> tuple[Node, ...]:
-    kept = []
-    is_test = False
+    return tuple(
+        node if isinstance(node, str) else Group(node.bracket, _without_tests(node.nodes), node.end)
+        for node in separate_tests(nodes)[0]
+    )
+
+
+def separate_tests(nodes: Nodes) -> tuple[Nodes, list[Nodes]]:
+    """The nodes of one level that every build has, and the items that only tests have."""
+    kept: list[Node] = []
+    tests = []
+    end = 0
     for at, node in enumerate(nodes):
-        is_test |= tuple(nodes[at : at + 2]) == TEST_ONLY
-        if not is_test:
+        if at < end:
+            continue
+        if isinstance(node, str) and node == "#" and TEST_ONLY.match(attribute_at(nodes, at)):
+            end = _end_of_item(nodes, at)
+            tests.append(nodes[at:end])
+        else:
             kept.append(node)
-        elif node == ";" or (isinstance(node, Group) and node.bracket == "{"):
-            is_test = False
-    return tuple(kept)
+    return kept, tests
+
+
+def _end_of_item(nodes: Nodes, start: int) -> int:
+    """The position after an item, a field, an element or a statement."""
+    while attribute_at(nodes, start):
+        start += 2
+    is_declaration = False
+    for at, node in enumerate(nodes[start:], start):
+        is_declaration |= node in DECLARATIONS
+        is_body = isinstance(node, Group) and node.bracket == "{"
+        if is_body or node == ";" or (node == "," and not is_declaration):
+            return at + 1
+    return len(nodes)
+
+
+def attribute_at(nodes: Nodes, at: int) -> str:
+    """The attribute that starts at a position, such as `[cfg(test)]`; empty if none does."""
+    match nodes[at : at + 3]:
+        case ["#", Group("[") as group, *_] | ["#", "!", Group("[") as group]:
+            return str(group)
+    return ""
+
+
+def comments(text: str) -> list[str]:
+    """The comments of a file, with an empty string for each run of code after one."""
+    found: list[str] = []
+    for match in TOKEN.finditer(text):
+        if match["comment"] or (found and found[-1]):
+            found.append(match["comment"] or "")
+    return found
 
 
 def files(checkout: Path, directory: str, containing: str = "") -> dict[Path, Nodes]:
@@ -81,14 +141,14 @@ def _attributes(file: Path) -> dict[tuple[int, int], str]:
     pending = ""
     depth = 0
     for match in TOKEN.finditer(text):
-        token = match[0]
-        if match["skip"]:
+        token = match[0].lstrip()
+        if match["comment"]:
             continue
         if depth or token == "#" or pending.endswith("#"):
             pending += token
             depth += (token == "[") - (token == "]")
         elif pending:
-            start = match.start()
+            start = match.end() - len(token)
             found[text.count("\n", 0, start) + 1, start - text.rfind("\n", 0, start)] = pending
             pending = ""
     return found

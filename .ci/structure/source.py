@@ -1,0 +1,1 @@
+../surface/source.py
