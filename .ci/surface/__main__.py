@@ -34,12 +34,12 @@ Surface = dict[str, list[Item]]
 
 def gather(bin_dir: Path, scratch: Path) -> Surface:
     """The items of each file of the record."""
-    build = Build(CHECKOUT, scratch)
+    build = Build(CHECKOUT)
     network = Network(bin_dir, scratch / "network")
     # The network mostly waits, while rustdoc computes.
     with ThreadPoolExecutor() as pool:
         sampled = pool.submit(network.sample)
-        surface = from_programs(build) | from_rustdoc(build)
+        surface = from_programs(build) | from_rustdoc(build, scratch)
         sampled.result()
     return surface | {
         "json-answers": network.items,
@@ -68,9 +68,9 @@ def _items(described: Iterable[Mapping[str, Any]]) -> Iterator[Item]:
         yield Item(one["name"], one["type"], mark, one["parent"])
 
 
-def from_rustdoc(build: Build) -> Surface:
-    public = Library(build.crates(), partial(build.document, private=False))
-    private = Library(build.crates(), partial(build.document, private=True))
+def from_rustdoc(build: Build, scratch: Path) -> Surface:
+    public = Library(build.crates(), partial(build.document, scratch=scratch, private=False))
+    private = Library(build.crates(), partial(build.document, scratch=scratch, private=True))
     try:
         public.crates(SDKS)
         api = Api(public)

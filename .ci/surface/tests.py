@@ -14,7 +14,7 @@ import record
 import routes
 import source
 from answers import shape
-from build import run, rustdoc_json
+from build import run, rustdoc_json, rustdoc_lints
 from record import Item, Mark, SurfaceError, compare
 from rust_api import Api
 from rustdoc import Library
@@ -279,6 +279,17 @@ class Rustdoc(unittest.TestCase):
             "views::Status.heights.*: number",
         }
         self.assertEqual(lines(json_types.documents(library, ["views"])), expected)
+
+
+class DocLints(unittest.TestCase):
+    def test_a_broken_link_fails(self) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            file = Path(directory, "lib.rs")
+            file.write_text("/// See [`Id`].\npub struct Id;")
+            rustdoc_lints("sdk", [str(file)], {})
+            file.write_text("/// See [`Gone`].\npub struct Id;")
+            with self.assertRaisesRegex(SurfaceError, "unresolved link to `Gone`"):
+                rustdoc_lints("sdk", [str(file)], {})
 
 
 if __name__ == "__main__":
