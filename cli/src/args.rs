@@ -35,7 +35,7 @@ pub(crate) const DEFAULT_DIR: &str = ".weft";
 
 /// Runs permissioned ledger networks: on this machine from a manifest, and in a cluster.
 #[derive(Debug, Parser)]
-#[command(name = "weft", version, propagate_version = true)]
+#[command(name = "weft", version = weft_ops::version::text(), propagate_version = true)]
 pub struct Cli {
     /// Folder of the network on this machine.
     #[arg(long, global = true, value_name = "DIR", default_value = DEFAULT_DIR, env = "WEFT_DIR")]

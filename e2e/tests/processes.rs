@@ -57,4 +57,5 @@ mod rollover;
 mod snapshots;
 mod source;
 mod status;
+mod version;
 mod voting;

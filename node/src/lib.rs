@@ -27,7 +27,8 @@ use args::NodeArgs;
 use clap::{Parser, Subcommand};
 
 #[derive(Parser)]
-#[command(name = "weft-node", version, about = "One node of a ledger network")]
+#[command(name = "weft-node", version = weft_ops::version::text())]
+#[command(about = "One node of a ledger network")]
 struct Cli {
     #[command(subcommand)]
     command: Command,

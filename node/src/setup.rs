@@ -34,7 +34,7 @@ pub fn build_info(component: &str) -> BuildInfo {
     BuildInfo {
         component: component.to_owned(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        commit: option_env!("WEFT_COMMIT").unwrap_or_default().to_owned(),
+        commit: weft_ops::version::commit().to_owned(),
     }
 }
 

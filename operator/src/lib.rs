@@ -30,7 +30,8 @@ use kube::ResourceExt;
 use run::RunArgs;
 
 #[derive(Parser)]
-#[command(name = "weft-operator", version, about = "The operator of weft.dev networks")]
+#[command(name = "weft-operator", version = weft_ops::version::text())]
+#[command(about = "The operator of weft.dev networks")]
 struct Cli {
     #[command(subcommand)]
     command: Command,

@@ -19,7 +19,7 @@ use weft_ops::metrics::{self as ops_metrics, BuildInfo};
 use weft_ops::service::Operations;
 use weft_rpc::https::HttpsOptions;
 use weft_rpc::listen::{ListenError, Security};
-use weft_settings::{Limits, LogFormat, Logging, duration};
+use weft_settings::{Limits, LogFormat, Logging, SettingsError, duration, key_tables};
 
 use super::apply::Applier;
 use super::controllers::{self, context::Context, watch};
@@ -111,6 +111,9 @@ fn log_format(text: &str) -> Result<LogFormat, String> {
 /// Why the operator cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
+    /// A variable of the environment.
+    #[error(transparent)]
+    Settings(SettingsError),
     /// Logging.
     #[error("failed to set up logging")]
     Logging(#[source] LoggingError),
@@ -145,12 +148,14 @@ pub enum RunError {
 /// # Errors
 /// [`RunError`].
 pub async fn run(args: RunArgs) -> Result<(), RunError> {
+    let limit = key_tables::limit(std::env::var_os(key_tables::VARIABLE));
+    weft_crypto::limit_key_tables(limit.map_err(RunError::Settings)?);
     let logging = Logging { spec: args.log.clone(), format: args.log_format, ..Logging::default() };
     let logging = logging::init(&logging).map_err(RunError::Logging)?;
     let build = BuildInfo {
         component: "operator".to_owned(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        commit: option_env!("WEFT_COMMIT").unwrap_or_default().to_owned(),
+        commit: weft_ops::version::commit().to_owned(),
     };
     let registry = ops_metrics::registry(&build).map_err(RunError::Metrics)?;
     let metrics = Metrics::register(&registry).map_err(RunError::Metrics)?;

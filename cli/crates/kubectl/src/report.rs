@@ -101,7 +101,7 @@ async fn about(context: &Context, bundle: &mut Bundle, now: &str) {
             String::new()
         }
     };
-    let weft = env!("CARGO_PKG_VERSION");
+    let weft = weft_ops::version::text();
     let namespace = &context.namespace;
     bundle.add(
         "about.txt",

@@ -18,6 +18,7 @@ const PROGRAMS: &[(&str, Program)] = &[
 ];
 
 fn main() -> ExitCode {
+    weft_ops::version::set(weft_commit::version!(), weft_commit::commit!());
     // The file comes first, so that a symbolic link of any name runs the program that it points to.
     let file = std::env::current_exe().ok();
     let called = std::env::args_os().next().map(PathBuf::from);

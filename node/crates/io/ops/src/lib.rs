@@ -17,6 +17,7 @@ pub mod private;
 pub mod rotate;
 pub mod service;
 pub mod terminal;
+pub mod version;
 pub mod volume;
 pub mod yaml_file;
 
