@@ -43,6 +43,17 @@ pub use participation::{ChannelInfo, Participation};
 pub use peer::Peer;
 pub use streams::{Answers, Blocks};
 
+// An application needs no other crate of Weft to connect, sign, submit and listen.
+pub use bytes::Bytes;
+pub use weft_crypto::{Certificate, PrivateKey, Suite};
+pub use weft_msp::SigningIdentity;
+pub use weft_protos::common::{Block, Envelope};
+pub use weft_protos::gateway::ChaincodeEventsResponse;
+pub use weft_protos::peer::ChaincodeEvent;
+pub use weft_rpc::tls::TlsIdentity;
+pub use weft_types::seek::{Position, Seek};
+pub use weft_types::{ChannelId, MspId, SignError, Signer, TxId, ValidationCode};
+
 /// The program in the manual, compiled as a doc test.
 #[cfg(doctest)]
 #[doc = include_str!("../../../../docs/develop/rust-client.md")]
