@@ -4,22 +4,56 @@
 use std::time::Instant;
 
 use serde_json::{Value, json};
-use weft_e2e::cluster::fixture::{CHANNEL, NETWORK, PEERS, READY, SMALL};
+use weft_e2e::cluster::fixture::{CHANNEL, PEERS, READY, SMALL};
 use weft_e2e::cluster::load::ClusterLoad;
+use weft_e2e::cluster::operator::NAMESPACE;
 use weft_e2e::cluster::{Cluster, Fixture, Namespace, Operator, figures};
+use weft_objects::names::port::OPERATOR_OPERATIONS;
 
-const HELM: &str = "helm --namespace weft-system";
+const PAGE: &str = "docs/operate/upgrades.md";
 
-async fn until_nodes_run(namespace: &Namespace, repository: &str) {
+/// A build, as `--version` names it. Releases up to d2ff55d7 name no commit.
+struct Build {
+    version: String,
+    commit: Option<String>,
+}
+
+impl Build {
+    fn parse(line: &str) -> Build {
+        let mut words = line.split_whitespace().skip(1);
+        let version = words.next().unwrap().to_owned();
+        let commit = words.next().map(|word| word.trim_matches(['(', ')']).to_owned());
+        Build { version, commit }
+    }
+
+    fn assert_answered(&self, pod: &str, answer: &str) {
+        let answer: Value = serde_json::from_str(answer).unwrap();
+        assert_eq!(answer["Version"], self.version, "{pod}");
+        if let Some(commit) = &self.commit {
+            assert_eq!(answer["CommitSHA"], *commit, "{pod}");
+        }
+    }
+}
+
+/// Waits for the rollout, then asks each process: an image's tag does not prove what it contains.
+async fn until_pods_run(operator: &Operator, namespace: &Namespace, build: &Build) {
+    operator.rolled_out().await.unwrap();
+    let image = format!("weft-node:{}", build.version);
     let everywhere = async || {
         let now = namespace.nodes().await?;
-        Ok((now.len() == 3 + PEERS.len()
-            && now.iter().all(|pod| pod.image.starts_with(repository)))
-        .then_some(()))
+        Ok((now.len() == 3 + PEERS.len() && now.iter().all(|pod| pod.image == image)).then_some(()))
     };
-    namespace.until(&format!("every node to run {repository}"), everywhere).await.unwrap();
+    namespace.until(&format!("every node to run {image}"), everywhere).await.unwrap();
     namespace.wait_all_ready(READY).await.unwrap();
-    assert!(namespace.nodes().await.unwrap().iter().all(|pod| pod.restarts == 0));
+    for pod in namespace.nodes().await.unwrap() {
+        assert_eq!(pod.restarts, 0, "{}", pod.name);
+        namespace.pod_ready(&pod.name).await.unwrap();
+        let answer = namespace.node_operations(pod.node(), "/version").await.unwrap();
+        build.assert_answered(&pod.name, &answer);
+    }
+    let pod = operator.pod_names().await.unwrap().remove(0);
+    let answer = namespace.cluster().get(NAMESPACE, &pod, OPERATOR_OPERATIONS, "/version").await;
+    build.assert_answered(&pod, &answer.unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -28,14 +62,19 @@ async fn the_release_before_is_upgraded_under_load_and_rolled_back() {
     let cluster = Cluster::connect().await.unwrap();
     let operator = Operator::ensure(&cluster).await.unwrap();
     let namespace = Namespace::shared(&cluster, "release").await.unwrap();
-    let (shell, version) = (namespace.shell().unwrap(), env!("CARGO_PKG_VERSION"));
-    let images = format!(
-        "image.repository=previous/weft-operator,image.tag={version},nodeImage.repository=previous/weft-node,nodeImage.tag={version}"
-    );
-    shell.output(&format!("{HELM} upgrade weft-operator $E2E_PREVIOUS/charts/weft-operator --reset-values --set {images}")).unwrap();
+    let shell = namespace.shell().unwrap();
+    let previous = Build::parse(&shell.output("$E2E_PREVIOUS/bin/weft --version").unwrap());
+    let current = Build::parse(&shell.output("kubectl weft --version").unwrap());
+    assert_ne!(previous.version, current.version, "the cluster would keep its cached images");
+    shell.output("ln -s $CHECKOUT/charts charts").unwrap();
+
+    // The tests share one Helm release, so it is replaced instead of installed.
+    let install = "helm upgrade weft-operator $E2E_PREVIOUS/charts/weft-operator --reset-values";
+    shell.output(&format!("{install} --namespace {NAMESPACE}")).unwrap();
     operator.rolled_out().await.unwrap();
-    namespace.apply(NETWORK).await.unwrap();
-    until_nodes_run(&namespace, "previous/").await;
+    let manifest = shell.output("cat $E2E_PREVIOUS/examples/cluster/network.yaml").unwrap();
+    namespace.apply(&manifest).await.unwrap();
+    until_pods_run(&operator, &namespace, &previous).await;
     let load = ClusterLoad::start(&namespace, &["org1", "org2"], CHANNEL).await.unwrap();
     let kinds_are = |folder: &str| {
         let fields = "jq -S '.spec.versions[].schema | [paths] | sort'";
@@ -50,8 +89,8 @@ async fn the_release_before_is_upgraded_under_load_and_rolled_back() {
     kinds_are("$E2E_PREVIOUS");
 
     let began = Instant::now();
-    operator.set(&[]).await.unwrap();
-    until_nodes_run(&namespace, "weft-node").await;
+    shell.follow(PAGE, "Upgrade on Kubernetes", "helm upgrade").unwrap();
+    until_pods_run(&operator, &namespace, &current).await;
     figures::print(
         "upgrade of the operator and 7 nodes",
         began.elapsed().as_secs_f64(),
@@ -62,8 +101,8 @@ async fn the_release_before_is_upgraded_under_load_and_rolled_back() {
     load.progress(20).await.unwrap();
 
     let began = Instant::now();
-    shell.run(&format!("{HELM} rollback weft-operator")).unwrap();
-    until_nodes_run(&namespace, "previous/").await;
+    shell.follow(PAGE, "Roll back", "helm rollback").unwrap();
+    until_pods_run(&operator, &namespace, &previous).await;
     figures::print("rollback of the same", began.elapsed().as_secs_f64(), "s", "none");
     load.progress(20).await.unwrap();
     load.finish(&PEERS).await.unwrap();

@@ -119,8 +119,15 @@ impl Namespace {
     /// # Errors
     /// When the node does not answer.
     pub async fn node_metrics(&self, node: &str) -> anyhow::Result<String> {
-        let port = operations_port(node);
-        self.cluster().get(self.name(), &format!("{node}-0"), port, "/metrics").await
+        self.node_operations(node, "/metrics").await
+    }
+
+    /// The answer of a node's operations port at `path`.
+    ///
+    /// # Errors
+    /// When the node does not answer.
+    pub async fn node_operations(&self, node: &str, path: &str) -> anyhow::Result<String> {
+        self.cluster().get(self.name(), &format!("{node}-0"), operations_port(node), path).await
     }
 
     /// The orderer that leads a channel, as the orderers' own metrics say.
