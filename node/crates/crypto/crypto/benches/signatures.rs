@@ -4,7 +4,7 @@
 use std::hint::black_box;
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
-use weft_crypto::batch::{Signed, hash_all, verify_all};
+use weft_crypto::batch::{Signed, verify_all};
 use weft_crypto::{PrivateKey, PublicKey, Suite};
 
 fn signatures(c: &mut Criterion) {
@@ -45,7 +45,6 @@ fn batches(criterion: &mut Criterion) {
     group.bench_function("hash one by one", |bencher| {
         bencher.iter(|| Vec::from_iter(parts.iter().map(|parts| suite.hash_parts(parts))));
     });
-    group.bench_function("hash together", |bencher| bencher.iter(|| hash_all(suite, &parts)));
     group.bench_function("verify one by one", |bencher| {
         bencher.iter(|| signed.iter().all(|one| key.verify(one.message, one.signature).is_ok()));
     });

@@ -1,19 +1,16 @@
-//! Hashes many messages, and verifies many signatures of the ledger, together.
+//! Verifies many signatures of the ledger together.
 
 use weft_curve::Claim;
 pub use weft_curve::MIN_BATCH;
 
-use crate::hash::sha256_all;
+use crate::hash::sha256;
 use crate::key::PublicKey;
 use crate::{Digest, Suite};
 
-/// As [`Suite::hash_parts`] for each message, on some processors in less time.
+/// As [`Suite::hash_parts`] for each message.
 #[must_use]
 pub fn hash_all<const PARTS: usize>(suite: Suite, messages: &[[&[u8]; PARTS]]) -> Vec<Digest> {
-    match suite {
-        Suite::P256Sha256 => sha256_all(messages),
-        Suite::Sm2Sm3 => messages.iter().map(|parts| suite.hash_parts(parts)).collect(),
-    }
+    messages.iter().map(|parts| suite.hash_parts(parts)).collect()
 }
 
 /// A signature that is still to be verified.
@@ -41,8 +38,8 @@ pub fn accept_all(all: &[Signed<'_>]) -> Vec<bool> {
     let (indices, tabled): (Vec<usize>, Vec<_>) = (all.iter().enumerate())
         .filter_map(|(index, one)| Some((index, one.key.for_table(one.signature)?)))
         .unzip();
-    let messages = Vec::from_iter(indices.iter().map(|index| [all[*index].message]));
-    let claims: Vec<Claim<'_>> = (tabled.into_iter().zip(sha256_all(&messages)))
+    let digests = indices.iter().map(|index| sha256(all[*index].message));
+    let claims: Vec<Claim<'_>> = (tabled.into_iter().zip(digests))
         .map(|((key, signature), digest)| Claim { key, signature, digest: *digest.as_bytes() })
         .collect();
     let mut valid = vec![false; all.len()];
