@@ -248,7 +248,17 @@ impl<M> Schedule<M> {
     /// Gives free keys to waiters, and returns the effects since the last call.
     pub fn settle(&mut self) -> Effects {
         self.wake_candidates();
+        self.assert_tables_agree();
         std::mem::take(&mut self.effects)
+    }
+
+    /// Each entry has its id in `tickets`, and either holds its keys or waits. Only waiters reserve.
+    fn assert_tables_agree(&self) {
+        let entries = self.entries.len();
+        debug_assert_eq!(self.tickets.len(), entries);
+        debug_assert_eq!(self.held.transactions() + self.waiting.transactions(), entries);
+        debug_assert!(self.reserved.transactions() <= self.waiting.transactions());
+        debug_assert!(entries == 0 || self.due.is_some(), "a phase has no end");
     }
 
     fn wake_candidates(&mut self) {
@@ -334,8 +344,10 @@ impl<M> Schedule<M> {
         entry.due = due;
         self.due = Some(self.due.map_or(due, |earliest| earliest.min(due)));
         self.change_indexes(phase, |index| index.insert(ticket, &entry.claim.footprint));
-        self.tickets.insert(Arc::clone(&entry.claim.tx_id), ticket);
-        self.entries.insert(ticket, entry);
+        let twin = self.tickets.insert(Arc::clone(&entry.claim.tx_id), ticket);
+        debug_assert!(twin.is_none(), "a transaction has two tickets");
+        let replaced = self.entries.insert(ticket, entry);
+        debug_assert!(replaced.is_none(), "a ticket has two entries");
     }
 
     /// Takes an entry out, and notes the waiters that it has blocked.
@@ -350,7 +362,8 @@ impl<M> Schedule<M> {
 
     fn detach(&mut self, ticket: Ticket) -> Option<Entry<M>> {
         let entry = self.entries.remove(&ticket)?;
-        self.tickets.remove(&entry.claim.tx_id);
+        let listed = self.tickets.remove(&entry.claim.tx_id);
+        debug_assert_eq!(listed, Some(ticket));
         self.change_indexes(entry.phase, |index| index.remove(ticket, &entry.claim.footprint));
         Some(entry)
     }

@@ -1,4 +1,8 @@
 //! Clients move units between accounts, through real schedules and a model of peers and orderer.
+//!
+//! Under faults some calls get no turn, and validation must catch their conflicts. The model validates
+//! only those. A conflict between calls that had turns reaches the balances, and a call may be left
+//! unscheduled only for a reason that the model has seen too.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -12,6 +16,10 @@ use crate::{BATCH, claim, tx_id};
 const WAIT_MS: u64 = 10_000;
 const TRANSACTIONS: u64 = 400;
 const CLIENTS: u64 = 24;
+/// A client that has lost fewer endorsed transactions is not suspended.
+const LOSSES_BEFORE_SUSPENSION: u32 = 3;
+/// Fewer late blocks in a row do not pause a schedule.
+const LATE_BLOCKS_BEFORE_PAUSE: usize = 3;
 
 #[derive(Clone, Copy, Debug)]
 struct Scenario {
@@ -35,6 +43,17 @@ struct Transfer {
     patience: Patience,
     simulations: u32,
     is_waiting: bool,
+    /// The ledger's height at the last simulation.
+    read_height: u64,
+    /// Whether every schedule that was asked gave it the keys while it could still wait.
+    has_turn: bool,
+}
+
+/// A block, which has one transfer.
+struct Block {
+    time: u64,
+    transfer: u64,
+    is_applied: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,6 +78,9 @@ struct World {
     transfers: Vec<Transfer>,
     ended: u64,
     invalid: u64,
+    blocks: Vec<Block>,
+    /// For each client, the endorsed transactions that reached no block.
+    losses: [u32; CLIENTS as usize],
 }
 
 impl World {
@@ -76,11 +98,13 @@ impl World {
             transfers: Vec::new(),
             ended: 0,
             invalid: 0,
+            blocks: Vec::new(),
+            losses: [0; CLIENTS as usize],
         };
         (0..CLIENTS).for_each(|_| world.begin());
         while world.advance().is_some() {}
         assert_eq!(world.ended, TRANSACTIONS, "a call was never woken");
-        assert_eq!(world.accounts.iter().map(|account| account.balance).sum::<i64>(), 0);
+        world.assert_balances();
         assert_eq!(Rc::strong_count(&world.memory), 1, "an entry is left");
         world
     }
@@ -114,6 +138,8 @@ impl World {
             patience: Patience { since: self.now, until: self.now + WAIT_MS },
             simulations: 0,
             is_waiting: false,
+            read_height: 0,
+            has_turn: false,
         });
         self.simulate(self.transfers.len() as u64 - 1);
     }
@@ -128,6 +154,7 @@ impl World {
     fn simulate(&mut self, number: u64) {
         let transfer = &mut self.transfers[number as usize];
         transfer.read = transfer.accounts.map(|account| self.accounts[account]);
+        transfer.read_height = self.height;
         transfer.simulations += 1;
         self.then(number, Step::Simulated);
     }
@@ -151,20 +178,30 @@ impl World {
         let can_wait = self.now < transfer.patience.until;
         let own = &mut self.schedules[gateway as usize];
         match step {
-            Step::Simulated => match own.on_simulated(number, claim, transfer.patience, memory) {
-                _ if is_faulty => {
-                    own.on_abandoned(number);
-                    self.end();
+            Step::Simulated => {
+                let decision = own.on_simulated(number, claim, transfer.patience, memory);
+                transfer.has_turn = decision == Decision::Claimed && can_wait;
+                match decision {
+                    _ if is_faulty => {
+                        own.on_abandoned(number);
+                        self.end();
+                    }
+                    Decision::Collides => transfer.is_waiting = true,
+                    Decision::Claimed if is_stale && can_wait => self.simulate(number),
+                    Decision::Claimed if self.scenario.is_shared => {
+                        self.then(number, Step::AskedOther)
+                    }
+                    _ => self.then(number, Step::Endorsed),
                 }
-                Decision::Collides => transfer.is_waiting = true,
-                Decision::Claimed if is_stale && can_wait => self.simulate(number),
-                Decision::Claimed if self.scenario.is_shared => self.then(number, Step::AskedOther),
-                _ => self.then(number, Step::Endorsed),
-            },
+                self.assert_justified(number, decision);
+            }
             Step::AskedOther if is_stale && can_wait => self.simulate(number),
             Step::AskedOther => {
                 let other = &mut self.schedules[((gateway + 1) % self.scenario.gateways) as usize];
-                match other.on_foreign(number, claim, gateway, can_wait, memory) {
+                let decision = other.on_foreign(number, claim, gateway, can_wait, memory);
+                transfer.has_turn &= decision == Decision::Claimed && can_wait;
+                self.assert_justified(number, decision);
+                match decision {
                     Decision::Collides => self.then(number, Step::Refused),
                     _ => self.then(number, Step::Endorsed),
                 }
@@ -177,7 +214,10 @@ impl World {
                 own.on_answered(number);
                 self.then(number, Step::Submitted);
             }
-            Step::Submitted | Step::Ordered if is_faulty => self.end(),
+            Step::Submitted | Step::Ordered if is_faulty => {
+                self.losses[claim.client as usize] += 1;
+                self.end();
+            }
             Step::Submitted => {
                 own.on_submitted(&claim.tx_id, claim.client);
                 self.then(number, Step::Ordered);
@@ -186,17 +226,64 @@ impl World {
         }
     }
 
-    /// Where the schedules must prevent every conflict, the writes of a stale transfer are applied
-    /// too, so that the sum would show it.
-    fn commit(&mut self, number: u64, is_stale: bool) {
-        let Scenario { gateways, is_shared, fault_percent, .. } = self.scenario;
-        let is_exact = fault_percent == 0 && (gateways == 1 || gateways == 2 && is_shared);
+    /// Without this, a schedule could excuse every conflict by giving no turns.
+    fn assert_justified(&self, number: u64, decision: Decision) {
+        if decision != Decision::Unscheduled {
+            return;
+        }
+        let is_out_of_time = self.now >= self.transfers[number as usize].patience.until;
+        let may_be_suspended = self.losses[(number % CLIENTS) as usize] >= LOSSES_BEFORE_SUSPENSION;
+        let times =
+            Vec::from_iter([0].into_iter().chain(self.blocks.iter().map(|block| block.time)));
+        let are_late = |run: &[u64]| run.windows(2).all(|pair| pair[1] - pair[0] >= BATCH.timeout);
+        let may_be_paused = times.windows(LATE_BLOCKS_BEFORE_PAUSE + 1).any(are_late);
+        assert!(is_out_of_time || may_be_suspended || may_be_paused, "{number} was denied a turn");
+    }
+
+    /// Whether the schedules had to keep every transfer that has overwritten this one's reads away.
+    fn is_protected(&self, number: u64) -> bool {
+        let Scenario { gateways, is_shared, .. } = self.scenario;
         let transfer = &self.transfers[number as usize];
-        if is_exact || !is_stale {
+        let later_blocks = &self.blocks[transfer.read_height as usize - 1..];
+        let excuses_conflict = |block: &Block| {
+            let writer = &self.transfers[block.transfer as usize];
+            let collides =
+                writer.accounts.iter().any(|account| transfer.accounts.contains(account));
+            let has_same_schedules =
+                number % gateways == block.transfer % gateways || gateways == 2 && is_shared;
+            block.is_applied && collides && !(writer.has_turn && has_same_schedules)
+        };
+        transfer.has_turn && !later_blocks.iter().any(excuses_conflict)
+    }
+
+    /// Each balance is the sum of its transfers. The total alone would miss updates that are lost on
+    /// both sides, as with two accounts they always are.
+    fn assert_balances(&self) {
+        let mut expected = vec![0; self.accounts.len()];
+        for block in self.blocks.iter().filter(|block| block.is_applied) {
+            let [from, to] = self.transfers[block.transfer as usize].accounts;
+            expected[from] -= 1;
+            expected[to] += 1;
+        }
+        let balances = Vec::from_iter(self.accounts.iter().map(|account| account.balance));
+        assert_eq!(balances, expected, "an update was lost");
+    }
+
+    /// Where the schedules had to prevent a conflict, the writes of a stale transfer are applied too,
+    /// so that the balances show it.
+    fn commit(&mut self, number: u64, is_stale: bool) {
+        let is_applied = !is_stale || self.is_protected(number);
+        self.blocks.push(Block { time: self.now, transfer: number, is_applied });
+        let transfer = &self.transfers[number as usize];
+        if is_applied {
             for (side, amount) in [(0, -1), (1, 1)] {
                 let balance = transfer.read[side].balance + amount;
                 self.accounts[transfer.accounts[side]] = Account { balance, version: self.height };
             }
+        }
+        if is_applied && is_stale {
+            // A later lost update could cancel this one.
+            self.assert_balances();
         }
         self.invalid += u64::from(is_stale);
         let code = if is_stale { ValidationCode::MvccReadConflict } else { ValidationCode::Valid };
@@ -242,11 +329,14 @@ fn through_two_gateways_that_both_endorse_nothing_fails() {
 }
 
 #[test]
-fn every_call_ends_in_time_whatever_is_lost() {
+fn every_call_ends_in_time_and_turns_prevent_conflicts_whatever_is_lost() {
     for seed in seeds() {
         let calm = scenario(seed, 1 + seed % 3);
         let is_shared = calm.is_shared && seed % 5 > 0;
         let world = World::run(Scenario { is_shared, fault_percent: 1 + seed % 7, ..calm }, seed);
         assert!(world.invalid < world.height - 1);
+        let had_turn = |block: &&Block| world.transfers[block.transfer as usize].has_turn;
+        let turns = world.blocks.iter().filter(had_turn).count();
+        println!("{turns} of {} had a turn, {} were invalid", world.blocks.len(), world.invalid);
     }
 }
