@@ -50,4 +50,6 @@ pub use scheme::{RsaScheme, Scheme};
 pub use signer::{KeyError, SignError, SignatureError, Signer};
 pub use suite::Suite;
 pub use time::{Timestamp, TimestampError};
+/// With 0, AWS-LC verifies all P-256 signatures and computes all [fingerprints](fingerprint).
+///
 pub use weft_curve::limit_tables as limit_key_tables;

@@ -30,6 +30,12 @@ pub fn limit_tables(most: usize) {
     LARGE_TABLES.most.store(most / SMALL_PER_LARGE, Relaxed);
 }
 
+/// Whether the [limit](limit_tables) is above zero.
+#[must_use]
+pub fn allows_tables() -> bool {
+    TABLES.most.load(Relaxed) > 0
+}
+
 /// The place for a point's table.
 pub struct Slot<T> {
     table: RwLock<Option<Arc<T>>>,
@@ -88,6 +94,10 @@ impl Cache {
         slot: &Arc<Slot<T>>,
         build: impl FnOnce() -> T,
     ) -> Option<Arc<T>> {
+        // Zero also applies to the tables that were built before it was set.
+        if self.most.load(Relaxed) == 0 {
+            return None;
+        }
         let table = slot.table.try_read().ok()?.clone();
         if table.is_some() {
             slot.was_used.store(true, Relaxed);

@@ -8,7 +8,7 @@ use crate::{
     curves::P256,
     field::{Element, Limbs, limbs},
     point::Affine,
-    public::{PublicPoint, Table, has_x},
+    public::{PublicPoint, Table, TableSize, has_x},
     scalar::Reciprocal,
     tables::Comb,
 };
@@ -53,9 +53,27 @@ pub struct Claim<'a> {
     pub signature: Signature,
 }
 
+/// The answer to a [`Claim`], and the code that gave it. Each path falls back on a slower one, so a
+/// test cannot tell from the answer alone which path it has covered.
+#[derive(Debug, Clone, Copy)]
+pub struct Verdict {
+    /// Whether a table shows the signature to be valid.
+    pub is_accepted: bool,
+    /// The table that was used.
+    pub table: Option<TableSize>,
+    /// Whether the sum was computed with others, in vectors.
+    pub is_batched: bool,
+}
+
 /// For each claim, whether [`EcdsaKey::verifies`] gives `Some(true)`. Many take less time together.
 #[must_use]
 pub fn accept_all(claims: &[Claim<'_>]) -> Vec<bool> {
+    decide_all(claims).iter().map(|verdict| verdict.is_accepted).collect()
+}
+
+/// As [`accept_all`], with the path that each claim took.
+#[must_use]
+pub fn decide_all(claims: &[Claim<'_>]) -> Vec<Verdict> {
     let tables = Vec::from_iter(claims.iter().map(|claim| claim.key.0.table()));
     let all_s = Vec::from_iter(claims.iter().map(|claim| s_of(&claim.signature)));
     let factors: Vec<[Limbs; 2]> = (claims.iter().zip(Reciprocal::of_all(&all_s)))
@@ -70,16 +88,18 @@ pub fn accept_all(claims: &[Claim<'_>]) -> Vec<bool> {
         Some(Table::Large(table)) => Some(table),
         _ => None,
     });
-    let accepted = claims.iter().enumerate().map(|(index, claim)| {
+    let verdicts = claims.iter().enumerate().map(|(index, claim)| {
         let r = r_of(&claim.signature);
-        match (xs[index], &tables[index]) {
+        let is_accepted = match (xs[index], &tables[index]) {
             // Only x is compared.
             (Some(x), _) => has_x(&Affine { x, y: x }.into(), &r),
             (None, Some(table)) => table.combination_has_x(&factors[index], &r),
             (None, None) => false,
-        }
+        };
+        let table = tables[index].as_ref().map(Table::size);
+        Verdict { is_accepted, table, is_batched: xs[index].is_some() }
     });
-    accepted.collect()
+    verdicts.collect()
 }
 
 /// Sets the x of the sums that have a table of one size, if they can be computed together.

@@ -25,10 +25,10 @@ mod scalar;
 mod secret;
 mod tables;
 
-pub use cache::limit_tables;
+pub use cache::{allows_tables, limit_tables};
 pub use curves::{Curve, Generator, Sm2};
-pub use ecdsa::{Claim, EcdsaKey, MIN_BATCH, accept_all};
-pub use public::PublicPoint;
+pub use ecdsa::{Claim, EcdsaKey, MIN_BATCH, Verdict, accept_all, decide_all};
+pub use public::{PublicPoint, TableSize};
 pub use secret::secret_multiple;
 
 /// A number below 2²⁵⁶, most significant byte first.

@@ -63,7 +63,23 @@ pub(crate) enum Table<C> {
     Large(Arc<LargeComb<C>>),
 }
 
+/// The kinds of a point's table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TableSize {
+    /// 32 KiB, for a point in use.
+    Small,
+    /// 1 MiB, for the busiest points.
+    Large,
+}
+
 impl<C: Curve> Table<C> {
+    pub(crate) fn size(&self) -> TableSize {
+        match self {
+            Self::Small(_) => TableSize::Small,
+            Self::Large(_) => TableSize::Large,
+        }
+    }
+
     /// As [`PublicPoint::combination_has_x`].
     pub(crate) fn combination_has_x(&self, [u, v]: &[Limbs; 2], x: &Number) -> bool {
         let columns = match self {
