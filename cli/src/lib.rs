@@ -56,6 +56,7 @@ pub use answer::{CommandError, Output, patiently, put, save};
 use args::{ChannelCommand, Cli, Command, Name, completions};
 use call::{Reached, Wanted};
 use weft_model::text::report;
+use weft_settings::key_tables;
 
 /// Runs `weft` with the arguments of this process.
 pub fn main() -> ExitCode {
@@ -72,6 +73,13 @@ pub fn start(name: Name, run: impl AsyncFnOnce(Cli) -> Result<(), CommandError>)
         Ok(cli) => cli,
         Err(error) => error.exit(),
     };
+    match key_tables::limit(std::env::var_os(key_tables::VARIABLE)) {
+        Ok(limit) => weft_crypto::limit_key_tables(limit),
+        Err(error) => {
+            eprintln!("error: {error}");
+            return ExitCode::FAILURE;
+        }
+    }
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     if let Command::Bench(args) = &cli.command
         && let Some(threads) = args.threads()

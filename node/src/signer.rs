@@ -16,6 +16,7 @@ use crate::setup::{self, OperationsPort};
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let loaded = args.load::<SignerSettings>()?;
     let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
+    weft_crypto::limit_key_tables(settings.limits.key_tables);
     let end = setup::until_asked_to_end()?;
     let service = SignerService(settings.keys.into_iter().map(open).collect::<Result<_, _>>()?);
     let tls = setup::tls(&settings.tls)?;

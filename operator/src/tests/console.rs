@@ -346,3 +346,19 @@ async fn updates_and_the_orderers_cas_reconcile_an_organization_with_a_console()
     edit(&server, |spec| spec["console"] = console()).await;
     assert_eq!(triggered().await, [true; 2]);
 }
+
+#[tokio::test]
+async fn the_console_and_the_ca_server_take_the_peers_limit_of_key_tables() {
+    let server = running().await;
+    let variable = json!({"name": "WEFT_LIMITS_KEY_TABLES", "value": "0"});
+    let has_variable =
+        || list(&template(&server)["spec"]["containers"][0]["env"]).contains(&variable);
+    assert!(!has_variable());
+    edit(&server, |spec| {
+        spec["peers"]["node"]["config"] = json!({"limits.keyTables": "0"});
+        spec["ca"]["server"] = json!({});
+    })
+    .await;
+    assert!(has_variable());
+    assert!(text(&server, "org1-ca-server", key::SETTINGS).contains("keyTables: 0"));
+}

@@ -10,7 +10,7 @@ use weft_model::node_settings::{NodeSettingsError, reserved_names, served_ca};
 use weft_model::pki::MAX_REVOKED;
 use weft_model::text::report;
 use weft_rpc::clock::now;
-use weft_settings::CaSettings;
+use weft_settings::{CaSettings, key_tables};
 
 use super::access::ADMIN;
 use super::connection::CaEntry;
@@ -103,6 +103,9 @@ impl Runner {
             ..CaSettings::default()
         };
         settings.hosts.extend(spec.hosts);
+        let organization = self.network.organization(&material.name);
+        let group = organization.map_or(&self.network.ordering.node, |own| &own.node);
+        settings.limits.key_tables = key_tables::limit_of_group(&group.config);
         settings.operations.listen = listen(self.state.port(&format!("{name}/operations"))?);
         settings.logging.file.path.clone_from(&log);
         let settings = serde_yaml::to_string(&settings).map_err(NodeSettingsError::Write);

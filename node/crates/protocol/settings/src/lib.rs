@@ -27,6 +27,7 @@ mod deprecated;
 pub mod duration;
 mod error;
 pub mod fabric;
+pub mod key_tables;
 mod load;
 mod orderer;
 mod peer;

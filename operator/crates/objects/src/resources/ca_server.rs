@@ -14,7 +14,7 @@ use weft_api::{CaServerSpec, NodeSpec, StorageSpec, UserSpec};
 use weft_crypto::Certificate;
 use weft_model::node_settings::{reserved_names, served_ca, without_defaults};
 use weft_model::pki::{MAX_REVOKED, RootUse};
-use weft_settings::{CaSettings, LogFormat};
+use weft_settings::{CaSettings, LogFormat, key_tables};
 
 use super::group::NodeGroup;
 use super::labels::{self, Labels};
@@ -79,6 +79,7 @@ impl CaServer<'_> {
         settings.hosts.extend(self.spec.hosts.clone());
         settings.operations.listen = format!("0.0.0.0:{}", port::CA_OPERATIONS);
         settings.logging.format = LogFormat::Json;
+        settings.limits.key_tables = key_tables::limit_of_group(&self.node.config);
 
         let chain = |use_| self.cas.ca(use_).chain().iter().map(Certificate::pem).collect();
         let mut data =

@@ -177,7 +177,7 @@ impl Console<'_> {
             annotations: Some([hash].into()),
             ..ObjectMeta::default()
         };
-        let pod = pod::spec(self.spec, &self.group.group, image, self.scheme());
+        let pod = pod::spec(self.spec, self.node, &self.group.group, image, self.scheme());
         let mut template = PodTemplateSpec { metadata: Some(metadata), spec: Some(pod) };
         if let Some(pod) = &self.node.pod {
             options::set(&mut template, pod, &self.labels())?;

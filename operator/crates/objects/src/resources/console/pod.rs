@@ -4,7 +4,8 @@ use k8s_openapi::api::core::v1::{
     Container, EnvVar, HTTPGetAction, PersistentVolumeClaimVolumeSource, PodSpec, Probe, Volume,
 };
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
-use weft_api::ConsoleSpec;
+use weft_api::{ConsoleSpec, NodeSpec};
+use weft_settings::key_tables;
 
 use super::secrets;
 use crate::names::{Group, key, path, port};
@@ -12,7 +13,13 @@ use crate::resources::pod::{DATA, LAST_WORDS, config_map, container_port, limite
 use crate::resources::security;
 
 /// `image` is taken if the spec names none. `scheme` is also the name of the port.
-pub(super) fn spec(spec: &ConsoleSpec, group: &Group, image: &str, scheme: &str) -> PodSpec {
+pub(super) fn spec(
+    spec: &ConsoleSpec,
+    peers: &NodeSpec,
+    group: &Group,
+    image: &str,
+    scheme: &str,
+) -> PodSpec {
     let has_volume = spec.database.is_none();
     let claim = PersistentVolumeClaimVolumeSource { claim_name: group.console(), read_only: None };
     let data = Volume { persistent_volume_claim: Some(claim), ..Volume::default() };
@@ -31,6 +38,13 @@ pub(super) fn spec(spec: &ConsoleSpec, group: &Group, image: &str, scheme: &str)
         value: Some(path::DATA.to_owned()),
         value_from: None,
     };
+    // An organization that turns the tables off at its peers wants none in its console either.
+    let table_limit = peers.config.get(key_tables::PATH).map(|limit| EnvVar {
+        name: key_tables::VARIABLE.to_owned(),
+        value: Some(limit.clone()),
+        value_from: None,
+    });
+    let env = Vec::from_iter(has_volume.then_some(temporary).into_iter().chain(table_limit));
     let settings = format!("{}/{}", path::SETTINGS, key::CONSOLE_SETTINGS);
     let container = Container {
         name: "console".to_owned(),
@@ -39,7 +53,7 @@ pub(super) fn spec(spec: &ConsoleSpec, group: &Group, image: &str, scheme: &str)
         command: Some(vec!["weft".to_owned()]),
         args: Some(vec!["console".to_owned(), "--settings".to_owned(), settings]),
         ports: Some(vec![container_port(scheme, port::CONSOLE)]),
-        env: has_volume.then(|| vec![temporary]),
+        env: (!env.is_empty()).then_some(env),
         resources: Some(spec.resources.clone().unwrap_or_else(|| limited_to("512Mi"))),
         security_context: Some(security::container()),
         // Ten minutes, which the migration of a large index may take.
