@@ -17,8 +17,10 @@ pub mod cluster;
 pub mod load;
 mod network;
 pub mod page;
+mod plain_http;
 pub mod proxy;
 mod suite;
 
 pub use network::{LocalNetwork, connection, programs};
+pub use plain_http::http_client;
 pub use suite::{in_suite, skips_gm, suite};

@@ -1,10 +1,8 @@
 //! The console in a cluster: logins, roles, a call, and an audit log that outlives the pod.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use anyhow::Context;
+use http::HeaderMap;
 use serde_json::{Value, json};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use weft_e2e::cluster::fixture::{CHANNEL, READY};
 use weft_e2e::cluster::forward::Target;
 use weft_e2e::cluster::{Fixture, Namespace};
@@ -20,14 +18,13 @@ const GUEST: &str = "guest-0123456789abcdef0123456789abcdef";
 #[derive(Debug)]
 struct Answer {
     status: u16,
-    head: String,
+    headers: HeaderMap,
     body: String,
 }
 
 impl Answer {
     fn header(&self, name: &str) -> Option<&str> {
-        let mut headers = self.head.lines().filter_map(|line| line.split_once(": "));
-        headers.find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+        self.headers.get(name)?.to_str().ok()
     }
 
     fn json(&self) -> anyhow::Result<Value> {
@@ -42,7 +39,6 @@ struct Console {
 }
 
 impl Console {
-    /// HTTP/1.0, so that the answer has no chunks and ends with the connection.
     async fn send(
         &self,
         method: &str,
@@ -50,18 +46,15 @@ impl Console {
         headers: &[(&str, &str)],
         body: &str,
     ) -> anyhow::Result<Answer> {
-        let mut request = format!("{method} {path} HTTP/1.0\r\nHost: {}\r\n", self.address);
+        let url = format!("http://{}{path}", self.address);
+        let mut request = weft_e2e::http_client()?.request(method.parse()?, url).timeout(READY);
         for (name, value) in headers {
-            request += &format!("{name}: {value}\r\n");
+            request = request.header(*name, *value);
         }
-        request += &format!("Content-Length: {}\r\n\r\n{body}", body.len());
-        let mut stream = TcpStream::connect(&self.address).await?;
-        stream.write_all(request.as_bytes()).await?;
-        let mut text = String::new();
-        tokio::time::timeout(READY, stream.read_to_string(&mut text)).await??;
-        let (head, body) = text.split_once("\r\n\r\n").context("no answer")?;
-        let status = head.split(' ').nth(1).context("no status")?.parse()?;
-        Ok(Answer { status, head: head.to_owned(), body: body.to_owned() })
+        let response = request.body(body.to_owned()).send().await?;
+        let status = response.status().as_u16();
+        let headers = response.headers().clone();
+        Ok(Answer { status, headers, body: response.text().await? })
     }
 
     async fn get(&self, token: &str, path: &str) -> anyhow::Result<Value> {

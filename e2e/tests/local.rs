@@ -8,8 +8,6 @@ use std::time::Duration;
 
 use anyhow::Context;
 use prost::Message;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep};
 use weft_client::{Call, lifecycle};
 use weft_e2e::LocalNetwork;
@@ -208,11 +206,8 @@ async fn an_orderer_that_came_back_empty_is_a_new_consenter() {
 async fn signing_expiry(network: &LocalNetwork, name: &str) -> anyhow::Result<f64> {
     let nodes = network.nodes()?;
     let node = nodes.iter().find(|node| node.name == *name).context("no such node")?;
-    let mut stream = TcpStream::connect(("127.0.0.1", node.operations)).await?;
-    let request = "GET /metrics HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n";
-    stream.write_all(request.as_bytes()).await?;
-    let mut text = String::new();
-    stream.read_to_string(&mut text).await?;
+    let url = format!("http://127.0.0.1:{}/metrics", node.operations);
+    let text = weft_e2e::http_client()?.get(url).send().await?.text().await?;
     let name = r#"weft_certificate_expiry_seconds{certificate="signing"}"#;
     let line = text.lines().find_map(|line| line.strip_prefix(name)).context("no such metric")?;
     Ok(line.trim().parse()?)

@@ -8,11 +8,11 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::time::{Instant, sleep};
 
 use super::{patience, tools};
+use crate::http_client;
 
 /// A pod's metrics.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl Prometheus {
     pub async fn all_up(&self, count: usize) -> anyhow::Result<()> {
         let deadline = Instant::now() + patience();
         loop {
-            let answer = self.get("/api/v1/targets").await.unwrap_or_default();
+            let answer = self.get("/api/v1/targets", &[]).await.unwrap_or_default();
             let targets = answer["data"]["activeTargets"].as_array().cloned().unwrap_or_default();
             let up = targets.iter().filter(|target| target["health"] == "up").count();
             if up == count {
@@ -83,23 +83,13 @@ impl Prometheus {
     /// # Errors
     /// When Prometheus does not answer.
     pub async fn query(&self, expression: &str) -> anyhow::Result<Vec<Value>> {
-        let encode = |byte: u8| match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' => char::from(byte).to_string(),
-            other => format!("%{other:02X}"),
-        };
-        let expression: String = expression.bytes().map(encode).collect();
-        let answer = self.get(&format!("/api/v1/query?query={expression}")).await?;
+        let answer = self.get("/api/v1/query", &[("query", expression)]).await?;
         answer["data"]["result"].as_array().cloned().context("no result")
     }
 
-    async fn get(&self, path: &str) -> anyhow::Result<Value> {
-        let mut stream = TcpStream::connect(&self.address).await?;
-        // Version 1.0, so that the body is neither chunked nor followed by anything.
-        stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).await?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        let (_, body) = answer.split_once("\r\n\r\n").context("no body")?;
-        Ok(serde_json::from_str(body)?)
+    async fn get(&self, path: &str, query: &[(&str, &str)]) -> anyhow::Result<Value> {
+        let request = http_client()?.get(format!("http://{}{path}", self.address)).query(query);
+        Ok(serde_json::from_slice(&request.send().await?.bytes().await?)?)
     }
 }
 

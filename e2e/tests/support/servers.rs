@@ -9,9 +9,16 @@ use std::{fs, io};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use http::header::{AUTHORIZATION, CONNECTION, HOST};
+use http::{Request, Response};
+use http_body_util::BodyExt as _;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::task::JoinSet;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::{TlsConnector, rustls};
@@ -170,20 +177,31 @@ impl Caller {
 
     /// A CA's result, or the status of its refusal.
     pub async fn send(&self, proof: &str, line: &str, body: &Value) -> Result<Value, u16> {
-        let (body, mut answer) = (body.to_string(), Vec::new());
-        let request = format!(
-            "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
-             Authorization: {proof}\r\nContent-Length: {}\r\n\r\n{body}",
-            body.len()
-        );
-        let mut stream = self.connect().await.unwrap();
-        let _ = stream.write_all(request.as_bytes()).await.and(stream.flush().await);
-        let _ = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut answer)).await.unwrap();
-        let (head, body) = str::from_utf8(&answer).unwrap().split_once("\r\n\r\n").expect(line);
-        match head.split(' ').nth(1).unwrap().parse().unwrap() {
-            200 | 201 => Ok(serde_json::from_str::<Value>(body).unwrap()["result"].take()),
+        let (method, target) = line.split_once(' ').unwrap();
+        let request = Request::builder().method(method).uri(target).header(HOST, "localhost");
+        let request = request.header(CONNECTION, "close").header(AUTHORIZATION, proof);
+        let exchange = self.exchange(request.body(body.to_string()).unwrap());
+        let response = tokio::time::timeout(PATIENCE, exchange).await.unwrap().expect(line);
+        match response.status().as_u16() {
+            200 | 201 => {
+                Ok(serde_json::from_slice::<Value>(response.body()).unwrap()["result"].take())
+            }
             status => Err(status),
         }
+    }
+
+    async fn exchange(&self, request: Request<String>) -> anyhow::Result<Response<Bytes>> {
+        // A server refuses a huge request and closes before it has read all. The client writes to a
+        // buffer, so that the failed write does not hide the refusal.
+        let (from_server, mut to_server) = tokio::io::split(self.connect().await?);
+        let (mut from_buffer, to_buffer) = tokio::io::simplex(usize::MAX);
+        let stream = TokioIo::new(tokio::io::join(from_server, to_buffer));
+        let (mut sender, connection) = http1::handshake(stream).await?;
+        let mut tasks = JoinSet::new();
+        tasks.spawn(async move { drop(tokio::io::copy(&mut from_buffer, &mut to_server).await) });
+        tasks.spawn(async move { drop(connection.await) });
+        let (head, body) = sender.send_request(request).await?.into_parts();
+        Ok(Response::from_parts(head, body.collect().await?.to_bytes()))
     }
 
     /// A request with a token.
