@@ -32,7 +32,7 @@ test: install ## run every suite
 	@node run.mjs $(ONLY)
 
 gm-campaign: install ## compare SM2, SM3 and SM4 with BouncyCastle's in WEFT_CASES (1000000) random cases
-	@WEFT_CAMPAIGN=1 node tests/gm-agreement.test.mjs
+	@WEFT_CAMPAIGN=1 WEFT_REQUIRE_TOOLS=1 node tests/gm-agreement.test.mjs
 
 pruned-disk: ## measure the disk of nodes that prune under load
 	@node tests/growth/disk.mjs $(or $(TRANSACTIONS),1000000) $(or $(KEEP),100Mi)
@@ -93,12 +93,16 @@ fabric-couchdb: node_modules/.installed ## compare the endorsements of a Fabric 
 fabric-query-speed: node_modules/.installed ## measure queries and indexed writes of Fabric on CouchDB and of Weft
 	@node tests/couchdb/speed.mjs $(or $(DOCUMENTS),200000) $(or $(FACTOR),10) $(or $(ROUNDS),3) $(or $(SECONDS),10)
 
-install: node_modules/.installed .venv/.installed $(SCHEMATHESIS) $(COIN)/dist/contract.js $(if $(MAVEN),$(JAVA)) ## install what is missing, as the lock files say
+PARTS := $(if $(MAVEN),$(JAVA)) node_modules/.installed .venv/.installed $(SCHEMATHESIS) $(COIN)/dist/contract.js
+
+# The parts wait for downloads, so they run side by side. The lock keeps a second `make` out.
+install: ## install what is missing, as the lock files say
+	@MAKEFLAGS= flock Makefile make --silent --jobs 4 $(PARTS)
 
 node_modules/.installed: package.json package-lock.json
 $(COIN)/node_modules/.installed: $(COIN)/package.json $(COIN)/package-lock.json
 node_modules/.installed $(COIN)/node_modules/.installed:
-	cd $(@D:node_modules=). && npm ci --ignore-scripts --no-audit --no-fund
+	cd $(@D:node_modules=). && npm ci --prefer-offline --ignore-scripts --no-audit --no-fund
 	@touch $@
 
 $(COIN)/dist/contract.js: $(COIN)/node_modules/.installed $(COIN)/tsconfig.json $(wildcard $(COIN)/src/*.ts)
@@ -108,13 +112,18 @@ $(COIN)/dist/contract.js: $(COIN)/node_modules/.installed $(COIN)/tsconfig.json 
 $(SCHEMATHESIS): tests/console/requirements.txt
 .venv/.installed $(SCHEMATHESIS):
 	python3 -m venv $(@D)
-	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-deps -r $<
+	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile --no-deps -r $<
 	@touch $@
 
 $(JAVA_CONTRACT)/.built: contracts/java/pom.xml $(shell find contracts/java/src -name '*.java')
 $(JAVA_ENROLLMENT)/.built: enrollment/pom.xml $(shell find enrollment/src -name '*.java')
 $(JAVA_GM)/.built: gm/pom.xml $(shell find gm -name '*.java')
 $(JAVA_GM_CLIENT)/.built: ../../examples/gm-clients/pom.xml ../../examples/gm-clients/Client.java
+# One Maven at a time, because they share a repository. The options make a short run cheap.
+$(JAVA_ENROLLMENT)/.built: | $(JAVA_CONTRACT)/.built
+$(JAVA_GM)/.built: | $(JAVA_ENROLLMENT)/.built
+$(JAVA_GM_CLIENT)/.built: | $(JAVA_GM)/.built
+export MAVEN_OPTS ?= -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
 $(JAVA):
 	mvn --quiet --batch-mode -f $(filter %/pom.xml,$^) -Doutput=$(@D) compiler:compile dependency:copy-dependencies
 	@touch $@
