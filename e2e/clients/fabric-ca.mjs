@@ -11,6 +11,7 @@ import path from 'node:path';
 import { aki, attributes, isSignedBy, revoked, serial, subject } from './lib/ca.mjs';
 import { dir, object, organization, program, scenario, start, up, work } from './lib/fabric.mjs';
 import { Network, commit, newIdentity, until } from './lib/network.mjs';
+import { unavailable } from './lib/skip.mjs';
 import { bin, run } from './lib/weft.mjs';
 
 const server = { affiliations: ['org1.sales'], nodeHosts: ['*.org1.example', 'localhost'], allowRemoval: true };
@@ -178,6 +179,6 @@ scenario('fabric-ca-client', async (check) => {
     if (process.env.FABRIC_SAMPLES) {
         await testNetwork(check);
     } else {
-        console.log("skipped test-network's registerEnroll.sh and the profile ca: FABRIC_SAMPLES is not set");
+        unavailable("test-network's registerEnroll.sh and the profile ca need FABRIC_SAMPLES");
     }
 });

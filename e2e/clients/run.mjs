@@ -5,6 +5,8 @@
 //
 // WEFT_BIN      folder of the programs; $CARGO_TARGET_DIR/debug by default
 // WEFT_NETWORK  folder of a network that runs already: it is used and left running
+// WEFT_LONG     1 adds the long variants of tests
+// WEFT_TIMES    file to which the seconds and the name of each suite are appended
 // JAVA_CONTRACT folder where the Makefile has built the contract in Java, if Java is there
 // JAVA_ENROLLMENT the same for the client of the CA server
 // JAVA_GM       the same for the programs on BouncyCastle
@@ -16,12 +18,35 @@ import os from 'node:os';
 import path from 'node:path';
 import { here, weft, logTails } from './lib/weft.mjs';
 
-/** All suites together must be done by then. */
+/** All suites of one run of the test runner must be done by then. */
 const LIMIT_MS = 60 * 60_000;
 /** One test, and one suite: `consensus` starts four networks. */
 const TEST_LIMIT_MS = 15 * 60_000;
 
+/** The suites that do not use the shared network. Idle nodes take CPU, so it does not run beside them. */
+const SELF_CONTAINED = /^(coin|consensus|console-.*|gm-.*|hot-keys|source-packages)\.test\.mjs$/;
+
 async function main() {
+    const files = process.argv.length > 2 ? process.argv.slice(2) : everySuite();
+    const selfContained = files.filter((file) => SELF_CONTAINED.test(path.basename(file)));
+    const sharing = files.filter((file) => !selfContained.includes(file));
+    const outcomes = [];
+    if (selfContained.length > 0) {
+        outcomes.push(await suites(selfContained));
+    }
+    if (sharing.length > 0 && !outcomes[0]?.wasStopped) {
+        outcomes.push(await onSharedNetwork(sharing));
+    }
+    for (const { code, summary } of outcomes) {
+        if (code !== 0) {
+            // The last lines are the test runner's, whatever else was said.
+            console.log(summary);
+            process.exitCode = code;
+        }
+    }
+}
+
+async function onSharedNetwork(files) {
     const given = process.env.WEFT_NETWORK || undefined;
     const dir = given ?? fs.mkdtempSync(path.join(os.tmpdir(), 'weft-clients-'));
     let outcome = { code: 1, summary: '' };
@@ -29,7 +54,11 @@ async function main() {
         if (!given) {
             await bringUp(dir);
         }
-        outcome = await suites(dir, process.argv.slice(2));
+        outcome = await suites(files, {
+            WEFT_NETWORK: dir,
+            // fabric-network logs errors that tests provoke.
+            HFC_LOGGING: JSON.stringify({ error: path.join(dir, 'fabric-network.log') }),
+        });
     } catch (error) {
         console.error(error.message);
     } finally {
@@ -40,12 +69,8 @@ async function main() {
         if (!given) {
             await takeDown(dir, failed);
         }
-        if (failed) {
-            // The last lines are the test runner's, whatever else was said.
-            console.log(outcome.summary);
-        }
     }
-    process.exitCode = outcome.code;
+    return outcome;
 }
 
 /** Starts the network, with the contract in Java where it was built. */
@@ -59,20 +84,14 @@ function bringUp(dir) {
 }
 
 /** Runs the test runner, whose output is passed on as it is. Gives its exit code and summary. */
-function suites(dir, files) {
-    const chosen = files.length > 0 ? files : everySuite();
+function suites(files, variables = {}) {
     // One file at a time: the machine is small, and a failure reads better.
-    const args = ['--test', '--test-concurrency=1', `--test-timeout=${TEST_LIMIT_MS}`, ...chosen];
+    const args = ['--import=./lib/times.mjs', '--test', '--test-concurrency=1', `--test-timeout=${TEST_LIMIT_MS}`, ...files];
     return new Promise((resolve, reject) => {
         const runner = spawn(process.execPath, args, {
             cwd: here,
             stdio: ['inherit', 'pipe', 'inherit'],
-            env: {
-                ...process.env,
-                WEFT_NETWORK: dir,
-                // fabric-network logs errors that tests provoke.
-                HFC_LOGGING: JSON.stringify({ error: path.join(dir, 'fabric-network.log') }),
-            },
+            env: { ...process.env, ...variables },
         });
         let output = '';
         runner.stdout.on('data', (data) => {
@@ -89,8 +108,9 @@ function suites(dir, files) {
         runner.once('error', reject);
         runner.once('close', (code) => {
             clearTimeout(limit);
+            process.off('SIGINT', stop).off('SIGTERM', stop);
             const summary = output.slice(Math.max(0, output.lastIndexOf('\n# tests ')));
-            resolve({ code: code ?? 1, summary });
+            resolve({ code: code ?? 1, summary, wasStopped: runner.killed });
         });
     });
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The beginning and the end of every run with Hyperledger Fabric's own programs. Without them, the import of this
-// module ends the process with 0.
+// module ends the process with 1.
 //
 // FABRIC_HOME  folder with the layout of Fabric's release archive: bin/ and config/
 // KEEP         1 keeps ledgers, keys and logs
@@ -14,8 +14,8 @@ import { test } from 'node:test';
 import { logTails, run, weft } from './weft.mjs';
 
 if (!process.env.FABRIC_HOME) {
-    console.log("skipped, nothing was tested: set FABRIC_HOME to a folder with bin/ and config/ of Fabric's release archive");
-    process.exit(0);
+    console.error("nothing was tested: set FABRIC_HOME to a folder with bin/ and config/ of Fabric's release archive");
+    process.exit(1);
 }
 
 /** A program of Fabric. */

@@ -29,3 +29,12 @@ export function unavailable(reason) {
     execFileSync(SCRIPT, [suiteName(), reason]);
     return reason;
 }
+
+/**
+ * Reports a long variant of a test, which runs only with WEFT_LONG=1.
+ * @param {string} name
+ * @returns {string | false} the value for a test's option `skip`
+ */
+export function longVariant(name) {
+    return process.env.WEFT_LONG !== '1' && unavailable(`${name} runs only with WEFT_LONG=1`);
+}

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // A network of its own for programs that others wrote, and a line for each of them.
-// Without the programs, the import of this module ends the process with 0.
+// Without the programs, the import of this module ends the process with 1.
 //
 // FABRIC_SAMPLES  folder of fabric-samples in which the samples are built already. Nothing is written there.
 
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { unavailable } from './skip.mjs';
 import { logTails, weft } from './weft.mjs';
 
 if (!process.env.FABRIC_SAMPLES) {
-    console.log('skipped, nothing was tested: set FABRIC_SAMPLES to a folder of fabric-samples in which they are built');
-    process.exit(0);
+    console.error('nothing was tested: set FABRIC_SAMPLES to a folder of fabric-samples in which they are built');
+    process.exit(1);
 }
 
 /** Folder of the samples. */
@@ -27,21 +28,24 @@ export const dir = path.join(work, 'network');
 function isThere(name, files) {
     const missing = files.find((file) => !fs.existsSync(file));
     if (missing) {
-        console.log(`${name}: skipped, there is no ${missing}`);
+        unavailable(`${name}: there is no ${missing}`);
     }
     return !missing;
 }
 
 /**
- * Starts a network and tests the names on the command line in it, or else `all`. A name is skipped without the files
- * that it `needs`. `prepare` returns the manifest, `begin` runs once the network is up, `test` throws what is wrong
- * with a name, and `end` comes last.
+ * Starts a network and tests the names on the command line in it, or else `all`. One of `all` is skipped without the
+ * files that it `needs`. `prepare` returns the manifest, `begin` runs once the network is up, `test` throws what is
+ * wrong with a name, and `end` comes last.
  */
 export async function testAll(all, { needs, prepare, begin, test, end }) {
     const wanted = process.argv.length > 2 ? process.argv.slice(2) : all;
     let failed = 0;
     try {
         const names = wanted.filter((name) => isThere(name, needs(name)));
+        if (wanted !== all && names.length < wanted.length) {
+            throw new Error('a sample that was asked for by name is not built');
+        }
         if (names.length === 0) {
             throw new Error(`none of the samples is built in ${samples}`);
         }

@@ -11,6 +11,7 @@ import FabricCAServices from 'fabric-ca-client';
 import { Wallets } from 'fabric-network';
 import { aki, attributes, isSignedBy, revoked, serial, subject } from '../lib/ca.mjs';
 import { Network, commit, failure, newIdentity, query, unique } from '../lib/network.mjs';
+import { missingTool } from '../lib/skip.mjs';
 import { connectionProfile, run } from '../lib/weft.mjs';
 
 /** The codes of Fabric CA's errors. */
@@ -177,7 +178,7 @@ test('affiliations are created, read, renamed and deleted, with their members by
 });
 
 const java = process.env.JAVA_ENROLLMENT ?? '';
-const skip = !fs.existsSync(path.join(java, 'classes')) && 'Java 17 and Maven are not installed';
+const skip = !fs.existsSync(path.join(java, 'classes')) && missingTool('Java 17 with Maven');
 
 test("Java's client makes every call, and its user transacts", { skip }, async () => {
     const options = ['-ea', '-XX:TieredStopAtLevel=1', '-cp', `${java}/classes:${java}/dependency/*`];

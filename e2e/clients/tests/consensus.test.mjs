@@ -9,10 +9,11 @@ import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { Network, commit, leads, query, until } from '../lib/network.mjs';
+import { longVariant, missingTool } from '../lib/skip.mjs';
 import { here, logTails, run, weft } from '../lib/weft.mjs';
 
 const BROKERS = path.join(here, '../../examples/kafka/brokers');
-const hasJava = await run('mvn', ['--version']).then(() => true, () => false);
+const hasJava = () => run('mvn', ['--version']).then(() => true, () => false);
 
 const EXAMPLES = [
     { consensus: 'Solo', file: 'solo-network.yaml' },
@@ -80,8 +81,11 @@ async function withBrokers(manifest, dir) {
     return own;
 }
 
+// Three brokers are slow to start, and `fault_kafka` of the Rust tests always runs orderers on them.
+const skipsKafka = longVariant('fabric-gateway on Kafka') || (!(await hasJava()) && missingTool('Java 17 with Maven'));
+
 for (const { consensus, file, victim, brokers } of EXAMPLES) {
-    const skip = brokers && !hasJava && 'Java 17 and Maven are not installed';
+    const skip = brokers && skipsKafka;
     test(`${consensus} orders transactions${victim ? ', also when an orderer is killed' : ''}`, { skip }, async (t) => {
         let manifest = path.join(here, '../../examples', file);
         assert.match(fs.readFileSync(manifest, 'utf8'), new RegExp(`^ +consensus: ${consensus}$`, 'm'));

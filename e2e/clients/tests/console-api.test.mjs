@@ -3,8 +3,9 @@
 
 import { after, test } from 'node:test';
 import { Network } from '../lib/network.mjs';
+import { longVariant } from '../lib/skip.mjs';
 import { testApi } from './console/api.mjs';
-import { postgres, postgresPrograms, sqlite } from './console/databases.mjs';
+import { lacksPostgres, postgres, sqlite } from './console/databases.mjs';
 import { asset, nodeContract, smallNetwork, Workplace } from './console/harness.mjs';
 
 const workplace = new Workplace();
@@ -13,14 +14,18 @@ await workplace.up([...smallNetwork(), asset(), nodeContract()]);
 const network = new Network(workplace.dir);
 const contracts = { asset: network.contract('asset'), nodejs: network.contract('nodejs') };
 
-function on(context, database) {
+function on(context, database, skipFuzzing) {
     context.after(() => database.close());
     const start = (settings) => workplace.start(['--database', database.location], settings);
-    return testApi(context, { start, database, contracts });
+    return testApi(context, { start, database, contracts, skipFuzzing });
 }
 
-test('on SQLite', (context) => on(context, sqlite(workplace.file('index.db'))));
+const skipPostgres = lacksPostgres();
 
-test('on PostgreSQL', { skip: !postgresPrograms() && 'it is not installed' }, async (context) =>
-    on(context, await postgres()),
-);
+test('on SQLite', (context) => {
+    // Both databases get the same requests, and PostgreSQL refuses more values.
+    const skipFuzzing = !skipPostgres && longVariant('schemathesis on SQLite');
+    return on(context, sqlite(workplace.file('index.db')), skipFuzzing);
+});
+
+test('on PostgreSQL', { skip: skipPostgres }, async (context) => on(context, await postgres()));

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Network, until } from '../lib/network.mjs';
-import { postgres, postgresPrograms, sqlite } from './console/databases.mjs';
+import { lacksPostgres, postgres, sqlite } from './console/databases.mjs';
 import { asset, smallNetwork, Workplace } from './console/harness.mjs';
 
 const workplace = new Workplace();
@@ -48,7 +48,7 @@ async function assertWhole(api, database) {
 test('kills under load lose and repeat nothing', async (context) => {
     const databases = [
         sqlite(workplace.file('killed.db')),
-        ...(postgresPrograms() ? [await postgres()] : []),
+        ...(lacksPostgres() ? [] : [await postgres()]),
     ];
     context.after(() => Promise.all(databases.map((database) => database.close())));
     const start = (database) => workplace.start(['--database', database.location]);

@@ -7,6 +7,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { after, describe, test } from 'node:test';
 import { elements, pointOf, signedParts } from '../lib/der.mjs';
 import * as implementations from '../lib/gm-implementations.mjs';
+import { missingTool } from '../lib/skip.mjs';
 
 const { Refused, classPath } = implementations;
 const weft = implementations.weft();
@@ -15,7 +16,7 @@ const others = [java, implementations.gmsslPyx(), implementations.gmssl(), imple
 const all = [weft, ...others];
 after(() => all.forEach((one) => one.close()));
 
-const needsJava = { skip: !java && 'Java 17 and Maven are not installed' };
+const needsJava = { skip: !java && missingTool('Java 17 with Maven') };
 /** How many random cases BouncyCastle gets. */
 const CASES = Number(process.env.WEFT_CASES ?? (process.env.WEFT_CAMPAIGN ? 1e6 : 200));
 /** The order of the curve (GB/T 32918.5). */

@@ -13,10 +13,11 @@ import readline from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import tls from 'node:tls';
+import { missingTool } from '../lib/skip.mjs';
 import { here, logTails, weft } from '../lib/weft.mjs';
 
 const built = process.env.JAVA_GM ?? '';
-const needsJava = { skip: !fs.existsSync(path.join(built, 'classes')) && 'Java 17 and Maven are not installed' };
+const needsJava = { skip: !fs.existsSync(path.join(built, 'classes')) && missingTool('Java 17 with Maven') };
 
 describe('GM TLS', () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-gm-tls-'));

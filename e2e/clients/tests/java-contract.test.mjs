@@ -9,13 +9,14 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { contractSuite } from '../lib/contract-suite.mjs';
 import { Network, query, submit, unique, until } from '../lib/network.mjs';
+import { missingTool } from '../lib/skip.mjs';
 import { here } from '../lib/weft.mjs';
 
 const network = new Network();
 const { chaincodes } = await network.status();
 const isThere = chaincodes.some((one) => one.name.endsWith('.java'));
 
-describe('a contract in Java', { skip: !isThere && 'Java 17 and Maven are not installed' }, () => {
+describe('a contract in Java', { skip: !isThere && missingTool('Java 17 with Maven') }, () => {
     // The library takes only the status codes 200, 400 and 500 from another contract, not its 404.
     contractSuite(network, 'java', { refused: /Error during contract method execution/ });
 

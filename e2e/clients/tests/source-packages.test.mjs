@@ -8,6 +8,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { commit, failure, Network, query, until } from '../lib/network.mjs';
+import { missingTool, unavailable } from '../lib/skip.mjs';
 import { here, logTails, weft } from '../lib/weft.mjs';
 
 const hasJava = fs.existsSync(path.join(process.env.JAVA_CONTRACT ?? '', 'classes'));
@@ -122,7 +123,7 @@ async function exercise(t, root, dir) {
         await answers();
     });
 
-    const skip = !hasJava && 'Java 17 and Maven are not installed';
+    const skip = !hasJava && missingTool('Java 17 with Maven');
     await t.test('java: is built and called, and the unused contract stops', { skip }, async () => {
         const before = contractProcesses(dir);
         writeJavaProject(path.join(root, 'java'));
@@ -133,7 +134,9 @@ async function exercise(t, root, dir) {
     });
 }
 
-test('source packages', { skip: os.platform() !== 'linux' && 'it reads /proc' }, async (t) => {
+const NEEDS_LINUX = { skip: os.platform() !== 'linux' && unavailable('it reads /proc') };
+
+test('source packages', NEEDS_LINUX, async (t) => {
     const root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'weft-source-')));
     const dir = path.join(root, 'network');
     try {

@@ -13,6 +13,7 @@ import { unique, until } from '../../lib/network.mjs';
 import { here, run } from '../../lib/weft.mjs';
 import { race } from './harness.mjs';
 
+const FUZZING = 'schemathesis finds no fault';
 const LARGE = '18446744073709551615';
 const blob = (name) => `\0blob\0${name}\0`;
 const sha256 = (text) => crypto.createHash('sha256').update(text).digest('hex');
@@ -21,7 +22,7 @@ const sha256 = (text) => crypto.createHash('sha256').update(text).digest('hex');
  * Runs the tests as subtests of `context`. `start(settings)` starts a console on `database`, and
  * `contracts` has the SDK's own connections to `asset` and `nodejs`.
  */
-export async function testApi(context, { start, database, contracts }) {
+export async function testApi(context, { start, database, contracts, skipFuzzing = false }) {
     const receiver = await listen();
     context.after(() => receiver.close());
     const settings = {
@@ -34,7 +35,7 @@ export async function testApi(context, { start, database, contracts }) {
         world.api = await start({ ...settings, ...changes });
     };
     for (const [name, test] of Object.entries(TESTS)) {
-        await context.test(name, () => test(world));
+        await context.test(name, { skip: name === FUZZING && skipFuzzing }, () => test(world));
     }
     assert.equal(await world.api.stop(), 0);
 }
@@ -463,7 +464,7 @@ const TESTS = {
         }
     },
 
-    async 'schemathesis finds no fault'({ api }) {
+    async [FUZZING]({ api }) {
         const { transactionId, id } = await create(api);
         // Values that exist lead it past the answers "not found".
         const known = {

@@ -4,12 +4,13 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { chromium } from 'playwright-core';
+import { missingTool } from '../../lib/skip.mjs';
 
 export const CHROMIUM = process.env.PATH.split(':')
     .map((directory) => path.join(directory, 'chromium'))
     .find((file) => fs.existsSync(file));
 
-export const NEEDS_BROWSER = { skip: !CHROMIUM && 'there is no chromium' };
+export const NEEDS_BROWSER = { skip: !CHROMIUM && missingTool('chromium') };
 
 export function launch() {
     return chromium.launch({ executablePath: CHROMIUM });

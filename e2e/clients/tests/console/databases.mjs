@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { until } from '../../lib/network.mjs';
+import { missingTool } from '../../lib/skip.mjs';
 import { run } from '../../lib/weft.mjs';
 import { freePort } from './harness.mjs';
 
@@ -25,7 +26,7 @@ export function sqlite(file) {
 }
 
 /** The directory of PostgreSQL's programs, if it is installed. Debian keeps it out of PATH. */
-export function postgresPrograms() {
+function postgresPrograms() {
     const debian = '/usr/lib/postgresql';
     const versions = fs.existsSync(debian)
         ? fs.readdirSync(debian).map((version) => path.join(debian, version, 'bin'))
@@ -34,6 +35,9 @@ export function postgresPrograms() {
         ['initdb', 'postgres', 'psql'].every((name) => fs.existsSync(path.join(directory, name)));
     return [...process.env.PATH.split(':'), ...versions].find(hasAll);
 }
+
+/** Whether PostgreSQL is missing, as the value for a test's option `skip`. Reports the skip. */
+export const lacksPostgres = () => !postgresPrograms() && missingTool('PostgreSQL');
 
 /** A new PostgreSQL server on loopback. Its locale does not sort by bytes, as most users' does not. */
 export async function postgres() {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A CouchDB for Fabric's peer. Without one, the import of this module exits with 0.
+// A CouchDB for Fabric's peer. Without one, the import of this module exits with 1.
 //
 // COUCHDB_HOME  a CouchDB release, with bin/couchdb and etc/default.ini; by default the one that
 //               `make test` installs at the root of the repository
@@ -18,9 +18,9 @@ const USER = 'admin';
 const PASSWORD = 'fabric';
 
 if (!fs.existsSync(DEFAULTS)) {
-    console.log('skipped, nothing was tested: set COUCHDB_HOME to a release of CouchDB');
+    console.error('nothing was tested: set COUCHDB_HOME to a release of CouchDB');
     fs.rmSync(work, { recursive: true });
-    process.exit(0);
+    process.exit(1);
 }
 
 /** Starts CouchDB. Returns its process and directory, and the variables for a Fabric peer. */
