@@ -30,10 +30,11 @@ pub(crate) fn object_in_suite(mut object: Value) -> Value {
 }
 
 /// Whether a test is left out because `program`, which it needs, knows no SM2.
+#[track_caller]
 pub fn skips_gm(program: &str) -> bool {
     let skips = suite() == Suite::Sm2Sm3;
     if skips {
-        eprintln!("skipped: {program} knows no SM2");
+        weft_skip::unavailable(&format!("{program} knows no SM2"));
     }
     skips
 }

@@ -8,6 +8,16 @@ use crate::shell::{can_run_apart, follow};
 use serde::Deserialize;
 use weft_e2e::cluster::tools::checkout;
 use weft_e2e::page::{keeps, parse, steps};
+use weft_skip::{has_program, unavailable};
+
+/// Whether a test can have ports and host names of its own. Reports a skip if not.
+fn has_namespaces() -> bool {
+    let is_possible = can_run_apart();
+    if !is_possible && has_program("unshare") && has_program("ip") {
+        unavailable("this user cannot create network and mount namespaces");
+    }
+    is_possible
+}
 
 #[test]
 fn from_a_root_of_openssl_to_a_transaction() {
@@ -20,8 +30,8 @@ fn from_a_root_of_openssl_to_a_transaction() {
 /// config names a TLS certificate.
 #[test]
 fn the_same_on_rsa_cas_and_rsa_tls() {
-    if !can_run_apart() {
-        return eprintln!("skipped: a second network on the page's ports needs `unshare` and `ip`");
+    if !has_namespaces() {
+        return;
     }
     let rsa_keys = r#"key() { case $1 in
         ca | tlsca) openssl genrsa -out "$1.key" 2048; return;;
@@ -66,8 +76,8 @@ impl Service {
 
 #[test]
 fn the_services_of_the_compose_example_make_a_network() {
-    if !can_run_apart() {
-        return eprintln!("skipped: host names of its own need `unshare` and `ip`");
+    if !has_namespaces() {
+        return;
     }
     let (example, folder) = (checkout().join("examples/compose"), tempfile::tempdir().unwrap());
     for file in ["configtx.yaml", "prepare", "join", "as"] {

@@ -34,7 +34,10 @@ const FETCHES: &str = "catches up from other orderers' blocks";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn orderers_keep_one_ledger_whatever_happens_to_kafka() {
-    let Some(brokers) = Brokers::start() else { return println!("skipped: there is no Maven") };
+    if !weft_skip::has_program("mvn") {
+        return;
+    }
+    let brokers = Brokers::start();
     let campaign = std::env::var_os("WEFT_CAMPAIGN").is_some();
     let network = LocalNetwork::start(&manifest(&brokers)).await.unwrap();
     let site = Site { network, brokers };

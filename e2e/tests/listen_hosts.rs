@@ -40,6 +40,9 @@ spec: {channelRef: supply, version: '1', command: [asset-contract]}
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_are_reached_where_they_listen_and_by_any_member() {
     let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
+    if !has_ipv6 {
+        weft_skip::unavailable("there is no IPv6: only IPv4 was tested");
+    }
     let manifest = MANIFEST.replace("SECOND", if has_ipv6 { "[::1]" } else { "127.0.0.6" });
     let network = LocalNetwork::start(&manifest).await.unwrap();
     for org in ["org1", "Org2MSP", "auditor", "AuditorMSP"] {

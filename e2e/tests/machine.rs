@@ -164,8 +164,11 @@ async fn succeeds(line: &str) -> bool {
 
 /// Runs a test again in a new network namespace, which takes root and a kernel with IPv6.
 async fn in_own_network(test: &str) {
+    if !weft_skip::has_program("unshare") || !weft_skip::has_program("ip") {
+        return;
+    }
     if !succeeds("unshare --net sh -c 'ip link set lo up && ip -6 address | grep -q ::1'").await {
-        return println!("left out: this user cannot create a network namespace with IPv6");
+        return weft_skip::unavailable("this user cannot create a network namespace with IPv6");
     }
     let mut again = Command::new("unshare");
     again.arg("--net").arg(std::env::current_exe().unwrap()).args(["--exact", test]);

@@ -17,15 +17,14 @@ pub struct Brokers {
 }
 
 impl Brokers {
-    /// Starts them; `None` on a machine without Maven.
-    pub fn start() -> Option<Brokers> {
-        Command::new("mvn").arg("--version").output().ok()?;
+    /// Starts them. The script needs Maven.
+    pub fn start() -> Brokers {
         let is_free = |port| TcpListener::bind(("127.0.0.1", port)).is_ok();
         let mut ports = std::iter::repeat_with(weft_testkit::free_port);
-        let port = ports.find(|first| (*first..first + PORTS).all(is_free))?;
+        let port = ports.find(|first| (*first..first + PORTS).all(is_free)).unwrap();
         let brokers = Brokers { folder: tempfile::tempdir().unwrap(), port };
         brokers.up();
-        Some(brokers)
+        brokers
     }
 
     /// Starts those that do not run.

@@ -205,26 +205,26 @@ fn every_alert_is_tested() {
     }
 }
 
-/// Runs where `promtool` is installed (Debian's package `prometheus`) or `PROMTOOL` names it.
+/// Runs where `promtool` is installed (`.ci/deps test`) or `PROMTOOL` names it.
 #[test]
 fn promtool_accepts_the_rules_and_their_tests() {
     let named = std::env::var_os("PROMTOOL");
-    let program = named.clone().unwrap_or_else(|| "promtool".into());
+    if named.is_none() && !weft_skip::has_program("promtool") {
+        return;
+    }
+    let program = named.unwrap_or_else(|| "promtool".into());
     let run =
         |arguments: [&str; 3]| Command::new(&program).args(arguments).current_dir(root()).output();
     for arguments in
         [["check", "rules", ALERTS], ["test", "rules", "charts/tests/alerts_test.yaml"]]
     {
-        match run(arguments) {
-            Ok(output) => assert!(
-                output.status.success(),
-                "{}{}",
-                String::from_utf8_lossy(&output.stdout),
-                String::from_utf8_lossy(&output.stderr)
-            ),
-            Err(error) if named.is_some() => panic!("PROMTOOL cannot be run: {error}"),
-            Err(_) => eprintln!("left out: there is no promtool here"),
-        }
+        let output = run(arguments).expect("failed to run promtool");
+        assert!(
+            output.status.success(),
+            "{}{}",
+            String::from_utf8_lossy(&output.stdout),
+            String::from_utf8_lossy(&output.stderr)
+        );
     }
 }
 

@@ -1,7 +1,7 @@
 //! The compiled code runs the same instructions and touches the same addresses, whatever the secrets.
 //!
 //! The program runs itself under valgrind's `lackey`, which lists both, with one secret after another.
-//! It takes `WEFT_CAMPAIGN=1`. It shows nothing about instructions whose own time depends on their
+//! `make crosscheck` runs it. It shows nothing about instructions whose own time depends on their
 //! operands, nor about other compilers and processors.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -26,9 +26,6 @@ fn main() {
         stdin().read_exact(&mut secret).unwrap();
         eprintln!("secret read");
         return if subject == "ours" { ours(&secret) } else { with_a_table(&secret) };
-    }
-    if env::var_os("WEFT_CAMPAIGN").is_none() {
-        return println!("skipped: it takes WEFT_CAMPAIGN=1 and valgrind");
     }
     let one = std::array::from_fn(|at| u8::from(at == 31));
     let secrets = [one, [0xfe; 32], [0x10; 32], weft_gm::sm3::hash(&[b"any"])];

@@ -4,8 +4,9 @@ use std::os::unix::fs::symlink;
 use std::os::unix::net::UnixListener;
 
 use serde_json::{Value, json};
+use weft_skip::{has_program, unavailable};
 
-use crate::support::{Peer, has, package, write};
+use crate::support::{Peer, package, write};
 
 /// Prints what each attempt led to. `built.json` keeps the results from the build.
 const PROBE: &str = r"
@@ -41,7 +42,7 @@ fn scopes_signals() -> bool {
 
 #[test]
 fn a_contract_cannot_reach_the_node() {
-    if !has("npm") {
+    if !has_program("npm") {
         return;
     }
     let mut peer = Peer::new();
@@ -87,7 +88,12 @@ fn a_contract_cannot_reach_the_node() {
         "link": false, "environment": "EACCES", "escapes": false, "capabilities": 0,
         "socket": "EPERM", "secret": "unset", "proxy": "off",
     });
-    expected["signal"] = if scopes_signals() { "EPERM".into() } else { built["signal"].clone() };
+    expected["signal"] = if scopes_signals() {
+        "EPERM".into()
+    } else {
+        unavailable("signals were not tested: Landlock scopes them from Linux 6.12 on");
+        built["signal"].clone()
+    };
     assert_eq!(built, expected);
     expected["proxy"] = "unset".into();
     assert_eq!(ran, expected);

@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use weft_package::output::error_line;
 use weft_settings::SourceMode;
+use weft_skip::has_program;
 
-use crate::support::{Peer, has, package, write};
+use crate::support::{Peer, package, write};
 
 const GO_MOD: (&str, &str) = ("src/go.mod", "module asset\n\ngo 1.18\n");
 
 #[test]
 fn go_is_built_once_and_its_compiler_is_quoted() {
-    if !has("go") {
+    if !has_program("go") {
         return;
     }
     let main = |body| format!("package main\n\nfunc main() {{ {body} }}\n");
@@ -36,7 +37,7 @@ fn go_is_built_once_and_its_compiler_is_quoted() {
 
 #[test]
 fn a_build_has_limits_of_time_and_output() {
-    if !has("npm") {
+    if !has_program("npm") {
         return;
     }
     let running = |script: &str| {

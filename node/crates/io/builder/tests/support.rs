@@ -71,16 +71,6 @@ impl Peer {
     }
 }
 
-/// Whether a toolchain is installed. A test that needs a missing one says so and passes.
-pub fn has(program: &str) -> bool {
-    let path = std::env::var_os("PATH").unwrap();
-    let found = std::env::split_paths(&path).any(|dir| dir.join(program).is_file());
-    if !found {
-        eprintln!("skipped: {program} is not installed");
-    }
-    found
-}
-
 /// Writes an executable file, with its parents.
 pub fn write(path: &Path, content: &str) {
     fs::create_dir_all(path.parent().unwrap()).unwrap();

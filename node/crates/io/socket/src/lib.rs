@@ -56,7 +56,11 @@ mod tests {
     use super::*;
 
     fn has_ipv6() -> bool {
-        std::net::TcpListener::bind("[::1]:0").is_ok()
+        let is_bound = std::net::TcpListener::bind("[::1]:0").is_ok();
+        if !is_bound {
+            weft_skip::unavailable("there is no IPv6: only IPv4 was tested");
+        }
+        is_bound
     }
 
     #[tokio::test]

@@ -164,8 +164,8 @@ mod tests {
 
     #[test]
     fn a_pair_of_sockets_cannot_be_for_datagrams() {
-        if check_support().is_err() {
-            return;
+        if let Err(reason) = check_support() {
+            return weft_skip::unavailable(&reason);
         }
         let filtered = thread::spawn(|| {
             filter_system_calls(rustix::process::getpid()).unwrap();

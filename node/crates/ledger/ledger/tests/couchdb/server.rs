@@ -54,14 +54,11 @@ fn find(dir: &Path, name: &str, depth: usize) -> Option<PathBuf> {
 }
 
 impl CouchDb {
-    /// Starts the CouchDB that `.ci/deps test` installs. Without one the test is skipped, except in CI.
+    /// Starts the CouchDB that `.ci/deps test` installs. Without one it reports a skip.
     pub async fn start() -> Option<Self> {
         let home = Path::new(&std::env::var("HOME").unwrap()).join(".cache/weft/tools/couchdb");
         let Some(defaults) = find(&home, "default.ini", 4) else {
-            assert!(std::env::var_os("CI").is_none(), "CI must have CouchDB");
-            println!(
-                "skipped, nothing was tested: `make test` installs CouchDB where micromamba is"
-            );
+            weft_skip::missing_tool("CouchDB");
             return None;
         };
         let release = defaults.parent().unwrap().parent().unwrap();
