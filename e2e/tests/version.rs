@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use weft_e2e::network::programs;
 use weft_e2e::page::checkout;
+use weft_e2e::programs;
 
 #[test]
 fn every_program_prints_its_name_then_the_version_then_the_commit() {

@@ -116,8 +116,9 @@ fn an_archive_has_its_commit_and_a_copy_has_none_even_inside_a_repository() {
 #[test]
 fn cargo_installs_the_commit_of_a_git_url() {
     let scratch = Scratch::new();
-    let install =
-        r#"cargo install -q --debug --git "file://$PWD/first" program; cargo/bin/program"#;
+    // In a reused build directory, Cargo installs the earlier revision again, code and all.
+    let install = r#"unset CARGO_TARGET_DIR
+        cargo install -q --debug --git "file://$PWD/first" program; cargo/bin/program"#;
     for _ in 0..2 {
         scratch.run("first", COMMIT);
         assert_eq!(scratch.run(".", install), scratch.head("first"));
