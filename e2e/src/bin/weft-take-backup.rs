@@ -1,7 +1,7 @@
 //! Takes a backup of a network of `weft up`, for the fixtures of a release (`e2e/fixtures`).
 //!
 //! Copies and archive are those that the operator makes in a cluster. The index has no objects of
-//! Kubernetes, and each copy is named after its organization.
+//! Kubernetes. The peers' copies reuse the segments of the destination's newest backup.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,13 +9,15 @@ use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use futures::{TryStreamExt, stream};
-use weft_archive::{Backup, Index, Keys, Repository, Segment, new_id};
+use serde_json::{Value, json};
+use weft_archive::{ArchiveError, Backup, CopyWriter, Index, Keys, Repository, Segment, new_id};
 use weft_client::Copies;
 use weft_local::access::Access;
 use weft_local::layout::{Layout, ORDERING};
 use weft_local::nodes::{Node, nodes};
 use weft_local::read_manifest;
 use weft_local::state::State;
+use weft_objects::names::Group;
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record, Store};
 use weft_types::ChannelId;
@@ -44,9 +46,22 @@ async fn take(directory: &Path, keys: &Path, destination: &Path) -> anyhow::Resu
     };
     let (orderers, peers): (Vec<&Node>, Vec<&Node>) =
         nodes.iter().partition(|node| node.organization == ORDERING);
-    let mut copies = BTreeMap::new();
+    let earlier = find_earlier(&backup, &network.name).await?;
+    // The least that the operator needs to restore a peer.
+    let contents = json!({
+        "namespaces": [], "heights": {}, "tips": {}, "network": {}, "organizations": [],
+        "channels": [], "chaincodes": [], "secrets": [], "configMaps": [],
+    });
+    let mut index = Index { contents, copies: BTreeMap::new() };
     for peer in peers {
-        copies.insert(peer.organization.clone(), copy_peer(&backup, &access, peer).await?);
+        let name = Group::Organization(peer.organization.clone()).service();
+        let mut writer = backup.writer(&index);
+        if let Some((id, earlier)) = &earlier
+            && let Some(segments) = earlier.copies.get(&name)
+        {
+            writer = writer.after(id, segments);
+        }
+        index.copies.insert(name, copy_peer(writer, &access, peer).await?);
     }
     // The orderers' copy is the last, so that no peer is ahead of it.
     let orderer = orderers.first().context("the network has no orderer")?;
@@ -56,16 +71,35 @@ async fn take(directory: &Path, keys: &Path, destination: &Path) -> anyhow::Resu
     }
     records.push(Kind::End(End {}));
     let records = records.into_iter().map(|kind| anyhow::Ok(Record { kind: Some(kind) }));
-    copies.insert(ORDERING.to_owned(), backup.write(stream::iter(records)).await?);
-    Ok(backup.finish(&Index { contents: (), copies }).await?)
+    let name = Group::Ordering(network.name.clone()).service();
+    index.copies.insert(name, backup.write(stream::iter(records)).await?);
+    Ok(backup.finish(&index).await?)
 }
 
-async fn copy_peer(backup: &Backup, access: &Access, peer: &Node) -> anyhow::Result<Vec<Segment>> {
+/// The id and the index of the network's newest backup.
+async fn find_earlier(
+    backup: &Backup,
+    network: &str,
+) -> Result<Option<(String, Index<Value>)>, ArchiveError> {
+    let id = match backup.repository.newest(network).await {
+        Err(ArchiveError::Missing(_)) => return Ok(None),
+        found => found?,
+    };
+    let index = Backup { id: id.clone(), ..backup.clone() }.index().await?;
+    Ok(Some((id, index)))
+}
+
+async fn copy_peer(
+    mut writer: CopyWriter<'_>,
+    access: &Access,
+    peer: &Node,
+) -> anyhow::Result<Vec<Segment>> {
     let address = peer.overrides.get("backup.listen").context("a peer has no `backup.listen`")?;
     let grpc = address.parse::<std::net::SocketAddr>()?.port();
     let admin = access.admin(&peer.organization).context("a peer has no administrator")?;
     let copies = Copies(access.connection(&Node { grpc, ..peer.clone() }, admin)?);
-    backup.write(copies.export().await?.err_into()).await
+    writer.extend(copies.export().await?.err_into::<anyhow::Error>()).await?;
+    Ok(writer.finish().await?)
 }
 
 async fn read_chain(

@@ -1,5 +1,10 @@
 //! What the releases stored opens whole, and the networks commit again: see `fixtures/README.md`.
 
+mod console;
+mod formats;
+mod operator;
+mod pruned;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,7 +13,7 @@ use std::sync::Arc;
 use futures::{TryStreamExt, stream};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use weft_archive::{Backup, Index, Keys, Repository};
+use weft_archive::{Backup, Index, Keys, Repository, Segment};
 use weft_client::{Connection, ConnectionSpec, Copies};
 use weft_crypto::{Certificate, Csr, Name, PrivateKey};
 use weft_e2e::load::assert_all_there;
@@ -31,7 +36,7 @@ const WRITTEN_IN: &str = "/srv/ledger";
 
 /// Declares a test for each fixture, which opens it as each release wrote it.
 macro_rules! fixtures {
-    ($($name:ident: $check:ident,)*) => {
+    ($($name:ident: $check:path,)*) => {
         const NAMES: &[&str] = &[$(stringify!($name)),*];
         $(
             #[tokio::test(flavor = "multi_thread")]
@@ -57,7 +62,9 @@ fixtures! {
     gm: check_network,
     encrypted: check_network,
     applications: check_applications,
+    pruned: pruned::check,
     backup: check_backup,
+    operator: operator::check,
 }
 
 /// The archives of all releases, each with the name of its test.
@@ -68,7 +75,8 @@ fn archives() -> Vec<(String, PathBuf)> {
         let file = path.file_name().unwrap().to_str().unwrap();
         (file.trim_end_matches(".tar.xz").replace('-', "_"), path)
     };
-    releases.flat_map(|release| list(&release)).map(named).collect()
+    let files = releases.flat_map(|release| list(&release));
+    files.filter(|path| !path.ends_with("VERSION")).map(named).collect()
 }
 
 #[test]
@@ -82,8 +90,8 @@ fn every_fixture_has_a_test() {
 /// namespace. Where the system allows none, the fixtures take turns.
 fn open_in_own_processes(test: &str) {
     if test == "kafka" {
-        if Command::new("mvn").arg("--version").output().is_err() {
-            return eprintln!("skipped: Kafka's brokers need Maven");
+        if !weft_skip::has_program("mvn") {
+            return;
         }
         // Kafka cannot be fetched from within a namespace.
         succeed(Command::new(BROKERS).arg("jars"));
@@ -109,6 +117,7 @@ fn open_in_own_processes(test: &str) {
 struct Fixture {
     network: LocalNetwork,
     directory: PathBuf,
+    release: String,
 }
 
 /// A line of `answers.jsonl`.
@@ -116,6 +125,36 @@ struct Fixture {
 struct Answer {
     query: Vec<String>,
     answer: String,
+}
+
+/// A line of `outputs.jsonl` or `console.jsonl`.
+#[derive(Deserialize)]
+struct Recorded {
+    request: String,
+    answer: Value,
+}
+
+/// Compares JSON with a release's. Objects may have gained fields since.
+fn assert_kept(today: &Value, released: &Value, path: &str) {
+    match (today, released) {
+        (Value::Object(_), Value::Object(fields)) => {
+            for (name, field) in fields {
+                assert_kept(&today[name], field, &format!("{path}.{name}"));
+            }
+        }
+        (Value::Array(found), Value::Array(items)) if found.len() == items.len() => {
+            for (index, item) in items.iter().enumerate() {
+                assert_kept(&found[index], item, &format!("{path}[{index}]"));
+            }
+        }
+        _ => assert_eq!(today, released, "{path}"),
+    }
+}
+
+fn curl(url: &str) -> Command {
+    let mut command = Command::new("curl");
+    command.args(["-fsS", "--noproxy", "*", "--max-time", "60", url]);
+    command
 }
 
 fn succeed(command: &mut Command) -> String {
@@ -129,11 +168,33 @@ impl Fixture {
         let network = LocalNetwork::empty().unwrap();
         let directory = network.dir().parent().unwrap().to_owned();
         succeed(Command::new("tar").arg("-xJf").arg(archive).arg("-C").arg(&directory));
-        Fixture { network, directory }
+        let release = archive.parent().unwrap().file_name().unwrap().to_str().unwrap().to_owned();
+        Fixture { network, directory, release }
     }
 
     fn read(&self, file: &str) -> String {
         fs::read_to_string(self.directory.join(file)).unwrap()
+    }
+
+    fn read_json(&self, file: &str) -> Value {
+        serde_json::from_str(&self.read(file)).unwrap()
+    }
+
+    /// Repeats the requests in a file, and compares the answers with the release's.
+    fn replay(&self, file: &str, ask: impl Fn(&str) -> Value) {
+        let lines = self.read(file);
+        assert!(!lines.is_empty(), "{file} is empty");
+        for line in lines.lines() {
+            let Recorded { request, answer } = serde_json::from_str(line).unwrap();
+            assert_kept(&ask(&request), &answer, &format!("{request}: "));
+        }
+    }
+
+    /// A program that runs in the background, until its child is dropped.
+    fn server(&self, program: &str) -> tokio::process::Command {
+        let mut command = tokio::process::Command::new(programs().unwrap().join(program));
+        command.current_dir(&self.directory).kill_on_drop(true);
+        command
     }
 
     /// Runs `weft` with the words of `line`, and returns its output.
@@ -255,6 +316,24 @@ async fn check_applications(fixture: Fixture) {
     fixture.weft("tx sign --key net/org1/users/user1/msp/keystore/key.pem transaction.json");
     fixture.weft("tx submit transaction.json");
     assert_eq!(fixture.weft("query --chaincode asset Get offline"), "signed");
+
+    // Its fixture has no build, no trust file and no console.
+    if fixture.release != "5e2aab0c" {
+        // A contract that was built again would answer with another greeting.
+        fixture.replay("outputs.jsonl", |line| fixture.weft_json(line));
+        check_trust(&fixture);
+        console::check(&fixture).await;
+    }
+}
+
+/// Today's trust file says what the release's says. `e2e/clients` has the light client read it.
+fn check_trust(fixture: &Fixture) {
+    fixture.weft(
+        "verify-proof proof.json --genesis net/channels/supply.block --export-trust new.json",
+    );
+    let mut released = fixture.read_json("trust.json");
+    released.as_object_mut().unwrap().remove("writtenBy");
+    assert_kept(&fixture.read_json("new.json"), &released, "trust.json: ");
 }
 
 /// The registry has its identities with their secrets, their certificates, and the revocation.
@@ -278,7 +357,9 @@ async fn check_registry(fixture: &Fixture) {
     let enrolled = enroll("alice", "secret of alice").await.unwrap();
     assert_eq!(enrolled.certificate().subject(), before.subject());
     let key = PrivateKey::from_pkcs8_pem(&fixture.read("alice.key")).unwrap();
-    let name = Name { organization: Some("Hyperledger".to_owned()), ..Name::common("alice") };
+    // That release ignored the organization in a request, so the CA must for its identities.
+    let organization = (fixture.release == "5e2aab0c").then(|| "Hyperledger".to_owned());
+    let name = Name { organization, ..Name::common("alice") };
     let request = json!({"certificate_request": Csr::create(&key, &name, &[]).unwrap().pem()});
     let alice = Holder { chain: vec![before.der().to_vec()], key };
     let renewed = caller.call(&alice, "POST /reenroll", request).await.unwrap();
@@ -293,13 +374,35 @@ async fn check_backup(fixture: Fixture) {
     let id = repository.newest("fixture").await.unwrap();
     let keys = Arc::new(Keys::parse(&fixture.read("backup.keys")).unwrap());
     let backup = Backup { repository, id, keys };
-    let index: Index<()> = backup.index().await.unwrap();
+    let index: Index<Value> = backup.index().await.unwrap();
+    // Its backup is a full one, with copies that are named after the organizations.
+    let is_first_form = fixture.release == "5e2aab0c";
+    assert_eq!(index.copies.values().flatten().all(Segment::is_uploaded), is_first_form);
+    remove_earlier_backups(&fixture, &backup).await;
     for node in nodes(&fixture.network) {
-        let segments = index.copies[&node.organization].clone();
+        let copy = match &node.organization {
+            organization if is_first_form => organization.clone(),
+            _ if node.is_orderer() => "fixture-orderer".to_owned(),
+            organization => format!("{organization}-peer"),
+        };
+        let segments = index.copies[&copy].clone();
         backup.verify(&segments).await.unwrap();
         restore(&fixture, &node, backup.read(segments).try_collect().await.unwrap()).await;
     }
     fixture.open().await;
+}
+
+/// Verifies and deletes the other backups: an incremental backup needs none of them.
+async fn remove_earlier_backups(fixture: &Fixture, newest: &Backup) {
+    let entries = fixture.directory.join("backups/fixture").read_dir().unwrap();
+    let ids = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    for id in ids.filter(|id| *id != newest.id) {
+        let earlier = Backup { id, ..newest.clone() };
+        for segments in earlier.index::<Value>().await.unwrap().copies.values() {
+            earlier.verify(segments).await.unwrap();
+        }
+        earlier.repository.delete(&earlier.id).await.unwrap();
+    }
 }
 
 /// Starts a node without stores from the release's settings, and fills it through its backup port.
