@@ -3,10 +3,13 @@
 //! This crate is pure and independent of the ledger. A helper belongs here when several crates need
 //! it and none of them owns its subject.
 
+pub mod address;
+mod backoff;
 pub mod duration;
 mod error;
 pub mod format;
 pub mod shares;
 
+pub use backoff::{Backoff, Restarts};
 pub use error::{causes, report};
 pub use format::{Format, FormatError};
