@@ -16,6 +16,7 @@ use weft_api::{
     Chaincode, Channel, ChannelUpdate, LedgerBackup, LedgerNetwork, Organization,
     ScheduledLedgerBackup,
 };
+use weft_base::address::bracket;
 use weft_objects::names::service_host;
 
 use crate::apply::Object;
@@ -63,8 +64,7 @@ impl Stores {
             .and_then(|service| service.spec.as_ref()?.cluster_ip.clone())
             .filter(|address| !address.is_empty() && address != "None")
             .unwrap_or_else(|| service_host(service, namespace));
-        // An IPv6 address is separated from its port by brackets (RFC 3986, 3.2.2).
-        if address.contains(':') { format!("[{address}]") } else { address }
+        bracket(&address)
     }
 
     /// Whether the Services of a namespace get IPv6 addresses, and so lead to those of pods.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use reqwest::redirect::Policy;
 use reqwest::{Certificate, Client, Url};
+use weft_base::address::unbracket;
 
 use crate::error::ConsoleError;
 use crate::files;
@@ -44,7 +45,7 @@ pub(crate) fn allowed(text: &str, allowed: &[String]) -> Option<Url> {
 
 /// Whether a host name or address, without a port, means this machine.
 pub(crate) fn is_loopback(host: &str) -> bool {
-    let address = host.trim_matches(['[', ']']).parse::<std::net::IpAddr>();
+    let address = unbracket(host).parse::<std::net::IpAddr>();
     host.eq_ignore_ascii_case("localhost") || address.is_ok_and(|address| address.is_loopback())
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
+use weft_base::address::host_of;
 use weft_model::console::Identity;
 
 use crate::error::ConsoleError;
@@ -93,10 +94,6 @@ impl Node {
         let alias = self.server_name.as_deref().filter(|name| *name != host_of(&self.address));
         endpoint == self.address || host == self.name || Some(host) == alias
     }
-}
-
-fn host_of(address: &str) -> &str {
-    address.rsplit_once(':').map_or(address, |(host, _)| host)
 }
 
 impl Profile {

@@ -11,6 +11,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use weft_api::ConsoleRole;
+use weft_base::address::HostPort;
 use weft_base::shares::Shares;
 use weft_index::{Index, Location};
 use weft_model::console::{PORT, Settings};
@@ -153,7 +154,7 @@ fn check(settings: &Settings) -> Result<(), ConsoleError> {
 
 async fn listen(settings: &Settings) -> Result<(HttpsServer, Option<WatchGuard>), ConsoleError> {
     let address = settings.listen.clone().unwrap_or_else(|| format!("127.0.0.1:{PORT}"));
-    let Some((host, _)) = address.rsplit_once(':') else {
+    let Some(HostPort { host, .. }) = HostPort::parse(&address) else {
         return Err(ConsoleError::Settings(format!(
             "listen must be HOST:PORT, such as 127.0.0.1:{PORT}"
         )));

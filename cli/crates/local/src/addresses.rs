@@ -3,6 +3,8 @@
 use std::net::{IpAddr, ToSocketAddrs};
 use std::sync::LazyLock;
 
+use weft_base::address::HostPort;
+
 /// Host by which everything on this machine is reached, unless it listens elsewhere. Each TLS
 /// certificate names it.
 pub const HOST: &str = "localhost";
@@ -15,8 +17,7 @@ static LOCALHOST: LazyLock<Vec<IpAddr>> = LazyLock::new(|| {
 
 /// The one host that a `listen` setting names, without brackets; `None` for all addresses.
 pub(super) fn bound_host(listen: &str) -> Option<&str> {
-    let (host, _) = listen.rsplit_once(':')?;
-    let host = host.trim_start_matches('[').trim_end_matches(']');
+    let host = HostPort::parse(listen)?.host;
     let is_any = host.is_empty() || host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified());
     (!is_any).then_some(host)
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use weft_base::address::HostPort;
 use weft_config::Endpoint;
 use weft_model::node_settings::{self, NodeSettingsError, with_overrides};
 use weft_model::pki::{self, Leaf};
@@ -397,19 +398,17 @@ impl Ports<'_> {
     /// each further node of the group; else one that was free when it was first asked for.
     fn port(&mut self, purpose: &str, setting: &str) -> Result<u16, StateError> {
         let record = format!("{}/{purpose}", self.node);
-        let given = self.overrides.get(setting).and_then(|listen| listen.rsplit_once(':'));
+        let given = self.overrides.get(setting).and_then(|listen| HostPort::parse(listen));
         // What is no port is reported by the check of all settings.
-        let Some((host, first)) =
-            given.and_then(|(host, port)| Some((host, port.parse::<u16>().ok()?)))
-        else {
+        let Some(given) = given else {
             return self.state.port(&record);
         };
-        let port = match (first, u16::try_from(self.index)) {
+        let port = match (given.port, u16::try_from(self.index)) {
             // 0 is any port.
             (0, _) | (_, Err(_)) => self.state.port(&record)?,
             (first, Ok(index)) => u16::saturating_add(first, index),
         };
-        let listen = format!("{host}:{port}");
+        let listen = given.with_port(port);
         self.overrides.insert(setting.to_owned(), listen);
         self.state.ports.insert(record, port);
         Ok(port)

@@ -1,5 +1,6 @@
 //! Those who have stores: orderers, peers and CA servers, each with the name of the copy that serves it.
 
+use weft_base::address::{host_of, join};
 use weft_config::Endpoint;
 use weft_converge::NodeRef;
 use weft_model::{Network, NodeKind};
@@ -29,8 +30,7 @@ impl Holder {
 
     /// At its port for copies.
     pub(super) fn for_copies(&self) -> NodeRef {
-        let host = self.node.address.rsplit_once(':').map_or("", |(host, _)| host);
-        NodeRef { address: format!("{host}:{}", port::BACKUP), ..self.node.clone() }
+        NodeRef { address: join(host_of(&self.node.address), port::BACKUP), ..self.node.clone() }
     }
 }
 

@@ -85,11 +85,7 @@ pub(crate) async fn config(scope: Scope, AtBlock { block }: AtBlock) -> Answer<C
         bundle.application().into_iter().flat_map(|application| application.orgs.values());
     let members = organizations.map(|member| Member {
         msp_id: member.org.msp_id.to_string(),
-        anchor_peers: member
-            .anchor_peers
-            .iter()
-            .map(|peer| format!("{}:{}", peer.host, peer.port))
-            .collect(),
+        anchor_peers: member.anchor_peers.iter().map(|peer| peer.address()).collect(),
     });
     let groups = tree.groups.iter().map(|(name, group)| (format!("/Channel/{name}"), group));
     let mut policies = BTreeMap::new();

@@ -16,6 +16,7 @@ use tokio_postgres::config::Host;
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Client, Config, Statement};
 use tokio_postgres_rustls::MakeRustlsConnect;
+use weft_base::address::join;
 
 use super::cell::Cell;
 use super::purpose::{Purpose, READ_TIMEOUT};
@@ -138,7 +139,7 @@ pub(super) fn describe(url: &str) -> String {
     let config = parse(url).unwrap_or_default();
     match config.get_hosts().first() {
         Some(Host::Tcp(host)) => {
-            format!("at {host}:{}", config.get_ports().first().unwrap_or(&DEFAULT_PORT))
+            format!("at {}", join(host, config.get_ports().first().unwrap_or(&DEFAULT_PORT)))
         }
         _ => "in PostgreSQL".to_owned(),
     }

@@ -6,6 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use http::Uri;
+use weft_base::address::{HostPort, unbracket};
 
 use crate::error::ClusterError;
 
@@ -67,7 +68,7 @@ fn parse(url: &str) -> Option<Uri> {
 }
 
 fn is_direct(server: &Uri, exceptions: &str) -> bool {
-    let host = server.host().unwrap_or_default().trim_matches(['[', ']']).to_ascii_lowercase();
+    let host = unbracket(server.host().unwrap_or_default()).to_ascii_lowercase();
     let port = server.port_u16().unwrap_or(443);
     let is_local = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
     let is_excepted = |entry: &str| matches(&entry.trim().to_ascii_lowercase(), &host, port);
@@ -79,8 +80,8 @@ fn matches(entry: &str, host: &str, port: u16) -> bool {
     if entry == "*" {
         return true;
     }
-    let name = match entry.rsplit_once(':').filter(|_| network(entry).is_none()) {
-        Some((name, own)) if own.parse() == Ok(port) => name.trim_matches(['[', ']']),
+    let name = match HostPort::parse(entry).filter(|_| network(entry).is_none()) {
+        Some(address) if address.port == port => address.host,
         Some(_) => return false,
         None => entry,
     };

@@ -16,6 +16,7 @@ use rustls_pki_types::{CertificateDer, ServerName};
 use tokio::sync::OnceCell;
 use tonic::transport::{Channel, Uri};
 use tower::service_fn;
+use weft_base::address::HostPort;
 use weft_crypto::{Digest, Suite};
 use weft_settings::{AddressOverride, Limits};
 
@@ -235,9 +236,7 @@ impl Connector {
     pub(crate) fn dialer(&self, endpoint: &Endpoint, alpn: Alpn) -> Result<Dialer, ConnectError> {
         let address = endpoint.address.clone();
         let malformed = || ConnectError::Address { address: address.clone() };
-        let (host, port) = address.rsplit_once(':').ok_or_else(malformed)?;
-        let port = port.parse().map_err(|_| malformed())?;
-        let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
+        let HostPort { host, port, .. } = HostPort::parse(&address).ok_or_else(malformed)?;
         let way = AddressOverride::way(&self.overrides, host, port);
         let host = way.as_ref().map_or(host, |way| &way.server_name);
         let tls = match &endpoint.tls {

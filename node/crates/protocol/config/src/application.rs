@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use weft_base::address::{join, unbracket};
 use weft_protos::{common, peer};
 use weft_types::MspId;
 
@@ -41,6 +42,14 @@ pub struct AnchorPeer {
     pub host: String,
     /// TCP port.
     pub port: i32,
+}
+
+impl AnchorPeer {
+    /// Its `host:port`. A config may have an IPv6 host with or without brackets.
+    #[must_use]
+    pub fn address(&self) -> String {
+        join(unbracket(&self.host), self.port)
+    }
 }
 
 impl ApplicationConfig {

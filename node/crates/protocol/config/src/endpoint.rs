@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use weft_base::address::{HostPort, join};
+
 /// A host and a port, written `host:port`, or `[address]:port` for IPv6.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Endpoint {
@@ -31,30 +33,23 @@ impl std::str::FromStr for Endpoint {
 
     fn from_str(text: &str) -> Result<Self, EndpointError> {
         let fail = || EndpointError { text: text.chars().take(256).collect() };
-        let (host, port) = text.rsplit_once(':').ok_or_else(fail)?;
-        let host = match host.strip_prefix('[') {
-            Some(inner) => inner.strip_suffix(']').ok_or_else(fail)?,
-            None if host.contains(':') => return Err(fail()),
-            None => host,
-        };
-        if host.is_empty()
+        let HostPort { host, written_host, port } = HostPort::parse(text).ok_or_else(fail)?;
+        let lacks_brackets = host == written_host && (host.starts_with('[') || host.contains(':'));
+        if lacks_brackets
+            || port == 0
+            || host.is_empty()
             || host.len() > 255
             || host.contains(|c: char| c.is_whitespace() || c == '/')
         {
             return Err(fail());
         }
-        let port = port.parse::<u16>().ok().filter(|port| *port != 0).ok_or_else(fail)?;
         Ok(Self::new(host, port))
     }
 }
 
 impl fmt::Display for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.host.contains(':') {
-            write!(f, "[{}]:{}", self.host, self.port)
-        } else {
-            write!(f, "{}:{}", self.host, self.port)
-        }
+        f.write_str(&join(&self.host, self.port))
     }
 }
 

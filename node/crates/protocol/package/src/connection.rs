@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use weft_base::address::HostPort;
 
 /// Default timeout of connecting, as in Fabric.
 const DEFAULT_DIAL_TIMEOUT: Duration = Duration::from_secs(3);
@@ -84,8 +85,8 @@ impl Connection {
     /// Whether the address has the form `host:port`.
     #[must_use]
     pub fn has_host_and_port(&self) -> bool {
-        self.address.rsplit_once(':').is_some_and(|(host, port)| {
-            !host.is_empty() && !host.contains(['/', ' ', '{', '$']) && port.parse::<u16>().is_ok()
+        HostPort::parse(&self.address).is_some_and(|HostPort { host, .. }| {
+            !host.is_empty() && !host.contains(['/', ' ', '{', '$'])
         })
     }
 

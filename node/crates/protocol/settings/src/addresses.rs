@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use weft_base::address::{HostPort, join, unbracket};
 
 /// Another way to nodes (Fabric has a like setting for orderers: `deliveryclient.addressOverrides`).
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -38,10 +39,12 @@ impl AddressOverride {
             None => (self.from == host).then_some("")?,
         };
         let to = self.to.replacen('*', matched, 1);
-        let with_port = to.rsplit_once(':').and_then(|(to, port)| Some((to, port.parse().ok()?)));
-        let (to, port) = with_port.unwrap_or((&to, port));
-        let server_name = if self.moved { to.trim_matches(['[', ']']) } else { host };
-        Some(Way { address: format!("{to}:{port}"), server_name: server_name.to_owned() })
+        let (to, port) = match HostPort::parse(&to) {
+            Some(address) => (address.host, address.port),
+            None => (unbracket(&to), port),
+        };
+        let server_name = if self.moved { to } else { host };
+        Some(Way { address: join(to, port), server_name: server_name.to_owned() })
     }
 }
 
@@ -72,5 +75,18 @@ mod tests {
             assert_eq!(AddressOverride::way(&overrides, host, 7050), Some(way));
         }
         assert_eq!(AddressOverride::way(&overrides, "peer-0.data.svc", 7050), None);
+    }
+
+    #[test]
+    fn an_ipv6_target_needs_no_brackets() {
+        for (to, address) in [
+            ("fd00::1", "[fd00::1]:7050"),
+            ("[fd00::1]:443", "[fd00::1]:443"),
+            ("fd00::1:443", "[fd00::1]:443"),
+        ] {
+            let moved = AddressOverride { from: "a".into(), to: to.into(), moved: true };
+            let way = Way { address: address.into(), server_name: "fd00::1".into() };
+            assert_eq!(moved.lead("a", 7050), Some(way), "{to}");
+        }
     }
 }

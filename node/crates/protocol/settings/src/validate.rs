@@ -5,6 +5,8 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use weft_base::address::{HostPort, host_of};
+
 use crate::pruning::{self, Owner};
 use crate::shared::{Backup, ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 use crate::{
@@ -211,8 +213,8 @@ impl Settings for SignerSettings {
 
 /// Whether only this machine reaches a `host:port`.
 fn is_loopback(address: &str) -> bool {
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    let ip = host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
+    let host = host_of(address);
+    let ip = host.parse::<IpAddr>();
     ip.map_or(host == "localhost", |ip| ip.is_loopback())
 }
 
@@ -291,8 +293,7 @@ impl Check {
         if value.is_empty() {
             return self.problem(path, "must be set");
         }
-        let parts = value.rsplit_once(':').filter(|(host, _)| valid_host(host));
-        if parts.is_none_or(|(_, port)| port.parse::<u16>().is_err()) {
+        if !HostPort::parse(value).is_some_and(|address| valid_host(address.written_host)) {
             self.problem(path, format!("{value:?} is not host:port"));
         }
     }
@@ -305,8 +306,8 @@ impl Check {
 
     /// An address that others dial: neither the unspecified address nor port 0.
     fn external(&mut self, path: &str, value: &str) {
-        let Some((host, port)) = value.rsplit_once(':') else { return };
-        if port.parse() == Ok(0u16) || matches!(host, "0.0.0.0" | "[::]") {
+        let Some(address) = HostPort::parse(value) else { return };
+        if address.port == 0 || matches!(address.written_host, "0.0.0.0" | "[::]") {
             self.problem(path, format!("{value:?} cannot be dialled by others"));
         }
     }

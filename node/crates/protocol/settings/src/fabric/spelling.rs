@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use serde_yaml::Value;
+use weft_base::address::HostPort;
 use weft_yaml::scalar;
 
 use crate::duration;
@@ -66,8 +67,10 @@ fn listen_address(address: &str) -> String {
 
 /// The address with `local` in place of a host that stands for every address.
 pub(super) fn with_local_host(address: &str, local: &str) -> String {
-    match address.rsplit_once(':') {
-        Some(("" | "0.0.0.0" | "[::]", port)) => format!("{local}:{port}"),
+    match HostPort::parse(address) {
+        Some(HostPort { written_host: "" | "0.0.0.0" | "[::]", port, .. }) => {
+            format!("{local}:{port}")
+        }
         _ => address.to_owned(),
     }
 }
