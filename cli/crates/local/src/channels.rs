@@ -13,7 +13,7 @@ use bytes::Bytes;
 use futures::{StreamExt as _, stream};
 use prost::Message;
 use tokio::sync::Mutex;
-use weft_config::{AnchorPeer, genesis};
+use weft_config::genesis;
 use weft_converge::channel::{
     self, ChannelInput, ChannelOutcome, ConfigState, JOINING_BY_SNAPSHOT,
 };
@@ -261,26 +261,15 @@ impl Runner {
         let mut members = BTreeMap::new();
         for name in &channel.organizations {
             let material = self.material(name)?;
-            let anchor_peers = self
+            let peers = self
                 .nodes_of(NodeKind::Peer)
                 .filter(|node| node.organization == *name)
-                .map(|node| AnchorPeer { host: node.endpoint().host, port: i32::from(node.grpc) })
-                .collect();
+                .map(Node::endpoint);
             let msp = self.msp_of(material)?;
-            members.insert(material.msp_id.clone(), DesiredMember { msp, anchor_peers });
+            members.insert(material.msp_id.clone(), DesiredMember::new(msp, peers, None));
         }
-        Ok(DesiredChannel {
-            id: channel.id.clone(),
-            suite: channel.suite,
-            consensus: ordering.consensus.clone(),
-            orderer_msp_id: ordering.msp_id.clone(),
-            orderer_msp: self.msp_of(self.material(ORDERING)?)?,
-            orderers,
-            batch: channel.batch,
-            members,
-            policies: channel.policies.clone(),
-            acls: channel.acls.clone(),
-        })
+        let orderer_msp = self.msp_of(self.material(ORDERING)?)?;
+        Ok(DesiredChannel::new(ordering, channel, orderer_msp, orderers, members))
     }
 
     /// An orderer's certificate as a config has it. A plan does without one that is not issued yet.

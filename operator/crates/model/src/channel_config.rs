@@ -339,7 +339,7 @@ fn member_edits(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Edit> {
         if org.org.msp != member.msp {
             edits.push(Edit::Msp(msp_id.clone()));
         }
-        if org.anchor_peers != member.anchor_peers {
+        if !member.has_anchor_peers(&org.anchor_peers) {
             edits.push(Edit::AnchorPeers(msp_id.clone()));
         }
     }

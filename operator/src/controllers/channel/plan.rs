@@ -1,8 +1,6 @@
 //! Plan: the channel as it should be. Pure.
 
-use std::collections::BTreeMap;
-
-use weft_config::AnchorPeer;
+use weft_config::Endpoint;
 use weft_model::channel_config::succession::Successor;
 use weft_model::channel_config::{DesiredChannel, DesiredMember};
 use weft_model::{self as model, Network};
@@ -39,20 +37,13 @@ pub(super) fn channel(network: &Network, channel: &model::Channel, found: &Found
         let names = channel.organizations.iter();
         names.filter_map(|name| network.organization(name))
     };
-    let desired = DesiredChannel {
-        id: channel.id.clone(),
-        suite: channel.suite,
-        consensus: ordering.consensus.clone(),
-        orderer_msp_id: ordering.msp_id.clone(),
-        orderer_msp: found.orderer_msp.clone(),
-        orderers: found.orderers.iter().map(|one| one.desired(ordering)).collect(),
-        batch: channel.batch,
-        members: members()
-            .filter_map(|one| Some((one.msp_id.clone(), member(one, found)?)))
-            .collect::<BTreeMap<_, _>>(),
-        policies: channel.policies.clone(),
-        acls: channel.acls.clone(),
-    };
+    let desired = DesiredChannel::new(
+        ordering,
+        channel,
+        found.orderer_msp.clone(),
+        found.orderers.iter().map(|one| one.desired(ordering)).collect(),
+        members().filter_map(|one| Some((one.msp_id.clone(), member(one, found)?))).collect(),
+    );
     let ordering = Group::Ordering(network.name.clone()).name();
     let names = members().map(|one| Group::Organization(one.name.clone()).name());
     let signers = std::iter::once(ordering.clone())
@@ -77,12 +68,6 @@ pub(super) fn channel(network: &Network, channel: &model::Channel, found: &Found
 fn member(organization: &model::Organization, found: &Found) -> Option<DesiredMember> {
     let msp = found.msps.get(&organization.name)?.clone();
     let own = found.peers.get(&organization.name).into_iter().flatten();
-    let own =
-        own.map(|node| AnchorPeer { host: node.host(), port: i32::from(port::grpc(node.kind)) });
-    let external = organization.external.iter().flat_map(|one| &one.anchor_peers);
-    let external = external.filter_map(|address| {
-        let (host, port) = address.rsplit_once(':')?;
-        Some(AnchorPeer { host: host.to_owned(), port: port.parse().ok()? })
-    });
-    Some(DesiredMember { msp, anchor_peers: own.chain(external).collect() })
+    let own = own.map(|node| Endpoint::new(node.host(), port::grpc(node.kind)));
+    Some(DesiredMember::new(msp, own, organization.external.as_ref()))
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use weft_api::ChaincodeSpec;
-use weft_config::{AnchorPeer, Bundle, Endpoint};
+use weft_config::{Bundle, Endpoint};
 use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::pki::{self, RootUse};
@@ -205,41 +205,24 @@ pub(super) fn desired(
     facts: &Facts,
 ) -> Result<DesiredChannel, MspId> {
     let ordering = &network.ordering;
+    let endpoint = |node: &Node| Endpoint::new(node.host(), port::grpc(node.kind));
     let mut members = BTreeMap::new();
     for one in channel.organizations.iter().filter_map(|name| network.organization(name)) {
         let msp = facts.msps.get(&one.msp_id).cloned().or_else(|| stand_in(one, facts.now));
-        let own = peers(network, one, facts).into_iter().map(|node| node.address());
-        let elsewhere = one.external.iter().flat_map(|external| external.anchor_peers.clone());
-        let anchor = |address: String| {
-            let (host, port) = address.rsplit_once(':')?;
-            Some(AnchorPeer { host: host.to_owned(), port: port.parse().ok()? })
-        };
-        let anchor_peers = own.chain(elsewhere).filter_map(anchor).collect();
-        let member = DesiredMember { msp: msp.ok_or_else(|| one.msp_id.clone())?, anchor_peers };
+        let msp = msp.ok_or_else(|| one.msp_id.clone())?;
+        let own = peers(network, one, facts);
+        let member = DesiredMember::new(msp, own.iter().map(endpoint), one.external.as_ref());
         members.insert(one.msp_id.clone(), member);
     }
     let orderer = |node: &Node| DesiredOrderer {
-        endpoint: Endpoint::new(node.host(), port::grpc(node.kind)),
+        endpoint: endpoint(node),
         tls_cert: Bytes::new(),
         identity: Bytes::new(),
         stake: ordering.stakes.get(node.index as usize).copied().unwrap_or_default(),
     };
-    Ok(DesiredChannel {
-        id: channel.id.clone(),
-        suite: channel.suite,
-        consensus: ordering.consensus.clone(),
-        orderer_msp_id: ordering.msp_id.clone(),
-        orderer_msp: facts
-            .msps
-            .get(&ordering.msp_id)
-            .cloned()
-            .ok_or_else(|| ordering.msp_id.clone())?,
-        orderers: orderers(network, facts).iter().map(orderer).collect(),
-        batch: channel.batch,
-        members,
-        policies: channel.policies.clone(),
-        acls: channel.acls.clone(),
-    })
+    let orderer_msp = facts.msps.get(&ordering.msp_id).ok_or_else(|| ordering.msp_id.clone())?;
+    let orderers = orderers(network, facts).iter().map(orderer).collect();
+    Ok(DesiredChannel::new(ordering, channel, orderer_msp.clone(), orderers, members))
 }
 
 /// An MSP in place of the one that the operator will make for a new organization.
