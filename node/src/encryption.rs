@@ -1,13 +1,14 @@
 //! The encryption of a peer's stores. A store is encrypted if its folder has the file [`HEADER`],
 //! which it gets when it is created or never.
 
-use std::fs::{self, File};
-use std::io::{self, Read as _, Write as _};
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
 use weft_encryption::{DataKey, EncryptedKv, Header, HeaderError, Scope};
+use weft_files::{PRIVATE, durable};
 use weft_keystore::WrappingKeys;
 use weft_ledger::kv::Kv;
 use weft_settings::EncryptionScope;
@@ -117,10 +118,7 @@ fn read(folder: &Path) -> anyhow::Result<Option<Header>> {
 
 /// A crash leaves the earlier header or this one.
 fn write(folder: &Path, header: &Header) -> anyhow::Result<()> {
-    let (path, beside) = (folder.join(HEADER), folder.join(HEADER).with_extension("new"));
-    File::create(&beside)
-        .and_then(|mut file| file.write_all(&header.to_stored()).and_then(|()| file.sync_all()))
-        .and_then(|()| fs::rename(&beside, &path))
-        .and_then(|()| File::open(folder)?.sync_all())
+    let path = folder.join(HEADER);
+    durable::replace(&path, &header.to_stored(), PRIVATE)
         .with_context(|| format!("failed to write {}", path.display()))
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use weft_channels::{Created, Opened, Removal, Stores};
+use weft_files::durable::sync_directory;
 use weft_ledger::archive::Archive;
 use weft_ledger::kv::column::ORDERER_COLUMNS;
 use weft_ledger::kv::{Column, KvError};
@@ -157,7 +158,7 @@ impl Stores for RocksStores {
         let kept = match fs::remove_file(path.join(UNFINISHED)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
-            Ok(()) => sync(&path).and_then(|()| sync(&self.shelf.folder)),
+            Ok(()) => sync_directory(&path).and_then(|()| sync_directory(&self.shelf.folder)),
         };
         kept.map_err(|error| KvError::Write { source: Arc::new(error) })
     }
@@ -191,13 +192,9 @@ fn has_files(folder: &Path) -> bool {
     fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_some())
 }
 
-fn sync(folder: &Path) -> io::Result<()> {
-    fs::File::open(folder)?.sync_all()
-}
-
 #[cfg(test)]
 mod tests {
-    use weft_channels::{Aftermath, Backoff, Channels, Cure, Left};
+    use weft_channels::{Aftermath, Channels, Cure, Left};
     use weft_ledger::kv::column::ORDERER_COLUMNS;
 
     use super::*;
@@ -212,7 +209,7 @@ mod tests {
 
     /// The right to delete that a failed join has.
     fn removal(created: Created) -> Removal {
-        let mut channels = Channels::new(Backoff::default());
+        let mut channels = Channels::default();
         let run = channels.join(created.channel()).unwrap();
         let left = Left::Created(created);
         match channels.failed(&run, Default::default(), left, "x".into(), Cure::Retry) {

@@ -10,6 +10,7 @@ use prost::Message as _;
 use serde::Serialize;
 use tokio::time::sleep;
 use weft_client::Call;
+use weft_files::durable;
 use weft_protos::names::LIST_SNAPSHOTS;
 use weft_protos::snapshots::{Completed, Listing, ReadRequest};
 
@@ -219,7 +220,7 @@ pub(super) async fn download(
         _ = tokio::signal::ctrl_c() => return Err("the download was interrupted".into()),
     }
     let verified = files::verify(unfinished.path(), Some(&format!("{:x}", snapshot.hash)))?;
-    fs::rename(unfinished.path(), &target).map_err(not_created)?;
+    durable::publish_directory(unfinished.path(), &target).map_err(not_created)?;
     verified.print(output)
 }
 

@@ -1,12 +1,13 @@
 //! The wallet's files, and the secrets that it is told.
 
 use std::fs::File;
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use weft_base::format::JsonError;
 use weft_coin::{Encoding as _, Preimage};
+use weft_files::durable;
 use weft_model::text::report;
 use weft_wallet::{Draft, Keyring, Wallet};
 use zeroize::Zeroizing;
@@ -98,11 +99,7 @@ pub(super) fn create(path: &Path, contents: &[u8]) -> Result<(), CommandError> {
         let path = std::path::absolute(path)?;
         let folder = path.parent().ok_or(io::ErrorKind::IsADirectory)?;
         weft_ops::private::make_folder(folder)?;
-        let mut beside = tempfile::NamedTempFile::new_in(folder)?;
-        beside.write_all(contents)?;
-        beside.as_file().sync_all()?;
-        beside.persist_noclobber(&path)?;
-        File::open(folder)?.sync_all()
+        durable::create(&path, contents)
     };
     write().map_err(|error| format!("failed to create {}: {error}", path.display()).into())
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use serde::de::{DeserializeOwned, IgnoredAny};
+use weft_base::Backoff;
 use weft_client::{Call, ClientError, Gateway, Submitted};
 use weft_coin::answers::Page;
 use weft_coin::{Address, Amount, Coin, Encoding as _, Hex, Scope, SignedPayment};
@@ -130,7 +131,8 @@ impl Ledger {
 /// Submits a call. Another organization's endorser may not have the block yet in which an input was
 /// made, so a call that the own peer accepts is endorsed again; nothing was ordered until then.
 async fn commit(gateway: Gateway, call: Call) -> Result<Submitted, ClientError> {
-    let mut pauses = (0..7).map(|round| Duration::from_millis(100 << round));
+    let backoff = Backoff::new(Duration::from_millis(100), Duration::MAX);
+    let mut pauses = (0..7).map(|round| backoff.delay(round));
     let (envelope, submitted) = loop {
         match (gateway.endorse(call.clone()).await, pauses.next()) {
             (Err(_), Some(pause)) => {

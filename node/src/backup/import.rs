@@ -1,12 +1,13 @@
 //! Writes a copy beside the node's stores, and gives it their name when it is whole.
 
-use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::fs;
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
+use weft_files::{PRIVATE, durable};
 use weft_ledger::kv::{Batch, Durability, Kv};
 use weft_ledger::pruning::Pruner;
 use weft_ledger_rocks::RocksKv;
@@ -46,8 +47,7 @@ pub fn import(shelf: &Shelf, records: impl Iterator<Item = Kind>) -> anyhow::Res
             (Kind::Block(block), Some(Target::Blocks(chain))) => chain.append(shelf, block)?,
             (Kind::End(_), _) => {
                 current.take().map(Target::finish).transpose()?;
-                fs::rename(&beside, &shelf.folder)?;
-                return Ok(File::open(shelf.folder.parent().unwrap_or(&beside))?.sync_all()?);
+                return Ok(durable::publish_directory(&beside, &shelf.folder)?);
             }
             _ => bail!("the copy is of another kind of node"),
         }
@@ -90,9 +90,7 @@ impl Target {
         ensure!(is_store(&store.name) && !path.exists(), "the name is invalid, or there twice");
         let data_key = |folder: &Path| match store.data_key.is_empty() {
             true => Ok(()),
-            false => File::create(folder.join(HEADER))
-                .and_then(|mut file| file.write_all(&store.data_key).and_then(|()| file.sync_all()))
-                .and_then(|()| File::open(folder)?.sync_all()),
+            false => durable::replace(&folder.join(HEADER), &store.data_key, PRIVATE),
         };
         let name = store.name.clone();
         let store = RocksKv::open_marked(path, shelf.columns, shelf.options.clone(), data_key)?;

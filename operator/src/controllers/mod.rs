@@ -57,6 +57,7 @@ use refusal::{Reconcile, attempt};
 use report::Managed;
 use tokio::sync::mpsc;
 use watch::Requests;
+use weft_base::Backoff;
 
 use crate::metrics::PACKAGES;
 
@@ -65,7 +66,7 @@ const CONCURRENCY: u16 = 8;
 /// How long a change waits for others of the same object: one `apply` changes many at once.
 const DEBOUNCE: Duration = Duration::from_millis(20);
 /// Pauses between attempts: the first, and the longest.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(60));
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(60));
 
 /// Runs all controllers until `stop` resolves. Reconciliations in progress are finished.
 pub async fn run(context: Context, requests: Requests, stop: impl Future<Output = ()>) {
@@ -192,7 +193,7 @@ struct Failed(ReconcileError);
 
 fn failed<K: Managed>(object: Arc<K>, error: &Failed, control: Arc<Control<K>>) -> Action {
     if error.0.is_namespace_ending() {
-        return Action::requeue(BACKOFF.1);
+        return Action::requeue(BACKOFF.longest);
     }
     let attempts = {
         let mut failures = control.failures.lock();
@@ -214,8 +215,7 @@ fn failed<K: Managed>(object: Arc<K>, error: &Failed, control: Arc<Control<K>>) 
 }
 
 fn pause_after(attempts: u32) -> Duration {
-    let (first, longest) = BACKOFF;
-    first.saturating_mul(1 << attempts.saturating_sub(1).min(10)).min(longest)
+    BACKOFF.delay(attempts.saturating_sub(1))
 }
 
 #[cfg(test)]

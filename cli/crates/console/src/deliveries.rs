@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use reqwest::Client;
 use reqwest::header::CONTENT_TYPE;
 use tokio::task::{AbortHandle, JoinSet};
-use weft_base::report;
+use weft_base::{Backoff, report};
 use weft_index::Position;
 use weft_index::records::Webhook;
 
@@ -20,8 +20,8 @@ use crate::channel::Channel;
 use crate::feed::{Feed, Item};
 use crate::outbound;
 
-const FIRST_RETRY: Duration = Duration::from_secs(1);
-const LONGEST_RETRY: Duration = Duration::from_secs(300);
+/// Pauses between attempts to post an event.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(300));
 
 /// Keeps one task running for each of the channel's webhooks.
 pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>, client: Client) {
@@ -30,7 +30,7 @@ pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>, client: Client) {
     loop {
         let Ok(hooks) = app.index.read(channel.id.as_str(), |reader| reader.webhooks()).await
         else {
-            tokio::time::sleep(FIRST_RETRY).await;
+            tokio::time::sleep(BACKOFF.first).await;
             continue;
         };
         running
@@ -68,15 +68,15 @@ impl Sender {
             Feed::new(self.app.index.clone(), &self.channel, self.hook.events.clone(), checkpoint);
         loop {
             let Ok(item) = feed.next().await else {
-                tokio::time::sleep(FIRST_RETRY).await;
+                tokio::time::sleep(BACKOFF.first).await;
                 continue;
             };
-            let mut pause = FIRST_RETRY;
+            let mut pause = BACKOFF.first;
             while let Err(failure) = self.post(&item).await {
                 tracing::warn!(webhook = self.hook.id, failure, "failed to post a webhook");
                 self.store(checkpoint, Some(failure)).await;
                 tokio::time::sleep(pause).await;
-                pause = LONGEST_RETRY.min(pause * 2);
+                pause = BACKOFF.after(pause);
             }
             checkpoint = item.following;
             self.store(checkpoint, None).await;

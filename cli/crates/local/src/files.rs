@@ -1,10 +1,10 @@
 //! Files that are whole or absent: written beside their place, synced, and renamed into it.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 
+use weft_files::{PRIVATE, durable, log};
 use weft_ops::private;
 
 /// A file or folder that could not be read or written.
@@ -27,9 +27,6 @@ impl FileError {
     }
 }
 
-/// Mode of everything that a network leaves on disk, whatever the umask.
-const PRIVATE: u32 = 0o600;
-
 /// Replaces the file at `path`, which its owner alone may read, in folders that are the owner's
 /// alone where they are made. A crash leaves the old file or the new one.
 ///
@@ -50,23 +47,7 @@ pub fn write_shared(path: &Path, contents: &[u8]) -> Result<(), FileError> {
 
 fn replace(path: &Path, contents: &[u8], mode: u32) -> Result<(), FileError> {
     make_parent(path)?;
-    let mut name = path.file_name().unwrap_or_default().to_owned();
-    name.push(".new");
-    let beside = path.with_file_name(name);
-    OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(PRIVATE)
-        .open(&beside)
-        .and_then(|mut file| {
-            file.set_permissions(fs::Permissions::from_mode(mode))?;
-            file.write_all(contents)?;
-            file.sync_all()
-        })
-        .map_err(FileError::at("write", &beside))?;
-    fs::rename(&beside, path).map_err(FileError::at("move into place", path))?;
-    sync_parent(path)
+    durable::replace(path, contents, mode).map_err(FileError::at("write", path))
 }
 
 /// Makes a folder with these files, by name. A crash leaves all of them or none.
@@ -80,8 +61,7 @@ pub fn write_folder(path: &Path, files: &[(&str, &[u8])]) -> Result<(), FileErro
     for (name, contents) in files {
         write(&beside.join(name), contents)?;
     }
-    fs::rename(&beside, path).map_err(FileError::at("move into place", path))?;
-    sync_parent(path)
+    durable::publish_directory(&beside, path).map_err(FileError::at("move into place", path))
 }
 
 fn make_parent(path: &Path) -> Result<(), FileError> {
@@ -119,23 +99,13 @@ pub fn read_text(path: &Path) -> Result<Option<String>, FileError> {
 /// [`FileError`] names the path.
 pub fn open_log(path: &Path) -> Result<File, FileError> {
     make_parent(path)?;
-    OpenOptions::new()
-        .append(true)
-        .create(true)
-        .mode(PRIVATE)
-        .open(path)
-        .map_err(FileError::at("open the log", path))
-}
-
-fn sync_parent(path: &Path) -> Result<(), FileError> {
-    let Some(parent) = path.parent() else { return Ok(()) };
-    File::open(parent)
-        .and_then(|folder| folder.sync_all())
-        .map_err(FileError::at("sync the folder", parent))
+    log::open(path).map_err(FileError::at("open the log", path))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
 
     fn mode(path: &Path) -> u32 {

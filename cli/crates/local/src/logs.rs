@@ -9,10 +9,13 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use weft_client::inspect::printable;
+pub use weft_files::log::bound;
+use weft_files::log::numbered;
 use weft_package::output;
+use weft_settings::LogFile;
 
 /// Size past which a log is cut, bytes: that of nodes' logs, which cut them themselves.
-pub const MAX_BYTES: u64 = 16 * 1024 * 1024;
+pub const MAX_BYTES: u64 = LogFile::DEFAULT_MAX_BYTES;
 /// Lines at the end of a contract's log in which its error is looked for. Go prints the stack of
 /// every goroutine after it.
 const ERROR_SEARCH_LINES: usize = 2000;
@@ -75,21 +78,6 @@ pub fn length(path: &Path) -> u64 {
     fs::metadata(path).map_or(0, |found| found.len())
 }
 
-/// Moves the contents of a log that is longer than `max_bytes` to `NAME.1`, in place of what was
-/// there. Its writer goes on at the start of the emptied file, as it appends.
-///
-/// # Errors
-/// The system's.
-pub fn bound(path: &Path, max_bytes: u64) -> io::Result<()> {
-    if length(path) <= max_bytes {
-        return Ok(());
-    }
-    // A copy that fails for want of space must not keep the log growing.
-    let copied = fs::copy(path, earlier(path));
-    File::options().write(true).open(path)?.set_len(0)?;
-    copied.map(|_| ())
-}
-
 /// Makes `alias` a second name of a log; another log of that name moves to `NAME.1`. A hard link
 /// has the log's mode, and stays valid because [`bound`] empties logs in place.
 ///
@@ -107,9 +95,7 @@ pub fn link(log: &Path, alias: &Path) -> io::Result<()> {
 
 /// Where a log's earlier lines are.
 fn earlier(path: &Path) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(".1");
-    PathBuf::from(name)
+    numbered(path, 1)
 }
 
 #[cfg(test)]

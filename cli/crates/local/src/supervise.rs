@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
+use weft_base::{Backoff, Restarts};
 use weft_model::text::report;
 use weft_rpc::clock;
 use weft_types::Timestamp;
@@ -27,10 +28,8 @@ use super::watch::Watch;
 
 /// How often certificates are checked, unless they are renewed at shorter notice.
 const RENEWAL: Duration = Duration::from_secs(3600);
-/// First pause before a program that keeps ending is started again.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// Longest such pause, and the time after which a program counts as running well.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// Pauses before a program that keeps exiting is restarted.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
 /// Why supervision has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +72,7 @@ pub async fn supervise(
             Ok(None) => sleep(LOOK).await,
             Err(error) => {
                 supervision.progress.note(&report(&error));
-                sleep(LONGEST_PAUSE).await;
+                sleep(BACKOFF.longest).await;
             }
         }
     }
@@ -84,6 +83,7 @@ pub async fn supervise(
 struct Pause {
     began: Instant,
     length: Duration,
+    restarts: Restarts,
     /// Whether it was started again since.
     over: bool,
 }
@@ -91,13 +91,13 @@ struct Pause {
 impl Pause {
     /// The pause after an end at `now`. The first end is followed by a start at once.
     fn after(last: Option<Pause>, now: Instant) -> Pause {
-        let length = match last {
-            Some(last) if now < last.began + last.length + LONGEST_PAUSE => {
-                (last.length * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE)
-            }
-            _ => Duration::ZERO,
+        let mut restarts = last.map(|last| last.restarts).unwrap_or_default();
+        let started = last.map_or(now, |last| last.began + last.length);
+        let length = match restarts.record_failure(now.saturating_duration_since(started)) {
+            0 => Duration::ZERO,
+            earlier_failures => BACKOFF.delay(earlier_failures - 1),
         };
-        Pause { began: now, length, over: false }
+        Pause { began: now, length, restarts, over: false }
     }
 }
 

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
+use weft_base::Backoff;
 use weft_protos::peer::chaincode_support_client::ChaincodeSupportClient;
 
 use crate::environment::{RunError, env, flag, read};
@@ -25,10 +26,8 @@ const DIAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// HTTP/2 pings, as Fabric's shims.
 const PING_INTERVAL: Duration = Duration::from_secs(60);
 const PING_TIMEOUT: Duration = Duration::from_secs(20);
-/// First delay before another attempt; it doubles each time.
-const MIN_BACKOFF: Duration = Duration::from_millis(100);
-/// Longest delay between attempts.
-const MAX_BACKOFF: Duration = Duration::from_secs(5);
+/// Delays between attempts.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 
 /// The peer that a contract dials, and the id that it registers.
 #[derive(Debug, Clone)]
@@ -140,7 +139,7 @@ async fn keep_registered(
     options: &RegisterOptions,
     endpoint: &Endpoint,
 ) -> std::convert::Infallible {
-    let mut backoff = MIN_BACKOFF;
+    let mut backoff = BACKOFF.first;
     loop {
         let begin = Instant::now();
         let peer = &options.peer_address;
@@ -150,11 +149,11 @@ async fn keep_registered(
                 tracing::warn!(peer, code = ?status.code(), error = status.message(), "not connected");
             }
         }
-        if begin.elapsed() > MAX_BACKOFF {
-            backoff = MIN_BACKOFF;
+        if begin.elapsed() > BACKOFF.longest {
+            backoff = BACKOFF.first;
         }
         tokio::time::sleep(backoff).await;
-        backoff = (backoff * 2).min(MAX_BACKOFF);
+        backoff = BACKOFF.after(backoff);
     }
 }
 

@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 use kube::ResourceExt;
 use weft_api::{LedgerBackup, LedgerBackupStatus};
 use weft_archive::{Backup, Repository, new_id};
+use weft_base::Backoff;
 use weft_objects::conditions::{Finding, is_true, kind};
 use weft_objects::names::{annotation, label};
 use weft_objects::resources::labels::{is_set, label_of};
@@ -224,7 +225,7 @@ fn count_failure(status: &mut LedgerBackupStatus) {
 
 fn pause(status: &LedgerBackupStatus) -> Duration {
     let doublings = status.failures.unwrap_or(0).saturating_sub(1);
-    RETRY.saturating_mul(2_u32.saturating_pow(doublings)).min(LONGEST_RETRY)
+    Backoff::new(RETRY, LONGEST_RETRY).delay(doublings)
 }
 
 fn not_ready(error: &BackupError) -> Finding {

@@ -2,17 +2,15 @@
 
 use std::time::{Duration, SystemTime};
 
-use backon::{ExponentialBuilder, Retryable};
 use reqwest::header::RETRY_AFTER;
 use reqwest::{Response, StatusCode};
+use weft_base::Backoff;
 
 use crate::remote::{Failure, at_most};
 
-/// Pauses of 16 seconds in all, or up to twice that.
-const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
-    .with_min_delay(Duration::from_millis(250))
-    .with_max_times(6)
-    .with_jitter();
+/// Pauses of 16 seconds in all, or up to twice that with jitter.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(8));
+const RETRIES: u32 = 6;
 
 /// The longest pause that a server can ask for.
 const LONGEST_PAUSE: Duration = Duration::from_secs(120);
@@ -31,15 +29,27 @@ struct Refusal {
 }
 
 /// Runs an operation, and again from its start after a failure that may pass.
-pub(crate) async fn retrying<T, F>(operation: impl FnMut() -> F) -> Result<T, Failure>
+pub(crate) async fn retrying<T, F>(mut operation: impl FnMut() -> F) -> Result<T, Failure>
 where
     F: Future<Output = Result<T, Failure>>,
 {
-    let pause = |failure: &Failure, planned: Option<Duration>| {
-        let asked = failure.downcast_ref::<Refusal>().and_then(|refusal| refusal.retry_after);
-        planned.map(|planned| asked.unwrap_or(planned))
-    };
-    operation.retry(BACKOFF).when(can_retry).adjust(pause).await
+    for earlier_failures in 0..RETRIES {
+        let asked = match operation().await {
+            Err(failure) if can_retry(&failure) => {
+                failure.downcast_ref::<Refusal>().and_then(|refusal| refusal.retry_after)
+            }
+            outcome => return outcome,
+        };
+        let pause = asked.unwrap_or_else(|| with_jitter(BACKOFF.delay(earlier_failures)));
+        tokio::time::sleep(pause).await;
+    }
+    operation().await
+}
+
+/// Up to twice the pause, so that requests that failed together are not retried together.
+fn with_jitter(pause: Duration) -> Duration {
+    let [share] = weft_crypto::random_bytes().unwrap_or([0]);
+    pause + pause * u32::from(share) / 256
 }
 
 fn can_retry(failure: &Failure) -> bool {
@@ -91,5 +101,29 @@ mod tests {
         ] {
             assert_eq!(pause_of(header, now), seconds.map(Duration::from_secs), "{header}");
         }
+    }
+
+    /// The attempts and the time until a server that always answers `status` is given up.
+    async fn give_up(status: StatusCode, retry_after: Option<Duration>) -> (u32, Duration) {
+        let started = tokio::time::Instant::now();
+        let mut attempts = 0;
+        let outcome = retrying(|| {
+            attempts += 1;
+            let refusal = Refusal { host: String::new(), status, text: String::new(), retry_after };
+            std::future::ready(Err::<(), Failure>(refusal.into()))
+        });
+        assert!(outcome.await.is_err());
+        (attempts, started.elapsed())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_transient_failure_is_retried_and_only_six_times() {
+        assert_eq!(give_up(StatusCode::FORBIDDEN, None).await, (1, Duration::ZERO));
+        let (attempts, waited) = give_up(StatusCode::BAD_GATEWAY, None).await;
+        assert_eq!(attempts, 7);
+        assert!((15_750..=31_500).contains(&waited.as_millis()), "{waited:?}");
+        let asked = Some(Duration::from_secs(10));
+        let (attempts, waited) = give_up(StatusCode::TOO_MANY_REQUESTS, asked).await;
+        assert_eq!((attempts, waited.as_secs()), (7, 60));
     }
 }

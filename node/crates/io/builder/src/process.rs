@@ -4,7 +4,7 @@
 //! the group. So no process stays behind when this program is killed.
 
 use std::collections::VecDeque;
-use std::fs::{self, File, OpenOptions};
+use std::fs;
 use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process_group};
+use weft_files::log::{BoundedLog, Predecessors};
 
 use crate::error::{BuildError, failed};
 use crate::sandbox::Sandbox;
@@ -200,16 +201,14 @@ fn collect(pipe: PipeReader, output: &Mutex<Output>, echo: &Echo) {
     }
 }
 
-fn append(path: &Path, log: &mut Option<File>, line: &[u8]) -> io::Result<()> {
-    let mut file = match log.take() {
-        Some(file) => file,
-        None => OpenOptions::new().create(true).append(true).open(path)?,
+fn append(path: &Path, log: &mut Option<BoundedLog>, line: &[u8]) -> io::Result<()> {
+    let mut open = match log.take() {
+        Some(open) => open,
+        None => BoundedLog::open(path, MAX_LOG_BYTES, Predecessors::Extension("old"))?,
     };
-    file.write_all(line)?;
-    if file.metadata()?.len() >= MAX_LOG_BYTES {
-        return fs::rename(path, path.with_extension("old"));
-    }
-    *log = Some(file);
+    open.make_room(line.len());
+    open.file().write_all(line)?;
+    *log = Some(open);
     Ok(())
 }
 

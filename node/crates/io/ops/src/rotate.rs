@@ -4,12 +4,10 @@
 //! tool. Its standard error follows to the same file, so that a panic, or a library's last message,
 //! appears after the log lines before it.
 
-use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
+use weft_files::log::{BoundedLog, Predecessors};
 use weft_settings::LogFile;
 
 /// A log file and its predecessors. Each write is one line in one file.
@@ -18,8 +16,7 @@ pub struct RotatingFile(Mutex<Open>);
 
 #[derive(Debug)]
 struct Open {
-    file: File,
-    settings: LogFile,
+    log: BoundedLog,
     /// Whether standard error goes to the file too.
     with_stderr: bool,
 }
@@ -33,7 +30,7 @@ impl RotatingFile {
         let log = Self::open_alone(settings)?;
         {
             let mut open = log.0.lock();
-            rustix::stdio::dup2_stderr(&open.file)?;
+            rustix::stdio::dup2_stderr(open.log.file())?;
             open.with_stderr = true;
         }
         Ok(log)
@@ -44,16 +41,20 @@ impl RotatingFile {
         if let Some(parent) = settings.path.parent() {
             crate::private::make_folder(parent)?;
         }
-        let file = append(&settings.path)?;
-        Ok(Self(Mutex::new(Open { file, settings: settings.clone(), with_stderr: false })))
+        let predecessors = Predecessors::Numbered(settings.max_files.saturating_sub(1));
+        let log = BoundedLog::open(&settings.path, settings.max_bytes, predecessors)?;
+        Ok(Self(Mutex::new(Open { log, with_stderr: false })))
     }
 }
 
 impl Write for &RotatingFile {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let mut open = self.0.lock();
-        open.make_room(line.len() as u64);
-        open.file.write_all(line)?;
+        if open.log.make_room(line.len()) && open.with_stderr {
+            // The line is written even if standard error stays with the full file.
+            let _ = rustix::stdio::dup2_stderr(open.log.file());
+        }
+        open.log.file().write_all(line)?;
         Ok(line.len())
     }
 
@@ -62,54 +63,13 @@ impl Write for &RotatingFile {
     }
 }
 
-impl Open {
-    /// The size is read each time, as standard error also writes to the file.
-    fn make_room(&mut self, bytes: u64) {
-        let Ok(size) = self.file.metadata().map(|found| found.len()) else { return };
-        if size == 0 || size.saturating_add(bytes) <= self.settings.max_bytes {
-            return;
-        }
-        // If no new file can be created, the present one is truncated: a lost log is better than a
-        // full disk.
-        if self.rotate().is_err() {
-            let _ = self.file.set_len(0);
-        }
-    }
-
-    fn rotate(&mut self) -> io::Result<()> {
-        let path = &self.settings.path;
-        let kept = self.settings.max_files.saturating_sub(1);
-        if kept == 0 {
-            return self.file.set_len(0);
-        }
-        for index in (1..kept).rev() {
-            match fs::rename(numbered(path, index), numbered(path, index + 1)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                _ => {}
-            }
-        }
-        fs::rename(path, numbered(path, 1))?;
-        self.file = append(path)?;
-        if self.with_stderr {
-            rustix::stdio::dup2_stderr(&self.file)?;
-        }
-        Ok(())
-    }
-}
-
-fn append(path: &Path) -> io::Result<File> {
-    OpenOptions::new().append(true).create(true).mode(0o600).open(path)
-}
-
-/// `node.log.1` is the newest of the full ones.
-fn numbered(path: &Path, index: usize) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(format!(".{index}"));
-    PathBuf::from(name)
-}
-
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::path::{Path, PathBuf};
+
+    use weft_files::log::numbered;
+
     use super::*;
 
     fn lines(path: &Path) -> Vec<String> {

@@ -29,6 +29,6 @@ mod stores;
 
 pub use cure::Cure;
 pub use states::{
-    Aftermath, Backoff, Channels, Failure, JoinRefused, LeaveRefused, Left, Retry, Run, State,
+    Aftermath, Channels, Failure, JoinRefused, LeaveRefused, Left, Retry, Run, State,
 };
 pub use stores::{Created, Opened, Removal, Stores};

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use weft_base::{Backoff, Restarts};
 use weft_types::ChannelId;
 
 use crate::cure::Cure;
@@ -126,35 +127,12 @@ pub enum LeaveRefused {
 }
 
 /// Times between attempts to reopen a failed channel.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Backoff {
-    /// Before the first attempt; it doubles with each further one.
-    pub first: Duration,
-    /// The longest time.
-    pub longest: Duration,
-    /// After this time in service, a channel starts with `first` again.
-    pub steady: Duration,
-}
-
-impl Default for Backoff {
-    fn default() -> Self {
-        let seconds = Duration::from_secs;
-        Self { first: seconds(1), longest: seconds(60), steady: seconds(60) }
-    }
-}
-
-impl Backoff {
-    fn after(&self, attempts: u32) -> Duration {
-        let factor = 1u32.checked_shl(attempts).unwrap_or(u32::MAX);
-        self.first.saturating_mul(factor).min(self.longest)
-    }
-}
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
 /// The channels of a node.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Channels {
     channels: BTreeMap<ChannelId, Entry>,
-    backoff: Backoff,
     runs: u64,
     stopping: bool,
 }
@@ -163,8 +141,7 @@ pub struct Channels {
 struct Entry {
     run: u64,
     state: State,
-    /// Failed openings in a row.
-    attempts: u32,
+    restarts: Restarts,
     /// The start of its service.
     since: Duration,
 }
@@ -181,12 +158,6 @@ impl Entry {
 }
 
 impl Channels {
-    /// No channels.
-    #[must_use]
-    pub fn new(backoff: Backoff) -> Self {
-        Self { channels: BTreeMap::new(), backoff, runs: 0, stopping: false }
-    }
-
     /// Starts to join a channel.
     ///
     /// # Errors
@@ -209,7 +180,7 @@ impl Channels {
     fn begin(&mut self, channel: &ChannelId) -> Run {
         let run = self.next_run(channel);
         let (state, since) = (State::Joining, Duration::ZERO);
-        let entry = Entry { run: run.number, state, attempts: 0, since };
+        let entry = Entry { run: run.number, state, restarts: Restarts::default(), since };
         self.channels.insert(channel.clone(), entry);
         run
     }
@@ -244,9 +215,9 @@ impl Channels {
         reason: String,
         cure: Cure,
     ) -> Aftermath {
-        let (backoff, stopping) = (self.backoff, self.stopping);
+        let stopping = self.stopping;
         let Some(entry) = self.current(run) else { return Aftermath::Stale };
-        match (&entry.state, left) {
+        let served = match (&entry.state, left) {
             (State::Leaving, _) => return Aftermath::Stale,
             (State::Failed(failure), _) if failure.retry != Retry::Now => {
                 return Aftermath::Stale;
@@ -259,14 +230,11 @@ impl Channels {
                 entry.state = State::Leaving;
                 return Aftermath::Discard(Removal::new(run.channel.clone()));
             }
-            (State::Running, _) if now.saturating_sub(entry.since) >= backoff.steady => {
-                entry.attempts = 0;
-            }
-            _ => {}
-        }
-        let next = now.saturating_add(backoff.after(entry.attempts));
+            (State::Running, _) => now.saturating_sub(entry.since),
+            _ => Duration::ZERO,
+        };
+        let next = now.saturating_add(BACKOFF.delay(entry.restarts.record_failure(served)));
         let at = (cure == Cure::Retry && !stopping).then_some(next);
-        entry.attempts = entry.attempts.saturating_add(1);
         entry.state = State::Failed(Failure { reason, retry: at.map_or(Retry::Never, Retry::At) });
         Aftermath::Listed(at)
     }

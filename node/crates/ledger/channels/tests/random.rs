@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use proptest::prelude::*;
-use weft_channels::{Aftermath, Backoff, Channels, Created, Cure, Left, Run, State};
+use weft_channels::{Aftermath, Channels, Created, Cure, Left, Run, State};
 use weft_types::ChannelId;
 
 #[derive(Debug, Clone)]
@@ -64,7 +64,7 @@ fn cure(damaged: bool) -> Cure {
 impl Node {
     fn new() -> Self {
         Self {
-            channels: Channels::new(Backoff::default()),
+            channels: Channels::default(),
             now: Duration::ZERO,
             ledgers: BTreeMap::new(),
             opening: BTreeMap::new(),

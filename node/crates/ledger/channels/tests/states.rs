@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use weft_channels::{
-    Aftermath, Backoff, Channels, Created, Cure, JoinRefused, LeaveRefused, Left, Retry, Run, State,
+    Aftermath, Channels, Created, Cure, JoinRefused, LeaveRefused, Left, Retry, Run, State,
 };
 use weft_types::ChannelId;
 
@@ -18,7 +18,7 @@ fn at(seconds: u64) -> Duration {
 }
 
 fn empty() -> Channels {
-    Channels::new(Backoff::default())
+    Channels::default()
 }
 
 fn full(channels: &mut Channels, run: &Run, now: u64, left: Left) -> Aftermath {

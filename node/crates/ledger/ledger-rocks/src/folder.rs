@@ -1,12 +1,13 @@
 //! The folder of a database: detects an existing one and creates a new one.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, DirBuilder};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use rocksdb::Options;
+use weft_files::durable;
 use weft_ledger::kv::KvError;
 
 use crate::families::Db;
@@ -32,11 +33,11 @@ pub(crate) fn is_absent(path: &Path) -> Result<bool, KvError> {
 /// whole directory or none under the final name. The database comes afterwards: it cannot be renamed
 /// while it is open, and opening it is most of the cost of a join.
 pub(crate) fn make(path: &Path, fill: impl FnOnce(&Path) -> io::Result<()>) -> Result<(), KvError> {
-    let parent = parent(path);
+    let parent = durable::parent(path);
     let mut name = std::ffi::OsString::from(BEING_MADE);
     name.push(path.file_name().unwrap_or_default());
     let beside = parent.join(name);
-    private_folder(&parent).map_err(|error| error::folder(&parent, error))?;
+    private_folder(parent).map_err(|error| error::folder(parent, error))?;
     match fs::remove_dir_all(&beside) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             return Err(error::folder(&beside, error));
@@ -45,11 +46,8 @@ pub(crate) fn make(path: &Path, fill: impl FnOnce(&Path) -> io::Result<()>) -> R
     }
     fill(&beside)
         .and_then(|()| fs::write(beside.join(CREATING), []))
-        .and_then(|()| File::open(&beside)?.sync_all())
         .map_err(|error| error::folder(&beside, error))?;
-    fs::rename(&beside, path)
-        .and_then(|()| File::open(&parent)?.sync_all())
-        .map_err(|error| error::folder(path, error))
+    durable::publish_directory(&beside, path).map_err(|error| error::folder(path, error))
 }
 
 /// Whether [`make`] made the directory, and RocksDB has not completed a database in it.
@@ -64,13 +62,6 @@ pub(crate) fn end_creation(path: &Path) -> Result<(), KvError> {
     match fs::remove_file(path.join(CREATING)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error::folder(path, error)),
         _ => Ok(()),
-    }
-}
-
-fn parent(path: &Path) -> PathBuf {
-    match path.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
-        _ => PathBuf::from("."),
     }
 }
 

@@ -23,13 +23,14 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use weft_base::format::{FIRST_VERSION, Format, WEFT_VERSION};
 use weft_crypto::Suite;
+use weft_files::{PRIVATE, durable};
 
 /// The record's name in the database's folder. RocksDB ignores names that it does not know.
 pub(crate) const NAME: &str = "SYNCED";
@@ -74,18 +75,14 @@ struct State {
 impl Synced {
     /// Creates the record in a folder atomically, replacing an existing one.
     pub(crate) fn create(folder: &Path, sequence: u64) -> io::Result<()> {
-        let beside = folder.join(format!("{NAME}.new"));
-        let file =
-            OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside)?;
+        let mut slot = encode(sequence).to_vec();
+        slot.resize(SLOT_BYTES as usize, 0);
         // Both slots are allocated now, so that a full disk cannot stop a later write.
-        for slot in 0..2 {
-            file.write_all_at(&encode(sequence), slot * SLOT_BYTES)?;
-        }
-        let stamp = [&encode(FORMAT.version())[..], WEFT_VERSION.as_bytes()].concat();
-        file.write_all_at(&stamp, VERSION_SLOT * SLOT_BYTES)?;
-        file.sync_all()?;
-        std::fs::rename(&beside, folder.join(NAME))?;
-        File::open(folder)?.sync_all()
+        let mut record = slot.repeat(2);
+        debug_assert_eq!(record.len() as u64, VERSION_SLOT * SLOT_BYTES);
+        record.extend(encode(FORMAT.version()));
+        record.extend(WEFT_VERSION.as_bytes());
+        durable::replace(&folder.join(NAME), &record, PRIVATE)
     }
 
     /// Opens the record of a folder; `None` where there is none.

@@ -6,6 +6,7 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
+use weft_files::durable;
 use weft_ledger::base::LedgerView;
 use weft_types::{BlockNumber, ChannelId};
 
@@ -101,10 +102,10 @@ impl Directory {
         create(&unfinished)?;
         let written = export(view, &unfinished, progress).and_then(|()| {
             create(&self.completed)?;
-            sync(&unfinished)?;
-            fs::rename(&unfinished, &path).map_err(SnapshotError::io("create", &path))?;
+            durable::publish_directory(&unfinished, &path)
+                .map_err(SnapshotError::io("create", &path))?;
             // The channel's directory and `completed` may be new as well.
-            self.completed.ancestors().take(3).try_for_each(sync)
+            self.completed.ancestors().skip(1).take(2).try_for_each(sync)
         });
         written.and(remove(&unfinished))?;
         Stored::at(path)
@@ -159,5 +160,5 @@ fn remove(path: &Path) -> Result<(), SnapshotError> {
 }
 
 fn sync(path: &Path) -> Result<(), SnapshotError> {
-    File::open(path).and_then(|opened| opened.sync_all()).map_err(SnapshotError::io("sync", path))
+    durable::sync_directory(path).map_err(SnapshotError::io("sync", path))
 }

@@ -178,7 +178,8 @@ pub struct Limits {
     pub deliver_buffer: usize,
     /// Public keys that have a table of 32 KiB at one time, with which their signatures are verified
     /// in less than half the time; those in use get one, and one in 32 of them another of 1 MiB.
-    /// With 0, AWS-LC alone verifies P-256. Default 256.
+    /// With 0, AWS-LC alone verifies P-256 and recognizes signatures that were verified before.
+    /// Default 256.
     pub key_tables: usize,
     /// Timeout of the TLS handshake and the HTTP preface. Default 10 s.
     #[serde(with = "crate::duration")]
@@ -307,9 +308,14 @@ pub struct LogFile {
     pub max_files: usize,
 }
 
+impl LogFile {
+    /// The default of `maxBytes`.
+    pub const DEFAULT_MAX_BYTES: u64 = 16 * 1024 * 1024;
+}
+
 impl Default for LogFile {
     fn default() -> Self {
-        Self { path: PathBuf::new(), max_bytes: 16 * 1024 * 1024, max_files: 4 }
+        Self { path: PathBuf::new(), max_bytes: Self::DEFAULT_MAX_BYTES, max_files: 4 }
     }
 }
 

@@ -1,13 +1,13 @@
 //! A CA's files: read, and at its first start created where they are missing.
 
-use std::fs::{self, File};
-use std::io::Write as _;
+use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
 use tracing::{info, warn};
 use weft_crypto::{CaProfile, Certificate, CertificateAuthority, Csr, Name, PrivateKey, Validity};
 use weft_enrolling::{Authority, Issuer, Refusal, generate_secret};
+use weft_files::{PRIVATE, durable};
 use weft_ledger::kv::{Kv, KvError};
 use weft_rpc::clock::now;
 use weft_settings::{Ca, CaSettings};
@@ -105,11 +105,7 @@ fn create(Ca { name, cert, key: path, request, policy, .. }: &Ca) -> Result<(), 
 
 /// A crash leaves the whole file or none.
 fn write(path: &Path, text: &str) -> Result<(), StartError> {
-    let (folder, beside) = (path.parent().unwrap_or(path), path.with_extension("new"));
-    weft_ops::private::make_folder(folder)
-        .and_then(|()| File::create(&beside))
-        .and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all()))
-        .and_then(|()| fs::rename(&beside, path))
-        .and_then(|()| File::open(folder)?.sync_all())
+    weft_ops::private::make_folder(durable::parent(path))
+        .and_then(|()| durable::replace(path, text.as_bytes(), PRIVATE))
         .map_err(at(path))
 }

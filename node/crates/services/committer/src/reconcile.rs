@@ -23,7 +23,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
-use weft_base::report;
+use weft_base::{Backoff, report};
 use weft_ledger::BlockStoreError;
 use weft_ledger::kv::column::MISSING_PRIVATE;
 use weft_ledger::kv::{Batch, Direction, Durability, Entries, KeyRange, KvError};
@@ -111,7 +111,7 @@ pub async fn run(
             }
             if is_whole && pause < interval {
                 rounds.reset_after(pause);
-                pause = pause.saturating_mul(2);
+                pause = Backoff::new(SOON, interval).after(pause);
             }
         }
     };

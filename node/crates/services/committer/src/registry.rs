@@ -16,9 +16,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use weft_base::report;
-use weft_channels::{
-    Aftermath, Backoff, Channels as States, Cure, JoinRefused, Left, Run, State, Stores,
-};
+use weft_channels::{Aftermath, Channels as States, Cure, JoinRefused, Left, Run, State, Stores};
 use weft_config::Bundle;
 use weft_ledger::Ledger;
 use weft_ledger::simulator::QueryLimits;
@@ -118,7 +116,7 @@ impl Channels {
     pub fn new(deps: ChannelDeps) -> Arc<Self> {
         Arc::new(Self {
             deps,
-            states: Mutex::new(States::new(Backoff::default())),
+            states: Mutex::new(States::default()),
             serving: RwLock::default(),
             snapshot_joins: Mutex::default(),
             missing: Arc::new(Notify::new()),

@@ -13,9 +13,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
-use weft_channels::{
-    Aftermath, Backoff, Channels, Cure, LeaveRefused, Left, Removal, Run, State, Stores,
-};
+use weft_channels::{Aftermath, Channels, Cure, LeaveRefused, Left, Removal, Run, State, Stores};
 use weft_config::evidence::Equivocation;
 use weft_ledger::kv::KvError;
 use weft_ops::channel_states::ChannelStates;
@@ -115,7 +113,7 @@ impl Registrar {
         Self {
             context,
             stores,
-            states: Mutex::new(Channels::new(Backoff::default())),
+            states: Mutex::new(Channels::default()),
             slots: RwLock::default(),
             changed: watch::Sender::new(()),
             gauge,

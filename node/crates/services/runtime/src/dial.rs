@@ -19,7 +19,8 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity, Uri};
 use tonic::{Status, Streaming};
-use weft_base::report;
+use weft_base::address::{HostPort, unbracket};
+use weft_base::{Backoff, report};
 use weft_protos::peer::chaincode_client::ChaincodeClient;
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{ChaincodeId, ChaincodeMessage};
@@ -32,10 +33,8 @@ use crate::instances::Instances;
 use crate::package;
 use crate::shared::Shared;
 
-/// First wait after a failed attempt; it doubles from one to the next.
-const MIN_BACKOFF: Duration = Duration::from_millis(50);
-/// Longest wait between attempts.
-const MAX_BACKOFF: Duration = Duration::from_secs(2);
+/// Waits between attempts.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(2));
 /// Time after which a launch also tries the next address (RFC 8305, section 5).
 const HEAD_START: Duration = Duration::from_millis(250);
 /// Most instances of a contract.
@@ -59,7 +58,7 @@ pub(super) async fn dial(
     deadline: Instant,
 ) -> Result<(), LaunchError> {
     let service = Arc::new(Service::new(shared, id, target)?);
-    let mut backoff = MIN_BACKOFF;
+    let mut backoff = BACKOFF.first;
     loop {
         let error = match timeout_at(deadline, service.launch()).await {
             Ok(Ok(())) => return Ok(()),
@@ -75,7 +74,7 @@ pub(super) async fn dial(
         }
         tracing::debug!(chaincode = id, %error, "retrying");
         sleep(backoff).await;
-        backoff = (backoff * 2).min(MAX_BACKOFF);
+        backoff = BACKOFF.after(backoff);
     }
 }
 
@@ -104,7 +103,7 @@ impl Service {
         let origin = endpoint(&target, &target.address)?.uri().clone();
         if target.domain.is_empty() {
             let host = origin.host().unwrap_or_default();
-            host.trim_matches(['[', ']']).clone_into(&mut target.domain);
+            unbracket(host).clone_into(&mut target.domain);
         }
         Ok(Self { shared: Arc::clone(shared), id: id.to_owned(), target, origin })
     }
@@ -182,7 +181,7 @@ impl Service {
                     warn, "instance", chaincode, %address, %error,
                     "failed to connect to an instance of a chaincode"
                 );
-                sleep(MAX_BACKOFF).await;
+                sleep(BACKOFF.longest).await;
             }
         }
         address
@@ -196,7 +195,7 @@ impl Service {
         // The end has been logged.
         let _ = serve(&self.shared, connection, inbound).await;
         if instances.is_open() {
-            sleep(MAX_BACKOFF).await;
+            sleep(BACKOFF.longest).await;
         }
         address
     }
@@ -230,8 +229,7 @@ impl Service {
 fn endpoint(target: &package::Connection, address: &str) -> Result<Endpoint, LaunchError> {
     let scheme = if target.tls_required { "https" } else { "http" };
     let unusable = |reason: String| LaunchError::Address { address: address.to_owned(), reason };
-    let has_port = address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-    if !has_port {
+    if HostPort::parse(address).is_none() {
         return Err(unusable("not host:port".to_owned()));
     }
     let endpoint = Endpoint::from_shared(format!("{scheme}://{address}"))

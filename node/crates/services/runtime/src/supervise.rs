@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
-use weft_base::report;
+use weft_base::{Backoff, Restarts, report};
 use weft_blocking::blocking;
 use weft_builder::{BuildError, Built, Process};
 use weft_package::output::error_line;
@@ -31,8 +31,6 @@ const MIN_BACKOFF: Duration = Duration::from_millis(250);
 const MAX_CRASH_BACKOFF: Duration = Duration::from_secs(2);
 /// Longest wait after a process that never registered, or a failed build.
 const MAX_START_BACKOFF: Duration = Duration::from_secs(60);
-/// A process that has served for this long resets the backoff.
-const STABLE_AFTER: Duration = Duration::from_secs(60);
 
 /// Keeps the contract of a built package running, and returns its status. The channel closes when
 /// the contract has stopped for good.
@@ -101,7 +99,7 @@ struct Supervisor {
 
 impl Supervisor {
     async fn run(self) {
-        let mut failures = 0;
+        let mut restarts = Restarts::default();
         loop {
             let started = Instant::now();
             self.has_registered.store(false, Ordering::Relaxed);
@@ -111,11 +109,8 @@ impl Supervisor {
                 break;
             }
             let has_registered = self.has_registered.load(Ordering::Relaxed);
-            if has_registered && started.elapsed() > STABLE_AFTER {
-                failures = 0;
-            }
-            let delay = backoff(failures, has_registered);
-            failures = failures.saturating_add(1);
+            let served = if has_registered { started.elapsed() } else { Duration::ZERO };
+            let delay = backoff(restarts.record_failure(served), has_registered);
             tracing::warn!(chaincode = self.name, error, ?delay, "restarting a contract");
             if !has_registered {
                 self.record_launch(started, false);
@@ -222,7 +217,7 @@ impl Supervisor {
 
 fn backoff(failures: u32, has_registered: bool) -> Duration {
     let limit = if has_registered { MAX_CRASH_BACKOFF } else { MAX_START_BACKOFF };
-    MIN_BACKOFF.saturating_mul(2_u32.saturating_pow(failures)).min(limit)
+    Backoff::new(MIN_BACKOFF, limit).delay(failures)
 }
 
 #[cfg(test)]

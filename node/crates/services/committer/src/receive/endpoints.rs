@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
+use weft_base::Backoff;
 
 use super::source::ServerEndpoint;
 
@@ -120,8 +121,7 @@ impl Endpoints {
 }
 
 fn backoff(min: Duration, max: Duration, failures: u32) -> Duration {
-    let doublings = failures.saturating_sub(1).min(20);
-    min.saturating_mul(1 << doublings).min(max)
+    Backoff::new(min, max).delay(failures.saturating_sub(1))
 }
 
 /// Random numbers for choices without relevance to security (Steele, Lea, Flood: SplitMix64).

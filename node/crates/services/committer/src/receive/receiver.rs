@@ -9,7 +9,7 @@ use prost::Message as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use weft_base::report;
+use weft_base::{Backoff, report};
 use weft_protos::common::Block;
 use weft_types::seek::{Position, Seek};
 use weft_validation::{BlockRefused, ConfigVerdict, Progress, VerifiedBlock};
@@ -275,7 +275,7 @@ impl BlockReceiver {
     fn patience(&self) -> Duration {
         let limit = self.settings.stall_timeout;
         let longest = MAX_PATIENCE.max(limit);
-        limit.saturating_mul(1 << self.stalls.min(16)).min(longest)
+        Backoff::new(limit, longest).delay(self.stalls)
     }
 
     /// Verifies a block and queues it.

@@ -22,6 +22,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::debug;
+use weft_base::Backoff;
 use weft_engine::NodeId;
 use weft_ordering::consenters::{ClusterView, Node};
 use weft_protos::orderer::{SubmitRequest, SubmitResponse};
@@ -35,7 +36,7 @@ use target::{Lost, Outgoing, Target};
 /// Envelopes that may wait to be forwarded to one node.
 const SUBMIT_QUEUE: usize = 1024;
 /// First and longest wait before a stream is opened again.
-const BACKOFF: (Duration, Duration) = (Duration::from_millis(50), Duration::from_millis(500));
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_millis(500));
 
 struct Link {
     /// This node's id, and the other node.
@@ -136,13 +137,13 @@ enum Ended {
 
 impl Task {
     async fn run(mut self) {
-        let mut backoff = BACKOFF.0;
+        let mut backoff = BACKOFF.first;
         while let Some(first) = self.queue.recv().await {
             // Boxed, because most links never open their stream.
             match Box::pin(self.stream(first)).await {
                 Ended::Closed => return,
-                Ended::Broken(after) if after > BACKOFF.1 => backoff = BACKOFF.0,
-                Ended::Broken(_) => backoff = (backoff * 2).min(BACKOFF.1),
+                Ended::Broken(after) if after > BACKOFF.longest => backoff = BACKOFF.first,
+                Ended::Broken(_) => backoff = BACKOFF.after(backoff),
             }
             let _ = self.target.options.unreachable.try_send(self.target.id);
             if self.queue.is_closed() {

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
+use weft_base::Backoff;
 
 /// Latencies kept for each node.
 const WINDOW: usize = 128;
@@ -29,7 +30,7 @@ const FACTOR: u32 = 3;
 /// The delay of a suspect is divided by this.
 const SUSPECT_PART: u32 = 4;
 /// First and longest rest of a node that failed.
-const REST: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+const REST: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
 /// Nodes in a table, at most.
 const MAX_NODES: usize = 1024;
 
@@ -135,7 +136,7 @@ impl Health {
             Some(rest) => rest.failures.saturating_add(1),
             None => 1,
         };
-        let wait = REST.0.saturating_mul(1 << failures.saturating_sub(1).min(10)).min(REST.1);
+        let wait = REST.delay(failures.saturating_sub(1));
         self.rest = Some(Rest { failures, until: now + wait });
     }
 

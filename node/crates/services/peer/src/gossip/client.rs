@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio::time::{MissedTickBehavior, interval, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
+use weft_base::Backoff;
 use weft_base::shares::{Share, Shares};
 use weft_blocking::blocking;
 use weft_committer::Channel;
@@ -21,8 +22,7 @@ use super::stream::{OpenError, SendError};
 /// Interval at which this peer checks for changes to announce.
 const CHECK: Duration = Duration::from_millis(100);
 /// Waits between attempts to connect.
-const MIN_BACKOFF: Duration = Duration::from_millis(250);
-const MAX_BACKOFF: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
 /// Most concurrent probes.
 const PROBES: usize = 32;
 
@@ -128,10 +128,7 @@ impl Gossip {
             targets.extend(orgs.flat_map(|org| {
                 org.anchor_peers.iter().map(|anchor| PeerAddress {
                     org: org.org.msp_id.clone(),
-                    endpoint: match anchor.host.contains(':') {
-                        true => format!("[{}]:{}", anchor.host, anchor.port),
-                        false => format!("{}:{}", anchor.host, anchor.port),
-                    },
+                    endpoint: anchor.address(),
                 })
             }));
         }
@@ -142,17 +139,17 @@ impl Gossip {
 
     async fn keep_link(self, address: PeerAddress, shutdown: CancellationToken) {
         let endpoint = &address.endpoint;
-        let mut backoff = MIN_BACKOFF;
+        let mut backoff = BACKOFF.first;
         loop {
             let mut opened = false;
             let ended = tokio::select! {
                 ended = self.session(&address, &mut opened) => ended,
                 () = shutdown.cancelled() => return,
             };
-            backoff = if opened { MIN_BACKOFF } else { (backoff * 2).min(MAX_BACKOFF) };
+            backoff = if opened { BACKOFF.first } else { BACKOFF.after(backoff) };
             match ended {
                 // An address can lead elsewhere later, so it is tried again, but rarely.
-                Err(SessionError::Open(OpenError::Own)) => backoff = MAX_BACKOFF * 6,
+                Err(SessionError::Open(OpenError::Own)) => backoff = BACKOFF.longest * 6,
                 Err(error) => {
                     tracing::debug!(address = %endpoint, %error, "left the link to a peer");
                 }

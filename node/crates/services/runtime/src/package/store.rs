@@ -1,11 +1,12 @@
 //! Installed packages on disk: one file a package, named by label and hash, whole or absent.
 
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use weft_crypto::Suite;
+use weft_files::durable;
 
 use super::{Package, PackageError, PackageId, Reach};
 
@@ -83,14 +84,8 @@ impl PackageStore {
         if self.is_installed(package.id()) {
             return Ok(package);
         }
-        let mut file = tempfile::Builder::new()
-            .prefix(TEMPORARY)
-            .tempfile_in(&self.dir)
-            .map_err(self.failed("create a file in", None))?;
-        file.write_all(bytes).map_err(self.failed("write", Some(&path)))?;
-        file.as_file().sync_all().map_err(self.failed("sync", Some(&path)))?;
-        file.persist(&path).map_err(|e| self.failed("name", Some(&path))(e.error))?;
-        self.sync_dir()?;
+        durable::replace_concurrently(&path, bytes, TEMPORARY)
+            .map_err(self.failed("write", Some(&path)))?;
         Ok(package)
     }
 
@@ -197,12 +192,6 @@ impl PackageStore {
 
     fn path(&self, id: &PackageId) -> PathBuf {
         self.dir.join(id.file_name())
-    }
-
-    /// Syncs the directory, so that a renamed file survives a loss of power.
-    fn sync_dir(&self) -> Result<(), StoreError> {
-        let dir = File::open(&self.dir).map_err(self.failed("open", None))?;
-        dir.sync_all().map_err(self.failed("sync", None))
     }
 
     fn failed(

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use weft_channels::{Aftermath, Backoff, Channels, JoinRefused, Run, Stores as _};
+use weft_channels::{Aftermath, Channels, JoinRefused, Run, Stores as _};
 use weft_protos::common::Block;
 
 use super::super::fixture;
@@ -155,7 +155,7 @@ impl World {
     fn attempt(&mut self, host: u64, block: Block) -> Result<Running, ()> {
         let (now, place) = (self.moment(), self.host(host));
         let (disk, channel) = (place.disk.clone(), fixture::channel());
-        let mut states = Channels::new(Backoff::default());
+        let mut states = Channels::default();
         if disk.is_kept() {
             states.found(&channel);
         }
