@@ -22,7 +22,7 @@ class Api:
         return list(self._members(crate.item(crate.json["root"]), name))
 
     def of_named_types(self) -> list[Item]:
-        """Types of the workspace that the APIs read so far take or return, and do not export."""
+        """Types of the workspace that the APIs read so far take or return from other crates."""
         named = [(writer.crate, one) for writer in self._writers.values() for one in writer.named]
         homes = {step for crate, one in named for step in crate.path(one)[:1]}
         self.library.crates(homes & self.library.names)
@@ -58,7 +58,9 @@ class Api:
             yield from self._item(target, path)
 
     def _item(self, item: Definition, path: str) -> Iterator[Item]:
-        self._listed.add(item)
+        # Users can still name a re-exported type by its own crate, so that name stays recorded.
+        if path.startswith(f"{item.crate.name}::"):
+            self._listed.add(item)
         writer = self._writer(item.crate)
         writer.self_type = "Self"
         match item.kind:

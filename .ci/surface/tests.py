@@ -187,6 +187,7 @@ pub use private::{Id, Suite};
 """
 SDK = """
 pub use base::Suite;
+pub fn suite() -> Suite { todo!() }
 mod private {
     #[derive(Clone)]
     pub struct Call { pub name: String, secret: std::rc::Rc<u8> }
@@ -257,6 +258,7 @@ class Rustdoc(unittest.TestCase):
             "dyn sdk::Contract: type",
             "sdk::Contract::init: fn(&self)",
             "sdk::Contract::invoke: fn(&self) (required)",
+            "sdk::suite: fn() -> base::Suite",
             "sdk::Suite: enum",
             "sdk::Suite {..}: exhaustive",
             "sdk::Suite as Send: impl",
@@ -265,7 +267,9 @@ class Rustdoc(unittest.TestCase):
             "sdk::Suite::P256 {..}: exhaustive, unit",
         }
         self.assertEqual(found, expected)
-        self.assertIn("base::Id::new: fn() -> base::Id", lines(api.of_named_types()))
+        named = lines(api.of_named_types())
+        self.assertIn("base::Id::new: fn() -> base::Id", named)
+        self.assertIn("base::Suite: enum", named)
 
     def test_the_json_of_a_type(self) -> None:
         library = self.library("derive", "proc-macro", private=True, derive=DERIVE, views=VIEWS)
