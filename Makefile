@@ -82,9 +82,8 @@ clean-run: ## stop that network and delete its ledgers, keys and logs
 # `make -j` runs them side by side.
 test-programs: test-rust-programs test-client-programs
 
-test-tools: deps
-	@.ci/deps test
-	@.ci/deps clients
+test-tools:
+	@.ci/deps build test clients
 
 test-client-programs: test-tools
 	@$(MAKE) --no-print-directory -C e2e/clients install
@@ -164,11 +163,9 @@ docs: ## build the manual as a searchable site, and check its links
 BESIDE := nice -n 5
 
 verify-tools:
-	@.ci/deps verify
-	@.ci/deps docs
+	@.ci/deps verify docs
 
 check: verify-tools ## all that needs no compiling: structure, formatting, scripts' lints, links, licences, the version
-	@$(SUBMAKE) --silent -C e2e/clients node_modules/.installed
 	@$(STAGE) "make check" $(SUBMAKE) -j2 --keep-going --output-sync=target check-scripts check-sources
 
 check-scripts:
@@ -240,7 +237,7 @@ crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other imp
 	WEFT_CASES=$(CASES) $(MAKE) --no-print-directory -C e2e/clients gm-campaign
 
 queries: test-tools ## compare CASES (1000000) rich queries with a real CouchDB; needs micromamba
-	CI=true WEFT_CASES=$(CASES) cargo test --locked --workspace --test couchdb \
+	WEFT_REQUIRE_TOOLS=1 WEFT_CASES=$(CASES) cargo test --locked --workspace --test couchdb \
 	  $(foreach crate,weft-query weft-ledger,--config profile.dev.package.$(crate).opt-level=2) \
 	  -- --include-ignored --nocapture
 
