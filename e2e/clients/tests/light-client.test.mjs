@@ -75,3 +75,17 @@ async function newest(dir, which = 'newest') {
     const [{ code, channel }] = transactions;
     return code === 'VALID' ? { channel, transactions } : newest(dir, `${number - 1}`);
 }
+
+test('the proofs of the releases hold under their trust files', async () => {
+    const fixtures = path.join(checkout, 'e2e/fixtures');
+    // The fixture of 5e2aab0c has no trust file.
+    const releases = fs.readdirSync(fixtures).filter((name) => name !== '5e2aab0c');
+    const archives = releases.map((name) => path.join(fixtures, name, 'applications.tar.xz')).filter(fs.existsSync);
+    assert.notEqual(archives.length, 0);
+    for (const archive of archives) {
+        await run('tar', ['-xJf', archive, '-C', folder, './proof.json', './trust.json']);
+        const proof = read(path.join(folder, 'proof.json'));
+        const { id, valid } = await verify(proof, read(path.join(folder, 'trust.json')));
+        assert.deepEqual({ id, valid }, { id: proof.transaction.id, valid: true });
+    }
+});
