@@ -301,7 +301,7 @@ impl World {
 }
 
 fn seeds() -> std::ops::Range<u64> {
-    0..std::env::var("WEFT_SIM_SEEDS").map_or(12, |count| count.parse().unwrap())
+    0..std::env::var("WEFT_SIM_SEEDS").map_or(40, |count| count.parse().unwrap())
 }
 
 fn scenario(seed: u64, gateways: u64) -> Scenario {
