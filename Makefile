@@ -117,9 +117,13 @@ ifeq ($(TESTS),)
 	$(STAGE) "client tests" $(SUBMAKE) -C e2e/clients test
 endif
 
+WITH_LONG := $(or $(TESTS),$(filter 1,$(WEFT_LONG)))
+
 test-rust: test-programs test-kafka
+	@$(if $(WITH_LONG),,.ci/skip "the long variants in .config/nextest.toml" "they run only with WEFT_LONG=1")
 	WEFT_JUNIT=target/nextest/$(NEXTEST_PROFILE)/junit.xml $(STAGE) "Rust tests" cargo nextest run \
-	  --binaries-metadata $(TEST_PROGRAMS) --test-threads $(TEST_THREADS) --profile $(NEXTEST_PROFILE) $(TESTS)
+	  --binaries-metadata $(TEST_PROGRAMS) --test-threads $(TEST_THREADS) --profile $(NEXTEST_PROFILE) \
+	  $(if $(WITH_LONG),--ignore-default-filter) $(TESTS)
 
 # What fails for real: processes, links, disks, clocks; floods; certificates; replays.
 FAULTS := $(patsubst e2e/tests/%.rs,%,$(wildcard e2e/tests/fault_*.rs)) flood replay
@@ -193,8 +197,7 @@ verify-programs: test-programs
 	e2e/bench/calls $(BIN)
 	$(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
 	$(BESIDE) cargo clippy --locked --workspace --all-targets -- -D warnings
-	RUSTDOC=$(CURDIR)/.ci/rustdoc-check RUSTDOCFLAGS="-D warnings" \
-	  $(BESIDE) cargo doc --locked --workspace --no-deps
+	$(BESIDE) python3 .ci/surface/doc_lints.py
 
 check-compiler: deps ## type-check the programs, and the node without Kafka, with the oldest Rust that the README names
 	.ci/oldest-rust cargo check --locked --workspace

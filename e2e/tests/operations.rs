@@ -242,14 +242,22 @@ async fn renewed_certificates_are_shown_without_a_restart() {
 /// Each node in turn is asked to end while transactions keep coming.
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_end_in_order_under_load_and_nothing_is_lost() {
+    end_under_load(&["orderer0", "orderer1", "orderer2", "peer0.org1", "peer0.org2"]).await;
+}
+
+/// The request meets another phase of a commit each time.
+#[tokio::test(flavor = "multi_thread")]
+async fn peers_end_in_order_again_and_again() {
+    end_under_load(&["peer0.org1", "peer0.org2"].repeat(4)).await;
+}
+
+async fn end_under_load(names: &[&str]) {
     let network = LocalNetwork::start(BASIC).await.unwrap();
     let load = Load::start(vec![network.gateway(0).unwrap(), network.gateway(1).unwrap()]);
     load.progress(20).await.unwrap();
     // The limit for open calls, and as much again for the rest.
     let limit = weft_settings::Limits::default().shutdown_timeout * 2;
-    // Peers several times: the request meets another phase of a commit each time.
-    let peers = ["peer0.org1", "peer0.org2"].repeat(4);
-    for name in ["orderer0", "orderer1", "orderer2"].into_iter().chain(peers) {
+    for name in names {
         network.kill(name).await.unwrap();
         let node = node_named(&network, name);
         let mut child = spawn(&node, &[]);

@@ -86,33 +86,39 @@ async fn crashes_again_and_again_change_nothing_in_the_end() {
     check_same(&expected, &server, "a crash after every third write");
 }
 
+const WRITE_FAULTS: [Fault; 6] = [
+    Fault::Refuse(409),
+    Fault::Refuse(429),
+    Fault::Refuse(500),
+    Fault::DoneBut(500),
+    Fault::Reset,
+    Fault::Lost,
+];
+
 #[tokio::test]
 async fn a_refused_or_unanswered_write_changes_nothing_in_the_end() {
-    let (expected, writes) = undisturbed(SMALL).await;
-    let faults = [
-        Fault::Refuse(409),
-        Fault::Refuse(429),
-        Fault::Refuse(500),
-        Fault::DoneBut(500),
-        Fault::Reset,
-        Fault::Lost,
-    ];
+    let (expected, _) = undisturbed(SMALL).await;
     // Each write fails in one of the ways, and each way happens to a sixth of them.
-    for shift in 0..faults.len() {
+    for shift in 0..WRITE_FAULTS.len() {
         let server = ApiServer::new();
         let mut last = 0;
         let plan: Plan = Box::new(move |call| {
             let number = call.write?;
             // Every other request of a kind fails: what fails is tried again, and must get on.
             last = if last + 1 < number { number } else { return None };
-            Some(faults[(number + shift) % faults.len()])
+            Some(WRITE_FAULTS[(number + shift) % WRITE_FAULTS.len()])
         });
         bring_about(&server, SMALL, Some(plan)).await;
         check_same(&expected, &server, &format!("faults from {shift}"));
     }
+}
+
+#[tokio::test]
+async fn a_single_failed_write_changes_nothing_in_the_end() {
+    let (expected, writes) = undisturbed(SMALL).await;
     for number in 1..=writes {
         let server = ApiServer::new();
-        let fault = faults[number % faults.len()];
+        let fault = WRITE_FAULTS[number % WRITE_FAULTS.len()];
         bring_about(&server, SMALL, Some(at_write(number, fault))).await;
         check_same(&expected, &server, &format!("{fault:?} at write {number}"));
     }
