@@ -234,8 +234,8 @@ sim: deps ## simulate SEEDS (10000) of each consensus type under random faults
 crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other implementations on CASES (1000000); constant time
 	@.ci/deps clients
 	@.ci/deps crosscheck
-	WEFT_CAMPAIGN=1 WEFT_CASES=$(CASES) cargo test --locked -p weft-gm --test library --test constant_time
-	WEFT_CASES=$(CASES) cargo test --locked -p weft-crypto --test crypto key_tables::
+	WEFT_CAMPAIGN=1 WEFT_CASES=$(CASES) cargo test --locked --workspace --test library --test constant_time
+	WEFT_CASES=$(CASES) cargo test --locked --workspace --test crypto key_tables::
 	cargo build --locked $(ALL)
 	WEFT_CASES=$(CASES) $(MAKE) --no-print-directory -C e2e/clients gm-campaign
 
