@@ -22,6 +22,13 @@ class Stages(unittest.TestCase):
         self.assertRegex(result.stdout, r"ok +first\n.*FAILED +second\n.*FAILED +outer\n")
         self.assertEqual(result.stdout.count("Stages, in minutes"), 1)
 
+    def test_the_history_has_the_stages_of_each_run_once(self):
+        with tempfile.NamedTemporaryFile("r") as history:
+            stage("stage first true", WEFT_HISTORY=history.name)
+            stage("stage second false", WEFT_HISTORY=history.name)
+            names = [line.split()[-1] for line in history if line.startswith(" ")]
+        self.assertEqual(names, ["first", "outer", "second", "outer"])
+
     def test_a_killed_command_fails(self):
         self.assertEqual(stage("kill -9 $$").returncode, 137)
 
