@@ -28,6 +28,8 @@ jobs:
       fail-fast: false
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.names) }}
+        exclude:
+          - part: dist
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     steps:
@@ -40,3 +42,19 @@ jobs:
         with:
           cache: test
       - run: .github/as-root make test-all PARTS=${{ matrix.part }}
+
+  dist:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    container:
+      # The programs are tried on Debian 12, and need at least the C library that they were built with.
+      image: rust:1-bookworm
+      # For the namespaces of `make dist-check`.
+      options: --privileged
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: azure/setup-helm@v4
+      - run: git config --global --add safe.directory '*'
+      - run: make dist dist-check
