@@ -119,7 +119,7 @@ impl Built {
         files::write(&path, &json.map_err(failed("write", &path))?)?;
         files::sync_all(work)?;
         files::remove_tree(&dir)?;
-        files::rename(work, &dir)?;
+        weft_files::durable::publish_directory(work, &dir).map_err(failed("move", work))?;
         Ok(Self { dir, start: record.start })
     }
 
