@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 type Program = fn() -> ExitCode;
 
-/// The first prefix that matches counts. A name may have a suffix, such as a version.
+/// The first of these that a name contains counts, so a name may also have a version in it.
 const PROGRAMS: &[(&str, Program)] = &[
     #[cfg(feature = "operator")]
     ("weft-operator", weft_operator::main),
@@ -28,5 +28,5 @@ fn main() -> ExitCode {
 
 fn program_at(path: &Path) -> Option<Program> {
     let name = path.file_name()?.to_str()?;
-    PROGRAMS.iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, program)| *program)
+    PROGRAMS.iter().find(|(part, _)| name.contains(part)).map(|(_, program)| *program)
 }

@@ -31,6 +31,7 @@ fn the_name_of_the_file_chooses_the_program() {
         ("weft", "weft"),
         ("kubectl-weft", "kubectl-weft"),
         ("kubectl-weft-1.2.3", "kubectl-weft"),
+        ("weft-kubectl", "kubectl-weft"),
         #[cfg(feature = "operator")]
         ("weft-operator", "weft-operator"),
         ("ledger", "weft"),
