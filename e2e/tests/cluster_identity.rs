@@ -206,6 +206,8 @@ async fn users_come_and_go_under_cas_that_cert_manager_signs() {
     assert!(weft("identity list org1").contains(&weft_model::pki::serial_of(eve.certificate())));
     until_accepted(namespace, &ada).await;
     until_accepted(namespace, &eve).await;
+    // The server restarts to reserve the new user's name.
+    namespace.wait_all_ready(READY).await.unwrap();
 
     let began = Instant::now();
     registrar(namespace, ["revoke", "ada"]).await;
