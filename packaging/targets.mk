@@ -10,11 +10,10 @@ SHIPPING := release install uninstall images images-load dist push dist-check pu
 DIST ?= dist
 WAYS ?= archive deb make cargo
 
-release: deps ## build the optimized programs that are installed and measured; TUNED=1 as for `make dist`
-	@packaging/deps rocksdb
-	@packaging/build --quick
+release: deps ## build all programs fully optimized, and print their directory; TUNED=1 as for `make dist`
+	@packaging/build
 
-install: deps ## build them and install them in PREFIX (/usr/local), with completions and man pages
+install: deps ## build optimized programs and install them in PREFIX (/usr/local), with completions and man pages
 	@packaging/deps rocksdb
 	@packaging/install
 
