@@ -136,7 +136,7 @@ changes: deps ## random valid and invalid changes of a manifest under load, for 
 	  -- --nocapture changes::random
 
 faults: deps ## the campaign of faults on real processes; needs root for disks and clocks
-	@.ci/deps faults
+	@.ci/deps clients faults
 	cargo build --locked $(ALL)
 	WEFT_CAMPAIGN=1 cargo test --locked --workspace --test processes \
 	  -- --test-threads 1 --include-ignored --nocapture $(FAULTS:%=%::)
@@ -216,8 +216,8 @@ fix: ## format and regenerate
 	cargo build $(ALL)
 	python3 .ci/surface $(BIN) --write
 
-bench: deps ## measure all workloads on a release build, and replace the table in the docs; with BEFORE, only compare
-	programs=$$(packaging/build --quick); e2e/bench/table $(if $(BEFORE),before=$(BEFORE),--replace docs/reference/performance.md) release="$$programs"
+bench: deps ## measure all workloads on the programs of `make install`, and replace the table in the docs; with BEFORE, only compare
+	programs=$$(packaging/build --quick); e2e/bench/table $(if $(BEFORE),before=$(BEFORE),--replace docs/reference/performance.md) installed="$$programs"
 
 bench-functions: deps ## criterion benches of single functions
 	cargo bench --locked -p weft-gm -p weft-crypto -p weft-msp -p weft-types -p weft-validation -p weft-ledger-rocks
@@ -226,7 +226,7 @@ bench-functions: deps ## criterion benches of single functions
 SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-kafka -p weft-paxos -p weft-ordering
 
 sim: deps ## simulate SEEDS (10000) of each consensus type under random faults
-	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test consensus --test kafka --test paxos -- --nocapture chaos:: bft_liars::
+	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test consensus --test kafka --test paxos -- --nocapture chaos:: bft_liars:: bft_votes::
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-work --lib survive -- --nocapture
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-endorsing --test schedule
 	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) $(SIM) --lib survive -- --nocapture
