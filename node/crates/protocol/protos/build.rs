@@ -23,7 +23,6 @@ fn main() -> Result<(), String> {
     config.enable_type_names();
 
     tonic_prost_build::configure()
-        .file_descriptor_set_path(out.join(DESCRIPTORS))
         // Every message of every service is bounded before it is decoded.
         .codec_path("crate::codec::BoundedCodec")
         // Decoding from `Bytes` shares the buffer instead of copying each field.
@@ -34,6 +33,13 @@ fn main() -> Result<(), String> {
         .build_transport(false)
         .compile_with_config(config, &files, &[PathBuf::from(ROOT)])
         .map_err(|e| failed("generate code from", ROOT, &e))?;
+
+    // Every process decodes the descriptors, and the files' comments would be most of them.
+    prost_build::Config::new()
+        .skip_source_info()
+        .file_descriptor_set_path(out.join(DESCRIPTORS))
+        .load_fds(&files, &[ROOT])
+        .map_err(|e| failed("write the descriptors of", ROOT, &e))?;
 
     derive_eq_and_hash(out)
         .map_err(|e| failed("complete the derives in", &out.display().to_string(), &e))
