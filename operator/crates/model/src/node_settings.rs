@@ -1,5 +1,6 @@
 //! The settings file of a node with what a manifest overrides.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -46,7 +47,7 @@ pub fn with_overrides<T: Default + Serialize>(
     overrides: &BTreeMap<String, String>,
     load: impl FnOnce(&str, Vec<(String, String)>) -> Result<T, SettingsError>,
 ) -> Result<String, NodeSettingsError> {
-    let names = weft_settings::override_names::<T>();
+    let names = LazyCell::new(override_names::<T>);
     let variables = overrides
         .iter()
         .map(|(path, value)| {
@@ -89,6 +90,10 @@ fn drop_equal(value: &mut Value, default: &Value) {
 /// What a node of that kind would refuse of overrides by dotted path: each with the path of a setting
 /// and the sentence about it. A setting that is not among the overrides no longer fits them.
 pub fn faults(kind: NodeKind, overrides: &BTreeMap<String, String>) -> Vec<(String, String)> {
+    // Every reconciliation validates every node, and most nodes override nothing.
+    if overrides.is_empty() {
+        return Vec::new();
+    }
     let (orderer, peer) = (override_names::<OrdererSettings>(), override_names::<PeerSettings>());
     match kind {
         NodeKind::Orderer => faults_of(overrides, &orderer, &peer, "peers", |variables| {

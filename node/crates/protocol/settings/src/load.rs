@@ -5,6 +5,7 @@
 //! are separated by commas; lists of mappings have no variable. Other variables that begin with
 //! `WEFT_` are ignored: Kubernetes sets some for a Service whose name begins with `weft`.
 
+use std::cell::LazyCell;
 use std::path::Path;
 
 use serde::Serialize;
@@ -52,7 +53,7 @@ pub trait Settings: Default + Serialize + DeserializeOwned {
 
 /// The overrides of `T`: variable name and the field's path, in the order of the fields.
 pub fn override_names<T: Default + Serialize>() -> Vec<(String, String)> {
-    overrides::<T>().into_iter().map(|field| (field.variable(), field.path.join("."))).collect()
+    overrides::<T>().into_iter().map(|field| (field.variable, field.path.join("."))).collect()
 }
 
 /// Names of variables in `env` that begin with `WEFT_` and override nothing in `T`, for a
@@ -63,7 +64,7 @@ pub fn ignored_overrides<T: Default + Serialize>(
     let known = overrides::<T>();
     env.map(|(name, _)| name)
         .filter(|name| name.starts_with(PREFIX))
-        .filter(|name| !known.iter().any(|field| field.variable() == *name))
+        .filter(|name| !known.iter().any(|field| field.variable == *name))
         .collect()
 }
 
@@ -81,9 +82,9 @@ fn read<T: Default + Serialize + DeserializeOwned>(
         // Read from the text, not from `document`, for errors that name the line.
         file.read::<T>().map_err(refused)?;
     }
-    let fields = overrides::<T>();
+    let fields = LazyCell::new(overrides::<T>);
     for (name, text) in env {
-        let Some(field) = fields.iter().find(|field| field.variable() == name) else { continue };
+        let Some(field) = fields.iter().find(|field| field.variable == name) else { continue };
         let failed = |source| SettingsError::Override {
             variable: name.clone(),
             path: field.path.join("."),
@@ -97,6 +98,7 @@ fn read<T: Default + Serialize + DeserializeOwned>(
 
 /// A field that the environment can set.
 struct Override {
+    variable: String,
     path: Vec<String>,
     kind: Kind,
 }
@@ -110,9 +112,10 @@ enum Kind {
 }
 
 impl Override {
-    fn variable(&self) -> String {
-        let words = self.path.iter().map(|part| part.chars().fold(String::from("_"), word));
-        words.collect::<String>().replacen('_', PREFIX, 1)
+    fn new(path: Vec<String>, kind: Kind) -> Self {
+        let words = path.iter().map(|part| part.chars().fold(String::from("_"), word));
+        let variable = words.collect::<String>().replacen('_', PREFIX, 1);
+        Self { variable, path, kind }
     }
 }
 
@@ -160,7 +163,7 @@ fn overrides<T: Default + Serialize>() -> Vec<Override> {
 
 fn collect(value: &Value, path: &mut Vec<String>, found: &mut Vec<Override>) {
     let Value::Mapping(fields) = value else {
-        found.push(Override { path: path.clone(), kind: Kind::of(value) });
+        found.push(Override::new(path.clone(), Kind::of(value)));
         return;
     };
     for (key, value) in fields {
@@ -175,7 +178,7 @@ fn collect(value: &Value, path: &mut Vec<String>, found: &mut Vec<Override>) {
     for (section, key) in DEPRECATED.iter().filter_map(|setting| setting.path.rsplit_once('.')) {
         if section == path.join(".") {
             let path = path.iter().cloned().chain([key.to_owned()]).collect();
-            found.push(Override { path, kind: Kind::Scalar });
+            found.push(Override::new(path, Kind::Scalar));
         }
     }
 }
