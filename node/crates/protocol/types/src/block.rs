@@ -92,8 +92,14 @@ pub enum BlockError {
 #[must_use]
 pub fn new(suite: Suite, number: BlockNumber, previous_hash: Bytes, data: Vec<Bytes>) -> Block {
     let data_hash = data_hash(suite, &data).into();
+    with_header(BlockHeader { number, previous_hash, data_hash }, data)
+}
+
+/// As [`new`], for a caller that has put the hash of `data` into `header`.
+#[must_use]
+pub fn with_header(header: BlockHeader, data: Vec<Bytes>) -> Block {
     Block {
-        header: Some(BlockHeader { number, previous_hash, data_hash }),
+        header: Some(header),
         data: Some(BlockData { data }),
         metadata: Some(BlockMetadata { metadata: vec![Bytes::new(); METADATA_SLOTS] }),
     }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use weft_crypto::Suite;
 use weft_engine::{ConsenterSignature, ProposedBlock};
 use weft_ledger::block_store::Tip;
-use weft_protos::common::{Block, MetadataSignature};
+use weft_protos::common::{Block, BlockHeader, MetadataSignature};
 use weft_types::block::metadata::{self, MetadataError, OrdererMetadata};
 use weft_types::{Nonce, Signer, block};
 
@@ -33,13 +33,25 @@ pub fn assemble(
     proposed: &ProposedBlock,
     consenter_metadata: Bytes,
 ) -> AssembledBlock {
+    let data_hash = block::data_hash(suite, &proposed.entry.envelopes).into();
+    assemble_hashed(data_hash, tip, proposed, consenter_metadata)
+}
+
+/// As [`assemble`], for envelopes that this node has hashed before.
+pub(crate) fn assemble_hashed(
+    data_hash: Bytes,
+    tip: &Tip,
+    proposed: &ProposedBlock,
+    consenter_metadata: Bytes,
+) -> AssembledBlock {
     debug_assert_eq!(proposed.number, tip.height);
     let last_config = match proposed.entry.is_config() {
         true => proposed.number,
         false => tip.last_config,
     };
-    let envelopes = proposed.entry.envelopes.clone();
-    let block = block::new(suite, proposed.number, tip.last_hash.clone(), envelopes);
+    let previous_hash = tip.last_hash.clone();
+    let header = BlockHeader { number: proposed.number, previous_hash, data_hash };
+    let block = block::with_header(header, proposed.entry.envelopes.clone());
     AssembledBlock { block, metadata: OrdererMetadata { last_config, consenter_metadata } }
 }
 

@@ -38,6 +38,8 @@ impl Kept {
 struct Proposed {
     index: Index,
     envelopes: Vec<Bytes>,
+    /// Their hash, if the engine's log needed it.
+    data_hash: Option<Bytes>,
     config: bool,
     sequence: u64,
 }
@@ -153,9 +155,22 @@ impl Custody {
     }
 
     /// Records a proposal that the engine accepted at `index`.
-    pub fn proposed(&mut self, index: Index, envelopes: Vec<Bytes>, config: bool, sequence: u64) {
+    pub fn proposed(
+        &mut self,
+        index: Index,
+        envelopes: Vec<Bytes>,
+        data_hash: Option<Bytes>,
+        config: bool,
+        sequence: u64,
+    ) {
         debug_assert!(self.proposed.back().is_none_or(|last| last.index < index));
-        self.proposed.push_back(Proposed { index, envelopes, config, sequence });
+        self.proposed.push_back(Proposed { index, envelopes, data_hash, config, sequence });
+    }
+
+    /// The hash of these envelopes, if they are the oldest proposal. Comparing them is much cheaper
+    /// than hashing them again.
+    pub fn data_hash(&self, envelopes: &[Bytes]) -> Option<Bytes> {
+        self.proposed.front().filter(|first| first.envelopes == envelopes)?.data_hash.clone()
     }
 
     /// Records that the block with these envelopes is at `index`. Other proposals of this node up
@@ -262,6 +277,18 @@ mod tests {
     }
 
     #[test]
+    fn a_hash_is_reused_only_for_the_envelopes_that_were_hashed() {
+        let mut custody = Custody::new(NOW);
+        custody.proposed(4, vec!["a".into()], Some("hash of a".into()), false, 1);
+        custody.proposed(5, vec!["b".into()], None, false, 1);
+        assert_eq!(custody.data_hash(&["a".into()]), Some("hash of a".into()));
+        assert_eq!(custody.data_hash(&["of another leader".into()]), None);
+        assert_eq!(custody.data_hash(&["a".into(), "b".into()]), None);
+        custody.ordered(4, &["a".into()], NOW);
+        assert_eq!(custody.data_hash(&["b".into()]), None);
+    }
+
+    #[test]
     fn what_the_leader_does_not_take_waits_for_the_next() {
         let mut custody = Custody::new(NOW);
         custody.led(NOW, true);
@@ -324,10 +351,10 @@ mod tests {
     #[test]
     fn proposals_that_others_superseded_are_kept_and_ordered_ones_are_not() {
         let mut custody = Custody::new(NOW);
-        custody.proposed(4, vec!["a".into()], false, 1);
-        custody.proposed(5, vec!["b".into()], false, 1);
-        custody.proposed(6, vec!["c".into()], false, 1);
-        custody.proposed(9, vec!["d".into()], false, 1);
+        custody.proposed(4, vec!["a".into()], None, false, 1);
+        custody.proposed(5, vec!["b".into()], None, false, 1);
+        custody.proposed(6, vec!["c".into()], None, false, 1);
+        custody.proposed(9, vec!["d".into()], None, false, 1);
         custody.ordered(4, &["a".into()], NOW);
         assert!(custody.is_empty());
         custody.ordered(6, &["x".into()], NOW);

@@ -260,6 +260,7 @@ impl Core {
         };
         let envelopes = entry.envelopes.clone();
         let (hashes, header_hash) = self.hashes(&envelopes);
+        let data_hash = Some(hashes.data.clone()).filter(|hash| !hash.is_empty());
         let Some(running) = &mut self.engine else { return Ok(false) };
         match running.engine.receive(now, Event::Propose(Entry { hashes, ..entry })) {
             Ok(()) => {
@@ -270,7 +271,7 @@ impl Core {
                     self.custody.entrust(envelopes, config);
                 } else {
                     if self.pool.is_none() {
-                        self.custody.proposed(index, envelopes, config, sequence);
+                        self.custody.proposed(index, envelopes, data_hash, config, sequence);
                     }
                     self.config_in_flight |= config;
                 }

@@ -55,12 +55,11 @@ impl Core {
         }
         let bundle = self.bundle.as_ref().ok_or(ChainError::NotJoined)?;
         let (protocol, _) = protocol::of(bundle).map_err(ChainError::Protocol)?;
-        Ok(assembler::assemble(
-            self.published.suite(),
-            &self.tip,
-            proposed,
-            protocol.encode_metadata(proposed),
-        ))
+        let metadata = protocol.encode_metadata(proposed);
+        Ok(match self.custody.data_hash(&proposed.entry.envelopes) {
+            Some(data_hash) => assembler::assemble_hashed(data_hash, &self.tip, proposed, metadata),
+            None => assembler::assemble(self.published.suite(), &self.tip, proposed, metadata),
+        })
     }
 
     pub(super) fn write_proposal(
