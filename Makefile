@@ -165,6 +165,7 @@ docs: ## build the manual as a searchable site, and check its links
 # Beside the tests, the long checks get less processor time than those. Clippy and rustdoc come last:
 # they use every core, and they lock the build directory.
 BESIDE := nice -n 5
+CLIPPY ?= cargo clippy --locked --workspace --all-targets -- -D warnings
 
 verify-tools:
 	@.ci/deps verify docs
@@ -196,7 +197,7 @@ verify-programs: test-programs
 	python3 .ci/surface $(BIN)
 	e2e/bench/calls $(BIN)
 	$(BESIDE) e2e/bench/instructions $(BIN)/weft-instructions
-	$(BESIDE) cargo clippy --locked --workspace --all-targets -- -D warnings
+	$(BESIDE) $(CLIPPY)
 	$(BESIDE) python3 .ci/surface/doc_lints.py
 
 check-compiler: deps ## type-check the programs, and the node without Kafka, with the oldest Rust that the README names
