@@ -7,7 +7,6 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 use std::process::{Command, Output};
-use std::sync::Mutex;
 
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
@@ -41,16 +40,20 @@ fn build(folder: &Path, mode: u32, arguments: &[&str]) -> Output {
         .unwrap()
 }
 
-/// The archive of an image. A test has a process of its own, so it builds only what it reads.
+/// The archive of an image. The tests of one run share it, though nextest gives each a process.
 fn archive_of(name: &str) -> Vec<u8> {
-    static BUILT: Mutex<BTreeMap<String, Vec<u8>>> = Mutex::new(BTreeMap::new());
-    let build_archive = || {
-        let folder = tempfile::tempdir().unwrap();
-        let output = build(folder.path(), 0o755, &[name]);
+    let run = std::env::var("NEXTEST_RUN_ID").unwrap_or_else(|_| std::process::id().to_string());
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("images").join(name);
+    fs::create_dir_all(&folder).unwrap();
+    let lock = fs::File::create(folder.join("lock")).unwrap();
+    lock.lock().unwrap();
+    let stamp = folder.join("run");
+    if fs::read_to_string(&stamp).ok().as_ref() != Some(&run) {
+        let output = build(&folder, 0o755, &[name]);
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        fs::read(folder.path().join(format!("out/{name}.tar"))).unwrap()
-    };
-    BUILT.lock().unwrap().entry(name.to_owned()).or_insert_with(build_archive).clone()
+        fs::write(stamp, run).unwrap();
+    }
+    fs::read(folder.join(format!("out/{name}.tar"))).unwrap()
 }
 
 fn open(name: &str) -> Image {
