@@ -156,7 +156,7 @@ e2e: test-programs ## the end-to-end tests on the cluster of KUBECONFIG, or on o
 # What CI runs of them: installation, clients, the console, and a backup with its restore.
 e2e-core: test-programs
 	@$(STAGE) "cluster tests" e2e/cluster cluster_readme cluster_clients cluster_console \
-	  cluster_backup::drill_of_the_whole_namespace $(TESTS)
+	  cluster_backup::a_bft_network_is_restored_beside_itself $(TESTS)
 
 docs: ## build the manual as a searchable site, and check its links
 	@.ci/deps docs

@@ -12,8 +12,6 @@ use weft_e2e::LocalNetwork;
 const LATE: &str = "orderer2";
 /// Acknowledged transactions that it misses, in blocks of a few.
 const MISSED: usize = 400;
-/// Times that it is killed at a moment of no meaning.
-const KILLS: usize = 10;
 
 /// The example whose orderers keep nearly nothing of the log behind a snapshot.
 fn manifest() -> String {
@@ -25,6 +23,15 @@ fn manifest() -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_orderer_killed_at_each_step_of_catching_up_ends_with_the_same_chain() {
+    kill_while_it_catches_up(1).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_orderer_killed_again_and_again_ends_with_the_same_chain() {
+    kill_while_it_catches_up(10).await;
+}
+
+async fn kill_while_it_catches_up(random_kills: usize) {
     let network = LocalNetwork::start(&manifest()).await.unwrap();
     let load = loaded(&network).await;
     let node = node_named(&network, LATE);
@@ -32,7 +39,7 @@ async fn an_orderer_killed_at_each_step_of_catching_up_ends_with_the_same_chain(
     // Steps that its log shows, then random moments.
     let steps =
         ["started consensus", "catches up from other orderers' blocks", "the leader changed"];
-    for step in steps.into_iter().map(Some).chain([None; KILLS]) {
+    for step in steps.into_iter().map(Some).chain(vec![None; random_kills]) {
         network.kill(LATE).await.ok();
         load.progress(MISSED / 4).await.unwrap();
         let before = node.log().len();

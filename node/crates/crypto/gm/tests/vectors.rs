@@ -40,13 +40,20 @@ fn the_hashes_of_the_standard() {
     assert_eq!(sm3::hash(&[&b"abcd"[..]; 16]), bytes(long));
 }
 
-/// GB/T 32907-2016, annex A. Over zeros, CBC encrypts its first block again and again.
+/// GB/T 32907-2016, A.1.
 #[test]
-fn the_blocks_of_the_standard() {
+fn the_first_block_of_the_standard() {
+    let key = bytes("0123456789abcdeffedcba9876543210");
+    let chain = cbc_encrypt(&key, &key, &[0; 16]);
+    assert_eq!(chain[..16], bytes::<16>("681edf34d206965e86b3e94f536e4246"));
+}
+
+/// GB/T 32907-2016, A.2. Over zeros, CBC encrypts its first block again and again.
+#[test]
+fn the_millionth_block_of_the_standard() {
     let key = bytes("0123456789abcdeffedcba9876543210");
     let chain = cbc_encrypt(&key, &key, &vec![0; 16 * 1_000_000]);
     let (blocks, _) = chain.as_chunks::<16>();
-    assert_eq!(blocks[0], bytes("681edf34d206965e86b3e94f536e4246"));
     assert_eq!(blocks[999_999], bytes("595298c7c6fd271f0402f804c33d3f66"));
 }
 
