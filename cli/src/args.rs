@@ -107,9 +107,18 @@ impl Name {
 /// # Errors
 /// When the script is not text.
 pub fn completions(name: Name, shell: clap_complete::Shell) -> Result<String, CommandError> {
-    let mut script = Vec::new();
-    clap_complete::generate(shell, &mut name.command(), name.file(), &mut script);
-    Ok(String::from_utf8(script)?)
+    let generate = |program: &str| {
+        let mut script = Vec::new();
+        clap_complete::generate(shell, &mut name.command(), program, &mut script);
+        String::from_utf8(script)
+    };
+    if shell != clap_complete::Shell::Bash {
+        return Ok(generate(name.file())?);
+    }
+    // clap_complete escapes a hyphen of the program's name in two ways, and then finds no subcommand.
+    // Only the `complete` commands, which end with the name, need the real one.
+    let identifier = name.file().replace('-', "_");
+    Ok(generate(&identifier)?.replace(&format!(" {identifier}\n"), &format!(" {}\n", name.file())))
 }
 
 /// The commands. Those on a cluster alone are carried out by `kubectl-weft`.
@@ -436,6 +445,25 @@ mod tests {
         for line in refused {
             let line = format!("kubectl-weft {line}");
             assert_eq!(read(Name::KubectlWeft, &line).unwrap_err().exit_code(), 2, "{line}");
+        }
+    }
+
+    #[test]
+    fn bash_completes_the_flags_of_a_subcommand() {
+        let press_tab = r#"
+            source "$2"
+            [[ $(complete -p "$1") =~ -F\ ([^ ]+) ]]
+            COMP_WORDS=("$1" invoke --or) COMP_CWORD=2
+            "${BASH_REMATCH[1]}" "$1" --or invoke
+            echo "${COMPREPLY[*]}""#;
+        for name in [Name::Weft, Name::KubectlWeft] {
+            let script = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&script, completions(name, clap_complete::Shell::Bash).unwrap())
+                .unwrap();
+            let mut bash = std::process::Command::new("bash");
+            bash.args(["-c", press_tab, "bash", name.file()]).arg(script.path());
+            let output = bash.output().unwrap();
+            assert_eq!(output.stdout, b"--org\n", "{}: {output:?}", name.file());
         }
     }
 
