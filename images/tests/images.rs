@@ -7,6 +7,8 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 use std::process::{Command, Output};
+use std::sync::LazyLock;
+use std::time::SystemTime;
 
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
@@ -42,18 +44,19 @@ fn build(folder: &Path, mode: u32, arguments: &[&str]) -> Output {
 
 /// The archive of an image. The tests of one run share it, though nextest gives each a process.
 fn archive_of(name: &str) -> Vec<u8> {
-    let run = std::env::var("NEXTEST_RUN_ID").unwrap_or_else(|_| std::process::id().to_string());
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("images").join(name);
-    fs::create_dir_all(&folder).unwrap();
-    let lock = fs::File::create(folder.join("lock")).unwrap();
+    static STARTED: LazyLock<SystemTime> = LazyLock::new(SystemTime::now);
+    let run = std::env::var("NEXTEST_RUN_ID").unwrap_or_else(|_| format!("{:?}", *STARTED));
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("images").join(name);
+    fs::create_dir_all(&directory).unwrap();
+    let lock = fs::File::create(directory.join("lock")).unwrap();
     lock.lock().unwrap();
-    let stamp = folder.join("run");
+    let stamp = directory.join("run");
     if fs::read_to_string(&stamp).ok().as_ref() != Some(&run) {
-        let output = build(&folder, 0o755, &[name]);
+        let output = build(&directory, 0o755, &[name]);
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         fs::write(stamp, run).unwrap();
     }
-    fs::read(folder.join(format!("out/{name}.tar"))).unwrap()
+    fs::read(directory.join(format!("out/{name}.tar"))).unwrap()
 }
 
 fn open(name: &str) -> Image {
