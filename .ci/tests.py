@@ -1,4 +1,4 @@
-"""Tests of `.ci/stage`: a failure or a skip inside a stage must not pass unseen."""
+"""Tests of the checks' own scripts: a failure or a skip must not pass unseen."""
 
 import os
 import subprocess
@@ -48,6 +48,14 @@ class Stages(unittest.TestCase):
         listed = result.stdout.split("in seconds:\n")[1].split("\n\n")[0].splitlines()
         expected = ["suite-12", "long", *(f"suite-{number}" for number in range(11, 3, -1))]
         self.assertEqual([line.split()[-1] for line in listed], expected)
+
+
+class TryInstall(unittest.TestCase):
+    def test_an_empty_choice_of_ways_is_refused(self):
+        command = [HERE.parent / "packaging/try-install", "dist"]
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        self.assertEqual((result.returncode, result.stdout), (1, ""))
+        self.assertIn("choose archive, deb, make or cargo", result.stderr)
 
 
 if __name__ == "__main__":
