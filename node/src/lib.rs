@@ -12,7 +12,6 @@ mod encryption;
 mod identity;
 mod orderer;
 mod peer;
-mod processor;
 mod pruning;
 mod setup;
 mod shutdown;
@@ -64,9 +63,6 @@ pub fn main() -> ExitCode {
 }
 
 fn start(command: Command) -> anyhow::Result<()> {
-    if matches!(command, Command::Orderer(_) | Command::Peer(_) | Command::Ca(_)) {
-        processor::check()?;
-    }
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         // Idle threads take work in turn, so with the default of 10 s periodic work keeps 100 alive.
