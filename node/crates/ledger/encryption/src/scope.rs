@@ -2,7 +2,7 @@
 
 use weft_ledger::kv::Column;
 use weft_ledger::kv::column::{
-    BLOCK_HASHES, BLOCKS, CHAIN, EXPIRY, INDEXES, PINNED_BLOCKS, PRIVATE_DATA,
+    BLOCK_HASHES, BLOCKS, CHAIN, EXPIRY, INDEXES, INVENTORY, PINNED_BLOCKS, PRIVATE_DATA,
     PRIVATE_INDEX_ENTRIES, PRIVATE_STATE, SPANS, TRANSACTIONS, TRANSIENT, TREES,
 };
 
@@ -29,8 +29,8 @@ pub(crate) enum Protection {
 const PRIVATE_KEYS: [Column; 4] =
     [PRIVATE_STATE.raw(), PRIVATE_INDEX_ENTRIES, EXPIRY.raw(), TRANSIENT];
 /// With [`CHAIN`] among them, a ledger that is opened without its key fails at the first read.
-/// The record of an index that is being built names a key.
-const PRIVATE_VALUES: [Column; 3] = [PRIVATE_DATA.raw(), CHAIN, INDEXES.raw()];
+/// The record of an index that is being built names a key, and so do those of the inventory.
+const PRIVATE_VALUES: [Column; 4] = [PRIVATE_DATA.raw(), CHAIN, INDEXES.raw(), INVENTORY];
 /// Keys that no contract chooses.
 const NEUTRAL_KEYS: [Column; 7] = [
     CHAIN,

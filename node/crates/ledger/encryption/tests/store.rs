@@ -61,7 +61,7 @@ fn a_scope_leaves_only_these_columns_readable() {
     assert_eq!(
         keys.join(" "),
         format!(
-            "chain {first} private_data {last} indexes index_entries base_hashes pinned_blocks spans"
+            "chain {first} private_data private_inventory {last} indexes index_entries base_hashes pinned_blocks spans"
         )
     );
     assert_eq!(

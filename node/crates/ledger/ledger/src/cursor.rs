@@ -49,6 +49,9 @@ pub struct QueryLimits {
     pub rich_time: Duration,
     /// Whether contracts see their state as they would on CouchDB.
     pub dialect: Dialect,
+    /// Whether a query of a collection leaves out the values that this peer lacks, as Fabric's does.
+    /// Otherwise it fails.
+    pub partial_private: bool,
 }
 
 impl Default for QueryLimits {
@@ -62,6 +65,7 @@ impl Default for QueryLimits {
             rich: weft_query::Limits::default(),
             rich_time: Duration::from_secs(20),
             dialect: Dialect::Weft,
+            partial_private: false,
         }
     }
 }

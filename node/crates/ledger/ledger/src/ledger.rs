@@ -18,6 +18,7 @@ use crate::history::HistoryQuery;
 use crate::indexes::Indexes;
 use crate::kv::column::{BlockTree, PRIVATE_DATA, SAVEPOINT, Savepoint, TREES, WritesKey};
 use crate::kv::{Batch, Durability, Kv, KvError};
+use crate::private::inventory;
 use crate::simulator::{QueryLimits, Simulator};
 use crate::state::{KvState, OverlayState};
 use crate::trees;
@@ -140,7 +141,8 @@ impl Ledger {
     ///
     /// A block, its state and its indexes are one write, so there is nothing to recover; opening
     /// only checks that they agree. A store from before the index of trees gets it here, which reads
-    /// every block once.
+    /// every block once. A store without a current inventory of private state gets that too, which
+    /// reads every private value and hash.
     ///
     /// # Errors
     /// Fails when the store cannot be read, belongs to another channel, or is damaged.
@@ -156,7 +158,17 @@ impl Ledger {
         let indexes = Indexes::open(Arc::clone(&kv), chain.height())
             .map_err(|source| LedgerError::Store { step: "open the indexes", source })?;
         let limits = QueryLimits::default();
-        Ok(Self { channel, kv, blocks: Arc::new(chain), hashes, indexes, limits })
+        let ledger = Self { channel, kv, blocks: Arc::new(chain), hashes, indexes, limits };
+        let step = "build the inventory of private state";
+        ledger.build_inventory().map_err(|source| LedgerError::Store { step, source })?;
+        Ok(ledger)
+    }
+
+    fn build_inventory(&self) -> Result<(), KvError> {
+        while let Some(batch) = inventory::build_step(self.suite(), &*self.kv, self.height())? {
+            self.write_indexed(batch)?;
+        }
+        Ok(())
     }
 
     /// Sets the limits of simulations' queries.
@@ -336,6 +348,10 @@ impl Ledger {
         updates.write_to(&mut batch);
         history.iter().for_each(|write| write.write_to(&mut batch));
         batch.extend(extra);
+        // Before the indexes, because it can change private values.
+        let step = "update the inventory of private state";
+        inventory::add_entries(suite, &*self.kv, &mut batch, Some(number.saturating_add(1)))
+            .map_err(|source| LedgerError::Store { step, source })?;
         let indexed = self.indexes.prepare(&mut batch, Some(number.saturating_add(1)));
         let indexed =
             indexed.map_err(|source| LedgerError::Store { step: "index a block", source })?;
@@ -352,12 +368,19 @@ impl Ledger {
         Ok(Committed { block, encoded, tip, commit_hash })
     }
 
-    /// Writes private data that arrives after its block, with the index entries that follow from it.
-    /// It is on disk with the next synced block.
+    /// Writes private data that arrives after its block, with the entries of the inventory and the
+    /// indexes that follow from it. It is on disk with the next synced write.
     ///
     /// # Errors
     /// Fails when the store cannot be read or written.
     pub fn write_late(&self, mut batch: Batch) -> Result<(), KvError> {
+        // The inventory's entries depend on the state, which no block may change meanwhile.
+        let _no_commit = self.hashes.lock();
+        inventory::add_entries(self.suite(), &*self.kv, &mut batch, None)?;
+        self.write_indexed(batch)
+    }
+
+    fn write_indexed(&self, mut batch: Batch) -> Result<(), KvError> {
         let indexed = self.indexes.prepare(&mut batch, None)?;
         self.kv.write(batch, Durability::Buffered)?;
         indexed.written();

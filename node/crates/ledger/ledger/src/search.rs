@@ -8,6 +8,7 @@ use weft_query::{
 use crate::Version;
 use crate::cursor::QueryLimits;
 use crate::indexes::{Index, Keyspace, indexes_of};
+use crate::private::Incomplete;
 use crate::state::{KvState, VersionedValue};
 
 /// A rich query has no answer.
@@ -16,6 +17,9 @@ pub enum SearchError {
     /// The query is refused, or cannot be completed.
     #[error(transparent)]
     Query(QueryError),
+    /// This peer lacks values of the collection. A later call can succeed.
+    #[error(transparent)]
+    Incomplete(Incomplete),
     /// Its sort needs an index that is not complete. A later call can succeed.
     #[error(
         "no_usable_index: the index {name:?} for this sort is still being built; try again later"
@@ -45,6 +49,9 @@ impl StateSearch {
         limits: &QueryLimits,
     ) -> Result<Self, SearchError> {
         let query = Query::parse(query, &limits.rich).map_err(SearchError::Query)?;
+        if let Some(collection) = &keyspace.collection {
+            check_complete(&state, &keyspace.namespace, collection, limits)?;
+        }
         let indexes = indexes_of(state.reader().as_ref(), &keyspace)
             .map_err(|error| SearchError::Query(QueryError::Source(error.into())))?;
         let usable = indexes.into_iter().filter(|index| index.definition().is_some());
@@ -86,6 +93,23 @@ impl StateSearch {
     /// The keys that it searches.
     pub fn keyspace(&self) -> &Keyspace {
         &self.snapshot.keyspace
+    }
+}
+
+/// Refuses a query of a collection of which this peer lacks values.
+pub(crate) fn check_complete(
+    state: &KvState,
+    namespace: &str,
+    collection: &str,
+    limits: &QueryLimits,
+) -> Result<(), SearchError> {
+    if limits.partial_private {
+        return Ok(());
+    }
+    match Incomplete::of(state.reader().as_ref(), namespace, collection) {
+        Ok(None) => Ok(()),
+        Ok(Some(incomplete)) => Err(SearchError::Incomplete(incomplete)),
+        Err(error) => Err(SearchError::Query(QueryError::Source(error.into()))),
     }
 }
 

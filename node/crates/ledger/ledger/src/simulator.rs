@@ -16,7 +16,7 @@ use weft_query::{Page, Row};
 use crate::cursor::{Cursor, CursorId};
 use crate::indexes::Keyspace;
 use crate::rwset::{BuiltRwSet, RwSetBuilder};
-use crate::search::{SearchError, StateSearch};
+use crate::search::{SearchError, StateSearch, check_complete};
 use crate::state::metadata::{self, Metadata};
 use crate::state::{KvState, StateEntry, StateError, StateReader};
 
@@ -50,7 +50,7 @@ pub enum SimulationError {
         /// The query.
         query: &'static str,
     },
-    /// A rich query has no answer.
+    /// A rich query or a range of private keys has no answer.
     #[error(transparent)]
     Search(SearchError),
     /// The cursor was never opened or is closed.
@@ -380,7 +380,8 @@ impl Simulator {
     /// Up to `limit` private keys from `start` up to `end` (excluded). Not recorded.
     ///
     /// # Errors
-    /// Fails after a write, or when the state cannot be read.
+    /// Fails after a write, when the state cannot be read, and while this peer lacks a value of the
+    /// collection.
     pub fn private_range(
         &mut self,
         namespace: &str,
@@ -389,6 +390,8 @@ impl Simulator {
         limit: usize,
     ) -> Result<Vec<StateEntry>, SimulationError> {
         self.before_read_only(PRIVATE_QUERY)?;
+        check_complete(&self.state, namespace, collection, &self.limits)
+            .map_err(SimulationError::Search)?;
         let found = self.state.private_range(namespace, collection, range, limit);
         found.map_err(SimulationError::State)
     }

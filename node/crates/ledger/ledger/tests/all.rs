@@ -7,6 +7,7 @@ mod block_store;
 mod columns;
 mod golden;
 mod indexes;
+mod inventory;
 mod ledger;
 mod memory;
 mod model;

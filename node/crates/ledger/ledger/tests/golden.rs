@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::common::{SUITE, channel, envelope, inputs, next_block, parsed, tx_ids};
 use bytes::Bytes;
 use prost::Message as _;
-use weft_ledger::kv::column::{EXPIRY, PEER_COLUMNS};
+use weft_ledger::kv::column::{EXPIRY, INVENTORY, PEER_COLUMNS};
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Batch, Direction, KeyRange, KvRead};
 use weft_ledger::private::{
@@ -95,10 +95,10 @@ fn keep(
     }
 }
 
-/// Every record; long values by length and hash.
+/// Every record but those of the inventory, which is derived; long values by length and hash.
 fn dump(store: &dyn KvRead) -> String {
     let mut text = String::new();
-    for column in PEER_COLUMNS {
+    for column in PEER_COLUMNS.iter().filter(|column| **column != INVENTORY) {
         let records = store.scan(*column, &KeyRange::all(), Direction::Forward, usize::MAX);
         writeln!(text, "[{column}]").unwrap();
         for (key, value) in records.unwrap() {

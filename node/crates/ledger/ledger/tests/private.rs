@@ -5,7 +5,7 @@
 
 use crate::common;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::common::SUITE;
@@ -275,6 +275,7 @@ fn what_proves_writes() {
         // Another value of a key that goes anyway.
         (with(set(&[("a", Some("9")), ("b", Some("2")), ("c", None)])), false, true),
         (with(set(&[("b", Some("2"))])), false, false),
+        (with(set(&[("b", Some("9")), ("b", Some("2")), ("c", None)])), false, false),
         (with(set(&[("b", Some("3")), ("c", None)])), false, false),
         (with(set(&[("b", Some("2")), ("c", Some("4"))])), false, false),
         (with(set(&[("b", Some("2")), ("c", None), ("d", Some("4"))])), false, false),
@@ -286,6 +287,23 @@ fn what_proves_writes() {
         assert_eq!(strict.read(CC, COLL, bytes.clone()).is_ok(), by_hash, "{bytes:?}");
         assert_eq!(purged.accepts(&bytes), by_rest, "{bytes:?}");
     }
+}
+
+#[test]
+fn single_values_are_proven_by_their_own_hashes() {
+    let encoded = |set: KvrwSet| Bytes::from(set.encode_to_vec());
+    let wanted = BTreeMap::from([(hash("a"), hash("1")), (hash("b"), hash("2"))]);
+    let mut proof = WritesProof::of_values(SUITE, wanted);
+    let renews = KvMetadataWrite { key: "a".into(), entries: Vec::new() };
+    let policy = encoded(KvrwSet { metadata_writes: vec![renews], ..Default::default() });
+    assert!(!proof.take(&policy), "a policy is not the value");
+    assert!(!proof.take(&Bytes::from_static(b"\xff")));
+
+    let mixed = encoded(set(&[("a", Some("1")), ("b", Some("forged")), ("c", Some("3"))]));
+    assert_eq!(proof.values_in(&mixed), set(&[("a", Some("1"))]).writes);
+    assert!(proof.take(&mixed) && !proof.is_satisfied());
+    assert!(!proof.take(&mixed), "it has nothing more");
+    assert!(proof.take(&encoded(set(&[("b", Some("2"))]))) && proof.is_satisfied());
 }
 
 #[test]

@@ -367,6 +367,9 @@ pub struct PrivateData {
     /// Largest private write set of one transaction in one collection, bytes; larger ones cannot be
     /// passed to other peers. Default 16 MiB.
     pub max_bytes: usize,
+    /// Whether a range or rich query of a collection leaves out the values that this peer lacks, as
+    /// in Fabric. Default false: the query fails until the peer has them all.
+    pub partial_queries: bool,
 }
 
 impl Default for PrivateData {
@@ -376,6 +379,7 @@ impl Default for PrivateData {
             push_timeout: Duration::from_secs(3),
             reconcile_interval: Duration::from_secs(60),
             max_bytes: 16 * 1024 * 1024,
+            partial_queries: false,
         }
     }
 }

@@ -7,7 +7,7 @@
 //! | [`commit`] | the pipeline: three threads of a busy channel that validate blocks and write them |
 //! | [`receive`] | where blocks come from: the choice of a source, and the verification of what it sends |
 //! | [`registry`] | all channels: joining, opening at start, opening again after a failure |
-//! | [`reconcile`] | private data that was missing at commit and is found later |
+//! | [`reconcile`] | private data that this peer lacks, and requests from other members |
 //!
 //! Each module uses only those above it in the table. What makes a transaction valid is for
 //! [`weft_validation`]; endorsement, queries and events are services on top of this crate.
@@ -16,6 +16,7 @@ pub mod channel;
 pub mod commit;
 mod error;
 mod joins;
+mod lacking;
 pub mod metrics;
 mod origin;
 pub mod private;

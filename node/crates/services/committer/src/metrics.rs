@@ -39,6 +39,7 @@ pub struct CommitMetrics {
     private_pulled: IntCounterVec,
     private_missing: IntCounterVec,
     private_lacking: IntGaugeVec,
+    private_searching: IntGaugeVec,
     private_reconciled: IntCounterVec,
     private_expired: IntCounterVec,
 }
@@ -119,11 +120,15 @@ impl CommitMetrics {
             )?,
             private_lacking: gauge(
                 "private_data_lacking",
-                "Collections of transactions whose private writes the last search began without.",
+                "Private keys whose current value the peer lacks, in the collections that it is a member of.",
+            )?,
+            private_searching: gauge(
+                "private_data_searching",
+                "1 until the peer has asked other members for all its missing private writes, also overwritten ones.",
             )?,
             private_reconciled: counter(
                 "private_data_reconciled",
-                "Collections of transactions whose private writes were found after their block.",
+                "Collections of transactions whose private writes were found after their block, whole or in part.",
                 &[field::CHANNEL],
             )?,
             private_expired: counter(
@@ -180,10 +185,17 @@ impl CommitMetrics {
         }
     }
 
-    pub(crate) fn lacks(&self, channel: &ChannelId, count: usize) {
-        self.private_lacking
-            .with_label_values(&[channel.as_str()])
-            .set(count.try_into().unwrap_or(i64::MAX));
+    /// An unknown count has no series: 0 would say that nothing is lacking.
+    pub(crate) fn lacks(&self, channel: &ChannelId, count: Option<u64>) {
+        let labels = [channel.as_str()];
+        match count.map(|count| i64::try_from(count).unwrap_or(i64::MAX)) {
+            Some(count) => self.private_lacking.with_label_values(&labels).set(count),
+            None => _ = self.private_lacking.remove_label_values(&labels),
+        }
+    }
+
+    pub(crate) fn searches(&self, channel: &ChannelId, is_searching: bool) {
+        self.private_searching.with_label_values(&[channel.as_str()]).set(is_searching.into());
     }
 
     pub(crate) fn reconciled(&self, channel: &ChannelId, count: u64) {

@@ -1,42 +1,48 @@
-//! Private data that was missing when its block was committed, and is found later
-//! (Fabric: gossip/privdata/reconcile.go).
+//! Private data that this peer lacks, and finds later (Fabric: gossip/privdata/reconcile.go).
 //!
-//! The ledger records every private write that is missing. Periodically, and soon after a commit with
-//! missing writes, they are requested from the members of the collections, newest first. Answers are
-//! verified against the hash in the block and stored as if they had been there at commit; the private
-//! state gets a value where the state's hash still belongs to it.
+//! Periodically, and soon after a commit with missing writes, the members of the collections are
+//! asked for two things, each newest first:
+//!
+//! 1. The current values that the ledger's inventory lists as absent. Each is verified against its
+//!    hash in the state, so it may come alone, or with any part of a transaction's writes.
+//! 2. The writes that the ledger records as missing. They are verified as a whole against the hash
+//!    in the block, and stored as if they had been there at commit. Where keys were purged since, the
+//!    remaining ones are accepted. Overwritten values may be at no peer any more, so these records can
+//!    stay for ever, and current values must not queue behind them.
+//!
+//! Both are asked for by transaction, which is all that Fabric's peers understand. A key's version
+//! names the transaction, and the request adds the key's hash for Weft's peers.
 //!
 //! The current definitions decide which writes are requested: an organization that becomes a member of a
 //! collection gets earlier writes, and a former member none. Writes whose collection's
 //! block to live has passed are removed from the record, as no peer has them any more.
 //!
-//! Where keys of a transaction's writes were purged since, the remaining ones are accepted: other
-//! peers do not have more. Of a transaction before the ledger's base, only the values that the state
-//! still has are verified and kept.
+//! Of a transaction whose block is gone, only the values that the state still has are verified and
+//! kept.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use prost::Message as _;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 use weft_base::{Backoff, report};
-use weft_ledger::BlockStoreError;
-use weft_ledger::kv::column::MISSING_PRIVATE;
-use weft_ledger::kv::{Batch, Direction, Durability, Entries, KeyRange, KvError};
+use weft_ledger::kv::column::{ABSENT_VALUES, AbsentKey, HashKey, MISSING_PRIVATE};
+use weft_ledger::kv::{Batch, Column, Direction, Durability, Entries, KeyRange, KvError, KvRead};
 use weft_ledger::private::{
-    KeyError, PrivateBatch, PrivateError, WritesKey, WritesProof, current_base_hashes,
-    forget_base_writes, has_ended, purged_since,
+    KeyError, PrivateBatch, PrivateError, WritesKey, WritesProof, absent_at, complete_base_writes,
+    current_base_hashes, has_ended, is_absent, purged_since,
 };
 use weft_ledger::rwset::CollectionRwSet;
+use weft_ledger::{BlockStoreError, Ledger};
 use weft_msp::{Authenticated, CurrentIdentity};
 use weft_types::{BlockNumber, ChannelId, block};
 use weft_validation::{Collection, Recorded, collection};
 
 use crate::channel::Channel;
+use crate::lacking;
 use crate::metrics::field;
 use crate::private::{Exchange, Found, Wanted, WritesId};
 use crate::registry::Channels;
@@ -85,7 +91,7 @@ pub async fn run(
     if interval.is_zero() {
         return;
     }
-    let mut reconciler = Reconciler { exchange, identity, left_at: BTreeMap::new() };
+    let mut reconciler = Reconciler { exchange, identity, interval, left_at: BTreeMap::new() };
     let mut rounds = tokio::time::interval(interval);
     rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut pause = interval;
@@ -105,8 +111,10 @@ pub async fn run(
                 }
             };
             for channel in channels.list() {
-                if reconciler.round(&channels, &channel, is_whole).await {
-                    pause = SOON;
+                for subject in [Subject::Values, Subject::Writes] {
+                    if reconciler.round(&channels, &channel, subject, is_whole).await {
+                        pause = SOON;
+                    }
                 }
             }
             if is_whole && pause < interval {
@@ -121,10 +129,44 @@ pub async fn run(
     }
 }
 
+/// What a round searches for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    /// Current values that are absent.
+    Values,
+    /// The missing writes of other transactions.
+    Writes,
+}
+
+impl Subject {
+    /// The column of its records, and their keys in it.
+    fn records(self) -> (Column, KeyRange) {
+        match self {
+            Self::Values => (ABSENT_VALUES.raw(), KeyRange::prefix(AbsentKey::kind())),
+            Self::Writes => (MISSING_PRIVATE.raw(), KeyRange::from(Bytes::new())),
+        }
+    }
+
+    fn of_collection(self, namespace: &str, collection: &str) -> KeyRange {
+        KeyRange::prefix(match self {
+            Self::Values => AbsentKey::prefix(namespace, collection),
+            Self::Writes => WritesKey::prefix(namespace, collection),
+        })
+    }
+
+    fn decode(self, stored: &[u8]) -> Result<WritesKey<'_>, ReconcileError> {
+        let key = match self {
+            Self::Values => AbsentKey::decode(stored).map(|key| key.writes),
+            Self::Writes => WritesKey::decode(stored),
+        };
+        key.map_err(ReconcileError::Key)
+    }
+}
+
 /// The position of a transaction in the chain.
 type Place = (BlockNumber, u32);
 
-/// Missing private writes of a transaction in one collection.
+/// A transaction and a collection, of which writes or values are missing.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Missing {
     place: Place,
@@ -145,27 +187,56 @@ struct List {
 struct Reconciler {
     exchange: Arc<dyn Exchange>,
     identity: CurrentIdentity,
-    /// Where the last round ended, for channels that it did not complete.
-    left_at: BTreeMap<ChannelId, Missing>,
+    interval: Duration,
+    /// For the passes that the last round did not complete: where it ended, and when the pass began.
+    left_at: BTreeMap<(ChannelId, Subject), (Missing, Instant)>,
+}
+
+/// The outcome of a round.
+struct Searched {
+    /// The requests that got something.
+    found: u64,
+    /// Where it ended, if there are older records.
+    left_at: Option<Missing>,
+    /// Whether it had nothing to ask for.
+    was_empty: bool,
 }
 
 impl Reconciler {
     /// Returns whether a whole round found writes and has left more to ask for.
-    async fn round(&mut self, channels: &Channels, channel: &Arc<Channel>, is_whole: bool) -> bool {
-        let before = match is_whole {
-            true => self.left_at.remove(channel.id()),
+    async fn round(
+        &mut self,
+        channels: &Channels,
+        channel: &Arc<Channel>,
+        subject: Subject,
+        is_whole: bool,
+    ) -> bool {
+        let cursor = (channel.id().clone(), subject);
+        let unfinished = match is_whole {
+            true => self.left_at.remove(&cursor),
             false => None,
         };
-        match self.search(channels, channel, before, is_whole).await {
-            Ok((found, left_at)) => {
-                if let Some(left_at) = left_at.filter(|_| is_whole) {
-                    self.left_at.insert(channel.id().clone(), left_at);
+        let (before, began) = unfinished.unzip();
+        let is_from_the_top = before.is_none();
+        let began = began.unwrap_or_else(Instant::now);
+        match self.search(channels, channel, subject, before, is_whole).await {
+            Ok(Searched { found, left_at, was_empty }) => {
+                if subject == Subject::Writes && left_at.is_none() {
+                    // A peer that has just started may not know the members that have the writes.
+                    let is_complete = is_from_the_top && was_empty;
+                    let delay = if is_complete { Duration::ZERO } else { self.interval };
+                    lacking::end_search(channel, began, delay, channels.metrics());
+                }
+                let left_at = left_at.filter(|_| is_whole);
+                let has_more = left_at.is_some();
+                if let Some(left_at) = left_at {
+                    self.left_at.insert(cursor, (left_at, began));
                 }
                 if found > 0 {
                     tracing::info!({ field::CHANNEL } = %channel.id(), found, "found missing private data");
                     channels.metrics().inspect(|metrics| metrics.reconciled(channel.id(), found));
                 }
-                is_whole && found > 0 && self.left_at.contains_key(channel.id())
+                found > 0 && has_more
             }
             Err(error) => {
                 tracing::warn!({ field::CHANNEL } = %channel.id(), error = %report(&error), "failed to search for missing private data");
@@ -175,37 +246,47 @@ impl Reconciler {
     }
 
     /// Asks for writes that are missing before a position; only for the newest ones unless the round is
-    /// a whole one. Returns how many were found, and where the round ended if there are more.
+    /// a whole one.
     async fn search(
         &self,
         channels: &Channels,
         channel: &Arc<Channel>,
+        subject: Subject,
         before: Option<Missing>,
         is_whole: bool,
-    ) -> Result<(u64, Option<Missing>), ReconcileError> {
-        let own = self.identity.current().authenticated();
+    ) -> Result<Searched, ReconcileError> {
         let limit = if is_whole { ROUND } else { BATCH };
-        let is_from_the_top = before.is_none();
-        let list =
-            blocking(channel, move |channel| list(channel, &own, before.as_ref(), limit)).await?;
-        if let Some(metrics) = channels.metrics().filter(|_| is_from_the_top) {
-            metrics.lacks(channel.id(), list.missing.len());
-        }
+        let identity = self.identity.clone();
+        let metrics = channels.metrics().cloned();
+        let listing = blocking(channel, move |channel| {
+            // No block announces a new identity of this peer.
+            lacking::update_with_memberships(channel, &identity, metrics.as_ref());
+            list(channel, &identity.current().authenticated(), subject, before.as_ref(), limit)
+        });
+        let list = listing.await?;
         let left_at = list.missing.last().filter(|_| list.is_cut).cloned();
         let list = Arc::new(list);
         let mut found = 0;
         let mut from = 0;
         while from < list.missing.len() {
             let part = Arc::clone(&list);
-            let asked = blocking(channel, move |channel| wanted(channel, &part, from)).await?;
+            let asked =
+                blocking(channel, move |channel| wanted(channel, subject, &part, from)).await?;
             from = from.saturating_add(BATCH);
             if asked.is_empty() {
                 continue;
             }
             let sent = self.exchange.pull(channel, asked.clone()).await;
-            found += blocking(channel, move |channel| store(channel, &asked, sent)).await?;
+            let identity = self.identity.clone();
+            let metrics = channels.metrics().cloned();
+            let storing = blocking(channel, move |channel| {
+                let stored = store(channel, &asked, sent);
+                lacking::update(channel, &identity, metrics.as_ref());
+                stored
+            });
+            found += storing.await?;
         }
-        Ok((found, left_at))
+        Ok(Searched { found, left_at, was_empty: list.missing.is_empty() })
     }
 }
 
@@ -219,10 +300,11 @@ async fn blocking<T: Send + 'static>(
     done.await.unwrap_or(Err(ReconcileError::Broken))
 }
 
-/// The newest `limit` missing writes before a position.
+/// The newest `limit` transactions before a position of which something is missing.
 fn list(
     channel: &Channel,
     own: &Authenticated,
+    subject: Subject,
     before: Option<&Missing>,
     limit: usize,
 ) -> Result<List, ReconcileError> {
@@ -231,15 +313,15 @@ fn list(
     let kv = Arc::clone(state.reader());
     let mut newest: BTreeSet<Missing> = BTreeSet::new();
     let mut list = List::default();
-    let mut next = Some(Bytes::new());
-    while let Some(start) = next {
-        let first = kv.scan(MISSING_PRIVATE.raw(), &KeyRange::from(start), Direction::Forward, 1);
+    let (column, mut unread) = subject.records();
+    while unread.start.is_some() {
+        let first = kv.scan(column, &unread, Direction::Forward, 1);
         let first = first.map_err(ReconcileError::Missing)?.pop();
         let Some((key, _)) = first else { break };
-        let key = WritesKey::decode(&key).map_err(ReconcileError::Key)?;
+        let key = subject.decode(&key)?;
         let name = (key.namespace.to_owned(), key.collection.to_owned());
-        let range = KeyRange::prefix(WritesKey::prefix(&name.0, &name.1));
-        next = range.end.clone();
+        let range = subject.of_collection(&name.0, &name.1);
+        unread.start.clone_from(&range.end);
         let collection = match collection::find(&state, &bundle, &name.0, &name.1) {
             Ok(found) => found.filter(|found| found.admits(bundle.msps(), own)),
             // The other collections are searched nevertheless.
@@ -249,19 +331,25 @@ fn list(
             }
         };
         let Some(collection) = collection else { continue };
-        for entry in Entries::new(kv.as_ref(), MISSING_PRIVATE, range, Direction::Forward, CHUNK) {
+        for entry in Entries::new(kv.as_ref(), column, range, Direction::Reverse, CHUNK) {
             let (stored, _) = entry.map_err(ReconcileError::Missing)?;
-            let key = WritesKey::decode(&stored).map_err(ReconcileError::Key)?;
+            let key = subject.decode(&stored)?;
             let (namespace, collection_name) = name.clone();
             let place = (key.block, key.place);
             let missing = Missing { place, namespace, collection: collection_name };
-            if has_ended(key.block, collection.block_to_live, ledger.height()) {
+            // An absent value leaves the inventory with its hash.
+            if subject == Subject::Writes
+                && has_ended(key.block, collection.block_to_live, ledger.height())
+            {
                 remove(channel, stored.clone())?;
             } else if before.is_none_or(|before| missing < *before) {
-                newest.insert(missing);
+                newest.insert(missing.clone());
                 if newest.len() > limit {
-                    newest.pop_first();
                     list.is_cut = true;
+                    // The collection's other records are older still.
+                    if newest.pop_first() == Some(missing) {
+                        break;
+                    }
                 }
             }
         }
@@ -278,7 +366,15 @@ fn remove(channel: &Channel, key: Bytes) -> Result<(), ReconcileError> {
 }
 
 /// A batch of the list, in the form that other peers are asked with.
-fn wanted(channel: &Channel, list: &List, from: usize) -> Result<Vec<Wanted>, ReconcileError> {
+fn wanted(
+    channel: &Channel,
+    subject: Subject,
+    list: &List,
+    from: usize,
+) -> Result<Vec<Wanted>, ReconcileError> {
+    let ledger = channel.ledger();
+    let blocks = ledger.blocks();
+    let kv: &dyn KvRead = &**ledger.kv();
     let mut batch: Vec<_> = list.missing.iter().skip(from).take(BATCH).collect();
     // Each block is read once.
     batch.sort_by_key(|missing| Reverse(missing.place));
@@ -289,12 +385,30 @@ fn wanted(channel: &Channel, list: &List, from: usize) -> Result<Vec<Wanted>, Re
             continue;
         };
         let key = WritesKey { namespace, collection: name, block: *number, place: *index };
-        if *number < channel.ledger().blocks().first_block() {
-            wanted.extend(wanted_before_base(channel, key, collection)?);
+        let mut values = absent_at(kv, key).map_err(ReconcileError::Missing)?;
+        let is_gone = *number < blocks.first_block();
+        let is_archived = !is_gone && *number < blocks.first_kept();
+        // The round for values has asked for the whole writes too.
+        if subject == Subject::Writes && !values.is_empty() && !is_archived {
+            continue;
+        }
+        if is_gone && values.is_empty() {
+            let _writing = channel.writes_private();
+            complete_before_base(ledger, key)?;
+        }
+        if is_gone {
+            let written =
+                current_base_hashes(&ledger.state(), key).map_err(ReconcileError::Merge)?;
+            add_renewed(kv, key, written, &mut values)?;
+        }
+        let is_missing = MISSING_PRIVATE.get(kv, key).map_err(ReconcileError::Missing)?.is_some();
+        // Current values do not wait for an archive.
+        if !is_missing || is_gone || (is_archived && subject == Subject::Values) {
+            wanted.extend(wanted_values(ledger, key, collection, values));
             continue;
         }
         if read.as_ref().is_none_or(|(known, _)| known != number) {
-            let found = match channel.ledger().blocks().block(*number) {
+            let found = match blocks.block(*number) {
                 // The newer writes of the batch do not depend on the archive.
                 Err(BlockStoreError::Archive { .. } | BlockStoreError::NoArchive { .. })
                     if !wanted.is_empty() =>
@@ -309,18 +423,15 @@ fn wanted(channel: &Channel, list: &List, from: usize) -> Result<Vec<Wanted>, Re
             ));
         }
         let raw = read.as_ref().and_then(|(_, raw)| raw.get(usize::try_from(*index).ok()?));
-        let recorded = raw.cloned().and_then(|raw| Recorded::read(channel.ledger().suite(), raw));
+        let recorded = raw.cloned().and_then(|raw| Recorded::read(ledger.suite(), raw));
         let Some(recorded) = recorded else { continue };
         let Some(part) = recorded.collection(namespace, name) else { continue };
-        let proof = proof(channel, key, part).map_err(ReconcileError::Merge)?;
+        let written = part.hashed.hashed_writes.iter();
+        let written = written.map(|write| (write.key_hash.clone(), write.value_hash.clone()));
+        add_renewed(kv, key, written, &mut values)?;
+        let proof = proof(channel, key, part).map_err(ReconcileError::Merge)?.with_values(values);
         wanted.push(Wanted {
-            id: WritesId {
-                block: *number,
-                index: *index,
-                tx_id: recorded.tx_id,
-                namespace: namespace.clone(),
-                collection: name.clone(),
-            },
+            id: id_of(key, recorded.tx_id),
             collection: collection.clone(),
             proof,
             endorsers: recorded.endorsers,
@@ -329,29 +440,59 @@ fn wanted(channel: &Channel, list: &List, from: usize) -> Result<Vec<Wanted>, Re
     Ok(wanted)
 }
 
-/// Writes that a snapshot has hashes of; `None` once all of them are overwritten.
-fn wanted_before_base(
-    channel: &Channel,
+/// Adds the absent values that a transaction has `written`, also where a key-level policy has given
+/// their keys a later version. Fabric's peers have them under this transaction alone.
+fn add_renewed(
+    kv: &dyn KvRead,
+    key: WritesKey<'_>,
+    written: impl IntoIterator<Item = (Bytes, Bytes)>,
+    values: &mut BTreeMap<Bytes, Bytes>,
+) -> Result<(), ReconcileError> {
+    let WritesKey { namespace, collection, .. } = key;
+    for (key_hash, value_hash) in written {
+        let hashed = HashKey { namespace, collection, key_hash: &key_hash };
+        if !values.contains_key(&key_hash)
+            && is_absent(kv, hashed, &value_hash).map_err(ReconcileError::Missing)?
+        {
+            values.insert(key_hash, value_hash);
+        }
+    }
+    Ok(())
+}
+
+/// The request for single values, which needs no block; `None` if there are none.
+fn wanted_values(
+    ledger: &Ledger,
     key: WritesKey<'_>,
     collection: &Collection,
-) -> Result<Option<Wanted>, ReconcileError> {
-    let ledger = channel.ledger();
-    let hashes = current_base_hashes(&ledger.state(), key).map_err(ReconcileError::Merge)?;
-    if hashes.is_empty() {
-        let batch = forget_base_writes(&**ledger.kv(), key).map_err(ReconcileError::Merge)?;
-        ledger.kv().write(batch, Durability::Buffered).map_err(ReconcileError::Store)?;
-        return Ok(None);
-    }
-    // Peers find committed writes by their position.
-    let id = WritesId {
+    values: BTreeMap<Bytes, Bytes>,
+) -> Option<Wanted> {
+    (!values.is_empty()).then(|| Wanted {
+        // Peers find committed writes by their position.
+        id: id_of(key, String::new()),
+        collection: collection.clone(),
+        proof: WritesProof::of_values(ledger.suite(), values),
+        endorsers: Vec::new(),
+    })
+}
+
+fn id_of(key: WritesKey<'_>, tx_id: String) -> WritesId {
+    WritesId {
         block: key.block,
         index: key.place,
-        tx_id: String::new(),
+        tx_id,
         namespace: key.namespace.to_owned(),
         collection: key.collection.to_owned(),
-    };
-    let proof = WritesProof::of_values(ledger.suite(), hashes);
-    Ok(Some(Wanted { id, collection: collection.clone(), proof, endorsers: Vec::new() }))
+    }
+}
+
+/// Ends the record of a transaction whose block is gone, unless a value of it is still absent. The
+/// caller holds the lock of [`Channel::writes_private`].
+fn complete_before_base(ledger: &Ledger, key: WritesKey<'_>) -> Result<(), ReconcileError> {
+    match complete_base_writes(&ledger.state(), key).map_err(ReconcileError::Merge)? {
+        Some(batch) => ledger.write_late(batch).map_err(ReconcileError::Store),
+        None => Ok(()),
+    }
 }
 
 /// The hashes that the writes of a transaction must match, without keys that were purged since.
@@ -371,42 +512,60 @@ fn proof(
     ))
 }
 
-/// Stores writes that were sent, if they are the missing ones, and returns their number.
+/// Stores what was sent, as far as it is wanted. Returns the number of requests that got something.
 fn store(channel: &Channel, asked: &[Wanted], sent: Vec<Found>) -> Result<u64, ReconcileError> {
-    let mut stored = 0;
+    let ledger = channel.ledger();
+    let mut stored = BTreeSet::new();
     for Found { id, writes } in sent {
         let Some(wanted) = asked.iter().find(|wanted| wanted.id == id) else { continue };
-        let (namespace, name) = (id.namespace.as_str(), id.collection.as_str());
-        let set = match wanted.proof.read(namespace, name, writes.clone()) {
-            Ok(set) => set,
-            Err(error) => {
-                tracing::warn!(error = %report(&error), "a peer sent private data that does not match the hashes");
-                continue;
-            }
+        let key = WritesKey {
+            namespace: &wanted.id.namespace,
+            collection: &wanted.id.collection,
+            block: id.block,
+            place: id.index,
         };
-        let key = WritesKey { namespace, collection: name, block: id.block, place: id.index };
-        let ledger = channel.ledger();
-        let _writing = channel.writes_private();
-        // They can have expired, or have been found, in the meantime.
-        let missing = MISSING_PRIVATE.get(ledger.kv().as_ref(), key);
-        if missing.map_err(ReconcileError::Missing)?.is_none() {
-            continue;
+        if store_found(channel, key, wanted, writes)? {
+            stored.insert(id);
         }
-        let state = ledger.state();
-        let is_before_base = id.block < ledger.blocks().first_block();
-        let writes = if is_before_base { set.encode_to_vec().into() } else { writes };
-        let mut batch = PrivateBatch::for_earlier(&state);
-        batch
-            .writes(key, writes, set, wanted.collection.block_to_live)
-            .map_err(ReconcileError::Merge)?;
-        let mut batch = batch.finish().map_err(ReconcileError::Merge)?;
-        if is_before_base {
-            batch.extend(forget_base_writes(&**ledger.kv(), key).map_err(ReconcileError::Merge)?);
-        }
-        ledger.write_late(batch).map_err(ReconcileError::Store)?;
-        stored += 1;
     }
-    Ok(stored)
+    if !stored.is_empty() {
+        // Once this peer lacks nothing, the volume with the only other copy may be deleted.
+        ledger.kv().write(Batch::new(), Durability::Synced).map_err(ReconcileError::Store)?;
+    }
+    Ok(stored.len() as u64)
+}
+
+/// Returns whether `writes` are the missing ones, or have a wanted value.
+fn store_found(
+    channel: &Channel,
+    key: WritesKey<'_>,
+    wanted: &Wanted,
+    writes: Bytes,
+) -> Result<bool, ReconcileError> {
+    let WritesKey { namespace, collection, .. } = key;
+    let values = wanted.proof.values_in(&writes);
+    let whole = wanted.proof.read(namespace, collection, writes.clone()).ok();
+    let ledger = channel.ledger();
+    let _writing = channel.writes_private();
+    // They can have expired, or have been found, in the meantime.
+    let missing = MISSING_PRIVATE.get(&**ledger.kv(), key).map_err(ReconcileError::Missing)?;
+    let whole = whole.filter(|_| missing.is_some());
+    if whole.is_none() && values.is_empty() {
+        return Ok(false);
+    }
+    let state = ledger.state();
+    let block_to_live = wanted.collection.block_to_live;
+    let mut batch = PrivateBatch::for_earlier(&state);
+    if let Some(set) = whole {
+        batch.writes(key, writes, set, block_to_live).map_err(ReconcileError::Merge)?;
+    }
+    batch.values(namespace, collection, values, block_to_live);
+    let batch = batch.finish().map_err(ReconcileError::Merge)?;
+    ledger.write_late(batch).map_err(ReconcileError::Store)?;
+    if key.block < ledger.blocks().first_block() {
+        complete_before_base(ledger, key)?;
+    }
+    Ok(true)
 }
 
 #[cfg(test)]

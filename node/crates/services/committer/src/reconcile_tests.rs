@@ -31,14 +31,14 @@ fn rounds_go_from_the_newest_to_the_oldest() {
     let all =
         [("a", OWN, 1, 0), ("b", OWN, 2, 0), ("a", OWN, 2, 0), ("a", OWN, 3, 1), ("b", OWN, 9, 9)];
     let (channel, org) = channel(&all);
-    let first = list(&channel, &org, None, 2).unwrap();
+    let first = list(&channel, &org, Subject::Writes, None, 2).unwrap();
     assert_eq!((places(&first), first.is_cut), (vec![("b", (9, 9)), ("a", (3, 1))], true));
     // Two collections of one transaction are on both sides of the cut.
-    let second = list(&channel, &org, first.missing.last(), 1).unwrap();
+    let second = list(&channel, &org, Subject::Writes, first.missing.last(), 1).unwrap();
     assert_eq!((places(&second), second.is_cut), (vec![("b", (2, 0))], true));
-    let third = list(&channel, &org, second.missing.last(), 2).unwrap();
+    let third = list(&channel, &org, Subject::Writes, second.missing.last(), 2).unwrap();
     assert_eq!((places(&third), third.is_cut), (vec![("a", (2, 0)), ("a", (1, 0))], false));
-    let whole = list(&channel, &org, None, 5).unwrap();
+    let whole = list(&channel, &org, Subject::Writes, None, 5).unwrap();
     assert_eq!((whole.missing.len(), whole.is_cut), (5, false));
     assert_eq!(whole.collections.len(), 2);
 }
@@ -48,10 +48,10 @@ fn collections_of_others_are_passed_over() {
     let other = "_implicit_org_Org2MSP";
     let all = [("a", OWN, 1, 0), ("a", other, 5, 0), ("a", "undefined", 6, 0), ("z", OWN, 2, 0)];
     let (channel, org) = channel(&all);
-    let found = list(&channel, &org, None, 9).unwrap();
+    let found = list(&channel, &org, Subject::Writes, None, 9).unwrap();
     assert_eq!(places(&found), [("z", (2, 0)), ("a", (1, 0))]);
     let stranger = weft_testkit::Org::new("Org3MSP").peer.authenticated();
-    assert!(list(&channel, &stranger, None, 9).unwrap().missing.is_empty());
+    assert!(list(&channel, &stranger, Subject::Writes, None, 9).unwrap().missing.is_empty());
 }
 
 #[test]
@@ -60,5 +60,5 @@ fn a_malformed_key_is_reported() {
     let mut batch = Batch::new();
     batch.put(MISSING_PRIVATE.raw(), "\u{7f}", Bytes::new());
     channel.ledger().kv().write(batch, Durability::Buffered).unwrap();
-    assert!(matches!(list(&channel, &org, None, 9), Err(ReconcileError::Key(_))));
+    assert!(matches!(list(&channel, &org, Subject::Writes, None, 9), Err(ReconcileError::Key(_))));
 }

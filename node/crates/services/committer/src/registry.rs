@@ -31,6 +31,7 @@ use crate::channel::{Channel, Snapshots};
 use crate::commit::{ConfigListener, Pipeline, Pool};
 use crate::error::{JoinError, OpenError};
 use crate::joins::SnapshotJoin;
+use crate::lacking;
 use crate::metrics::{CommitMetrics, field};
 use crate::origin::{Origin, check_genesis, newest_config};
 use crate::private::LateBound;
@@ -397,6 +398,8 @@ impl Channels {
         snapshots.resume().map_err(|source| OpenError::Store { channel: id.clone(), source })?;
         let channel = Channel::new(ledger, bundle, Arc::clone(&snapshots), deps.max_waiters);
         let channel = Arc::new(channel);
+        lacking::begin_search(&channel, deps.metrics.as_ref());
+        lacking::update(&channel, &deps.identity, deps.metrics.as_ref());
         if let Some(metrics) = &deps.metrics {
             metrics.height(&id, tip.height);
         }

@@ -4,11 +4,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use prost::Message as _;
+use weft_protos::kvrwset::KvrwSet;
 
 use super::batch::PrivateError;
+use super::inventory::current_value;
 use crate::kv::column::{
-    BASE_HASHES, BaseHashKey, EXPIRY, Ending, Expiry, HashKey, MISSING_PRIVATE, STATE_HASHES,
-    WritesKey, ends_with, place_of,
+    BASE_HASHES, BaseHashKey, EXPIRY, Ending, Expiry, HashKey, MISSING_PRIVATE, PRIVATE_DATA,
+    STATE_HASHES, WritesKey, ends_with, place_of,
 };
 use crate::kv::{Batch, Direction, Entry, Key as _, KeyRange, KvRead};
 use crate::state::{KvState, StateReader as _, VersionedValue};
@@ -56,20 +59,38 @@ pub fn current_base_hashes(
     Ok(current)
 }
 
-/// The changes after which nothing of a transaction before the base is missing any more.
+/// The changes after which nothing of a transaction before the base is missing any more; `None`
+/// while a value that the state still has of it is absent, or if it is not missing. These values
+/// become its writes, for peers that can only ask by transaction. No other thread may write private
+/// data meanwhile.
 ///
 /// # Errors
 /// Fails when the store cannot be read.
-pub fn forget_base_writes(
-    store: &dyn KvRead,
+pub fn complete_base_writes(
+    state: &KvState,
     writes: WritesKey<'_>,
-) -> Result<Batch, PrivateError> {
+) -> Result<Option<Batch>, PrivateError> {
+    let store = state.reader().as_ref();
+    if MISSING_PRIVATE.get(store, writes).map_err(PrivateError::Store)?.is_none() {
+        return Ok(None);
+    }
+    let WritesKey { namespace, collection, .. } = writes;
+    let mut set = KvrwSet::default();
+    for key_hash in current_base_hashes(state, writes)?.keys() {
+        let found = current_value(store, HashKey { namespace, collection, key_hash });
+        let Some(write) = found.map_err(PrivateError::Store)? else { return Ok(None) };
+        set.writes.push(write);
+    }
     let mut batch = Batch::new();
+    if !set.writes.is_empty() {
+        set.writes.sort_by(|left, right| left.key.cmp(&right.key));
+        batch.put(PRIVATE_DATA, writes, Bytes::from(set.encode_to_vec()));
+    }
     batch.delete(MISSING_PRIVATE, writes);
     for (stored, _) in base_hashes(store, writes)? {
         batch.delete(BASE_HASHES.raw(), stored);
     }
-    Ok(batch)
+    Ok(Some(batch))
 }
 
 fn base_hashes(store: &dyn KvRead, writes: WritesKey<'_>) -> Result<Vec<Entry>, PrivateError> {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use prost::Message as _;
 use weft_crypto::Suite;
 use weft_protos::ext::{DecodeError, decode};
-use weft_protos::kvrwset::KvrwSet;
+use weft_protos::kvrwset::{KvWrite, KvrwSet};
 use weft_types::BlockNumber;
 
 use crate::Version;
@@ -138,6 +138,22 @@ impl<'a> PrivateBatch<'a> {
             false => self.writes_end(key, block_to_live),
         }
         Ok(())
+    }
+
+    /// Adds values of a collection that came without their transactions' other writes. Only those
+    /// that match the state's hashes are stored.
+    pub fn values(
+        &mut self,
+        namespace: &str,
+        collection: &str,
+        values: Vec<KvWrite>,
+        block_to_live: u64,
+    ) {
+        for write in values {
+            let name = (namespace.to_owned(), collection.to_owned(), write.key);
+            self.values.insert(name, Some(write.value));
+        }
+        self.lives.insert((namespace.to_owned(), collection.to_owned()), block_to_live);
     }
 
     /// Records that the writes of a transaction are missing.

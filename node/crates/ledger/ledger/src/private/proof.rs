@@ -1,34 +1,32 @@
-//! Verifies that private writes belong to a transaction.
+//! Verifies private data that another peer sends.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use weft_crypto::Suite;
-use weft_protos::kvrwset::{HashedRwSet, KvrwSet};
+use weft_protos::ext::decode_bounded;
+use weft_protos::kvrwset::{HashedRwSet, KvWrite, KvrwSet};
 
 use super::batch::key_hash;
 use crate::rwset::{RwSetError, is_delete, is_hash_delete, private_writes};
 
-/// The proof that private writes belong to a transaction and collection: their hash is the one in
-/// the public read-write set.
+/// What a peer wants of a transaction in one collection, and the hashes that it must match.
 ///
-/// After a purge no peer may hold the complete writes. They may then lack purged keys, if all other
-/// keys are present with the hashes in the public read-write set (Fabric:
-/// core/ledger/kvledger/hash_verification.go).
+/// **The writes** as a whole have the hash in the public read-write set. After a purge no peer may
+/// hold the complete writes. They may then lack purged keys, if all other keys are present with the
+/// hashes in the public read-write set (Fabric: core/ledger/kvledger/hash_verification.go).
+///
+/// **Single values** have the hashes in the state. They are all that a peer without the block can
+/// verify, and all that a peer which joined by a snapshot can give.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WritesProof {
     suite: Suite,
+    /// Empty if the writes as a whole are not wanted.
     hash: Bytes,
-    by_key: Option<Arc<ByKey>>,
-}
-
-/// A proof for writes whose hash as a whole cannot match.
-#[derive(Debug, PartialEq, Eq)]
-enum ByKey {
-    Purged(Purged),
-    /// The hashes of the wanted keys, with those of their values.
-    Values(BTreeMap<Bytes, Bytes>),
+    purged: Option<Arc<Purged>>,
+    /// The hashes of the keys whose values are wanted, with those of the values.
+    values: BTreeMap<Bytes, Bytes>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -43,14 +41,19 @@ impl WritesProof {
     /// The proof by the hash of the writes alone.
     #[must_use]
     pub fn new(suite: Suite, hash: Bytes) -> Self {
-        Self { suite, hash, by_key: None }
+        Self { suite, hash, purged: None, values: BTreeMap::new() }
     }
 
-    /// The proof for a transaction whose block is not at hand, by the hashes of the keys and values
-    /// that the state has of it. Its other writes cannot be checked, so [`read`](Self::read) drops them.
+    /// The proof for single values alone, by the hashes of their keys and their own.
     #[must_use]
-    pub fn of_values(suite: Suite, hashes: BTreeMap<Bytes, Bytes>) -> Self {
-        Self { suite, hash: Bytes::new(), by_key: Some(Arc::new(ByKey::Values(hashes))) }
+    pub fn of_values(suite: Suite, values: BTreeMap<Bytes, Bytes>) -> Self {
+        Self::new(suite, Bytes::new()).with_values(values)
+    }
+
+    /// Also wants these single values, by the hashes of their keys and their own.
+    #[must_use]
+    pub fn with_values(self, values: BTreeMap<Bytes, Bytes>) -> Self {
+        Self { values, ..self }
     }
 
     /// The proof by the hash of the writes or, without the keys with the hashes `purged`, by the
@@ -74,7 +77,7 @@ impl WritesProof {
         let metadata = metadata.filter(|hash| !purged.contains(hash));
         let (writes, metadata) = (writes.collect(), metadata.collect());
         let purged = Purged { keys: purged, writes, metadata };
-        Self { suite, hash, by_key: Some(Arc::new(ByKey::Purged(purged))) }
+        Self { purged: Some(Arc::new(purged)), ..Self::new(suite, hash) }
     }
 
     /// The hash of the writes as a whole.
@@ -83,14 +86,55 @@ impl WritesProof {
         &self.hash
     }
 
-    /// Whether these writes match the proof.
+    /// The hashes of the keys whose values are wanted, in their order.
+    pub fn wanted_keys(&self) -> impl ExactSizeIterator<Item = &Bytes> {
+        self.values.keys()
+    }
+
+    /// Whether nothing is wanted any more.
+    #[must_use]
+    pub fn is_satisfied(&self) -> bool {
+        self.hash.is_empty() && self.values.is_empty()
+    }
+
+    /// Whether these are the wanted writes as a whole.
     #[must_use]
     pub fn accepts(&self, writes: &Bytes) -> bool {
         self.suite.hash(writes) == self.hash[..]
-            || (self.by_key.is_some() && self.read("", "", writes.clone()).is_ok())
+            || (self.purged.is_some() && self.read("", "", writes.clone()).is_ok())
     }
 
-    /// Checks and decodes private writes of a namespace and a collection.
+    /// The wanted values among any encoded writes. The others cannot be verified.
+    #[must_use]
+    pub fn values_in(&self, writes: &Bytes) -> Vec<KvWrite> {
+        if self.values.is_empty() {
+            return Vec::new();
+        }
+        let set = decode_bounded::<KvrwSet>("private writes", writes.clone());
+        let mut values = set.unwrap_or_default().writes;
+        values.retain(|write| {
+            let wanted = self.values.get(&key_hash(self.suite, &write.key));
+            !is_delete(write)
+                && wanted.is_some_and(|hash| self.suite.hash(&write.value) == hash[..])
+        });
+        values
+    }
+
+    /// No longer wants what these writes have. Returns whether they have anything.
+    pub fn take(&mut self, writes: &Bytes) -> bool {
+        let is_whole = self.accepts(writes);
+        if is_whole {
+            self.hash = Bytes::new();
+            self.purged = None;
+        }
+        let values = self.values_in(writes);
+        for write in &values {
+            self.values.remove(&key_hash(self.suite, &write.key));
+        }
+        is_whole || !values.is_empty()
+    }
+
+    /// Checks and decodes the whole private writes of a namespace and a collection.
     ///
     /// # Errors
     /// Fails when they do not match the proof or cannot be decoded.
@@ -102,37 +146,15 @@ impl WritesProof {
     ) -> Result<KvrwSet, RwSetError> {
         let suite = self.suite;
         let whole = private_writes(suite, namespace, collection, &self.hash, writes.clone());
-        match (self.by_key.as_deref(), whole) {
-            (Some(by_key), Err(differs @ RwSetError::PrivateHash { .. })) => {
+        match (&self.purged, whole) {
+            (Some(purged), Err(differs @ RwSetError::PrivateHash { .. })) => {
                 let hash = suite.hash(&writes);
                 let set = private_writes(suite, namespace, collection, &hash, writes)?;
-                let proven = match by_key {
-                    ByKey::Purged(purged) => purged.is_rest(suite, &set).then_some(set),
-                    ByKey::Values(hashes) => with_hashes(suite, hashes, set),
-                };
-                proven.ok_or(differs)
+                purged.is_rest(suite, &set).then_some(set).ok_or(differs)
             }
             (_, whole) => whole,
         }
     }
-}
-
-/// The writes that have these hashes; `None` unless every key is accounted for.
-fn with_hashes(suite: Suite, hashes: &BTreeMap<Bytes, Bytes>, set: KvrwSet) -> Option<KvrwSet> {
-    let mut lacking = hashes.clone();
-    let mut writes = Vec::new();
-    for write in set.writes {
-        if let Some(value_hash) = lacking.remove(&key_hash(suite, &write.key)) {
-            if is_delete(&write) || suite.hash(&write.value) != value_hash[..] {
-                return None;
-            }
-            writes.push(write);
-        }
-    }
-    // A new key-level policy renews a key's version, but that transaction does not have the value.
-    let mut metadata_writes = set.metadata_writes;
-    metadata_writes.retain(|write| lacking.remove(&key_hash(suite, &write.key)).is_some());
-    lacking.is_empty().then(|| KvrwSet { writes, metadata_writes, ..KvrwSet::default() })
 }
 
 impl Purged {
@@ -142,7 +164,10 @@ impl Purged {
             let hash = key_hash(suite, &write.key);
             if !self.keys.contains(&hash) {
                 let value = || Bytes::from(suite.hash(&write.value));
-                writes.insert(hash, (!is_delete(write)).then(value));
+                // The first of two writes of a key would be stored without being verified.
+                if writes.insert(hash, (!is_delete(write)).then(value)).is_some() {
+                    return false;
+                }
             }
         }
         let metadata = set.metadata_writes.iter().map(|write| key_hash(suite, &write.key));

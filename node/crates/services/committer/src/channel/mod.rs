@@ -7,8 +7,10 @@ mod recent;
 mod snapshots;
 mod waiters;
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Instant;
 
 use arc_swap::ArcSwap;
 use parking_lot::{Mutex, MutexGuard, RwLock};
@@ -39,8 +41,13 @@ pub struct Channel {
     source: watch::Sender<SourceStatus>,
     fault: watch::Sender<Option<Arc<Fault>>>,
     writes_private: Mutex<()>,
+    memberships: Mutex<Memberships>,
+    went_missing: Mutex<Instant>,
     listener: OnceLock<Arc<dyn CommitListener>>,
 }
+
+/// Whether this peer is a member of a collection, by namespace and name.
+pub(crate) type Memberships = BTreeMap<(String, String), bool>;
 
 /// Hears of each synced block before any client does. It runs on the thread that writes blocks.
 pub trait CommitListener: Send + Sync {
@@ -129,6 +136,8 @@ impl Channel {
             source: watch::Sender::new(SourceStatus::default()),
             fault: watch::Sender::new(None),
             writes_private: Mutex::new(()),
+            memberships: Mutex::default(),
+            went_missing: Mutex::new(Instant::now()),
             listener: OnceLock::new(),
         }
     }
@@ -308,6 +317,17 @@ impl Channel {
     /// commit of a block takes it, and so does private data that is found after its block.
     pub(crate) fn writes_private(&self) -> MutexGuard<'_, ()> {
         self.writes_private.lock()
+    }
+
+    /// The memberships that were looked up for the gauge of lacking private data. Evaluating every
+    /// collection's policy at every block would slow commits.
+    pub(crate) fn memberships(&self) -> MutexGuard<'_, Memberships> {
+        self.memberships.lock()
+    }
+
+    /// When the channel was opened, or last committed a block with missing private writes.
+    pub(crate) fn went_missing(&self) -> MutexGuard<'_, Instant> {
+        self.went_missing.lock()
     }
 
     /// Publishes a configuration.

@@ -9,12 +9,14 @@ use weft_config::Bundle;
 use weft_ledger::kv::{Durability, KvError};
 use weft_ledger::private::PrivateError;
 use weft_ledger::{CommitInput, Committed, LedgerError};
+use weft_protos::names::LIFECYCLE;
 use weft_types::{BlockNumber, TxFilter, ValidationCode};
 use weft_validation::{Collection, ConfigVerdict, VerifiedBlock};
 
 use super::in_flight::InFlight;
 use super::stage::{ConfigListener, Ready, Received};
 use crate::channel::Channel;
+use crate::lacking;
 use crate::metrics::{CommitMetrics, Timing, field};
 use crate::private::members::Members;
 use crate::private::values::{BlockValues, Counts};
@@ -150,6 +152,14 @@ impl Writer<'_> {
         let committed = ledger.commit_with(input, durability).map_err(WriteError::Ledger)?;
         debug_assert_eq!(committed.tip.height, number + 1, "blocks are written in order");
         drop(writing);
+        if counts.missing > 0 {
+            lacking::begin_search(self.channel, self.metrics.as_ref());
+        }
+        let identity = &self.members.identity;
+        match validated.updates.namespaces().contains_key(LIFECYCLE) {
+            true => lacking::update_with_memberships(self.channel, identity, self.metrics.as_ref()),
+            false => lacking::update(self.channel, identity, self.metrics.as_ref()),
+        }
         self.channel.snapshots().written(number);
         timing.write = took + started.elapsed();
         self.in_flight.written(number);
@@ -175,6 +185,11 @@ impl Writer<'_> {
             );
             self.listener.configured(&next);
             channel.set_bundle(next);
+            lacking::update_with_memberships(
+                channel,
+                &self.members.identity,
+                self.metrics.as_ref(),
+            );
         }
         if let Some(listener) = channel.listener() {
             listener.on_block(&channel.bundle(), number, &tx_ids, &codes);

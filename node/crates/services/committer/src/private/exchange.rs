@@ -27,20 +27,20 @@ pub struct WritesId {
     pub collection: String,
 }
 
-/// Private writes that are missing at this peer.
+/// Private writes of a transaction that are missing at this peer, or single values of its version.
 #[derive(Clone, Debug)]
 pub struct Wanted {
     /// Which ones.
     pub id: WritesId,
     /// The collection as it is defined.
     pub collection: Collection,
-    /// The hashes that they must match.
+    /// What is wanted of them, and the hashes that it must match.
     pub proof: WritesProof,
     /// Serialized identities of the transaction's endorsers, who had the writes.
     pub endorsers: Vec<Bytes>,
 }
 
-/// Private writes that another peer sent, verified.
+/// Private writes that another peer sent: the wanted ones as a whole, or any that have a wanted value.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Found {
     /// Which ones.
@@ -115,7 +115,8 @@ pub trait Exchange: Send + Sync + 'static {
     async fn push(&self, channel: &Channel, push: Push) -> Result<(), PushError>;
 
     /// Asks members for private writes, the endorsers first. Answers are verified
-    /// ([`Wanted::proof`]). Writes that no peer sends in time are left out.
+    /// ([`Wanted::proof`]). Writes that no peer sends in time are left out. Single values can
+    /// come in several parts, each with the same id.
     async fn pull(&self, channel: &Channel, wanted: Vec<Wanted>) -> Vec<Found>;
 }
 

@@ -7,6 +7,7 @@ mod support;
 
 mod commit;
 mod ending;
+mod lacking;
 mod later;
 mod snapshots;
 mod world;

@@ -279,6 +279,24 @@ impl World {
         family.map_or(0, |family| family.get_metric()[0].get_counter().get_value() as u64)
     }
 
+    /// A gauge of private data, as the last peer has set it.
+    pub fn gauge(&self, name: &str) -> Option<u64> {
+        let name = format!("private_data_{name}");
+        let families = self.registry.gather();
+        let family = families.iter().find(|family| family.name() == name)?;
+        Some(family.get_metric().first()?.get_gauge().get_value() as u64)
+    }
+
+    pub fn lacking(&self) -> Option<u64> {
+        self.gauge("lacking")
+    }
+
+    /// Gives the next peer the metrics of a new process.
+    pub fn new_metrics(&mut self) {
+        self.registry = prometheus::Registry::new();
+        self.metrics = CommitMetrics::register(&self.registry).unwrap();
+    }
+
     /// Looks for what is missing until a condition holds.
     pub async fn reconcile_until(&self, peer: &Peer, done: impl Fn() -> bool) {
         let stop = CancellationToken::new();

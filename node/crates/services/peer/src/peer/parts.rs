@@ -345,6 +345,7 @@ impl Common<'_> {
                     true => Dialect::CouchDb,
                     false => Dialect::Weft,
                 },
+                partial_private: settings.private_data.partial_queries,
                 ..QueryLimits::default()
             },
             history: settings.ledger.history,

@@ -17,6 +17,7 @@
 mod base;
 mod chain;
 mod indexes;
+mod inventory;
 mod parts;
 mod private;
 mod pruned;
@@ -34,6 +35,7 @@ use crate::Version;
 pub use base::{Base, BaseHashKey, DefinedCollections, StoredConfig};
 pub use chain::{BlockTree, HistoryKey, Savepoint, Tip, TransactionLocation};
 pub use indexes::{IndexKey, IndexRecord};
+pub use inventory::{AbsentKey, CountKey, InventoryMark, InventoryStage, NameKey};
 pub use parts::{KeyError, place_of};
 pub use private::{Ending, Expiry, WritesKey, ends_with};
 pub use pruned::{Pruned, SegmentRef, Span};
@@ -206,6 +208,24 @@ pub const MISSING_PRIVATE: Column<WritesKey<'_>, ()> = Column::new("missing_priv
 /// For the [`MISSING_PRIVATE`] writes before the [`BASE`], the hashes of their values.
 pub const BASE_HASHES: Column<BaseHashKey<'_>, Bytes> = Column::new("base_hashes");
 
+/// The inventory of private state: [`ABSENT_COUNTS`], [`INVENTORY_MARK`], [`ABSENT_VALUES`] and
+/// [`PRIVATE_NAMES`].
+pub const INVENTORY: Column = Column::new("private_inventory");
+
+/// The number of [`ABSENT_VALUES`] of each collection that has some.
+pub const ABSENT_COUNTS: Column<CountKey<'_>, u64> = Column::new(INVENTORY.name());
+
+/// How far the inventory follows the state. It falls behind when a release that does not know the
+/// inventory writes blocks. A ledger without private data has none.
+pub const INVENTORY_MARK: Record<InventoryMark> = Record::new(INVENTORY, inventory::MARK);
+
+/// The keys of [`STATE_HASHES`] whose current value is not in [`PRIVATE_STATE`], with the hash of
+/// that value.
+pub const ABSENT_VALUES: Column<AbsentKey<'_>, Bytes> = Column::new(INVENTORY.name());
+
+/// The keys of [`PRIVATE_STATE`], by their hashes.
+pub const PRIVATE_NAMES: Column<NameKey<'_>, Bytes> = Column::new(INVENTORY.name());
+
 /// The last purge of private keys, so that writes which arrive later do not restore their values.
 pub const PURGED: Column<HashKey<'_>, Version> = Column::new("purged");
 
@@ -231,7 +251,8 @@ pub const INDEX_ENTRIES: Column = Column::new("index_entries");
 pub const PRIVATE_INDEX_ENTRIES: Column = Column::new("private_index_entries");
 
 /// The columns that a peer fills again from its packages and its state.
-pub const DERIVED_COLUMNS: &[Column] = &[INDEXES.raw(), INDEX_ENTRIES, PRIVATE_INDEX_ENTRIES];
+pub const DERIVED_COLUMNS: &[Column] =
+    &[INDEXES.raw(), INDEX_ENTRIES, PRIVATE_INDEX_ENTRIES, INVENTORY];
 
 /// Private writes of endorsed transactions that are not committed yet. The form is the peer's.
 pub const TRANSIENT: Column = Column::new("transient");
@@ -252,6 +273,7 @@ pub const PEER_COLUMNS: &[Column] = &[
     STATE_HASHES.raw(),
     PRIVATE_STATE.raw(),
     PRIVATE_DATA.raw(),
+    INVENTORY,
     MISSING_PRIVATE.raw(),
     PURGED.raw(),
     EXPIRY.raw(),

@@ -88,7 +88,18 @@ pub struct PrivateKey<'a> {
     pub key: &'a str,
 }
 
-impl PrivateKey<'_> {
+impl<'a> PrivateKey<'a> {
+    /// Reads a stored key.
+    ///
+    /// # Errors
+    /// Fails when it is malformed.
+    pub fn decode(mut stored: &'a [u8]) -> Result<Self, KeyError> {
+        let namespace = take_text(&mut stored)?;
+        let collection = take_text(&mut stored)?;
+        let key = str::from_utf8(stored).map_err(|_| KeyError { part: "key" })?;
+        Ok(Self { namespace, collection, key })
+    }
+
     /// The prefix of all keys of a collection.
     pub fn prefix(namespace: &str, collection: &str) -> Vec<u8> {
         collection_prefix(namespace, collection)

@@ -2,14 +2,15 @@ use std::fs;
 
 use serde_json::{Value, json};
 use weft_base::report;
-use weft_ledger::kv::column::{BASE_HASHES, FORMAT, MISSING_PRIVATE};
+use weft_ledger::kv::column::{BASE_HASHES, FORMAT, INVENTORY, MISSING_PRIVATE};
+use weft_ledger::kv::{Batch, Durability};
 use weft_testkit::draft::CHAINCODE;
 use weft_types::ValidationCode::{
     DuplicateTxid, EndorsementPolicyFailure, MvccReadConflict, Valid,
 };
 
 use super::open;
-use crate::world::{BOTH, ONE, SHORT, World};
+use crate::world::{BOTH, ONE, Peer, SHORT, World};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn later_blocks_are_validated_as_by_a_peer_with_all_blocks() {
@@ -114,8 +115,9 @@ async fn private_values_are_fetched_and_only_proven_ones_are_kept() {
         world.script.answer_without_id(BOTH, wrong.bytes);
         world.script.asked.lock().clear();
         world.reconcile_until(&joined, || world.script.asked.lock().len() > 2).await;
-        assert!(joined.is_missing(BOTH, 2, 0) && joined.value(BOTH, "a").is_none());
+        assert!(joined.is_missing(BOTH, 2, 0) && joined.value(BOTH, "b").is_none());
     }
+    assert_eq!(joined.value(BOTH, "a"), Some(("1".to_owned(), 2)), "each value proves itself");
     assert!(!joined.is_missing(ONE, 2, 1), "a value that was deleted since is not wanted");
 
     world.script.answer_without_id(BOTH, first.bytes);
@@ -124,6 +126,57 @@ async fn private_values_are_fetched_and_only_proven_ones_are_kept() {
     let proven = world.tx(BOTH, &[("a", Some("1")), ("b", Some("1"))]);
     assert_eq!(joined.writes(BOTH, 2, 0), Some(proven.bytes));
     assert_eq!(joined.count(BASE_HASHES), 0);
+}
+
+/// A peer that joined after block 2 wrote the key `deed` and block 3 set its policy. Other members
+/// answer with the writes of block 3, as Fabric's peers do.
+async fn join_after_a_policy(world: &mut World) -> Peer {
+    world.order(&[world.tx(BOTH, &[("deed", Some("kept"))]).envelope()]);
+    let mut policy = world.tx(BOTH, &[]);
+    policy.set_policy("deed", "OR('Org2MSP.peer')");
+    world.order(&[policy.envelope()]);
+    let source = world.peer(1).await;
+    let directory = source.snapshot(world).await;
+    source.channels.shutdown().await;
+    world.script.answer_without_id(BOTH, policy.bytes);
+    world.script.asked.lock().clear();
+    world.new_metrics();
+    world.join_by(&directory).await.unwrap()
+}
+
+async fn lacks_the_deed_until_it_comes(world: &World, peer: &Peer) {
+    assert_eq!(world.lacking(), Some(1), "before any search");
+    world.reconcile_until(peer, || world.script.asked.lock().len() > 2).await;
+    assert_eq!((world.lacking(), peer.value(BOTH, "deed")), (Some(1), None));
+    let asked = world.script.asked.lock()[0][0].clone();
+    assert_eq!(asked.id.block, 3);
+    assert!(asked.proof.wanted_keys().eq([&crate::world::hash(b"deed")]));
+
+    world.script.answer_without_id(BOTH, world.tx(BOTH, &[("deed", Some("kept"))]).bytes);
+    world.reconcile_until(peer, || world.lacking() == Some(0)).await;
+    assert_eq!(peer.value(BOTH, "deed"), Some(("kept".to_owned(), 3)));
+    assert_eq!(peer.count(BASE_HASHES) + peer.count(MISSING_PRIVATE), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_policy_does_not_pass_for_the_value_of_its_key() {
+    let mut world = World::new().await;
+    let joined = join_after_a_policy(&mut world).await;
+    lacks_the_deed_until_it_comes(&world, &joined).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_value_whose_record_an_earlier_release_deleted_is_fetched() {
+    let mut world = World::new().await;
+    join_after_a_policy(&mut world).await.channels.shutdown().await;
+    let mut forget = Batch::new();
+    for column in [MISSING_PRIVATE.raw(), BASE_HASHES.raw(), INVENTORY] {
+        forget.delete_range(column, vec![0_u8], vec![0xff_u8]);
+    }
+    world.store.write(forget, Durability::Synced).unwrap();
+    world.new_metrics();
+    let upgraded = world.peer_again(1).await;
+    lacks_the_deed_until_it_comes(&world, &upgraded).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

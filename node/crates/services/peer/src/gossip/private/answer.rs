@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use prost::Message as _;
 use tokio::time::timeout;
 use weft_base::report;
 use weft_committer::Channel;
@@ -14,9 +15,11 @@ use weft_committer::private::WritesId;
 use weft_committer::private::transient::{self, Kept, TxCollection};
 use weft_endorsing::gossip::message;
 use weft_ledger::kv::KvError;
+use weft_ledger::kv::column::HashKey;
+use weft_ledger::private::current_value;
 use weft_ledger::{BlockStoreError, Ledger};
 use weft_msp::Authenticated;
-use weft_protos::ext::decode_bounded;
+use weft_protos::ext::{decode, decode_bounded};
 use weft_protos::gossip::gossip_message::Content;
 use weft_protos::gossip::{
     Envelope, GossipMessage, PrivateDataMessage, PrivatePayload, PvtDataElement,
@@ -218,14 +221,11 @@ impl Gossip {
         let mut may_have =
             MayHave { channel: &channel, who: &remote.identity, known: BTreeMap::new() };
         let (mut elements, mut room) = (Vec::new(), ANSWER_BYTES);
-        let asked = request.digests.into_iter().take(MAX_DIGESTS).filter_map(plan::digest);
-        // Once each: repeated digests do not enlarge the answer.
-        let asked: BTreeSet<_> = asked.collect();
-        for asked in asked {
+        for (asked, keys) in questions(request) {
             if !may_have.ask(&asked.namespace, &asked.collection) {
                 continue;
             }
-            let payload = payload(&channel, &asked);
+            let payload = payload(&channel, &asked, &keys);
             let size: usize = payload.iter().map(Bytes::len).sum();
             if payload.is_empty() {
                 continue;
@@ -261,24 +261,85 @@ impl MayHave<'_> {
     }
 }
 
-/// The values of a digest: those of the committed transaction, else those in the transient store.
-fn payload(channel: &Channel, asked: &WritesId) -> Vec<Bytes> {
-    let ledger = channel.ledger();
+/// The digests of a request that are answered, each with the hashes of keys. Repetitions do not
+/// enlarge the answer.
+fn questions(request: RemotePvtDataRequest) -> BTreeMap<WritesId, BTreeSet<Bytes>> {
+    let mut questions: BTreeMap<WritesId, BTreeSet<Bytes>> = BTreeMap::new();
+    let mut room = plan::MAX_KEYS;
+    for mut digest in request.digests.into_iter().take(MAX_DIGESTS) {
+        let mut keys = std::mem::take(&mut digest.weft_key_hashes);
+        keys.truncate(room);
+        room -= keys.len();
+        if let Some(id) = plan::digest(digest) {
+            questions.entry(id).or_default().extend(keys);
+        }
+    }
+    questions
+}
+
+/// The answer to a digest: the transaction's writes, and the current values of `keys` that these lack.
+fn payload(channel: &Channel, asked: &WritesId, keys: &BTreeSet<Bytes>) -> Vec<Bytes> {
+    let found = writes(channel.ledger(), asked).and_then(|mut payload| {
+        if let Some(values) = other_values(channel.ledger(), asked, keys, &payload)? {
+            // The other peer asks again for the writes.
+            if payload.iter().map(Bytes::len).sum::<usize>() + values.len() > ANSWER_BYTES {
+                payload.clear();
+            }
+            payload.push(values);
+        }
+        Ok(payload)
+    });
+    found.unwrap_or_else(|error| {
+        tracing::error!(channel = %channel.id(), %error, "failed to look up private data");
+        Vec::new()
+    })
+}
+
+/// The writes of a digest: those of the committed transaction, else those in the transient store.
+fn writes(ledger: &Ledger, asked: &WritesId) -> Result<Vec<Bytes>, KvError> {
     let WritesId { block, index, tx_id, namespace, collection } = asked;
     let of = TxCollection { tx_id, namespace, collection };
     let stored = || ledger.private_writes(namespace, collection, *block, *index);
-    let found = || match stored()? {
+    match stored()? {
         Some(writes) => Ok(vec![writes]),
         None => match transient::held(ledger, of, ANSWER_BYTES)? {
             // A block that was written between the two reads has moved them.
             held if held.is_empty() => Ok(Vec::from_iter(stored()?)),
             held => Ok(held),
         },
-    };
-    found().unwrap_or_else(|error: KvError| {
-        tracing::error!(channel = %channel.id(), %error, "failed to look up private data");
-        Vec::new()
-    })
+    }
+}
+
+/// The current values of `keys` that are not among the `sent` writes, encoded as writes: as many as fit
+/// an answer, and at least one.
+fn other_values(
+    ledger: &Ledger,
+    asked: &WritesId,
+    keys: &BTreeSet<Bytes>,
+    sent: &[Bytes],
+) -> Result<Option<Bytes>, KvError> {
+    if keys.is_empty() {
+        return Ok(None);
+    }
+    let sent = sent.iter().filter_map(|set| decode::<KvrwSet>("private writes", set.clone()).ok());
+    let sent: BTreeMap<String, Bytes> =
+        sent.flat_map(|set| set.writes).map(|write| (write.key, write.value)).collect();
+    let store = ledger.kv().snapshot();
+    let mut values = KvrwSet::default();
+    let mut size = 0;
+    for key_hash in keys {
+        let key = HashKey { namespace: &asked.namespace, collection: &asked.collection, key_hash };
+        let found = current_value(store.as_ref(), key)?;
+        let Some(write) = found.filter(|write| sent.get(&write.key) != Some(&write.value)) else {
+            continue;
+        };
+        size += write.encoded_len();
+        if size > ANSWER_BYTES && !values.writes.is_empty() {
+            break;
+        }
+        values.writes.push(write);
+    }
+    Ok((!values.writes.is_empty()).then(|| values.encode_to_vec().into()))
 }
 
 /// A name from another peer, shortened for logs.

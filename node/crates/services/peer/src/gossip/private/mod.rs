@@ -13,6 +13,11 @@
 //! | `PrivateDataMessage`: one transaction's writes in one collection | `Acknowledgement` |
 //! | `RemotePvtDataRequest`: digests of missing writes | `RemotePvtDataResponse` |
 //!
+//! A digest may also have `weft_key_hashes`. Its element of the answer then has one more read-write set,
+//! with the current values of those keys. A peer gets these also where their transaction only set a
+//! key-level policy, or where the other peer lacks its writes. Fabric's peers and earlier releases
+//! ignore the field, and never get such a set.
+//!
 //! An answer has the nonce of its request, and goes on the link on which that came (see `link`). A link
 //! can have many pending requests; they are answered as soon as they are processed.
 //!

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use weft_committer::private::{Found, Wanted, WritesId};
 use weft_endorsing::gossip::message::PkiId;
 use weft_endorsing::gossip::table::Member;
@@ -11,15 +12,21 @@ use weft_protos::gossip::{PvtDataDigest, PvtDataElement};
 
 /// Most digests of one request.
 pub(super) const BATCH: usize = 64;
+/// Most hashes of keys in one request.
+pub(super) const MAX_KEYS: usize = 1024;
 
 /// A request to one peer.
 pub(super) struct PullRequest {
     pub(super) peer: Arc<Member>,
-    pub(super) digests: Vec<WritesId>,
+    /// Each with the hashes of the keys whose current values are asked for too.
+    pub(super) digests: BTreeMap<WritesId, Vec<Bytes>>,
 }
 
 struct Missing {
+    /// What is still wanted.
     proof: WritesProof,
+    /// The number of wanted keys that the next peer was asked for in vain.
+    passed_keys: usize,
     /// The peers to ask, the next one first.
     peers: VecDeque<Arc<Member>>,
     is_asked: bool,
@@ -28,9 +35,9 @@ struct Missing {
 /// The evaluation of an answer.
 #[derive(Debug, Default)]
 pub(super) struct Taken {
-    /// Verified writes.
+    /// Writes that are the wanted ones, or have a wanted value.
     pub(super) found: Vec<Found>,
-    /// Digests for which the peer sent other writes.
+    /// Digests for which the peer sent nothing that is wanted.
     pub(super) wrong: Vec<WritesId>,
 }
 
@@ -45,7 +52,7 @@ impl Plan {
     /// Adds missing writes and the peers to ask for them, the best one first.
     pub(super) fn add(&mut self, wanted: Wanted, peers: impl IntoIterator<Item = Arc<Member>>) {
         let peers = peers.into_iter().collect();
-        let missing = Missing { proof: wanted.proof, peers, is_asked: false };
+        let missing = Missing { proof: wanted.proof, passed_keys: 0, peers, is_asked: false };
         self.missing.insert(wanted.id, missing);
     }
 
@@ -58,45 +65,53 @@ impl Plan {
         let same = self.missing.iter_mut().filter(|(_, missing)| {
             !missing.is_asked && missing.peers.front().is_some_and(|next| next.id == peer.id)
         });
-        let digests = same.take(BATCH).map(|(digest, missing)| {
+        let mut digests = BTreeMap::new();
+        let mut room = MAX_KEYS;
+        for (digest, missing) in same.take(BATCH) {
+            let keys = missing.proof.wanted_keys().skip(missing.passed_keys).take(MAX_KEYS);
+            let keys: Vec<Bytes> = keys.cloned().collect();
+            let Some(left) = room.checked_sub(keys.len()) else { break };
+            room = left;
             missing.is_asked = true;
-            digest.clone()
-        });
-        let digests = digests.collect();
+            digests.insert(digest.clone(), keys);
+        }
         self.busy.insert(peer.id);
         Some(PullRequest { peer, digests })
     }
 
-    /// Evaluates an answer. A peer that sent some of the writes is asked again for the rest, which can
-    /// have been too large for one answer; otherwise the next peer is asked.
+    /// Evaluates an answer. A peer that sent something is asked again for the rest, which can have been
+    /// too large for one answer; otherwise the next peer is asked.
     pub(super) fn take(&mut self, request: PullRequest, answer: Vec<PvtDataElement>) -> Taken {
         self.busy.remove(&request.peer.id);
         let mut taken = Taken::default();
-        let mut left: BTreeSet<_> = request.digests.into_iter().collect();
+        let mut left = request.digests;
+        let asked = left.len();
         for element in answer {
             let Some(digest) = element.digest.and_then(digest) else { continue };
-            if element.payload.is_empty() || !left.contains(&digest) {
+            if element.payload.is_empty() || left.remove(&digest).is_none() {
                 continue;
             }
-            let Some(missing) = self.missing.get(&digest) else { continue };
-            let hit = element.payload.into_iter().find(|writes| missing.proof.accepts(writes));
-            left.remove(&digest);
-            match hit {
-                Some(writes) => {
-                    self.missing.remove(&digest);
-                    taken.found.push(Found { id: digest, writes });
-                }
-                None => {
-                    self.pass_on(&digest);
-                    taken.wrong.push(digest);
-                }
+            let Some(missing) = self.missing.get_mut(&digest) else { continue };
+            let mut useful = element.payload;
+            useful.retain(|writes| missing.proof.take(writes));
+            if useful.is_empty() {
+                missing.pass_on();
+                taken.wrong.push(digest);
+                continue;
             }
+            missing.is_asked = false;
+            if missing.proof.is_satisfied() {
+                self.missing.remove(&digest);
+            }
+            let found = useful.into_iter().map(|writes| Found { id: digest.clone(), writes });
+            taken.found.extend(found);
         }
-        for digest in left {
-            if taken.found.is_empty() {
-                self.pass_on(&digest);
-            } else if let Some(missing) = self.missing.get_mut(&digest) {
-                missing.is_asked = false;
+        let has_answered = left.len() < asked;
+        for digest in left.keys() {
+            match self.missing.get_mut(digest) {
+                Some(missing) if has_answered => missing.is_asked = false,
+                Some(missing) => missing.pass_on(),
+                None => {}
             }
         }
         taken
@@ -106,11 +121,16 @@ impl Plan {
     pub(super) fn missing(&self) -> usize {
         self.missing.len()
     }
+}
 
-    fn pass_on(&mut self, digest: &WritesId) {
-        if let Some(missing) = self.missing.get_mut(digest) {
-            missing.is_asked = false;
-            missing.peers.pop_front();
+impl Missing {
+    /// Continues with the keys that did not fit into the last request, or else with the next peer.
+    fn pass_on(&mut self) {
+        self.is_asked = false;
+        self.passed_keys += MAX_KEYS;
+        if self.passed_keys >= self.proof.wanted_keys().len() {
+            self.passed_keys = 0;
+            self.peers.pop_front();
         }
     }
 }
@@ -123,6 +143,7 @@ pub(super) fn encode(id: WritesId) -> PvtDataDigest {
         collection: id.collection,
         block_seq: id.block,
         seq_in_block: id.index.into(),
+        weft_key_hashes: Vec::new(),
     }
 }
 

@@ -2,15 +2,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use prost::Message as _;
 use weft_endorsing::gossip::message::PkiId;
 use weft_endorsing::gossip::table::Member;
 use weft_ledger::private::WritesProof;
 use weft_protos::gossip::PvtDataElement;
+use weft_protos::kvrwset::{KvWrite, KvrwSet};
 use weft_testkit::Network;
 use weft_types::MspId;
 use weft_validation::Collection;
 
-use super::{BATCH, Plan, PullRequest, Taken, Wanted, WritesId, digest, encode};
+use super::{BATCH, MAX_KEYS, Plan, PullRequest, Taken, Wanted, WritesId, digest, encode};
 
 /// Peers `0`, `1`, … by number.
 fn peers(count: u8) -> Vec<Arc<Member>> {
@@ -55,7 +57,7 @@ fn element(index: u32, payload: &[Bytes]) -> PvtDataElement {
 
 /// `peer: index index …`
 fn text(question: &PullRequest) -> String {
-    let indexes: Vec<_> = question.digests.iter().map(|one| one.index.to_string()).collect();
+    let indexes: Vec<_> = question.digests.keys().map(|one| one.index.to_string()).collect();
     format!("{}: {}", question.peer.endpoint, indexes.join(" "))
 }
 
@@ -127,6 +129,61 @@ fn only_writes_with_the_right_hash_are_accepted() {
     assert_eq!(found(&plan.take(other, vec![element(2, &[value(2)])])), [2]);
     assert!(plan.next().is_none());
     assert_eq!(plan.missing(), 0);
+}
+
+/// Wants single values, each of which equals its key.
+fn wanted_values(keys: impl IntoIterator<Item = String>) -> Wanted {
+    let suite = weft_testkit::suite();
+    let hashes = keys.into_iter().map(|key| Bytes::from(suite.hash(key.as_bytes())));
+    let values = hashes.map(|hash| (hash.clone(), hash)).collect();
+    Wanted { proof: WritesProof::of_values(suite, values), ..wanted(0) }
+}
+
+fn part(key: &str) -> PvtDataElement {
+    let write = KvWrite { key: key.to_owned(), is_delete: false, value: key.to_owned().into() };
+    let set = KvrwSet { writes: vec![write], ..KvrwSet::default() };
+    element(0, &[set.encode_to_vec().into()])
+}
+
+fn key_count(question: &PullRequest) -> usize {
+    question.digests.values().map(Vec::len).sum()
+}
+
+#[test]
+fn values_are_gathered_from_peers_that_each_have_a_part() {
+    let mut plan = Plan::default();
+    plan.add(wanted_values(["a", "b"].map(str::to_owned)), peers(2));
+    // The peer to ask, the keys that it is asked for, the key that it has, and the parts taken.
+    for (expect, keys, key, taken) in
+        [("0: 0", 2, "a", 1), ("0: 0", 1, "a", 0), ("1: 0", 1, "b", 1)]
+    {
+        let question = next(&mut plan, expect);
+        assert_eq!(key_count(&question), keys);
+        assert_eq!(plan.take(question, vec![part(key)]).found.len(), taken);
+    }
+    assert_eq!(plan.missing(), 0);
+}
+
+#[test]
+fn a_peer_is_asked_for_every_key_in_bounded_requests() {
+    let mut plan = Plan::default();
+    plan.add(wanted_values((0..MAX_KEYS + 3).map(|number| number.to_string())), peers(1));
+    for keys in [MAX_KEYS, 3] {
+        let question = next(&mut plan, "0: 0");
+        assert_eq!(key_count(&question), keys);
+        plan.take(question, Vec::new());
+    }
+    assert!(plan.next().is_none());
+}
+
+#[test]
+fn a_useless_answer_does_not_hide_what_did_not_fit_into_it() {
+    let peers = peers(1);
+    let mut plan = Plan::default();
+    (0..2).for_each(|index| plan.add(wanted(index), peers.iter().cloned()));
+    let question = next(&mut plan, "0: 0 1");
+    plan.take(question, vec![element(0, &[value(9)])]);
+    next(&mut plan, "0: 1");
 }
 
 #[test]

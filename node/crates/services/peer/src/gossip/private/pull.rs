@@ -11,8 +11,8 @@ use weft_committer::Channel;
 use weft_committer::private::{Found, Wanted};
 use weft_endorsing::gossip::message::{self, PkiId};
 use weft_endorsing::gossip::table::Member;
-use weft_protos::gossip::PvtDataElement;
 use weft_protos::gossip::gossip_message::Content;
+use weft_protos::gossip::{PvtDataDigest, PvtDataElement};
 
 use super::plan::{self, Plan, PullRequest};
 use super::push::random;
@@ -43,13 +43,14 @@ impl Gossip {
                 let Some((question, answer)) = under_way.next().await else { return };
                 let peer = Arc::clone(&question.peer);
                 let taken = plan.take(question, answer);
+                // That is no fault of a peer that joined by a snapshot, or has seen a later purge.
                 if let Some(digest) = taken.wrong.first() {
-                    tracing::warn!(
+                    tracing::debug!(
                         peer = %peer.endpoint, org = %peer.identity.claimed_msp_id(),
                         channel = %channel.id(), chaincode = digest.namespace,
                         collection = digest.collection, tx_id = digest.tx_id, block = digest.block,
                         dropped = taken.wrong.len(),
-                        "dropped private data from a peer: the block has another hash"
+                        "dropped private data from a peer: it is a part of the writes, or has another hash"
                     );
                 }
                 found.extend(taken.found);
@@ -94,8 +95,11 @@ impl Gossip {
         limit: Duration,
     ) -> (PullRequest, Vec<PvtDataElement>) {
         let nonce = random();
-        let digests = pull.digests.iter().cloned().map(plan::encode).collect();
-        let message = message::private_request(nonce, channel.id(), digests);
+        let digests = pull.digests.iter().map(|(id, keys)| PvtDataDigest {
+            weft_key_hashes: keys.clone(),
+            ..plan::encode(id.clone())
+        });
+        let message = message::private_request(nonce, channel.id(), digests.collect());
         let peer = &pull.peer;
         let request = Request { scope: Scope::of(channel), nonce, message: &message };
         let answer = match self.ask_peer(peer, request, limit).await {

@@ -112,6 +112,7 @@ pub fn digest(wanted: &Wanted) -> PvtDataDigest {
         collection: digest.collection.clone(),
         block_seq: digest.block,
         seq_in_block: digest.index.into(),
+        weft_key_hashes: wanted.proof.wanted_keys().cloned().collect(),
     }
 }
 

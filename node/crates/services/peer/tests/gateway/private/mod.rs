@@ -9,6 +9,7 @@ mod pull;
 mod push;
 mod renewal;
 mod revoked_tls;
+mod values;
 
 use std::time::Duration;
 
