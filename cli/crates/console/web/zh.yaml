@@ -193,6 +193,7 @@ Value: 值
 Last changed: 最后修改时间
 Last changed by: 最后修改的交易
 The state is incomplete: 状态不完整
+"Keys that are not listed, because the peer lacked their private values:": 因对等节点缺少其私有数据而未列出的键：
 "No peer had these blocks, so keys that they wrote are missing or stale:": 所有对等节点都没有以下区块，它们写入的键缺失或已过时：
 Kinds of keys: 键的类型
 All keys: 所有键

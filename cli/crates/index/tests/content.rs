@@ -1,7 +1,7 @@
 //! What transactions do to the index, hostile ones too.
 
 use bytes::Bytes;
-use weft_index::read::{KeyFilter, Paging, Space, TransactionFilter};
+use weft_index::read::{KeyFilter, Paging, Shown, Space, TransactionFilter};
 use weft_protos::common::Envelope;
 use weft_types::ValidationCode::{BadPayload, BadProposalTxid, EndorsementPolicyFailure, Valid};
 
@@ -31,6 +31,29 @@ async fn the_state_has_the_last_valid_write_of_each_key() {
     let found: Vec<_> =
         entries.iter().map(|entry| (entry.key.key.as_str(), entry.value.text.as_deref())).collect();
     assert_eq!(found, [("a", Some("2"))]);
+}
+
+#[tokio::test]
+async fn private_values_that_did_not_come_are_counted_until_they_are_erased() {
+    let mut ledger = Ledger::new().await;
+    ledger.collections = vec!["asset/prices".to_owned()];
+    let writes = [("a", Valid), ("a", Valid), ("b", Valid), ("c", EndorsementPolicyFailure)];
+    let transactions = writes.map(|(key, code)| {
+        let mut draft = ledger.draft();
+        draft.set.write_hash("asset", "prices", key);
+        (draft.envelope(), code)
+    });
+    ledger.append(transactions);
+    ledger.catch_up().await;
+    let absent = async || {
+        let shown = Shown(ledger.collections.clone());
+        let prices = Space { collection: Some("prices".to_owned()), ..space() };
+        ledger.read(move |reader| reader.showing(shown).namespace(prices)).await.absent_values
+    };
+    assert_eq!(absent().await, Some(2));
+    let channel = weft_testkit::draft::CHANNEL;
+    ledger.index.erase_private(channel, ("asset", "prices"), 2).await.unwrap();
+    assert_eq!(absent().await, None);
 }
 
 #[tokio::test]

@@ -13,6 +13,8 @@ pub struct Ledger {
     pub network: Network,
     pub blocks: Vec<Block>,
     pub index: Index,
+    /// The collections whose values are stored. No value comes with a block.
+    pub collections: Vec<String>,
     _directory: tempfile::TempDir,
 }
 
@@ -21,7 +23,8 @@ impl Ledger {
         let network = Network::new(1, 1);
         let directory = tempfile::tempdir().unwrap();
         let index = Index::open(Location::Sqlite(directory.path().join("index.db"))).await.unwrap();
-        Self { blocks: vec![network.genesis(CHANNEL)], network, index, _directory: directory }
+        let blocks = vec![network.genesis(CHANNEL)];
+        Self { blocks, network, index, collections: Vec::new(), _directory: directory }
     }
 
     pub fn draft(&self) -> Draft {
@@ -47,8 +50,12 @@ impl Ledger {
     pub fn batch(&self, mut chain: Chain) -> Batch {
         let mut batch = Batch::new(CHANNEL, &chain);
         let private = BTreeMap::new();
-        let arrival =
-            Arrival { now: Time::default(), is_live: false, private: &private, collections: &[] };
+        let arrival = Arrival {
+            now: Time::default(),
+            is_live: false,
+            private: &private,
+            collections: &self.collections,
+        };
         for block in &self.blocks[chain.height as usize..] {
             batch.add(&chain.advance(block.clone()).unwrap(), &arrival);
         }

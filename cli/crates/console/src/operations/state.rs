@@ -3,10 +3,10 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 use weft_index::Time;
-use weft_index::read::{Change, Entry, KeyFilter, Namespace, Page, Period, Space};
+use weft_index::read::{Change, Entry, KeyFilter, Namespace, Page, Paging, Period, Space};
 
 use super::parameters::{Answer, Limit, Nothing, paging, whole};
-use crate::problem::Problem;
+use crate::problem::{Kind, Problem};
 use crate::scope::Scope;
 
 #[derive(Deserialize, JsonSchema)]
@@ -82,9 +82,26 @@ pub(crate) async fn key(
     scope: Scope,
     OneKey { chaincode, collection, key }: OneKey,
 ) -> Answer<Entry> {
-    let found =
-        scope.read(move |reader| reader.key(&Space { chaincode, collection }, &key)).await?;
-    found.ok_or_else(|| Problem::not_found("key"))
+    let space = Space { chaincode, collection };
+    let found = scope.read(move |reader| {
+        let entry = reader.key(&space, &key)?;
+        if entry.is_some() || space.collection.is_none() {
+            return Ok((entry, None));
+        }
+        let last = reader.history(&space, &key, Period::default(), &Paging::first(1))?.items.pop();
+        Ok((None, last.and_then(|change| change.value_hash)))
+    });
+    match found.await? {
+        (Some(entry), _) => Ok(entry),
+        (None, Some(hash)) => {
+            let detail = format!(
+                "this key's last write is a private value with the hash {hash}, which has expired, \
+                 is not in the index, or is not shown to you"
+            );
+            Err(Problem::new(Kind::NotFound, detail))
+        }
+        (None, None) => Err(Problem::not_found("key")),
+    }
 }
 
 pub(crate) async fn history(scope: Scope, wanted: History) -> Answer<Page<Change>> {

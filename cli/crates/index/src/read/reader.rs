@@ -84,7 +84,9 @@ impl Shown {
         let chaincode = row.name();
         let collection = row.name();
         let stored = row.name();
-        let full_key = row.maybe_name().filter(|_| self.has(&chaincode, &collection));
+        // It is empty for a private value that did not come.
+        let full_key = row.maybe_name().filter(|key| !key.is_empty());
+        let full_key = full_key.filter(|_| self.has(&chaincode, &collection));
         let parts = parts_of(full_key.as_ref().unwrap_or(&stored));
         if collection.is_empty() {
             let key = full_key.unwrap_or(stored);

@@ -40,6 +40,10 @@ pub struct Namespace {
     pub has_simple_keys: bool,
     /// The first 50 types of its composite keys.
     pub key_types: Vec<String>,
+    /// The number of a collection's keys whose current value no peer sent with its block, if there
+    /// are any. Lists and selectors leave these keys out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub absent_values: Option<u64>,
 }
 
 /// Which keys of a space are wanted.
@@ -166,7 +170,24 @@ impl Reader<'_> {
             };
         }
         let has_simple_keys = self.first_key_from(&space, FIRST_SIMPLE_KEY)?.is_some();
-        Ok(Namespace { space, has_simple_keys, key_types })
+        let absent_values = Some(self.count_absent(&space)?).filter(|count| *count > 0);
+        Ok(Namespace { space, has_simple_keys, key_types, absent_values })
+    }
+
+    /// The keys whose last write has a private value that should be stored and did not come.
+    fn count_absent(&mut self, space: &Space) -> Result<u64, IndexError> {
+        if space.collection().is_empty() || !space.is_shown(&self.shown) {
+            return Ok(0);
+        }
+        // With the conditions of the index `private_writes`.
+        let sql = self.sql(
+            "SELECT count(*) FROM writes w WHERE w.channel = ? AND w.chaincode = ? AND w.collection = ?
+             AND w.collection <> '' AND w.full_key IS NOT NULL AND w.full_key = '' AND NOT EXISTS (
+             SELECT 1 FROM writes l WHERE l.channel = w.channel AND l.chaincode = w.chaincode
+             AND l.collection = w.collection AND l.key = w.key AND l.valid AND l.operation <> 'policy'
+             AND (l.block, l.position) > (w.block, w.position))",
+        );
+        Ok(self.connection.first(space.bind(sql))?.map_or(0, |mut row| row.number()))
     }
 
     fn first_key_from(&mut self, space: &Space, from: &str) -> Result<Option<String>, IndexError> {

@@ -18,6 +18,10 @@ use crate::text;
 /// The metadata entry with a key's endorsement policy.
 const POLICY_ENTRY: &str = "VALIDATION_PARAMETER";
 
+/// Stands for a private key whose value should be stored and did not come. No real key is empty, and
+/// the row is erased like one with a value.
+const ABSENT_KEY: &str = "";
+
 /// The transaction that rows come from.
 pub(super) struct Origin {
     pub at: Position,
@@ -56,7 +60,7 @@ pub(super) fn add(batch: &mut Batch, origin: &Origin, set: &TxRwSet, private: Pr
         rows.add_public(&namespace.namespace, &namespace.public);
         for collection in &namespace.collections {
             let clear = clear_writes(origin, &namespace.namespace, collection, private);
-            rows.add_private(&namespace.namespace, collection, &clear.unwrap_or_default());
+            rows.add_private(&namespace.namespace, collection, clear.as_ref());
         }
     }
 }
@@ -89,7 +93,7 @@ impl Rows<'_> {
         &mut self,
         chaincode: &str,
         set: &CollectionRwSet,
-        clear: &HashMap<Digest, KvWrite>,
+        clear: Option<&HashMap<Digest, KvWrite>>,
     ) {
         let names = [chaincode, &set.collection].map(text::bounded);
         let place =
@@ -99,7 +103,7 @@ impl Rows<'_> {
         }
         for write in &set.hashed.hashed_writes {
             let known =
-                Digest::try_from(write.key_hash.as_ref()).ok().and_then(|hash| clear.get(&hash));
+                Digest::try_from(write.key_hash.as_ref()).ok().and_then(|hash| clear?.get(&hash));
             let change = if write.is_purge {
                 Change { operation: "purge", ..Change::default() }
             } else if rwset::is_hash_delete(self.origin.suite, write) {
@@ -110,7 +114,7 @@ impl Rows<'_> {
                     .filter(|known| self.origin.suite.hash(&known.value) == write.value_hash[..]);
                 Change {
                     operation: "put",
-                    clear_key: known.map(|known| known.key.as_str()),
+                    clear_key: clear.map(|_| known.map_or(ABSENT_KEY, |known| known.key.as_str())),
                     value_hash: Some(hex::encode(&write.value_hash)),
                     value: known.map(|known| known.value.as_ref()),
                 }
@@ -160,7 +164,7 @@ impl Rows<'_> {
             // A private value that did not come makes the stored one stale.
             let row =
                 change.value.map(|_| self.state_row(&place, &full_key, change.clear_key, &value));
-            if row.is_some() {
+            if row.is_some() || (is_private && change.clear_key.is_some()) {
                 self.batch.namespaces.insert([place[0].clone(), place[1].clone()]);
             }
             self.batch.state.insert(place.clone(), row);
@@ -197,20 +201,27 @@ impl Rows<'_> {
     }
 }
 
-/// The writes to a collection by the hashes of their keys, if its values are stored and have come.
+/// The writes to a collection that have come, by the hashes of their keys; `None` unless its values
+/// are stored.
 fn clear_writes(
     origin: &Origin,
     chaincode: &str,
     set: &CollectionRwSet,
     private: Private<'_>,
 ) -> Option<HashMap<Digest, KvWrite>> {
-    let data = private.data.filter(|_| origin.is_valid)?;
     let is_named = |name: &String| name.split_once('/') == Some((chaincode, &set.collection));
-    private.stored.iter().find(|name| is_named(name))?;
+    if !origin.is_valid || !private.stored.iter().any(is_named) {
+        return None;
+    }
+    let writes = private.data.and_then(|data| writes_in(data, chaincode, &set.collection));
+    let writes = writes.unwrap_or_default().into_iter();
+    Some(writes.map(|write| (origin.suite.hash(write.key.as_bytes()), write)).collect())
+}
+
+fn writes_in(data: &TxPvtReadWriteSet, chaincode: &str, collection: &str) -> Option<Vec<KvWrite>> {
     let namespace = data.ns_pvt_rwset.iter().find(|part| part.namespace == chaincode)?;
     let mut collections = namespace.collection_pvt_rwset.iter();
-    let encoded = collections.find(|part| part.collection_name == set.collection)?.rwset.clone();
+    let encoded = collections.find(|part| part.collection_name == collection)?.rwset.clone();
     // A peer removes purged keys from it, so its hash may differ. Each write is checked by itself.
-    let writes = weft_protos::ext::decode::<KvrwSet>("private writes", encoded).ok()?.writes;
-    Some(writes.into_iter().map(|write| (origin.suite.hash(write.key.as_bytes()), write)).collect())
+    Some(weft_protos::ext::decode::<KvrwSet>("private writes", encoded).ok()?.writes)
 }
