@@ -24,7 +24,7 @@ tests:
       - {series: 'weft_operator_node_wanted{namespace="n", network="demo", role="peer", node="org1-peer-0"}', values: '1x60'}
       - {series: 'weft_identity_refused{job="weft-node", namespace="n", network="demo", node="org1-peer-0"}', values: '0x60'}
       - {series: 'private_data_missing{job="weft-node", namespace="n", node="org1-peer-0", channel="supply"}', values: '0 3x59'}
-      - {series: 'private_data_reconciled{job="weft-node", namespace="n", node="org1-peer-0", channel="supply"}', values: '0 0 3x58'}
+      - {series: 'private_data_lacking{job="weft-node", namespace="n", node="org1-peer-0", channel="supply"}', values: '0 3 0x58'}
       - {series: 'weft_operator_reconcile_total{namespace="weft-system", kind="Channel", result="success"}', values: '0+10x60'}
       - {series: 'weft_operator_reconcile_total{namespace="weft-system", kind="Channel", result="error"}', values: '0+1x60'}
       - {series: 'up{job="weft-node", role="orderer", namespace="n", network="demo", node="demo-orderer-0"}', values: '1x60'}
@@ -242,8 +242,8 @@ tests:
       - {series: 'chaincode_connections{job="weft-node", namespace="n", node="again", chaincode="asset"}', values: '1x60'}
       - {series: 'chaincode_launch_failures{job="weft-node", namespace="n", node="again", chaincode="asset"}', values: '0+3x60'}
       - {series: 'process_start_time_seconds{job="weft-node", namespace="n", node="restarts"}', values: '0+300x60'}
-      - {series: 'private_data_missing{job="weft-node", namespace="n", node="lacks", channel="c"}', values: '0 5x59'}
-      - {series: 'private_data_reconciled{job="weft-node", namespace="n", node="lacks", channel="c"}', values: '0 0 2x58'}
+      # After a join by a snapshot, no counter of private data has risen.
+      - {series: 'private_data_lacking{job="weft-node", namespace="n", node="lacks", channel="c"}', values: '5 3x59'}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 40m

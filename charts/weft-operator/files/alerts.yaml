@@ -290,17 +290,15 @@ groups:
             {{ $labels.namespace }}/{{ $labels.node }} endorses no transaction of it.
           runbook_url: docs/runbooks/ChaincodeUnreachable.md
       - alert: PrivateDataMissing
-        expr: |
-          sum by (namespace, node, channel) (increase(private_data_missing{job="weft-node"}[6h]))
-            - sum by (namespace, node, channel) (increase(private_data_reconciled{job="weft-node"}[6h])) > 0.5
+        expr: max by (namespace, node, channel) (private_data_lacking{job="weft-node"}) > 0
         for: 30m
         labels:
           severity: warning
         annotations:
           summary: Peer {{ $labels.node }} lacks private data of channel {{ $labels.channel }}
           description: >-
-            About {{ $value | humanize }} private writes did not reach {{ $labels.namespace }}/{{ $labels.node }}, and
-            it has not found them since.
+            {{ $labels.namespace }}/{{ $labels.node }} lacks {{ $value | humanize }} current private values, and
+            no other peer has sent them.
           runbook_url: docs/runbooks/PrivateDataMissing.md
       - alert: NodeRestartsOften
         expr: changes(process_start_time_seconds{job="weft-node"}[30m]) > 3
