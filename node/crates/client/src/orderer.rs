@@ -116,7 +116,8 @@ impl Orderer {
     }
 
     /// Sends an envelope to one orderer after the other until one accepts it, as long as a retry
-    /// can help: a channel has no leader for a moment after a start or a failure.
+    /// can help: a channel has no leader for a moment after a start or a failure. An orderer that
+    /// lacks the channel is passed over.
     ///
     /// # Errors
     /// The last orderer's error, or the first permanent one.
@@ -127,14 +128,19 @@ impl Orderer {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let mut last = ClientError::answer("", "there is no orderer to send to");
+            let mut can_retry = false;
             for orderer in orderers {
                 match orderer.broadcast(envelope.clone()).await {
                     Ok(()) => return Ok(()),
-                    Err(error) if error.can_retry() => last = error,
+                    Err(error) if error.can_retry() => {
+                        can_retry = true;
+                        last = error;
+                    }
+                    Err(error) if is_without_channel(&error) => last = error,
                     Err(error) => return Err(error),
                 }
             }
-            if orderers.is_empty() || Instant::now() >= deadline {
+            if !can_retry || Instant::now() >= deadline {
                 return Err(last);
             }
             sleep(RETRY).await;
@@ -161,4 +167,8 @@ impl Orderer {
             .max_decoding_message_size(MAX_MESSAGE)
             .max_encoding_message_size(MAX_MESSAGE)
     }
+}
+
+fn is_without_channel(error: &ClientError) -> bool {
+    matches!(error, ClientError::Broadcast { info, .. } if weft_types::broadcast::lacks_channel(info))
 }

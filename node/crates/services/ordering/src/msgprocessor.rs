@@ -61,7 +61,7 @@ pub enum Rejection {
     /// The creator's key or the transaction's id does not fit the channel.
     #[error(transparent)]
     Suite(#[from] SuiteError),
-    /// No such channel here.
+    /// No such channel here. Senders know this text ([`weft_types::broadcast::lacks_channel`]).
     #[error("channel {channel:?} does not exist")]
     UnknownChannel {
         /// The name in the header.

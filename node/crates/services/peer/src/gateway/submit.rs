@@ -1,8 +1,8 @@
 //! `Submit`: sends a transaction to the ordering service (Fabric: internal/pkg/gateway/submit.go).
 //!
 //! One orderer is enough: first the one that accepted the last transaction. When it fails, or does not
-//! answer within the delay of [`super::health`], the next one is called as well, and the first answer
-//! counts. So two orderers may order one transaction: the second copy is invalid (DUPLICATE_TXID), and
+//! answer within the delay of [`super::health`], the next one is called as well, and the first that
+//! accepts counts. So two may order one transaction: the second copy is invalid (DUPLICATE_TXID), and
 //! clients receive the status of the first. That is rare: an orderer that is merely slow costs a second
 //! copy for at most one transaction in [`super::health::Budget::ONE_IN`].
 //!
@@ -26,6 +26,7 @@ use weft_config::Bundle;
 use weft_protos::common::{self, Envelope};
 use weft_protos::gateway::{ErrorDetail, SubmitRequest, SubmitResponse};
 use weft_protos::orderer::BroadcastResponse;
+use weft_types::broadcast::lacks_channel;
 
 use super::accepted::Transaction;
 use super::deadline;
@@ -39,9 +40,6 @@ const ANSWER: Duration = Duration::from_millis(100);
 
 /// The answer of a BFT orderer that has the transaction already.
 const ALREADY_THERE: &str = "failed to submit request: request already exists";
-
-/// In the answer, BAD_REQUEST, of a Fabric orderer that is not a consenter of the channel yet.
-const NO_CHANNEL: &str = "channel does not exist";
 
 /// One pass over the orderers with one transaction.
 struct Round<'a> {
@@ -72,6 +70,18 @@ enum Attempt {
         detail: ErrorDetail,
         transient: bool,
     },
+}
+
+impl Round<'_> {
+    /// Whether one of the pending attempts ends with acceptance.
+    async fn is_accepted_late(&mut self) -> bool {
+        while let Some((_, attempt)) = self.attempts.next().await {
+            if matches!(attempt, Attempt::Accepted) {
+                return true;
+            }
+        }
+        false
+    }
 }
 
 impl Inner {
@@ -138,7 +148,7 @@ impl Inner {
         };
         loop {
             // The permit to retry is held until the round is over.
-            let (ended, _turn) = match self.enter(&mut round, deadline).await {
+            let (ended, permit) = match self.enter(&mut round, deadline).await {
                 Ok(turn) => (self.round(&mut round, envelope).await, turn),
                 Err(ended) => (ended, None),
             };
@@ -147,7 +157,13 @@ impl Inner {
                     orderers.gate.open();
                     return Ok(());
                 }
-                Ended::Refused(status) => return Err(status),
+                Ended::Refused(status) => {
+                    drop(permit);
+                    // A client that is told of a refusal sends a new transaction. A slower orderer may
+                    // have a newer config, and order this one as well.
+                    let accepted = timeout_at(deadline, round.is_accepted_late()).await;
+                    return if accepted.unwrap_or(false) { Ok(()) } else { Err(status) };
+                }
                 Ended::Failed if Instant::now() < deadline && round.race.again() => {
                     orderers.gate.shut();
                 }
@@ -304,8 +320,8 @@ impl Inner {
         let text = unsuccessful(&answer);
         tracing::debug!(orderer = %orderer.endpoint.address, reason = %text, "an orderer refused");
         // An orderer that lacks the channel at present is at fault, not the transaction.
-        let missing = answer.status == i32::from(common::Status::NotFound)
-            || answer.info.contains(NO_CHANNEL);
+        let missing =
+            answer.status == i32::from(common::Status::NotFound) || lacks_channel(&answer.info);
         if (400..500).contains(&answer.status) && !missing {
             return Attempt::Refused(Status::aborted(text));
         }

@@ -45,6 +45,8 @@ pub enum Answer {
     Refusal(&'static str),
     /// Ends the stream without an answer.
     Break,
+    /// Accepts after this time.
+    Late(Duration),
     /// Never answers.
     Silence,
 }
@@ -80,6 +82,10 @@ impl AtomicBroadcast for Orderer {
                     Some(Answer::Status(status)) => (status, "told so"),
                     Some(Answer::Refusal(info)) => (common::Status::BadRequest, info),
                     Some(Answer::Break) => return,
+                    Some(Answer::Late(delay)) => {
+                        tokio::time::sleep(delay).await;
+                        (common::Status::Success, "")
+                    }
                     Some(Answer::Silence) => std::future::pending().await,
                 };
                 let accepted = status == common::Status::Success;

@@ -172,9 +172,9 @@ fn asked(orderers: &[Orderer]) -> usize {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_orderer_without_the_channel_is_passed_over() {
-    for answer in
-        [Answer::Status(common::Status::NotFound), Answer::Refusal("channel does not exist")]
-    {
+    let by_fabric = Answer::Refusal("channel does not exist");
+    let by_weft = Answer::Refusal("channel \"other\" does not exist");
+    for answer in [Answer::Status(common::Status::NotFound), by_fabric, by_weft] {
         let (_world, node, orderers) = network(2, false).await;
         submit(&node, "other").await.unwrap();
         let at = orderers.iter().position(|orderer| !orderer.taken.lock().is_empty()).unwrap();
@@ -182,6 +182,25 @@ async fn an_orderer_without_the_channel_is_passed_over() {
         submit(&node, "other").await.unwrap();
         assert_eq!(orderers[1 - at].taken.lock().len(), 1);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_second_orderers_refusal_does_not_hide_that_the_first_accepts() {
+    let delay = Duration::from_millis(100);
+    let orderer_delays = Delays { floor: delay, ceiling: delay };
+    let options = gateway::Options { orderer_delays, ..gateway::Options::default() };
+    let (_world, node, orderers) = network_with(2, false, options).await;
+    // The orderer that is called first is slow, and the other refuses.
+    let mut ask = std::pin::pin!(submit(&node, "other"));
+    script(&orderers, &[Answer::Late(Duration::from_secs(2))]);
+    let is_called = |orderer: &Orderer| orderer.script.lock().is_empty();
+    tokio::select! {
+        answer = &mut ask => panic!("{answer:?}"),
+        () = crate::node::until(|| orderers.iter().any(is_called)) => {}
+    }
+    script(&orderers, &[Answer::Status(common::Status::Forbidden)]);
+    ask.await.unwrap();
+    assert!(taken(&orderers) > 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
