@@ -228,6 +228,10 @@ pub struct Gateway {
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
     pub hot_key_wait: Duration,
+    /// Chaincodes whose transactions take no turns on hot keys at this peer, each as `NAME` or
+    /// `CHANNEL.NAME`. Of two concurrent transactions on one of their keys only one is valid, as in
+    /// Fabric. Default none.
+    pub hot_key_exclusions: Vec<String>,
 }
 
 impl Default for Gateway {
@@ -237,6 +241,7 @@ impl Default for Gateway {
             endorsement_timeout: Duration::from_secs(30),
             broadcast_timeout: Duration::from_secs(30),
             hot_key_wait: Duration::from_secs(10),
+            hot_key_exclusions: Vec::new(),
             dial_timeout: Duration::from_secs(3),
         }
     }

@@ -96,6 +96,11 @@ impl Settings for PeerSettings {
         check.duration("gateway.endorsementTimeout", self.gateway.endorsement_timeout);
         check.duration("gateway.broadcastTimeout", self.gateway.broadcast_timeout);
         check.duration("gateway.dialTimeout", self.gateway.dial_timeout);
+        for entry in self.gateway.hot_key_exclusions.iter().filter(|entry| !names_chaincode(entry))
+        {
+            let reason = format!("must list chaincodes as NAME or CHANNEL.NAME, not {entry:?}");
+            check.problem("gateway.hotKeyExclusions", reason);
+        }
         check.duration("discovery.refreshInterval", self.discovery.refresh_interval);
         for (index, peer) in self.known_peers.iter().enumerate() {
             check.text(&format!("knownPeers[{index}].mspId"), &peer.msp_id);
@@ -535,6 +540,11 @@ impl Check {
         self.positive("deliverClient.bufferBlocks", client.buffer_blocks);
         self.positive("deliverClient.bufferBytes", client.buffer_bytes);
     }
+}
+
+fn names_chaincode(entry: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+    entry.split('.').all(|part| !part.is_empty() && part.chars().all(is_allowed))
 }
 
 fn valid_host(host: &str) -> bool {

@@ -124,6 +124,10 @@ fn errors_name_the_field() {
     check(peer("limits: { maxConnections: many }", &[]).unwrap_err(), "limits.maxConnections");
     check(peer("gateway: { dialTimeout: 5 }", &[]).unwrap_err(), "gateway.dialTimeout");
     check(
+        peer("", &[("WEFT_GATEWAY_HOT_KEY_EXCLUSIONS", "[pay, bank.loans]")]).unwrap_err(),
+        "gateway.hotKeyExclusions: must list chaincodes as NAME or CHANNEL.NAME, not \"[pay\"",
+    );
+    check(
         peer("", &[("WEFT_LIMITS_MAX_CONNECTIONS", "many")]).unwrap_err(),
         "failed to apply WEFT_LIMITS_MAX_CONNECTIONS to limits.maxConnections",
     );

@@ -1,37 +1,36 @@
 //! One stream to a contract, shared by its pending transactions.
 
-use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
 use parking_lot::Mutex;
 use prost::Message;
-use tokio::sync::mpsc;
-use tokio::time::{Interval, MissedTickBehavior};
+use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
+use tokio::time::{Instant, Interval, MissedTickBehavior, timeout_at};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use weft_protos::peer::ChaincodeMessage;
 use weft_protos::peer::chaincode_message::Type;
 
 use crate::admission::Admitted;
+use crate::config::RuntimeConfig;
 use crate::error::ExecuteError;
+use crate::runs::{Key, Probe, Runs, Sign, Standing, TICKS_PER_TIMEOUT};
+use crate::shim;
 
 /// Queued messages to a contract; senders wait when there are more.
 pub(super) const OUTBOX: usize = 256;
 /// Queued messages of one transaction. Contracts wait for each answer, so only a faulty one sends more.
 const INBOX: usize = 4;
-
-/// A transaction on a stream.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) struct Key {
-    pub(super) channel: String,
-    pub(super) tx_id: String,
-}
-
-/// The pending transactions; `None` once the stream has ended. Messages are boxed, as a channel
-/// allocates room for 32 of them.
-type Pending = Option<HashMap<Key, mpsc::Sender<Box<ChaincodeMessage>>>>;
+/// Most refusals and probes that wait for room in the outbox.
+const BACKLOG: usize = 4096;
+/// Longest wait for the answer to the probe that identifies the shim.
+const PROBE_WAIT: Duration = Duration::from_secs(2);
+/// The bounds of a timer's period.
+const MIN_TICK: Duration = Duration::from_millis(1);
+const MAX_TICK: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// A registered contract's stream.
 #[derive(Debug)]
@@ -40,8 +39,17 @@ pub(super) struct Connection {
     admitted: Admitted,
     /// The contract's address, for logs.
     address: String,
+    /// Whether its REGISTER had one.
+    has_timestamp: bool,
     out: mpsc::Sender<ChaincodeMessage>,
-    pending: Mutex<Pending>,
+    backlog: Arc<Semaphore>,
+    /// `None` once the stream has ended.
+    runs: Mutex<Option<Runs>>,
+    /// Notified when an abandoned run may have ended.
+    freed: Notify,
+    /// Whether the shim allows repeats; `None` until it has answered a probe.
+    repeats: watch::Sender<Option<bool>>,
+    probed_at: OnceLock<Instant>,
     closed: CancellationToken,
     max_message_bytes: usize,
 }
@@ -50,12 +58,24 @@ impl Connection {
     pub(super) fn new(
         admitted: Admitted,
         address: String,
+        has_timestamp: bool,
         out: mpsc::Sender<ChaincodeMessage>,
         closed: CancellationToken,
         max_message_bytes: usize,
     ) -> Self {
-        let pending = Mutex::new(Some(HashMap::new()));
-        Self { admitted, address, out, pending, closed, max_message_bytes }
+        Self {
+            admitted,
+            address,
+            has_timestamp,
+            out,
+            backlog: Arc::new(Semaphore::new(BACKLOG)),
+            runs: Mutex::new(Some(Runs::default())),
+            freed: Notify::new(),
+            repeats: watch::channel(None).0,
+            probed_at: OnceLock::new(),
+            closed,
+            max_message_bytes,
+        }
     }
 
     pub(super) fn id(&self) -> &str {
@@ -67,17 +87,22 @@ impl Connection {
     }
 
     pub(super) fn is_open(&self) -> bool {
-        self.pending.lock().is_some()
+        self.runs.lock().is_some()
     }
 
-    /// Whether this transaction is pending here.
+    /// Whether this transaction's id is taken here.
     pub(super) fn executes(&self, key: &Key) -> bool {
-        self.pending.lock().as_ref().is_some_and(|transactions| transactions.contains_key(key))
+        self.with_runs(|runs| runs.contains(key))
     }
 
     /// The number of pending transactions.
     pub(super) fn load(&self) -> usize {
-        self.pending.lock().as_ref().map_or(0, HashMap::len)
+        self.with_runs(|runs| runs.load())
+    }
+
+    /// Gives the default after the stream's end.
+    fn with_runs<R: Default>(&self, action: impl FnOnce(&mut Runs) -> R) -> R {
+        self.runs.lock().as_mut().map(action).unwrap_or_default()
     }
 
     /// Queues a message if there is room, for senders that must not wait.
@@ -85,33 +110,93 @@ impl Connection {
         self.out.try_send(message).is_ok()
     }
 
-    /// Starts a transaction on this stream.
-    pub(super) fn open(self: &Arc<Self>, key: Key) -> Result<Exchange, ExecuteError> {
+    /// Sends a message that must not be lost to a full outbox, without waiting.
+    fn send_soon(&self, message: ChaincodeMessage) {
+        let Err(TrySendError::Full(message)) = self.out.try_send(message) else { return };
+        let Ok(permit) = Arc::clone(&self.backlog).try_acquire_owned() else { return };
+        let Ok(tasks) = tokio::runtime::Handle::try_current() else { return };
+        let out = self.out.clone();
+        let closed = self.closed.clone();
+        tasks.spawn(async move {
+            let _ = closed.run_until_cancelled(out.send(message)).await;
+            drop(permit);
+        });
+    }
+
+    /// Starts a transaction of a client on this stream.
+    pub(super) fn open(self: &Arc<Self>, key: Key, client: u64) -> Result<Exchange, ExecuteError> {
         let (sender, inbox) = mpsc::channel(INBOX);
-        let mut pending = self.pending.lock();
-        let transactions = pending.as_mut().ok_or(ExecuteError::StreamTerminated)?;
-        if transactions.contains_key(&key) {
+        let mut guard = self.runs.lock();
+        let runs = guard.as_mut().ok_or(ExecuteError::StreamTerminated)?;
+        if runs.contains(&key) {
             let Key { channel, tx_id } = key;
             return Err(ExecuteError::DuplicateTransaction { tx_id, channel });
         }
-        transactions.insert(key.clone(), sender);
-        drop(pending);
-        Ok(Exchange { connection: Arc::clone(self), key, inbox })
+        runs.insert(key.clone(), sender);
+        drop(guard);
+        let connection = Arc::clone(self);
+        Ok(Exchange { connection, key, inbox, unstarted: Some(client), unanswered: None })
+    }
+
+    /// Whether a transaction may run here again as soon as it has ended. The first call probes the shim.
+    pub(super) async fn allows_repeats(&self) -> bool {
+        if let Some(known) = self.known_repeats() {
+            return known;
+        }
+        let probed_at = *self.probed_at.get_or_init(|| {
+            self.send_soon(shim::probe());
+            Instant::now()
+        });
+        let mut answer = self.repeats.subscribe();
+        let _ = timeout_at(probed_at + PROBE_WAIT, answer.wait_for(Option::is_some)).await;
+        self.known_repeats().unwrap_or(false)
+    }
+
+    /// The answer of [`allows_repeats`](Self::allows_repeats), if it needs no wait.
+    pub(super) fn known_repeats(&self) -> Option<bool> {
+        let answered = *self.repeats.borrow();
+        let is_overdue = || self.probed_at.get().is_some_and(|at| at.elapsed() >= PROBE_WAIT);
+        answered.or_else(|| is_overdue().then_some(false))
+    }
+
+    /// Waits until the contract has ended an abandoned run, and returns whether its id may be used again.
+    pub(super) async fn await_abandoned(&self, key: &Key) -> bool {
+        let is_abandoned = || self.with_runs(|runs| runs.is_abandoned(key));
+        if !is_abandoned() {
+            return !self.executes(key);
+        }
+        if !self.allows_repeats().await {
+            return false;
+        }
+        loop {
+            let freed = self.freed.notified();
+            if !is_abandoned() {
+                return true;
+            }
+            freed.await;
+        }
     }
 
     /// Ends the stream: every transaction on it fails at once.
     pub(super) fn close(&self) {
-        *self.pending.lock() = None;
+        *self.runs.lock() = None;
         self.closed.cancel();
+        self.freed.notify_waiters();
     }
 
-    /// Reads the stream to its end, which it returns, and closes the connection.
+    /// Reads the stream to its end, which it returns, and closes the connection. It reports each change
+    /// of the contract's standing, and ends the stream of a hung one.
     pub(super) async fn run(
         &self,
         mut inbound: impl Stream<Item = Result<ChaincodeMessage, Status>> + Unpin,
-        keepalive: Option<Duration>,
+        config: &RuntimeConfig,
+        mut on_standing: impl FnMut(Standing),
     ) -> Result<(), Status> {
-        let mut beat = keepalive.map(ticker);
+        let mut beat = config.keepalive.map(ticker);
+        let mut clock = ticker(config.execute_timeout / TICKS_PER_TIMEOUT);
+        // A contract under development may be halted in a debugger.
+        let worst = if config.development { Standing::Unresponsive } else { Standing::Hung };
+        let mut reported = Standing::Answering;
         let result = loop {
             tokio::select! {
                 () = self.closed.cancelled() => break Ok(()),
@@ -119,6 +204,7 @@ impl Connection {
                     // With a full outbox there is traffic, and no need for KEEPALIVE.
                     self.try_send(message_of(Type::Keepalive));
                 }
+                _ = clock.tick() => self.on_tick(),
                 message = inbound.next() => match message {
                     None => break Ok(()),
                     Some(Err(status)) => break Err(status),
@@ -126,12 +212,32 @@ impl Connection {
                         if let Err(status) = self.receive(message) {
                             break Err(status);
                         }
+                        // Only a tick makes the standing worse.
+                        if reported == Standing::Answering {
+                            continue;
+                        }
                     }
                 },
+            }
+            let standing = self.with_runs(|runs| runs.standing()).min(worst);
+            if standing != reported {
+                reported = standing;
+                on_standing(standing);
+            }
+            if standing == Standing::Hung {
+                break Err(Status::deadline_exceeded("the contract has stopped answering"));
             }
         };
         self.close();
         result
+    }
+
+    fn on_tick(&self) {
+        match self.with_runs(Runs::on_tick) {
+            Some(Probe::First) => self.send_soon(shim::probe()),
+            Some(Probe::Second) => self.send_soon(shim::second_probe(self.has_timestamp)),
+            None => {}
+        }
     }
 
     /// Forwards a message to its transaction. Never waits, so that transactions cannot delay each other.
@@ -144,40 +250,51 @@ impl Connection {
             let text = format!("cannot handle message {} in state ready", kind.as_str_name());
             return Err(Status::failed_precondition(text));
         }
+        let sign = sign_of(&message);
+        if message.txid == shim::PROBE_ID {
+            self.on_probe_answered(shim::allows_repeats(&message));
+        }
         let key = Key { channel: message.channel_id, tx_id: message.txid };
         let message =
             ChaincodeMessage { channel_id: String::new(), txid: String::new(), ..message };
-        let pending = self.pending.lock();
-        let sender = pending.as_ref().and_then(|transactions| transactions.get(&key));
-        let Some(sender) = sender else {
-            drop(pending);
-            self.answer_unknown(kind, key);
-            return Ok(());
-        };
-        if sender.try_send(Box::new(message)).is_err() {
-            drop(pending);
-            tracing::warn!(
+        let is_forwarded = self.with_runs(|runs| {
+            runs.on_message(&key, sign).map(|inbox| inbox.try_send(Box::new(message)).is_ok())
+        });
+        match is_forwarded {
+            Some(true) => {}
+            Some(false) => tracing::warn!(
                 chaincode = self.id(),
                 tx_id = key.tx_id,
                 kind = kind.as_str_name(),
                 "dropped a message of a contract that does not wait for answers"
-            );
+            ),
+            None if sign == Sign::Request => self.refuse(kind, key),
+            None => self.freed.notify_waiters(),
         }
         Ok(())
     }
 
-    /// Answers a request for a transaction that has ended, as after a timeout, so that the contract stops
-    /// waiting. Its last message needs no answer.
-    fn answer_unknown(&self, kind: Type, key: Key) {
-        if matches!(kind, Type::Completed | Type::Error) {
-            return;
+    /// A busy shim may refuse a probe in other words, so one good answer counts for good.
+    fn on_probe_answered(&self, allows_repeats: bool) {
+        let earlier = *self.repeats.borrow();
+        if earlier.is_none() && !allows_repeats {
+            tracing::info!(
+                chaincode = self.id(),
+                "the contract's shim cannot repeat a transaction, so its calls take no turns on hot keys"
+            );
         }
+        self.repeats.send_replace(Some(allows_repeats || earlier == Some(true)));
+    }
+
+    /// Answers a request of a transaction that the peer has given up. Without an answer the contract would
+    /// wait forever, in Java with one of its five threads.
+    fn refuse(&self, kind: Type, key: Key) {
         let text = format!(
             "{} failed: transaction ID: {}: no ledger context",
             kind.as_str_name(),
             key.tx_id
         );
-        self.try_send(ChaincodeMessage {
+        self.send_soon(ChaincodeMessage {
             r#type: Type::Error.into(),
             payload: text.into(),
             channel_id: key.channel,
@@ -192,43 +309,108 @@ pub(super) struct Exchange {
     connection: Arc<Connection>,
     key: Key,
     inbox: mpsc::Receiver<Box<ChaincodeMessage>>,
+    /// The client, until the first message is sent.
+    unstarted: Option<u64>,
+    /// The request that is being served.
+    unanswered: Option<Type>,
 }
 
 impl Exchange {
-    /// Sends a message of this transaction.
-    pub(super) async fn send(&self, mut message: ChaincodeMessage) -> Result<(), ExecuteError> {
-        message.channel_id.clone_from(&self.key.channel);
-        message.txid.clone_from(&self.key.tx_id);
-        let (size, limit) = (message.encoded_len(), self.connection.max_message_bytes);
+    pub(super) fn connection(&self) -> &Arc<Connection> {
+        &self.connection
+    }
+
+    /// Sends the first message of this transaction, or the answer to a request.
+    pub(super) async fn send(&mut self, mut message: ChaincodeMessage) -> Result<(), ExecuteError> {
+        let Self { connection, key, unstarted, unanswered, .. } = self;
+        message.channel_id.clone_from(&key.channel);
+        message.txid.clone_from(&key.tx_id);
+        let (size, limit) = (message.encoded_len(), connection.max_message_bytes);
         if size > limit {
             return Err(ExecuteError::TooLarge { size, limit });
         }
-        tokio::select! {
+        let room = tokio::select! {
             biased;
-            () = self.connection.closed.cancelled() => Err(ExecuteError::StreamTerminated),
-            sent = self.connection.out.send(message) => {
-                sent.map_err(|_| ExecuteError::StreamTerminated)
-            }
+            () = connection.closed.cancelled() => None,
+            room = connection.out.reserve() => room.ok(),
+        };
+        let room = room.ok_or(ExecuteError::StreamTerminated)?;
+        // Recorded first, so that the run's end cannot overtake its start.
+        if let Some(client) = unstarted.take() {
+            connection.with_runs(|runs| runs.on_started(key, client));
         }
+        room.send(message);
+        *unanswered = None;
+        Ok(())
     }
 
     /// Waits for the contract's next message.
     pub(super) async fn receive(&mut self) -> Result<ChaincodeMessage, ExecuteError> {
-        self.inbox.recv().await.map(|message| *message).ok_or(ExecuteError::StreamTerminated)
+        let message = self.inbox.recv().await.ok_or(ExecuteError::StreamTerminated)?;
+        self.unanswered = Some(message.r#type());
+        Ok(*message)
     }
 }
 
 impl Drop for Exchange {
     fn drop(&mut self) {
-        if let Some(transactions) = self.connection.pending.lock().as_mut() {
-            transactions.remove(&self.key);
+        let Self { connection, key, inbox, unanswered, .. } = self;
+        if !connection.with_runs(|runs| runs.on_dropped(key)) {
+            return;
         }
+        let queued = std::iter::from_fn(|| inbox.try_recv().ok()).map(|message| message.r#type());
+        for kind in unanswered.take().into_iter().chain(queued).filter(|kind| !is_last(*kind)) {
+            connection.refuse(kind, key.clone());
+        }
+    }
+}
+
+/// The streams that a call has used, those of the contracts that it called included.
+#[derive(Debug, Clone, Default)]
+pub struct Streams(Vec<Arc<Connection>>);
+
+impl Streams {
+    pub(super) fn add(&mut self, connection: &Arc<Connection>) {
+        if !self.0.iter().any(|known| Arc::ptr_eq(known, connection)) {
+            self.0.push(Arc::clone(connection));
+        }
+    }
+
+    /// Whether the call may run again under its transaction id. That is safe only with some shims, and
+    /// it can take a moment to identify one.
+    pub async fn allow_repeats(&self) -> bool {
+        for connection in &self.0 {
+            if !connection.allows_repeats().await {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Whether it is known already that the call must not run again.
+    #[must_use]
+    pub fn forbid_repeats(&self) -> bool {
+        self.0.iter().any(|connection| connection.known_repeats() == Some(false))
     }
 }
 
 /// A message with only a type.
 pub(super) fn message_of(kind: Type) -> ChaincodeMessage {
     ChaincodeMessage { r#type: kind.into(), ..Default::default() }
+}
+
+fn is_last(kind: Type) -> bool {
+    matches!(kind, Type::Completed | Type::Error)
+}
+
+fn sign_of(message: &ChaincodeMessage) -> Sign {
+    match message.r#type() {
+        kind if !is_last(kind) => Sign::Request,
+        // A probe says nothing about the contract's own code.
+        Type::Completed if message.txid != shim::PROBE_ID => Sign::Completed,
+        _ if shim::is_overload(message) => Sign::Overloaded,
+        _ => Sign::Failed,
+    }
 }
 
 fn belongs_to_transaction(kind: Type) -> bool {
@@ -246,7 +428,8 @@ fn belongs_to_transaction(kind: Type) -> bool {
 }
 
 fn ticker(period: Duration) -> Interval {
-    let mut ticker = tokio::time::interval_at(tokio::time::Instant::now() + period, period);
+    let period = period.clamp(MIN_TICK, MAX_TICK);
+    let mut ticker = tokio::time::interval_at(Instant::now() + period, period);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     ticker
 }

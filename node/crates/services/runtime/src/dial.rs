@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{Stream, StreamExt};
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -69,6 +70,8 @@ pub(super) async fn dial(
         if shared.registry.is_connected(id) {
             return Ok(());
         }
+        let mute = service.mute.lock().take().map(|address| address.to_string());
+        shared.outages.on_dial_failed(id, mute.as_deref());
         if !error.is_transient() || Instant::now() + backoff >= deadline {
             return Err(error);
         }
@@ -85,6 +88,8 @@ struct Service {
     target: package::Connection,
     /// The URI with the package's address, which requests name at every instance.
     origin: Uri,
+    /// The instance that has taken a connection and has not answered yet.
+    mute: Mutex<Option<SocketAddr>>,
 }
 
 /// The stream to an instance that has sent REGISTER.
@@ -105,7 +110,13 @@ impl Service {
             let host = origin.host().unwrap_or_default();
             unbracket(host).clone_into(&mut target.domain);
         }
-        Ok(Self { shared: Arc::clone(shared), id: id.to_owned(), target, origin })
+        Ok(Self {
+            shared: Arc::clone(shared),
+            id: id.to_owned(),
+            target,
+            origin,
+            mute: Mutex::default(),
+        })
     }
 
     fn unreachable(&self, reason: impl Into<String>) -> LaunchError {
@@ -207,20 +218,32 @@ impl Service {
 
     /// Opens a stream to one instance.
     async fn open(&self, address: SocketAddr) -> Result<Opened, LaunchError> {
-        let config = &self.shared.config;
         let endpoint = endpoint(&self.target, &address.to_string())?.origin(self.origin.clone());
         let channel = endpoint.connect().await.map_err(|e| self.unreachable(report(&e)))?;
+        *self.mute.lock() = Some(address);
+        let opened = self.handshake(address, channel).await;
+        *self.mute.lock() = None;
+        opened
+    }
+
+    async fn handshake(
+        &self,
+        address: SocketAddr,
+        channel: Channel,
+    ) -> Result<Opened, LaunchError> {
         let (out, outbox) = mpsc::channel(OUTBOX);
         let closed = self.shared.shutdown.child_token();
         let mut inbound = open_stream(&self.shared, channel, outbox, closed.clone())
             .await
             .map_err(|status| self.unreachable(status_text(&status)))?;
         let announced = read_register(&mut inbound).await;
-        let announced = announced.map_err(|status| self.refused(status_text(&status)))?;
-        let admitted = Admitted::dialled(&self.id, &announced);
+        let Registration { id, has_timestamp } =
+            announced.map_err(|status| self.refused(status_text(&status)))?;
+        let admitted = Admitted::dialled(&self.id, &id);
         let admitted = admitted.map_err(|refusal| self.refused(refusal.to_string()))?;
-        let limit = config.max_message_bytes;
-        let connection = Connection::new(admitted, address.to_string(), out, closed, limit);
+        let limit = self.shared.config.max_message_bytes;
+        let connection =
+            Connection::new(admitted, address.to_string(), has_timestamp, out, closed, limit);
         Ok(Opened { address, connection: Arc::new(connection), inbound })
     }
 }
@@ -280,7 +303,10 @@ pub(super) async fn serve(
     if let Some(metrics) = &shared.metrics {
         metrics.connected(chaincode);
     }
-    let result = connection.run(inbound, shared.config.keepalive).await;
+    let mut watched = shared.outages.watch(chaincode, address);
+    let result =
+        connection.run(inbound, &shared.config, |standing| watched.on_standing(standing)).await;
+    drop(watched);
     shared.registry.deregister(chaincode);
     if let Some(metrics) = &shared.metrics {
         metrics.disconnected(chaincode);
@@ -295,10 +321,17 @@ pub(super) async fn serve(
     result
 }
 
-/// Reads REGISTER, the first message of a stream, and returns the announced id.
+/// What a contract's REGISTER says.
+pub(super) struct Registration {
+    /// The announced id.
+    pub(super) id: String,
+    pub(super) has_timestamp: bool,
+}
+
+/// Reads REGISTER, the first message of a stream.
 pub(super) async fn read_register(
     inbound: &mut (impl Stream<Item = Result<ChaincodeMessage, Status>> + Unpin),
-) -> Result<String, Status> {
+) -> Result<Registration, Status> {
     loop {
         let Some(message) = inbound.next().await else {
             return Err(Status::cancelled("the stream ended before REGISTER"));
@@ -306,7 +339,10 @@ pub(super) async fn read_register(
         let message = message?;
         match message.r#type() {
             Type::Keepalive => {}
-            Type::Register => return announced_id(message),
+            Type::Register => {
+                let has_timestamp = message.timestamp.is_some();
+                return Ok(Registration { id: announced_id(message)?, has_timestamp });
+            }
             other => {
                 let text =
                     format!("cannot handle message {} in state created", other.as_str_name());

@@ -7,8 +7,9 @@ use prost::Message;
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{ChaincodeAdditionalParams, ChaincodeMessage};
 
-use crate::connection::{Connection, Exchange, Key, message_of};
+use crate::connection::{Connection, Exchange, message_of};
 use crate::error::ExecuteError;
+use crate::runs::Key;
 
 /// Most writes or reads in one message: Fabric's default.
 const MAX_BATCH: u32 = 1000;
@@ -47,8 +48,7 @@ impl Instances {
     /// Starts a transaction at the instance with the fewest pending ones, in turn where several have as
     /// few. A transaction that is pending returns to its instance, which refuses it: otherwise a chain
     /// of calls could come back to a contract that is part of it.
-    pub(super) fn open(&self, channel: &str, tx_id: &str) -> Result<Exchange, ExecuteError> {
-        let key = Key { channel: channel.to_owned(), tx_id: tx_id.to_owned() };
+    pub(super) fn open(&self, key: Key, client: u64) -> Result<Exchange, ExecuteError> {
         let mut connections = self.connections.lock();
         connections.retain(|connection| connection.is_open());
         let own = connections.iter().position(|connection| connection.executes(&key));
@@ -59,7 +59,19 @@ impl Instances {
         let position = own.or_else(idlest).ok_or(ExecuteError::StreamTerminated)?;
         let connection = connections.remove(position);
         connections.push(Arc::clone(&connection));
-        connection.open(key)
+        connection.open(key, client)
+    }
+
+    /// As [`Connection::await_abandoned`], at the instance that has the transaction.
+    pub(super) async fn await_abandoned(&self, key: Key) -> bool {
+        let holder = {
+            let connections = self.connections.lock();
+            connections.iter().find(|connection| connection.executes(&key)).cloned()
+        };
+        match holder {
+            Some(connection) => connection.await_abandoned(&key).await,
+            None => true,
+        }
     }
 
     /// Ends all streams.

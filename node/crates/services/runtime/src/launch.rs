@@ -35,6 +35,14 @@ pub(crate) async fn instances(shared: &Arc<Shared>, id: &str) -> Launched {
         .unwrap_or_else(|| Err(Arc::new(LaunchError::Shutdown)))
 }
 
+/// Launches a contract that has no instance, without waiting for it.
+pub(crate) fn begin(shared: &Arc<Shared>, id: String) {
+    if !shared.shutdown.is_cancelled() && matches!(shared.registry.look_up(&id), Lookup::Launch(_))
+    {
+        tokio::spawn(launch(Arc::clone(shared), id));
+    }
+}
+
 /// Connects to the contract of `id`, whose launch the registry holds, and reports a failure there; the
 /// registration reports success.
 async fn launch(shared: Arc<Shared>, id: String) {

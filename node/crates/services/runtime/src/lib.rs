@@ -25,6 +25,8 @@
 //! - A contract reached by `Connect` must announce the id of the dialled package.
 //! - A service may have several instances: the peer connects to every address of its name and distributes
 //!   the transactions. Fabric has one connection for a package.
+//! - The id of a transaction that has timed out stays taken until the contract ends it, and the stream of
+//!   a contract that stops answering is closed (`runs`). Fabric does neither.
 //! - Rich queries work without CouchDB.
 //! - A range query of private keys fails if this peer lacks values: its organization is not a member of
 //!   the collection, or a value is still missing. Fabric's peers leave such keys out, or return outdated
@@ -51,6 +53,7 @@ mod launch;
 mod launcher;
 mod ledger_state;
 pub mod metrics;
+mod outages;
 pub mod package;
 mod pods;
 mod query;
@@ -58,19 +61,23 @@ mod query_metrics;
 mod register;
 mod registry;
 mod resolver;
+mod runs;
 mod runtime;
 mod shared;
+mod shim;
 mod state;
 mod supervise;
 mod transaction;
 
 pub use builds::InstallError;
 pub use config::RuntimeConfig;
+pub use connection::Streams;
 pub use error::{ChaincodeError, ExecuteError, LaunchError};
 pub use host::{CollectionAccess, Host, HostError, Target};
 pub use launcher::Launcher;
 pub use ledger_state::LedgerState;
 pub use metrics::RuntimeMetrics;
+pub use outages::{Hang, Outages};
 pub use pods::PackageService;
 pub use register::ChaincodeSupport;
 pub use resolver::Resolver;

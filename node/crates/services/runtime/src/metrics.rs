@@ -1,9 +1,11 @@
 //! Metrics of the runtime, with Fabric's names (core/chaincode/metrics.go). The label
 //! `chaincode` is the id that the contract registers under.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use prometheus::{HistogramOpts, HistogramVec, IntCounterVec, IntGaugeVec, Opts, Registry};
+use prometheus::{
+    GaugeVec, HistogramOpts, HistogramVec, IntCounterVec, IntGaugeVec, Opts, Registry,
+};
 use weft_protos::peer::chaincode_message::Type;
 
 use weft_ops::field::CHANNEL;
@@ -26,6 +28,8 @@ const BUILD_BUCKETS: [f64; 8] = [1.0, 5.0, 15.0, 30.0, 60.0, 120.0, 300.0, 600.0
 #[derive(Debug, Clone)]
 pub struct RuntimeMetrics {
     connected: IntGaugeVec,
+    unresponsive: IntGaugeVec,
+    last_hang: GaugeVec,
     build_duration: HistogramVec,
     restarts: IntCounterVec,
     launch_duration: HistogramVec,
@@ -54,6 +58,16 @@ impl RuntimeMetrics {
         let connected = Opts::new("chaincode_connections", "Streams to the chaincode.");
         let connected = IntGaugeVec::new(connected, &[CHAINCODE])?;
         registry.register(Box::new(connected.clone()))?;
+        let unresponsive =
+            Opts::new("chaincode_unresponsive", "1 while the contract does not answer.");
+        let unresponsive = IntGaugeVec::new(unresponsive, &[CHAINCODE])?;
+        registry.register(Box::new(unresponsive.clone()))?;
+        let last_hang = Opts::new(
+            "chaincode_last_hang_timestamp_seconds",
+            "When the peer last gave up on a process of the contract; 0 if never.",
+        );
+        let last_hang = GaugeVec::new(last_hang, &[CHAINCODE])?;
+        registry.register(Box::new(last_hang.clone()))?;
         let builds = HistogramOpts::new(
             "chaincode_build_duration",
             "Time to build a chaincode package, in seconds.",
@@ -63,6 +77,8 @@ impl RuntimeMetrics {
         registry.register(Box::new(build_duration.clone()))?;
         Ok(Self {
             connected,
+            unresponsive,
+            last_hang,
             queries: QueryMetrics::register(registry)?,
             build_duration,
             restarts: counter(
@@ -104,6 +120,18 @@ impl RuntimeMetrics {
 
     pub(super) fn disconnected(&self, chaincode: &str) {
         self.connected.with_label_values(&[chaincode]).dec();
+    }
+
+    pub(super) fn set_outage(
+        &self,
+        chaincode: &str,
+        is_unresponsive: bool,
+        last_hang: Option<SystemTime>,
+    ) {
+        self.unresponsive.with_label_values(&[chaincode]).set(i64::from(is_unresponsive));
+        let since_epoch = last_hang.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+        let seconds = since_epoch.unwrap_or_default().as_secs_f64();
+        self.last_hang.with_label_values(&[chaincode]).set(seconds);
     }
 
     pub(super) fn built(&self, chaincode: &str, took: Duration, success: bool) {

@@ -4,13 +4,13 @@
 //! A client may read only the package that its certificate names, also in development mode.
 
 use std::io::{Read, Seek, SeekFrom};
-use std::time::UNIX_EPOCH;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use tonic::{Request, Response, Status};
 use weft_blocking::blocking;
 use weft_protos::packages::packages_server::{Packages, PackagesServer};
 use weft_protos::packages::{
-    GetStatusRequest, GetStatusResponse, ReadRequest, ReadResponse, StoredPackage,
+    GetStatusRequest, GetStatusResponse, Hang, ReadRequest, ReadResponse, StoredPackage,
 };
 use weft_rpc::listen::PeerInfo;
 
@@ -86,6 +86,10 @@ fn authorize<T>(request: &Request<T>, package_id: &str) -> Result<PackageId, Sta
     }
 }
 
+fn unix_millis(time: SystemTime) -> i64 {
+    time.duration_since(UNIX_EPOCH).map_or(0, |age| age.as_millis().try_into().unwrap_or(0))
+}
+
 impl Runtime {
     /// Describes an installed package, without its definitions. Blocks on the disk.
     ///
@@ -94,15 +98,18 @@ impl Runtime {
     pub fn stored_package(&self, id: &PackageId) -> Result<StoredPackage, StoreError> {
         let metadata = self.packages().file(id)?.metadata().ok();
         let installed = metadata.as_ref().and_then(|file| file.modified().ok());
-        let installed = installed.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         let PodType { kind, image } = self.pod_type(id)?;
         let package_id = id.to_string();
+        let hangs = self.outages().hangs(&package_id).into_iter();
+        let hangs = hangs.map(|hang| Hang { address: hang.address, at_ms: unix_millis(hang.at) });
         Ok(StoredPackage {
             connected: self.is_connected(&package_id),
+            unresponsive: self.outages().unresponsive().contains(&package_id),
+            hangs: hangs.collect(),
             package_id,
             pod_type: kind,
             image,
-            installed_at_ms: installed.map_or(0, |age| age.as_millis().try_into().unwrap_or(0)),
+            installed_at_ms: installed.map_or(0, unix_millis),
             size: metadata.map_or(0, |file| file.len()),
             definitions: Vec::new(),
         })

@@ -17,7 +17,7 @@ use weft_rpc::outbox::gathered;
 use crate::admission::{Admitted, Holder, Refusal};
 use crate::builds;
 use crate::connection::{Connection, OUTBOX};
-use crate::dial::{read_register, serve};
+use crate::dial::{Registration, read_register, serve};
 use crate::package::{PackageId, StoreError};
 use crate::shared::Shared;
 
@@ -115,15 +115,17 @@ impl Session {
 
     async fn converse(self, mut inbound: Streaming<ChaincodeMessage>) -> Result<(), Status> {
         let opening = read_register(&mut inbound);
-        let id = tokio::time::timeout(self.shared.config.startup_timeout, opening)
-            .await
-            .map_err(|_| Status::deadline_exceeded("no REGISTER in time"))??;
+        let Registration { id, has_timestamp } =
+            tokio::time::timeout(self.shared.config.startup_timeout, opening)
+                .await
+                .map_err(|_| Status::deadline_exceeded("no REGISTER in time"))??;
         let admitted = self.admit(id).await.map_err(|refusal| {
             tracing::warn!(address = self.address, %refusal, "refused a registration");
             Status::permission_denied(refusal.to_string())
         })?;
         let limit = self.shared.config.max_message_bytes;
-        let connection = Connection::new(admitted, self.address, self.out, self.closed, limit);
+        let connection =
+            Connection::new(admitted, self.address, has_timestamp, self.out, self.closed, limit);
         let connection = Arc::new(connection);
         self.shared.registry.register(&connection).map_err(|duplicate| {
             weft_rpc::sampled!(

@@ -1,9 +1,11 @@
 //! The entry to the runtime: one call of a chaincode, up to its response.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 use weft_package::IndexFile;
 use weft_protos::peer::chaincode_message::Type;
@@ -13,11 +15,13 @@ use weft_protos::peer::{
 
 use crate::builds::{self, InstallError};
 use crate::config::RuntimeConfig;
+use crate::connection::Streams;
 use crate::error::{ChaincodeError, ExecuteError, LaunchError};
 use crate::host::Host;
 use crate::launch;
 use crate::launcher::Launcher;
 use crate::metrics::RuntimeMetrics;
+use crate::outages::Outages;
 use crate::package::{PackageId, PackageStore, StoreError};
 use crate::register::ChaincodeSupport;
 use crate::registry::Registry;
@@ -25,7 +29,7 @@ use crate::resolver::{Resolver, SystemResolver};
 use crate::shared::Shared;
 use crate::state::BlockingState;
 use crate::supervise;
-use crate::transaction::Job;
+use crate::transaction::{Job, Origin};
 
 /// A proposal's call of a chaincode.
 #[derive(Debug, Clone, Default)]
@@ -40,17 +44,21 @@ pub struct Call {
     pub input: ChaincodeInput,
     /// The proposal, which the contract receives.
     pub proposal: Option<SignedProposal>,
+    /// The proposal's creator. The slow calls of a single one never count as a hang of the contract.
+    pub creator: Bytes,
     /// Decorations of the peer, which replace those of the input.
     pub decorations: BTreeMap<String, Bytes>,
 }
 
 /// The answer of a chaincode.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone)]
 pub struct Outcome {
     /// Its response; a status of 400 and more is an error of the contract.
     pub response: Response,
     /// Its event, with chaincode and transaction filled in.
     pub event: Option<ChaincodeEvent>,
+    /// Where it ran, which decides whether it may run again.
+    pub streams: Streams,
 }
 
 /// Executes contracts. Clones share everything.
@@ -108,6 +116,7 @@ impl Runtime {
         launcher: Option<Arc<Launcher>>,
     ) -> Self {
         let shared = Shared {
+            outages: Arc::new(Outages::new(&config, metrics.clone())),
             config,
             packages,
             launcher,
@@ -162,6 +171,21 @@ impl Runtime {
         }
     }
 
+    /// The contracts that do not answer.
+    #[must_use]
+    pub fn outages(&self) -> &Arc<Outages> {
+        &self.shared.outages
+    }
+
+    /// Connects again to the [lost](Outages::lost) contracts among `used`, so that their return is
+    /// noticed without a call, and forgets the others. Call it at an interval.
+    pub fn reconnect(&self, used: &BTreeSet<String>) {
+        self.shared.outages.forget_unused(used);
+        for id in self.shared.outages.lost() {
+            launch::begin(&self.shared, id);
+        }
+    }
+
     /// Executes a chaincode on `state`; connects to its contract first if necessary. Dropping the future
     /// cancels the transaction.
     ///
@@ -185,16 +209,20 @@ impl Runtime {
         host: &dyn Host,
     ) -> Result<Outcome, ExecuteError> {
         let input = ChaincodeInput { decorations: call.decorations.clone(), ..call.input.clone() };
+        let client = BuildHasherDefault::<DefaultHasher>::default().hash_one(&call.creator);
+        let origin = Origin { client, streams: Mutex::default() };
         let job = Job {
             channel: &call.channel_id,
             tx_id: &call.tx_id,
             chaincode: &call.chaincode,
             input,
             proposal: call.proposal.as_ref(),
+            origin: &origin,
             depth: 0,
         };
         let answer = job.run(&self.shared, state, host).await?;
-        outcome(call, answer)
+        let streams = std::mem::take(&mut *origin.streams.lock());
+        outcome(call, answer, streams)
     }
 
     /// Connects to the contract of a package ahead of its first transaction.
@@ -243,7 +271,11 @@ impl ChaincodeSupport {
     }
 }
 
-fn outcome(call: &Call, answer: ChaincodeMessage) -> Result<Outcome, ExecuteError> {
+fn outcome(
+    call: &Call,
+    answer: ChaincodeMessage,
+    streams: Streams,
+) -> Result<Outcome, ExecuteError> {
     if answer.r#type() == Type::Error {
         let text = String::from_utf8_lossy(&answer.payload).into_owned();
         return Err(ExecuteError::Failure(text));
@@ -255,5 +287,5 @@ fn outcome(call: &Call, answer: ChaincodeMessage) -> Result<Outcome, ExecuteErro
         tx_id: call.tx_id.clone(),
         ..event
     });
-    Ok(Outcome { response, event })
+    Ok(Outcome { response, event, streams })
 }

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use crate::config::RuntimeConfig;
 use crate::launcher::Launcher;
 use crate::metrics::RuntimeMetrics;
+use crate::outages::Outages;
 use crate::package::{PackageId, PackageStore};
 use crate::registry::Registry;
 use crate::resolver::Resolver;
@@ -21,6 +22,7 @@ pub(crate) struct Shared {
     /// Cached, because reading one decompresses its package.
     pub(crate) pod_types: Mutex<HashMap<PackageId, PodType>>,
     pub(crate) registry: Registry,
+    pub(crate) outages: Arc<Outages>,
     pub(crate) resolver: Arc<dyn Resolver>,
     pub(crate) metrics: Option<RuntimeMetrics>,
     pub(crate) shutdown: CancellationToken,

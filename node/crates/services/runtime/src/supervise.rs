@@ -1,5 +1,5 @@
 //! The processes of built packages: started when a definition or a call needs them, restarted when
-//! they exit, and stopped when no definition uses them.
+//! they exit or hang, and stopped when no definition uses them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -185,18 +185,27 @@ impl Supervisor {
         started.map_err(|error| format!("failed to start it: {error}"))
     }
 
-    /// Returns when the process has exited, or has had no stream for too long.
+    /// Returns when the process has exited, has hung, or has had no stream for too long.
     async fn watch(&self, process: &mut Process) -> String {
         let started = Instant::now();
         let mut last_connected = None;
+        let last_hang = || self.shared.outages.hangs(&self.name).pop();
+        let earlier_hang = last_hang();
         loop {
             if let Some(status) = process.exit_status() {
                 return format!("the contract exited ({status})");
             }
+            if last_hang() != earlier_hang {
+                return "the contract stopped answering".to_owned();
+            }
             if self.is_connected() && last_connected.replace(Instant::now()).is_none() {
                 self.record_launch(started, true);
             }
-            let timeout = self.launcher.timeout;
+            // A process that has lost its stream is not starting up, and calls wait for it.
+            let timeout = match last_connected {
+                Some(_) => self.launcher.timeout.min(self.shared.config.execute_timeout),
+                None => self.launcher.timeout,
+            };
             if last_connected.unwrap_or(started).elapsed() > timeout {
                 return format!("the contract did not register within {timeout:?}");
             }

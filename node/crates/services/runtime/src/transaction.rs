@@ -8,19 +8,28 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use prost::Message;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use weft_blocking::{blocking, long_turn, wait};
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{self, ChaincodeInput, ChaincodeMessage, SignedProposal};
 
 use self::requests::{Answer, CallMemory, RequestError, Requests, encoded, request};
-use crate::connection::{Exchange, message_of};
+use crate::connection::{Exchange, Streams, message_of};
 use crate::error::ExecuteError;
 use crate::host::{Host, Target};
 use crate::launch::instances;
+use crate::runs::Key;
 use crate::shared::Shared;
 use crate::state::{BlockingState, StateAccess};
+
+/// What the calls of one proposal share.
+pub(super) struct Origin {
+    /// Tells the proposal's creator from others.
+    pub(super) client: u64,
+    pub(super) streams: Mutex<Streams>,
+}
 
 /// One call: the proposal's own, or one by a contract.
 pub(super) struct Job<'a> {
@@ -29,6 +38,7 @@ pub(super) struct Job<'a> {
     pub(super) chaincode: &'a str,
     pub(super) input: ChaincodeInput,
     pub(super) proposal: Option<&'a SignedProposal>,
+    pub(super) origin: &'a Origin,
     /// The number of calls above this one.
     pub(super) depth: usize,
 }
@@ -85,6 +95,7 @@ impl<'a> Job<'a> {
         host: &dyn Host,
     ) -> Result<ChaincodeMessage, ExecuteError> {
         let exchange = self.open(shared, package_id).await?;
+        self.origin.streams.lock().add(exchange.connection());
         let kind = if init { Type::Init } else { Type::Transaction };
         let start = ChaincodeMessage {
             payload: self.input.encode_to_vec().into(),
@@ -94,7 +105,7 @@ impl<'a> Job<'a> {
         let mut transaction = Transaction::new(shared, &self, package_id, init, state, host);
         let conversation = transaction.run(exchange, start);
         let begin = Instant::now();
-        let result = tokio::time::timeout(shared.config.execute_timeout, conversation).await;
+        let result = timeout(shared.config.execute_timeout, conversation).await;
         transaction.close().await;
         if let Some(metrics) = &shared.metrics {
             metrics.executed(self.channel, package_id, begin.elapsed());
@@ -109,17 +120,27 @@ impl<'a> Job<'a> {
     }
 
     /// Starts the transaction on the contract's stream. If the stream ended since the lookup, the
-    /// contract has not received anything, so another stream may be used.
+    /// contract has not received anything, so another stream may be used. A run of the same
+    /// transaction that the peer has given up must end first.
     async fn open(&self, shared: &Arc<Shared>, package_id: &str) -> Result<Exchange, ExecuteError> {
-        let mut again = true;
+        let key = || Key { channel: self.channel.to_owned(), tx_id: self.tx_id.to_owned() };
+        let mut is_first = true;
         loop {
             let instances = instances(shared, package_id).await.map_err(|source| {
                 ExecuteError::Launch { package_id: package_id.to_owned(), source }
             })?;
-            match instances.open(self.channel, self.tx_id) {
-                Err(ExecuteError::StreamTerminated) if again => again = false,
-                other => return other,
+            let error = match instances.open(key(), self.origin.client) {
+                Err(error) if is_first => error,
+                opened => return opened,
+            };
+            if matches!(error, ExecuteError::DuplicateTransaction { .. }) {
+                // Boxed, or its size would be allocated for every call.
+                let ended = Box::pin(instances.await_abandoned(key()));
+                if !timeout(shared.config.execute_timeout, ended).await.unwrap_or(false) {
+                    return Err(error);
+                }
             }
+            is_first = false;
         }
     }
 }
@@ -134,6 +155,7 @@ pub(super) struct Transaction<'a> {
     namespace: &'a str,
     package_id: &'a str,
     proposal: Option<&'a peer::SignedProposal>,
+    origin: &'a Origin,
     init: bool,
     depth: usize,
     memory: CallMemory,
@@ -157,6 +179,7 @@ impl<'a> Transaction<'a> {
             namespace: job.chaincode,
             package_id,
             proposal: job.proposal,
+            origin: job.origin,
             init,
             depth: job.depth,
             memory: CallMemory::default(),
@@ -244,6 +267,7 @@ impl<'a> Transaction<'a> {
             chaincode,
             input: spec.input.unwrap_or_default(),
             proposal: self.proposal,
+            origin: self.origin,
             depth: self.depth + 1,
         };
         let answer = if channel == self.channel {

@@ -241,6 +241,7 @@ impl Endorser {
             rwset: std::mem::take(&mut run.rwset),
             height,
             writes_private: run.results.private.is_some(),
+            streams: std::mem::take(&mut run.streams),
         };
         Ok(turn.admits(channel, &admitted.proposal.header, simulated).await.then_some(run))
     }

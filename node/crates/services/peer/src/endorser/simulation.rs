@@ -9,7 +9,7 @@ use weft_ledger::SimulationResults;
 use weft_ledger::rwset::TxRwSet;
 use weft_ledger::state::StateReader;
 use weft_protos::peer::{ChaincodeEvent, ChaincodeInterest, Response};
-use weft_runtime::{Call, LedgerState, Outcome};
+use weft_runtime::{Call, LedgerState, Outcome, Streams};
 
 use super::admission::Admitted;
 use super::distribution;
@@ -32,6 +32,8 @@ pub(super) struct Run {
     pub pushes: Vec<Push>,
     pub interest: Option<ChaincodeInterest>,
     pub version: String,
+    /// The streams to the contracts that ran.
+    pub streams: Streams,
 }
 
 impl EndorserParts {
@@ -82,6 +84,7 @@ impl EndorserParts {
             pushes,
             interest,
             version,
+            streams: Streams::default(),
         })
     }
 
@@ -111,6 +114,7 @@ impl EndorserParts {
             chaincode: chaincode.clone(),
             input: admitted.proposal.input.clone(),
             proposal: Some(admitted.signed.clone()),
+            creator: admitted.proposal.header.creator().clone(),
             ..Call::default()
         };
         let outcome = self.runtime.invoke(call, &mut state, &host).await;
@@ -146,7 +150,7 @@ fn concluded(
     version: String,
     mut state: LedgerState,
 ) -> Result<Run, Box<RunError>> {
-    let Outcome { response, event } = outcome;
+    let Outcome { response, event, streams } = outcome;
     let proposal = &admitted.proposal;
     let snapshot = state.simulator().state().clone();
     let results = state.finish();
@@ -158,7 +162,7 @@ fn concluded(
         true => pushes(admitted, &snapshot, &results)?,
         false => Vec::new(),
     };
-    Ok(Run { response, event, results, rwset, pushes, interest, version })
+    Ok(Run { response, event, results, rwset, pushes, interest, version, streams })
 }
 
 /// The private writes for other members, by the definitions in the simulation's snapshot.

@@ -26,7 +26,7 @@ use super::deadline;
 use super::error::with_details;
 use super::inner::Inner;
 use super::propose::{Proposed, detail};
-use super::selection::suffices_alone;
+use super::selection::{is_endorser, suffices_alone};
 
 /// Time for enough endorsers to become known, and how often gossip is polled for them.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -61,7 +61,10 @@ impl Inner {
             })
         })?;
         let channel = self.channel(&call.channel).map_err(Status::unavailable)?;
-        let scheduler = self.deps.scheduler.as_ref().filter(|_| !syscc::is_system(&call.chaincode));
+        let scheduler = self.deps.scheduler.as_ref().filter(|scheduler| {
+            !syscc::is_system(&call.chaincode)
+                && !scheduler.excludes(&call.channel, &call.chaincode)
+        });
         let turn = scheduler.map(|scheduler| scheduler.own_turn(&channel, budget, deadline));
         let proposal = Proposed { signed: &proposal, turn: turn.as_ref() };
         let organizations = &request.endorsing_organizations;
@@ -156,8 +159,9 @@ impl Inner {
             }
             (true, false) => {
                 // Fails for a chaincode that is not defined.
-                self.describe(channel, &interest).await?;
-                candidates.by_org(turn).into_values().flatten().collect()
+                let descriptor = self.describe(channel, &interest).await?;
+                let peers = candidates.by_org(turn).into_values().flatten();
+                peers.filter(|peer| is_endorser(&descriptor, peer)).collect()
             }
         };
         let first = self.healthy_first(first);

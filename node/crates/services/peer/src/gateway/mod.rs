@@ -14,7 +14,7 @@
 //!   timeout for an orderer's answer; one call retries while the others wait (`submit`).
 //! - A slow orderer or endorser does not hold a call up: another one is called as well ([`hedge`]), and
 //!   nodes that do not answer are called last from then on ([`health`]). Fabric's gateway gives each
-//!   node the whole timeout.
+//!   node the whole timeout. For a query or a first endorsement, the other one is of the same organization.
 //! - `CommitStatus` ends at a config block that refuses the transaction (`accepted`) or the caller.
 //! - `Endorse` waits for uncommitted transactions on the same keys ([`crate::turns`]).
 //! - Calls beyond the limit fail with RESOURCE_EXHAUSTED.

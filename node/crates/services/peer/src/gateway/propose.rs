@@ -73,9 +73,9 @@ fn endorsement(response: ProposalResponse) -> Result<ProposalResponse, Failure> 
 }
 
 impl Inner {
-    /// The first endorsement of some peers, with its endorser. The next peer is called when one fails
-    /// or takes longer than usual. A failure for which `is_final` holds ends the search; the error has
-    /// all failures in order.
+    /// The first endorsement of some peers, with its endorser. A peer of another organization is called
+    /// only when all before it have failed, as in Fabric: it sees the arguments, and may answer
+    /// differently. A failure for which `is_final` holds ends the search, and is the last in the error.
     pub(super) async fn propose_to_any(
         &self,
         channel: &Channel,
@@ -84,6 +84,30 @@ impl Inner {
         is_final: impl Fn(&Failure) -> bool,
     ) -> Result<(Arc<Member>, ProposalResponse), Vec<(Arc<Member>, Failure)>> {
         self.endorser_health.earn();
+        let orgs: Vec<_> = peers.chunk_by(|peer, next| is_same_org(peer, next)).collect();
+        let mut failures: Vec<(Arc<Member>, Failure)> = Vec::new();
+        for org in orgs {
+            match self.propose_in_org(channel, org, proposal, &is_final).await {
+                Ok(first) => return Ok(first),
+                Err(failed) => failures.extend(failed),
+            }
+            if failures.iter().any(|(_, failure)| is_final(failure)) {
+                break;
+            }
+        }
+        failures.sort_by_key(|(_, failure)| is_final(failure));
+        Err(failures)
+    }
+
+    /// The same among peers of one organization, where the next is also called when one takes longer
+    /// than usual.
+    async fn propose_in_org(
+        &self,
+        channel: &Channel,
+        peers: &[Arc<Member>],
+        proposal: Proposed<'_>,
+        is_final: &impl Fn(&Failure) -> bool,
+    ) -> Result<(Arc<Member>, ProposalResponse), Vec<(Arc<Member>, Failure)>> {
         if let [peer] = peers {
             return match self.propose(channel, peer, proposal).await {
                 Ok(response) => Ok((Arc::clone(peer), response)),
@@ -129,8 +153,9 @@ impl Inner {
                         endpoint = %peer.endpoint, reason = %failure.message,
                         "a peer did not answer a proposal"
                     );
+                    // A slower peer may have what this one lacks, such as a private value.
+                    let ends = is_final(&failure) && race.overtaken_by(index).next().is_none();
                     race.failed(index, false);
-                    let ends = is_final(&failure);
                     failures.push((Arc::clone(peer), failure));
                     if ends || proposal.ends_attempt(&mut asked).await {
                         return Err(failures);
@@ -210,13 +235,17 @@ impl Inner {
             // Only a status that this side made has a source.
             Err(status) if status.source().is_none() => {
                 if let Some(turn) = waiter.filter(|_| wire::is_collision(&status)) {
-                    turn.on_refused();
+                    turn.on_refused().await;
                 }
                 Ok(Err(unavailable(describe(&status))))
             }
             Err(status) => Err(describe(&status)),
         }
     }
+}
+
+fn is_same_org(peer: &Member, other: &Member) -> bool {
+    peer.identity.claimed_msp_id() == other.identity.claimed_msp_id()
 }
 
 fn late(limit: Duration) -> String {

@@ -37,7 +37,10 @@ impl Inner {
             if !disagrees || peer.is_self {
                 return answer;
             }
-            let pause = pauses.next().filter(|pause| turn.asks_again_after(*pause));
+            let mut pause = pauses.next().filter(|pause| turn.asks_again_after(*pause));
+            if pause.is_some() && !turn.is_repeatable().await {
+                pause = None;
+            }
             if let Some(pause) = pause {
                 sleep(pause).await;
             }

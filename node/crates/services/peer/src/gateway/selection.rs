@@ -84,6 +84,11 @@ impl Inner {
     }
 }
 
+/// Whether the policy has any use for a peer's endorsement. No other peer needs to see the proposal.
+pub(super) fn is_endorser(descriptor: &Descriptor, peer: &Member) -> bool {
+    descriptor.groups.iter().flat_map(|group| &group.peers).any(|member| member.id == peer.id)
+}
+
 /// Whether one peer's endorsement satisfies a layout, so that no plan is needed.
 pub(super) fn suffices_alone(descriptor: &Descriptor, peer: &Member) -> bool {
     let single = descriptor.layouts.iter().filter(|layout| layout.values().eq(&[1]));

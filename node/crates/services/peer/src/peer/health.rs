@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use weft_committer::Channels;
 use weft_ops::health::Health;
+use weft_runtime::Runtime;
 
 /// The components' names, as in Fabric lower-case words.
 const CHANNELS: &str = "channels";
@@ -19,9 +20,16 @@ pub(super) fn register(health: &Health, channels: &Arc<Channels>) {
     });
 }
 
-/// Reports development mode, in which the peer endorses whatever any program answers.
-pub(super) fn register_development(health: &Health) {
-    let part =
-        || ("development".to_owned(), "unsafe: any program can register as a contract".into());
-    health.register_parts(CHAINCODE, move || vec![part()]);
+/// Reports contracts that do not answer, and development mode, in which the peer endorses whatever any
+/// program answers.
+pub(super) fn register_contracts(health: &Health, runtime: &Runtime, is_developing: bool) {
+    let outages = Arc::clone(runtime.outages());
+    health.register_parts(CHAINCODE, move || {
+        let development = is_developing.then(|| {
+            ("development".to_owned(), "unsafe: any program can register as a contract".to_owned())
+        });
+        let unresponsive = outages.unresponsive().into_iter();
+        let unresponsive = unresponsive.map(|id| (id, "the contract does not answer".to_owned()));
+        development.into_iter().chain(unresponsive).collect()
+    });
 }

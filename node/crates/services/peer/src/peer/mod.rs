@@ -75,9 +75,7 @@ impl Peer {
         let parts = Parts::new(options, stop.clone())?;
         parts.channels().open_existing(existing).await;
         health::register(&health, parts.channels());
-        if is_developing {
-            health::register_development(&health);
-        }
+        health::register_contracts(&health, parts.runtime(), is_developing);
         let address = listeners.address();
         let chaincode_address = listeners.chaincode_address();
         let servers = listeners.serve(&parts, &stop);

@@ -197,7 +197,11 @@ impl Parts {
         let sources = Sources::new(installed, msp_id.clone());
         let sources = Arc::new(sources.in_development(settings.chaincode.development));
         let wait = settings.gateway.hot_key_wait;
-        let scheduler = (!wait.is_zero()).then(|| Scheduler::new(wait, &registry).map(Arc::new));
+        let scheduler = (!wait.is_zero()).then(|| {
+            let exclusions = settings.gateway.hot_key_exclusions.clone();
+            Scheduler::new(wait, &registry)
+                .map(|scheduler| Arc::new(scheduler.excluding(exclusions)))
+        });
         let common = Common {
             settings: &settings,
             acl: Acl::new(local_msp, msp_id),
@@ -246,6 +250,10 @@ impl Parts {
 
     pub(super) fn channels(&self) -> &Arc<Channels> {
         &self.channels
+    }
+
+    pub(super) fn runtime(&self) -> &Runtime {
+        &self.runtime
     }
 
     /// Starts gossip, the reconciler, the indexer and built contracts, which run until the peer stops.

@@ -195,13 +195,16 @@ impl Installed {
         Ok(GetInstalledChaincodePackageResult { chaincode_install_package })
     }
 
-    /// Runs the contracts of the built packages that definitions use, until `stop`.
+    /// Runs the contracts of the built packages that definitions use, and reconnects those that have
+    /// hung, until `stop`.
     pub async fn run_used_packages(self, stop: CancellationToken) {
         let follow = async {
             loop {
-                if self.runtime.has_built_packages() {
+                if self.runtime.has_built_packages() || !self.runtime.outages().lost().is_empty() {
                     let references = blocking(|| self.references()).await;
-                    self.runtime.run_only(&references.into_keys().collect());
+                    let used = references.into_keys().collect();
+                    self.runtime.run_only(&used);
+                    self.runtime.reconnect(&used);
                 }
                 tokio::time::sleep(USAGE_INTERVAL).await;
             }

@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout_at};
 use weft_committer::CommitListener;
 use weft_config::Bundle;
 use weft_endorsing::schedule::{BatchLimits, ClientId, GatewayId, Millis, Schedule, Ticket};
+use weft_ledger::rwset::TxRwSet;
 use weft_rpc::budget::Slot;
 use weft_types::{BlockNumber, ValidationCode};
 
@@ -19,6 +20,8 @@ use super::metrics::ChannelMetrics;
 pub(super) struct Queue {
     pub gateway: GatewayId,
     pub metrics: ChannelMetrics,
+    /// The chaincodes whose transactions take no turns.
+    excluded: Vec<String>,
     started: Instant,
     clients: RandomState,
     state: Mutex<State>,
@@ -47,10 +50,11 @@ impl State {
 }
 
 impl Queue {
-    pub fn start(gateway: GatewayId, metrics: ChannelMetrics) -> Arc<Self> {
+    pub fn start(gateway: GatewayId, metrics: ChannelMetrics, excluded: Vec<String>) -> Arc<Self> {
         let queue = Arc::new(Self {
             gateway,
             metrics,
+            excluded,
             started: Instant::now(),
             clients: RandomState::new(),
             state: Mutex::new(State { schedule: Schedule::new(gateway), sleepers: HashMap::new() }),
@@ -77,6 +81,11 @@ impl Queue {
 
     pub fn millis(&self, at: Instant) -> Millis {
         at.saturating_duration_since(self.started).as_millis() as Millis
+    }
+
+    /// Whether a transaction uses keys of an excluded chaincode, as through a call from another one.
+    pub fn excludes(&self, rwset: &TxRwSet) -> bool {
+        rwset.namespaces.iter().any(|used| self.excluded.contains(&used.namespace))
     }
 
     pub fn client(&self, creator: &[u8]) -> ClientId {

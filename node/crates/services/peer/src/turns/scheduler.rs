@@ -24,6 +24,8 @@ use super::wire::Sender;
 pub struct Scheduler {
     gateway: GatewayId,
     longest_wait: Duration,
+    /// Chaincodes as `NAME` or `CHANNEL.NAME`.
+    exclusions: Vec<String>,
     tickets: AtomicU64,
     queues: Mutex<BTreeMap<String, Arc<Queue>>>,
     metrics: Metrics,
@@ -58,9 +60,29 @@ impl Scheduler {
         Ok(Self {
             gateway: RandomState::new().hash_one(()),
             longest_wait,
+            exclusions: Vec::new(),
             tickets: AtomicU64::new(0),
             queues: Mutex::default(),
             metrics: Metrics::register(registry)?,
+        })
+    }
+
+    /// Gives no turns to these chaincodes, each written as `NAME` or `CHANNEL.NAME`.
+    #[must_use]
+    pub fn excluding(self, exclusions: Vec<String>) -> Self {
+        Self { exclusions, ..self }
+    }
+
+    /// Whether calls of a chaincode take no turns.
+    pub(crate) fn excludes(&self, channel: &str, chaincode: &str) -> bool {
+        self.excluded_on(channel).any(|name| name == chaincode)
+    }
+
+    /// A channel's name may have dots, and a chaincode's may not.
+    fn excluded_on<'a>(&'a self, channel: &'a str) -> impl Iterator<Item = &'a str> {
+        self.exclusions.iter().filter_map(move |entry| match entry.rsplit_once('.') {
+            Some((named, name)) => (named == channel).then_some(name),
+            None => Some(entry.as_str()),
         })
     }
 
@@ -110,7 +132,8 @@ impl Scheduler {
         let name = channel.id().as_str();
         let mut queues = self.queues.lock();
         let queue = queues.get(name).cloned().unwrap_or_else(|| {
-            let queue = Queue::start(self.gateway, self.metrics.of(name));
+            let excluded = self.excluded_on(name).map(str::to_owned).collect();
+            let queue = Queue::start(self.gateway, self.metrics.of(name), excluded);
             queues.insert(name.to_owned(), Arc::clone(&queue));
             queue
         });

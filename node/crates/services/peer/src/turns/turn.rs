@@ -1,4 +1,7 @@
 //! One call's way through the schedule.
+//!
+//! A discarded call runs again under its transaction id, which only some shims allow. So no simulation is
+//! discarded before its [`Streams`] have agreed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +15,7 @@ use weft_endorsing::schedule::{Claim, Decision, Footprint, Patience, Ticket};
 use weft_ledger::mvcc;
 use weft_ledger::rwset::TxRwSet;
 use weft_rpc::budget;
+use weft_runtime::Streams;
 use weft_types::ParsedHeader;
 
 use super::queue::Queue;
@@ -41,12 +45,15 @@ pub(crate) struct Simulated {
     /// Its state had at least so many blocks.
     pub height: u64,
     pub writes_private: bool,
+    pub streams: Streams,
 }
 
 #[derive(Default)]
 struct Progress {
     repeats: u32,
     stage: Stage,
+    /// Those of the last simulation.
+    streams: Streams,
 }
 
 #[derive(Default)]
@@ -60,6 +67,12 @@ enum Stage {
     /// Another gateway has to wait.
     Refused,
     Answered,
+}
+
+impl Stage {
+    fn is_discarded(&self) -> bool {
+        matches!(self, Self::Stale | Self::Waiting(_) | Self::Refused)
+    }
 }
 
 impl Turn {
@@ -77,8 +90,13 @@ impl Turn {
         &self,
         channel: &Channel,
         header: &ParsedHeader,
-        simulated: Simulated,
+        mut simulated: Simulated,
     ) -> bool {
+        let forbids_repeats = simulated.streams.forbid_repeats();
+        self.progress.lock().streams = std::mem::take(&mut simulated.streams);
+        if self.queue.excludes(&simulated.rwset) {
+            return true;
+        }
         let Some(footprint) = Footprint::of(&simulated.rwset) else { return true };
         let can_go_stale = footprint.has_reads() && self.can_repeat();
         let claim = Claim {
@@ -87,13 +105,18 @@ impl Turn {
             proposed: header.timestamp(),
             footprint: Arc::new(footprint),
         };
-        let mut stage = self.claim(claim, simulated);
+        let mut stage =
+            if forbids_repeats { Stage::Unclaimed } else { self.claim(claim, simulated) };
         // In this order no writer is missed: it is in the state before it leaves the schedule.
         if let Stage::Claimed(simulated) = &stage
             && can_go_stale
             && simulated.is_stale(channel).await
         {
             stage = Stage::Stale;
+        }
+        if stage.is_discarded() && !self.is_repeatable().await {
+            self.queue.update(|state| state.abandon(self.ticket));
+            stage = Stage::Unclaimed;
         }
         if let (Stage::Unclaimed, Origin::Own(_)) = (&stage, self.origin) {
             self.queue.metrics.unscheduled.inc();
@@ -135,9 +158,16 @@ impl Turn {
         }
     }
 
+    /// Whether the contracts of the last simulation can run it again. Other peers are taken to run the
+    /// same contracts.
+    pub(crate) async fn is_repeatable(&self) -> bool {
+        let streams = self.progress.lock().streams.clone();
+        streams.allow_repeats().await
+    }
+
     /// Whether the call has to begin again.
     pub(crate) fn is_discarded(&self) -> bool {
-        matches!(self.progress.lock().stage, Stage::Stale | Stage::Waiting(_) | Stage::Refused)
+        self.progress.lock().stage.is_discarded()
     }
 
     /// Whether to ask a peer again after a `pause`. A call that has begun again depends on a block that
@@ -167,7 +197,10 @@ impl Turn {
     }
 
     /// Another endorser reports a collision.
-    pub(crate) fn on_refused(&self) {
+    pub(crate) async fn on_refused(&self) {
+        if !self.is_repeatable().await {
+            return;
+        }
         let mut progress = self.progress.lock();
         if let Stage::Claimed(_) = progress.stage {
             progress.stage = Stage::Waiting(self.queue.update(|state| {
@@ -182,6 +215,7 @@ impl Turn {
         if let Some(simulated) = self.claimed()
             && self.can_take_back(&simulated)
             && simulated.is_stale(channel).await
+            && self.is_repeatable().await
             && !self.is_discarded()
         {
             self.progress.lock().stage = Stage::Stale;

@@ -170,9 +170,9 @@ async fn a_silent_endorser_is_not_waited_for() {
             assert_eq!(endorsers(&named), ["Org2MSP"]);
         }
         assert!(b.endorser.asked() < 8, "a silent peer is asked last");
-        // The first endorsement, and answers without one.
-        a.endorser.script(all_hang());
-        assert_eq!(evaluate(&a, proposal(&world).signed, &[]).await.unwrap(), "ok");
+        // A query too, within one organization.
+        b.sees(3).await;
+        assert_eq!(evaluate(&b, proposal(&world).signed, &[]).await.unwrap(), "ok");
     };
     tokio::time::timeout(Duration::from_secs(60), calls).await.unwrap();
     assert!(c.endorser.asked() > 0);
@@ -288,6 +288,26 @@ async fn evaluates_here_and_elsewhere_when_this_peer_fails() {
     // They are to answer with what this peer has.
     let stated = [&b, &c].map(|node| node.endorser.stated.load(Ordering::SeqCst));
     assert_eq!(stated.into_iter().max(), Some(a.peer.channel().height()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_query_stays_in_its_organization() {
+    let (world, a, b, c) = network_within(ANY, Duration::from_secs(3600)).await;
+    for targets in [&[][..], &["Org2MSP", "Org1MSP"][..]] {
+        a.endorser.script([Script::Slow("here")]);
+        assert_eq!(evaluate(&a, proposal(&world).signed, targets).await.unwrap(), "here");
+        assert_eq!(b.endorser.asked() + c.endorser.asked(), 0);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_error_of_a_second_peer_does_not_overtake_a_slow_answer() {
+    let (world, a, _b, _c) = network_within(ANY, Duration::from_secs(3600)).await;
+    let sibling = Node::start(&world, 1, "peer1", &[&a]).await;
+    a.sees(4).await;
+    a.endorser.script([Script::Slow("here")]);
+    sibling.endorser.script([Script::Chaincode(500, "the private value is not available")]);
+    assert_eq!(evaluate(&a, proposal(&world).signed, &[]).await.unwrap(), "here");
 }
 
 #[tokio::test(flavor = "multi_thread")]

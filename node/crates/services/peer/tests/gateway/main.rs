@@ -17,6 +17,7 @@ mod events;
 mod gossip;
 mod health;
 mod hedge;
+mod late_shim;
 mod node;
 mod private;
 mod submit;

@@ -47,6 +47,8 @@ pub enum Script {
     Peer(&'static str),
     /// The proposal is refused.
     Refuse(&'static str),
+    /// Endorses this result, later than a gateway waits before it calls another peer.
+    Slow(&'static str),
     /// No answer.
     Hang,
 }
@@ -85,8 +87,11 @@ impl FakeEndorser {
             response,
             chaincode_id: ChaincodeId { name: parsed.chaincode.clone(), ..Default::default() },
         };
+        if matches!(script, Script::Slow(_)) {
+            tokio::time::sleep(Duration::from_millis(1500)).await;
+        }
         match script {
-            Script::Endorse(result) => {
+            Script::Endorse(result) | Script::Slow(result) => {
                 let simulation = simulation(response(200, "", result));
                 let mut endorsed = proposal::endorse(&parsed, simulation, &self.identity).unwrap();
                 endorsed.interest = Some(self.interest.lock().clone());
@@ -159,6 +164,8 @@ pub struct Setup {
     pub also_known: Vec<PeerAddress>,
     /// With a registry for their metrics, calls take turns, and the real endorser answers.
     pub turns: Option<prometheus::Registry>,
+    /// The chaincodes that take no turns.
+    pub exclusions: Vec<String>,
     pub limits: weft_settings::Limits,
 }
 
@@ -223,8 +230,16 @@ impl Node {
         known: &[&Node],
         setup: Setup,
     ) -> Self {
-        let Setup { gateway: options, private_data, tls, max_streams, also_known, turns, limits } =
-            setup;
+        let Setup {
+            gateway: options,
+            private_data,
+            tls,
+            max_streams,
+            also_known,
+            turns,
+            exclusions,
+            limits,
+        } = setup;
         let peer = world.peer(org).await;
         let identity = world.network.org(org).identity(name, weft_msp::NodeRole::Peer);
         let config = world.network.org(org).msp_config();
@@ -264,8 +279,9 @@ impl Node {
         peer.exchange.set(Arc::new(gossip.clone()));
         tokio::spawn(gossip.clone().run(stop.clone()));
         let endorsers = Endorsers::new(gossip.clone());
-        let scheduler =
-            turns.map(|metrics| Scheduler::new(Duration::from_secs(60), &metrics).unwrap());
+        let scheduler = turns.map(|metrics| {
+            Scheduler::new(Duration::from_secs(60), &metrics).unwrap().excluding(exclusions)
+        });
         let real = peer.endorser.clone();
         let (local, routes): (Arc<dyn LocalEndorser>, _) = match scheduler {
             Some(_) => (Arc::new(real.clone()), Routes::new(EndorserServer::new(real))),

@@ -2,21 +2,26 @@
 
 use bytes::Bytes;
 use prometheus::Registry;
+use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use weft_contract::{Context, ContractError, Functions};
+use weft_msp::policy::application::ApplicationPolicy;
+use weft_msp::policy::dsl;
 use weft_protos::gateway::EndorseRequest;
 use weft_rpc::clock;
+use weft_runtime::package::Connection;
 use weft_settings::Limits;
+use weft_testkit::draft::CHANNEL;
 use weft_types::ValidationCode;
 use weft_types::proposal::ProposalSpec;
 
+use crate::late_shim::{self, Run};
 use crate::node::{Node, Setup};
 use crate::serving::start_under;
 use crate::world::{Draft, World, propose, spec};
 
-/// Ends one run of the contract with a result, or with an error if it is dropped.
-type Run = oneshot::Sender<&'static str>;
+const BOTH: &str = "AND('Org1MSP.peer', 'Org2MSP.peer')";
 
 struct Network {
     world: World,
@@ -46,17 +51,37 @@ fn contract(runs: mpsc::UnboundedSender<Run>) -> Functions {
 
 impl Network {
     async fn start(limits: Limits) -> Self {
+        Self::start_with(Setup { limits, ..Setup::default() }).await
+    }
+
+    async fn start_with(setup: Setup) -> Self {
+        let (network, runs) = Self::without_contract(setup).await;
+        let peers = [&network.own.peer, &network.other.peer];
+        start_under(BOTH, &network.world, &peers, Draft::new("asset"), contract(runs)).await;
+        network
+    }
+
+    async fn with_late_shim() -> Self {
+        let (network, runs) = Self::without_contract(Setup::default()).await;
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let connection = Connection::plain(listener.local_addr().unwrap().to_string());
+        let mut draft = Draft::new("asset");
+        draft.policy = ApplicationPolicy::Signature(dsl::parse(BOTH).unwrap()).encode();
+        let peers = [&network.own.peer, &network.other.peer];
+        let package_id = network.world.define(&peers, &draft, &connection).await;
+        late_shim::serve(listener, package_id, runs);
+        network
+    }
+
+    async fn without_contract(setup: Setup) -> (Self, mpsc::UnboundedSender<Run>) {
         let world = World::new().await;
         let metrics = Registry::new();
-        let setup = Setup { turns: Some(metrics.clone()), limits, ..Setup::default() };
+        let setup = Setup { turns: Some(metrics.clone()), ..setup };
         let own = Node::start_on(&world, 1, "peer0", &[], setup).await;
         let setup = Setup { turns: Some(Registry::new()), ..Setup::default() };
         let other = Node::start_on(&world, 2, "peer0", &[&own], setup).await;
         let (sender, runs) = mpsc::unbounded_channel();
-        let both = "AND('Org1MSP.peer', 'Org2MSP.peer')";
-        start_under(both, &world, &[&own.peer, &other.peer], Draft::new("asset"), contract(sender))
-            .await;
-        Self { world, own, other, metrics, runs }
+        (Self { world, own, other, metrics, runs }, sender)
     }
 
     fn endorse(&self, collection: &str, organizations: &[&str]) -> JoinHandle<()> {
@@ -130,4 +155,40 @@ async fn an_organization_without_memory_is_served_without_turns() {
     network.next_run().await.send("current").unwrap();
     call.await.unwrap();
     assert_eq!(network.counted("unscheduled"), 1.0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_transaction_is_repeated_on_a_shim_that_forgets_it_late() {
+    let mut network = Network::with_late_shim().await;
+    // The first call identifies the shim, and the second knows it.
+    for calls in [1.0, 2.0] {
+        let call = network.endorse("", &["Org1MSP"]);
+        network.outdate_next_run().await;
+        call.await.unwrap();
+        assert_eq!(network.counted("repeats"), 0.0);
+        assert_eq!(network.counted("unscheduled"), calls);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_excluded_chaincode_is_simulated_once() {
+    let exclusions = vec![format!("{CHANNEL}.asset")];
+    let mut network = Network::start_with(Setup { exclusions, ..Setup::default() }).await;
+    let call = network.endorse("", &["Org1MSP"]);
+    network.outdate_next_run().await;
+    tokio::select! {
+        endorsed = call => endorsed.unwrap(),
+        _ = network.next_run() => panic!("the call was simulated again"),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exclusion_applies_to_its_chaincode_and_channel_alone() {
+    let exclusions = vec!["else.where.asset".to_owned(), "assets".to_owned()];
+    let mut network = Network::start_with(Setup { exclusions, ..Setup::default() }).await;
+    let call = network.endorse("", &["Org1MSP"]);
+    network.outdate_next_run().await;
+    network.next_run().await.send("current").unwrap();
+    call.await.unwrap();
+    assert_eq!(network.counted("repeats"), 1.0);
 }

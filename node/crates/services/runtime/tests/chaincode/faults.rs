@@ -60,18 +60,6 @@ async fn a_time_limit_covers_the_calls_below() {
 }
 
 #[tokio::test]
-async fn giving_up_frees_the_transaction() {
-    let mut peer = Peer::new(config());
-    peer.serve("cc", contract()).await;
-    let mut state = MemoryState::default();
-    let hang = peer.invoke(&mut state, call("tx", &["Hang"]));
-    assert!(tokio::time::timeout(Duration::from_millis(300), hang).await.is_err());
-    // The contract is still executing it and reports that; the peer has dropped it.
-    let again = peer.ask(&mut state, &["Get", "a"]).await.unwrap_err();
-    assert!(again.ends_with("the contract already executes this transaction"), "{again}");
-}
-
-#[tokio::test]
 async fn a_crash_fails_what_is_pending_at_once_and_a_restart_heals() {
     let mut peer = Peer::new(config());
     let address = free_address();
