@@ -11,6 +11,7 @@ use weft_client::{Operations, Peer};
 use weft_local::access::Access;
 use weft_local::connection::CryptoEntry;
 use weft_local::expiry::{ExpiringCa, expiring_cas};
+use weft_local::hangs::Reports;
 use weft_local::layout::{Layout, ORDERING};
 use weft_local::nodes::{self, Node};
 use weft_local::peer_contracts::{self, PeerContract, ProcessState};
@@ -97,11 +98,12 @@ pub struct ChaincodeState {
     /// The organization whose package and program it is; `None` for those that all share.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub organization: Option<String>,
-    /// `running` or `stopped`; `external` when it runs elsewhere.
+    /// `running`, `stopped` or `unresponsive`; `external` when it runs elsewhere.
     pub state: &'static str,
     /// What the contract calls itself when it registers.
     pub package_id: String,
-    /// For a contract from source: the peers at which it does not run, each with the reason.
+    /// The peers that it does not answer, or at which a contract from source does not run, each with
+    /// the reason.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub stopped_at: BTreeMap<String, String>,
 }
@@ -127,7 +129,9 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let nodes = futures::future::join_all(asked).await;
     let expiry = soonest_expiry(&layout, &network, &all)?;
     let processes = peer_contracts::all(&network, &all, &state);
-    let asked = state.packages.iter().map(|(name, id)| chaincode(&state, &processes, name, id));
+    let reports = Reports::gather(&all).await;
+    let asked =
+        state.packages.iter().map(|(name, id)| chaincode(&state, &processes, &reports, name, id));
     let chaincodes = futures::future::join_all(asked).await;
     let supervisor = state
         .running_supervisor()
@@ -148,6 +152,7 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
 async fn chaincode(
     state: &State,
     processes: &[PeerContract],
+    reports: &Reports,
     package: &str,
     package_id: &str,
 ) -> ChaincodeState {
@@ -163,10 +168,17 @@ async fn chaincode(
         stopped_at.extend(reason.map(|reason| (process.peer.clone(), reason)));
         runs = Some(stopped_at.is_empty());
     }
+    let mut shown = runs.map_or("external", word);
+    if state.contract_runs(package) != Some(false) {
+        for peer in reports.unanswered_peers(package_id) {
+            stopped_at.insert(peer, "it does not answer".to_owned());
+            shown = "unresponsive";
+        }
+    }
     ChaincodeState {
         name: name.to_owned(),
         organization: organization.map(str::to_owned),
-        state: runs.map_or("external", word),
+        state: shown,
         package_id: package_id.to_owned(),
         stopped_at,
     }

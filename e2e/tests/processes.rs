@@ -35,6 +35,7 @@ mod fault_wall_clock;
 mod files;
 mod flood;
 mod gm_network;
+mod hung_contracts;
 mod identities;
 mod idle_channels;
 mod init;

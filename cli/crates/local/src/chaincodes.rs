@@ -286,6 +286,12 @@ impl Runner {
             self.record_source(channel, chaincode, package)?;
             self.await_started(channel, chaincode).await?;
         }
+        for service in &begun.services {
+            // The peers' reports are about the earlier process of a program that this run has started.
+            if service.next == Move::Keep {
+                self.ensure_answering(chaincode, &service.name).await?;
+            }
+        }
         if let Some(node) = self.channel_peers(channel).first() {
             let step = || LocalError::step(format!("make the first call of {}", chaincode.name));
             let peer = self.access.peer(node).map_err(step())?;

@@ -7,6 +7,7 @@
 pub mod access;
 mod addresses;
 mod agreement;
+mod answering;
 mod building;
 mod ca_server;
 mod chaincodes;
@@ -19,6 +20,7 @@ mod environment;
 mod error;
 pub mod expiry;
 pub mod files;
+pub mod hangs;
 pub mod layout;
 mod lock;
 pub mod logs;

@@ -14,6 +14,7 @@ use weft_types::Timestamp;
 
 use super::deletion;
 use super::error::LocalError;
+use super::hangs::{self, HangWatch};
 use super::layout::Layout;
 use super::lock::Lock;
 use super::logs;
@@ -40,7 +41,7 @@ pub enum End {
     TakenOver,
 }
 
-/// Starts ended programs again, renews certificates and keeps logs bounded, until `weft down` stops
+/// Restarts ended and hung programs, renews certificates and keeps logs bounded, until `weft down` stops
 /// the network, another `weft` takes over, or this future is dropped. With `watch`, contracts whose
 /// sources change are restarted, or built again.
 ///
@@ -64,6 +65,7 @@ pub async fn supervise(
         weft,
         progress,
         pauses: BTreeMap::new(),
+        hangs: HangWatch::default(),
         watch: watch.then(Watch::default),
     };
     loop {
@@ -132,6 +134,7 @@ struct Supervision<'a> {
     progress: Arc<dyn Progress>,
     /// By program; of those that have ended.
     pauses: BTreeMap<String, Pause>,
+    hangs: HangWatch,
     /// `None` when contracts are not watched.
     watch: Option<Watch>,
     renewal: Renewal,
@@ -147,6 +150,7 @@ impl Supervision<'_> {
         // A log that cannot be cut is no reason to stop.
         let _ = logs::bound(&self.layout.supervisor_log(), logs::MAX_BYTES);
         self.rebuild_changed(&state).await;
+        self.stop_hung(&state).await;
         for (key, started) in &state.programs {
             let process = state.processes.get(key).copied();
             if key.starts_with("chaincode/") {
@@ -169,6 +173,16 @@ impl Supervision<'_> {
             self.renew().await;
         }
         Ok(None)
+    }
+
+    /// Stops the contracts on which a peer has given up. They are restarted like any that has ended.
+    async fn stop_hung(&mut self, state: &State) {
+        for hung in self.hangs.poll(&self.layout, state).await {
+            self.progress.note(&format!("{} has stopped answering", hung.program.name));
+            if let Err(error) = hung.process.stop(&hung.program.name, hangs::STOP_PATIENCE).await {
+                self.progress.note(&report(&error));
+            }
+        }
     }
 
     fn has_new_sources(&mut self, key: &str, started: &Started) -> bool {
@@ -442,6 +456,7 @@ mod tests {
             weft: Path::new("weft"),
             progress: notes.clone(),
             pauses: BTreeMap::new(),
+            hangs: HangWatch::default(),
             watch: None,
             renewal: Renewal::from_now(&layout),
         };
@@ -489,6 +504,7 @@ mod tests {
             weft: &weft,
             progress: Arc::new(Silent),
             pauses: BTreeMap::new(),
+            hangs: HangWatch::default(),
             watch: None,
         };
         supervision.look().await.unwrap();

@@ -1,0 +1,51 @@
+//! The last step of a chaincode in `weft up`: it is not ready while its contract does not answer.
+
+use std::time::Duration;
+
+use weft_model::{Chaincode, Program};
+
+use super::error::LocalError;
+use super::hangs::{Reports, Restartable, STOP_PATIENCE};
+use super::programs;
+use super::runner::{Deploy, Runner};
+use super::state::program_key;
+use super::wait::Patience;
+
+/// Least time for the peers to reach a contract that was restarted.
+const PATIENCE: Duration = Duration::from_secs(20);
+
+impl Runner {
+    /// Restarts the program behind the package of that name if it does not answer a peer, and waits
+    /// until it does. A contract that its user runs or debugs only gets a note.
+    pub(super) async fn ensure_answering(
+        &mut self,
+        chaincode: &Chaincode,
+        package: &str,
+    ) -> Result<(), LocalError> {
+        // A renewal of certificates must not restart a contract that one client keeps busy.
+        let id = self.state.packages.get(package).filter(|_| self.deploy == Deploy::All).cloned();
+        let Some(id) = id else { return Ok(()) };
+        let mut peers = Reports::gather(&self.nodes).await.unanswered_peers(&id);
+        if peers.is_empty() {
+            return Ok(());
+        }
+        let what = format!("it does not answer {}", peers.join(", "));
+        if let Some(hung) = Restartable::of(&self.state, package) {
+            self.note(&format!("{}: {what}, and restarts", hung.program.name));
+            hung.process.stop(&hung.program.name, STOP_PATIENCE).await?;
+            let key = program_key(package);
+            programs::start(&self.layout, &mut self.state, &key, hung.program).await?;
+        } else if !matches!(chaincode.program, Program::Source(_)) {
+            self.note(&format!("{}: {what}", chaincode.name));
+            return Ok(());
+        }
+        let mut patience = Patience::new(PATIENCE.max(chaincode.startup_timeout));
+        while !peers.is_empty() {
+            if !patience.lasts().await {
+                return Err(LocalError::Chaincode { chaincode: chaincode.name.clone(), what });
+            }
+            peers = Reports::gather(&self.nodes).await.unanswered_peers(&id);
+        }
+        Ok(())
+    }
+}

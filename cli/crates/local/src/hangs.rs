@@ -1,0 +1,181 @@
+//! Contracts that have stopped answering, as the peers' metrics report them. A peer restarts the
+//! contracts that it runs itself; the programs of `command` are restarted here.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use futures::future::join_all;
+use tokio::time::Instant;
+use weft_client::Operations;
+use weft_model::NodeKind;
+use weft_plan::exposition::{self, Sample};
+
+use super::layout::Layout;
+use super::manifest::read_manifest;
+use super::nodes::{self, Node};
+use super::process::{ProcessId, Program};
+use super::state::{State, program_key, split_organization};
+
+/// Time for a peer to report its metrics.
+const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
+/// How often a supervisor asks the peers.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// Time for a hung process to exit before it is killed. It rarely handles a signal.
+pub(super) const STOP_PATIENCE: Duration = Duration::from_secs(1);
+/// In the command or environment of a program that runs under a debugger of Node, Java or Python.
+const DEBUGGER_WORDS: [&str; 3] = ["--inspect", "jdwp", "debugpy"];
+
+/// The metrics of the peers that answer.
+#[derive(Debug)]
+pub struct Reports(Vec<(String, Vec<Sample>)>);
+
+impl Reports {
+    /// Asks the peers among `nodes`.
+    pub async fn gather(nodes: &[Node]) -> Reports {
+        let mut asked = Vec::new();
+        for peer in nodes.iter().filter(|node| node.kind == NodeKind::Peer) {
+            asked.push(report(peer.name.clone(), peer.operations_address()));
+        }
+        Reports(join_all(asked).await)
+    }
+
+    /// The peers that the contract of a package does not answer.
+    pub fn unanswered_peers(&self, package_id: &str) -> Vec<String> {
+        self.peers_above("chaincode_unresponsive", package_id, 0.0)
+    }
+
+    fn has_hung_since(&self, package_id: &str, since: SystemTime) -> bool {
+        let seconds = since.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
+        !self.peers_above("chaincode_last_hang_timestamp_seconds", package_id, seconds).is_empty()
+    }
+
+    fn peers_above(&self, metric: &str, package_id: &str, limit: f64) -> Vec<String> {
+        let is_above = |sample: &Sample| {
+            sample.name == metric
+                && sample.labels.get("chaincode").is_some_and(|id| id == package_id)
+                && sample.value > limit
+        };
+        let found = self.0.iter().filter(|(_, samples)| samples.iter().any(is_above));
+        found.map(|(peer, _)| peer.clone()).collect()
+    }
+}
+
+async fn report(peer: String, operations: String) -> (String, Vec<Sample>) {
+    let metrics = Operations::new(operations, METRICS_TIMEOUT).metrics().await;
+    (peer, exposition::read(&metrics.unwrap_or_default()))
+}
+
+/// A program of a contract that may be restarted when it hangs.
+#[derive(Clone, Debug)]
+pub(super) struct Restartable {
+    pub(super) program: Program,
+    pub(super) process: ProcessId,
+}
+
+impl Restartable {
+    /// The running program behind the package of that name, unless it may be halted in a debugger.
+    /// `shared: true` is what the manual advises for debugging.
+    pub(super) fn of(state: &State, package: &str) -> Option<Restartable> {
+        let key = program_key(package);
+        let program = state.programs.get(&key)?.program.clone();
+        let process = state.processes.get(&key).copied().filter(|process| process.is_running())?;
+        let is_shared = split_organization(package).1.is_none();
+        let is_debugged = is_shared || names_debugger(&program) || is_traced(process);
+        (!is_debugged).then_some(Restartable { program, process })
+    }
+}
+
+fn names_debugger(program: &Program) -> bool {
+    let is_delve = |word: &String| word.rsplit('/').next() == Some("dlv");
+    let values = program.env.iter().map(|(_, value)| value);
+    let mut texts = program.command.iter().chain(values);
+    program.command.iter().any(is_delve)
+        || texts.any(|text| DEBUGGER_WORDS.iter().any(|word| text.contains(*word)))
+}
+
+/// Whether a debugger such as gdb is attached (proc(5), `/proc/PID/status`).
+fn is_traced(process: ProcessId) -> bool {
+    let status = fs::read_to_string(format!("/proc/{}/status", process.pid)).unwrap_or_default();
+    let tracer = status.lines().find_map(|line| line.strip_prefix("TracerPid:"));
+    tracer.is_some_and(|pid| pid.trim() != "0")
+}
+
+/// A supervisor's search for hung programs.
+#[derive(Debug, Default)]
+pub(super) struct HangWatch {
+    last_poll: Option<Instant>,
+    /// By package name: the process, and when it was first seen. Earlier hangs are not its own.
+    seen: BTreeMap<String, (ProcessId, SystemTime)>,
+}
+
+impl HangWatch {
+    /// The programs on which a peer has given up, if a poll is due.
+    pub(super) async fn poll(&mut self, layout: &Layout, state: &State) -> Vec<Restartable> {
+        if self.last_poll.is_some_and(|last| last.elapsed() < POLL_INTERVAL) {
+            return Vec::new();
+        }
+        self.last_poll = Some(Instant::now());
+        let mut watched = Vec::new();
+        let mut known = std::mem::take(&mut self.seen);
+        for (package, id) in &state.packages {
+            let Some(found) = Restartable::of(state, package) else { continue };
+            let seen = known.remove(package).filter(|(process, _)| *process == found.process);
+            let seen = seen.unwrap_or_else(|| (found.process, SystemTime::now()));
+            self.seen.insert(package.clone(), seen);
+            watched.push((id.clone(), seen.1, found));
+        }
+        if watched.is_empty() {
+            return Vec::new();
+        }
+        let nodes = recorded_nodes(layout, state.clone()).unwrap_or_default();
+        let reports = Reports::gather(&nodes).await;
+        watched.retain(|(id, since, _)| reports.has_hung_since(id, *since));
+        watched.into_iter().map(|(_, _, found)| found).collect()
+    }
+}
+
+fn recorded_nodes(layout: &Layout, mut state: State) -> Option<Vec<Node>> {
+    let network = read_manifest(&[layout.manifest()]).ok()?.network;
+    nodes::nodes(&network, layout, &mut state).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::state::Started;
+    use super::*;
+
+    fn is_restartable(package: &str, command: &[&str], node_options: &str) -> bool {
+        let program = Program {
+            name: "chaincode asset".to_owned(),
+            command: command.iter().map(ToString::to_string).collect(),
+            env: vec![("NODE_OPTIONS".to_owned(), node_options.to_owned())],
+            folder: "/".into(),
+            log: "/chaincode.log".into(),
+        };
+        let mut state = State::default();
+        state.programs.insert(program_key(package), Started { program, build: None, log_from: 0 });
+        state.processes.insert(program_key(package), ProcessId::current().unwrap());
+        Restartable::of(&state, package).is_some()
+    }
+
+    #[test]
+    fn a_program_that_may_be_at_a_breakpoint_is_not_restarted() {
+        let own = "supply.asset/org1";
+        assert!(is_restartable(own, &["node", "index.js"], ""));
+        assert!(!is_restartable("supply.asset", &["node", "index.js"], ""));
+        assert!(!is_restartable(own, &["node", "--inspect", "index.js"], ""));
+        assert!(!is_restartable(own, &["node", "index.js"], "--inspect=9230"));
+        assert!(!is_restartable(own, &["/usr/bin/dlv", "exec", "contract"], ""));
+    }
+
+    #[test]
+    fn only_a_later_hang_of_the_same_package_counts() {
+        let text = "chaincode_last_hang_timestamp_seconds{chaincode=\"asset:1\"} 100.5\n";
+        let reports = Reports(vec![("peer0.org1".to_owned(), exposition::read(text))]);
+        let at = |seconds| UNIX_EPOCH + Duration::from_secs(seconds);
+        assert!(reports.has_hung_since("asset:1", at(100)));
+        assert!(!reports.has_hung_since("asset:1", at(101)));
+        assert!(!reports.has_hung_since("asset:2", at(100)));
+    }
+}
