@@ -254,6 +254,22 @@ tests:
           - {labels: 'ALERTS{alertname="NodeRestartsOften", alertstate="firing", severity="warning", job="weft-node", namespace="n", node="restarts"}', value: 1}
           - {labels: 'ALERTS{alertname="PrivateDataMissing", alertstate="firing", severity="warning", namespace="n", node="lacks", channel="c"}', value: 1}
 
+  - name: contracts that do not answer, or that keep hanging
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x60'}
+      - {series: 'chaincode_unresponsive{job="weft-node", namespace="n", node="stuck", chaincode="asset"}', values: '1x60'}
+      - {series: 'chaincode_unresponsive{job="weft-node", namespace="n", node="often", chaincode="asset"}', values: '0x60'}
+      - {series: 'chaincode_last_hang_timestamp_seconds{job="weft-node", namespace="n", node="often", chaincode="asset"}', values: '0+60x60'}
+      - {series: 'chaincode_unresponsive{job="weft-node", namespace="n", node="once", chaincode="asset"}', values: '0x37 1 1 1 0x10'}
+      - {series: 'chaincode_last_hang_timestamp_seconds{job="weft-node", namespace="n", node="once", chaincode="asset"}', values: '0x37 2280x20'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 40m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ChaincodeUnresponsive", alertstate="firing", severity="critical", namespace="n", node="stuck", chaincode="asset"}', value: 1}
+          - {labels: 'ALERTS{alertname="ChaincodeUnresponsive", alertstate="firing", severity="critical", namespace="n", node="often", chaincode="asset"}', value: 1}
+
   - name: objects that are not ready
     interval: 1m
     input_series:

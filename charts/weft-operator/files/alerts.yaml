@@ -289,6 +289,20 @@ groups:
           description: >-
             {{ $labels.namespace }}/{{ $labels.node }} endorses no transaction of it.
           runbook_url: docs/runbooks/ChaincodeUnreachable.md
+      - alert: ChaincodeUnresponsive
+        expr: |
+          max by (namespace, node, chaincode) (chaincode_unresponsive{job="weft-node"}) == 1
+          or max by (namespace, node, chaincode) (
+            changes(chaincode_last_hang_timestamp_seconds{job="weft-node"}[30m])
+          ) > 2
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: The contract {{ $labels.chaincode }} does not answer peer {{ $labels.node }}
+          description: >-
+            Its calls at {{ $labels.namespace }}/{{ $labels.node }} time out, or it hangs again after each restart.
+          runbook_url: docs/runbooks/ChaincodeUnresponsive.md
       - alert: PrivateDataMissing
         expr: max by (namespace, node, channel) (private_data_lacking{job="weft-node"}) > 0
         for: 30m

@@ -20,6 +20,7 @@ use weft_plan::chaincode::Packages;
 use weft_plan::revision::revision;
 use weft_types::MspId;
 
+use super::hangs::Reports;
 use super::plan::{Planned, ProgramObjects};
 use super::stored;
 use super::validate::Subject;
@@ -39,6 +40,10 @@ pub(super) struct Applied {
     pub first_package: Option<String>,
     /// The definition on the ledger, or the condition that says what it waits for.
     pub ledger: Result<ChaincodeOutcome, Finding>,
+    /// The condition of a contract that does not answer its peers.
+    pub unresponsive: Option<Finding>,
+    /// The pods that were deleted because they hung.
+    pub replaced: Vec<String>,
     /// What the API server has refused.
     pub refused: Option<Finding>,
 }
@@ -73,9 +78,29 @@ pub(super) async fn apply(
         refusals.pass(remove_orphans(context, subject, &programs).await)?;
     }
     let package = |id: &MspId| Some((id.to_string(), planned.packages.of(id)?.id.clone()));
-    let packages = members.iter().filter_map(package).collect();
+    let packages: BTreeMap<String, String> = members.iter().filter_map(package).collect();
     let first_package = members.iter().find_map(package).map(|(_, id)| id);
-    Ok(Applied { programs, packages, first_package, ledger, refused: refusals_found(refusals)? })
+    let reports = match ledger.is_ok() {
+        true => Reports::gather(context, subject, &packages).await,
+        false => Reports::default(),
+    };
+    let mut replaced = Vec::new();
+    // A shared program may be halted in a debugger, and one member's peer must not restart it for all.
+    if planned.stored.is_none() && !subject.model.shared {
+        let namespace = &subject.snapshot.namespace;
+        for program in &programs {
+            replaced.extend(reports.replace_pods(context, namespace, &program.name).await?);
+        }
+    }
+    Ok(Applied {
+        programs,
+        packages,
+        first_package,
+        ledger,
+        unresponsive: reports.finding(),
+        replaced,
+        refused: refusals_found(refusals)?,
+    })
 }
 
 /// Why the channel would refuse the definition. It is asked before a program is touched: a change of

@@ -9,6 +9,7 @@
 //! | status | [`status`] | |
 
 mod apply;
+mod hangs;
 mod plan;
 mod status;
 mod stored;

@@ -36,13 +36,20 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
             committed(outcome)
         }
     };
+    for pod in &done.replaced {
+        let text = format!("deleted pod {pod}, whose contract had stopped answering");
+        notes.push(Note { warning: true, reason: "ContractRestarted", text });
+    }
     // Programs without pods are not starting.
     let is_hibernated = committed.reason == "Hibernated";
     let lacks_package = committed.reason == stored::MISSING;
     let running = programs::condition(kind::PROGRAM, &done.programs).filter(|_| !is_hibernated);
+    let is_unresponsive = done.unresponsive.is_some();
+    let running = done.unresponsive.or(running);
     let parts: Vec<Finding> = running.into_iter().chain([committed]).collect();
     let all_well = parts.iter().all(|part| part.status == Some(true));
-    let in_trouble = done.programs.iter().any(|program| program.trouble.is_some());
+    let in_trouble =
+        is_unresponsive || done.programs.iter().any(|program| program.trouble.is_some());
     let version = &object.spec.version;
     let is_refused = done.refused.is_some();
     let report = Report {
