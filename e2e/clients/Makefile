@@ -17,6 +17,11 @@ export JAVA_CONTRACT JAVA_ENROLLMENT JAVA_GM JAVA_GM_CLIENT
 JAVA := $(addsuffix /.built,$(JAVA_CONTRACT) $(JAVA_ENROLLMENT) $(JAVA_GM) $(JAVA_GM_CLIENT))
 MAVEN := $(and $(shell command -v javac),$(shell command -v mvn))
 
+# The same for the contract in Go, whose dependencies need Go 1.24.
+GO_CONTRACT ?= $(HOME)/.cache/weft/clients/go
+export GO_CONTRACT
+GO := $(shell go version 2>/dev/null | grep -E 'go1\.(2[4-9]|[3-9][0-9])')
+
 SCHEMATHESIS := tests/console/.venv/.installed
 
 # The twin of the coin contract, in TypeScript.
@@ -93,7 +98,7 @@ fabric-couchdb: node_modules/.installed ## compare the endorsements of a Fabric 
 fabric-query-speed: node_modules/.installed ## measure queries and indexed writes of Fabric on CouchDB and of Weft
 	@node tests/couchdb/speed.mjs $(or $(DOCUMENTS),200000) $(or $(FACTOR),10) $(or $(ROUNDS),3) $(or $(SECONDS),10)
 
-PARTS := $(if $(MAVEN),$(JAVA)) node_modules/.installed .venv/.installed $(SCHEMATHESIS) $(COIN)/dist/contract.js
+PARTS := $(if $(MAVEN),$(JAVA)) $(if $(GO),$(GO_CONTRACT)/counter) node_modules/.installed .venv/.installed $(SCHEMATHESIS) $(COIN)/dist/contract.js
 
 # The parts wait for downloads, so they run side by side. The lock keeps a second `make` out.
 install: ## install what is missing, as the lock files say
@@ -114,6 +119,9 @@ $(SCHEMATHESIS): tests/console/requirements.txt
 	python3 -m venv $(@D)
 	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile --no-deps -r $<
 	@touch $@
+
+$(GO_CONTRACT)/counter: $(addprefix contracts/go/,main.go go.mod go.sum)
+	cd contracts/go && go build -buildvcs=false -o $@ .
 
 $(JAVA_CONTRACT)/.built: contracts/java/pom.xml $(shell find contracts/java/src -name '*.java')
 $(JAVA_ENROLLMENT)/.built: enrollment/pom.xml $(shell find enrollment/src -name '*.java')

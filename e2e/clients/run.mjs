@@ -8,6 +8,7 @@
 // WEFT_LONG     1 adds the long variants of tests
 // WEFT_TIMES    file to which the seconds and the name of each suite are appended
 // JAVA_CONTRACT folder where the Makefile has built the contract in Java, if Java is there
+// GO_CONTRACT   the same for the contract in Go
 // JAVA_ENROLLMENT the same for the client of the CA server
 // JAVA_GM       the same for the programs on BouncyCastle
 // JAVA_GM_CLIENT the same for examples/gm-clients/Client.java
@@ -73,11 +74,14 @@ async function onSharedNetwork(files) {
     return outcome;
 }
 
-/** Starts the network, with the contract in Java where it was built. */
+/** Starts the network, with the contracts in Java and Go where they were built. */
 function bringUp(dir) {
     const files = ['network.yaml'];
     if (fs.existsSync(path.join(process.env.JAVA_CONTRACT ?? '', 'classes'))) {
         files.push('java.yaml');
+    }
+    if (fs.existsSync(path.join(process.env.GO_CONTRACT ?? '', 'counter'))) {
+        files.push('go.yaml');
     }
     const manifest = files.flatMap((file) => ['-f', path.join(here, file)]);
     return weft(['up', ...manifest, '--dir', dir, '--detach'], { limit: 180_000, show: true });

@@ -8,11 +8,12 @@ import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { commit, failure, Network, query, until } from '../lib/network.mjs';
-import { missingTool, unavailable } from '../lib/skip.mjs';
+import { longVariant, missingTool, unavailable } from '../lib/skip.mjs';
 import { here, logTails, weft } from '../lib/weft.mjs';
 
 const hasJava = fs.existsSync(path.join(process.env.JAVA_CONTRACT ?? '', 'classes'));
 const PATIENCE_MS = 120_000;
+const skipHang = longVariant('the restart of a source package that hangs');
 /** The peer passes these options on to Maven. They make a short life cheap. */
 const env = { ...process.env, MAVEN_OPTS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };
 
@@ -41,9 +42,11 @@ const SHADE_PLUGIN = `
 </plugin>`;
 
 function manifest(source) {
+    const peers = { node: { config: skipHang ? {} : { 'chaincode.executeTimeout': '8s' } } };
+    const organization = { networkRef: 'net', mspId: 'Org1MSP', users: [{ name: 'u' }], peers };
     const objects = [
         ['LedgerNetwork', 'net', { ordering: { consensus: 'Solo', replicas: 1 } }],
-        ['Organization', 'org1', { networkRef: 'net', mspId: 'Org1MSP', users: [{ name: 'u' }] }],
+        ['Organization', 'org1', organization],
         ['Channel', 'supply', { networkRef: 'net', organizations: ['org1'] }],
         ['Chaincode', 'asset', { channelRef: 'supply', version: source, source }],
     ];
@@ -113,6 +116,15 @@ async function exercise(t, root, dir) {
         const metrics = await (await fetch(peer.metrics)).text();
         assert.match(metrics, /^chaincode_restarts\{.*\} 1$/m);
         assert.match(metrics, /^chaincode_build_duration_count\{.*success="true"\} 1$/m);
+    });
+
+    await t.test('node: is restarted when it stops answering', { skip: skipHang }, async () => {
+        const before = contractProcesses(dir);
+        for (const pid of before) {
+            process.kill(Number(pid), 'SIGSTOP');
+        }
+        await answers();
+        assert.ok(areGone(before)());
     });
 
     await t.test('node: ends with a peer that is killed, and returns with it', async () => {

@@ -24,6 +24,12 @@ class KeyValue(Contract):
             raise ValueError(f"key {key} does not exist")
         return value.decode()
 
+    async def add(self, ctx: TransactionContext, key: str, amount: str) -> str:
+        stub = ctx.get_stub()
+        total = str(int(await stub.get_state(key) or b"0") + int(amount))
+        await stub.put_state(key, total)
+        return total
+
     async def remove(self, ctx: TransactionContext, key: str) -> None:
         await ctx.get_stub().delete_state(key)
 

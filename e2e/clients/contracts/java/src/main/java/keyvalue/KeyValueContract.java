@@ -43,6 +43,13 @@ public final class KeyValueContract implements ContractInterface {
     }
 
     @Transaction
+    public String add(final Context ctx, final String key, final String amount) {
+        final String before = ctx.getStub().getStringState(key);
+        final long sum = (before.isEmpty() ? 0 : Long.parseLong(before)) + Long.parseLong(amount);
+        return put(ctx, key, Long.toString(sum));
+    }
+
+    @Transaction
     public void remove(final Context ctx, final String key) {
         ctx.getStub().delState(key);
     }
