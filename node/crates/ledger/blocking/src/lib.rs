@@ -95,7 +95,7 @@ pub async fn blocking<R>(work: impl FnOnce() -> R) -> R {
 /// Runs work that blocks only in [`wait`], as stores do.
 pub async fn reading<R>(work: impl FnOnce() -> R) -> R {
     // The semaphore is never closed.
-    let _permit = PERMITS.acquire().await;
+    let _held = Held::new(PERMITS.acquire().await.ok());
     let flavor = Handle::try_current().map(|handle| handle.runtime_flavor());
     let _marked = Marked::new(matches!(flavor, Ok(RuntimeFlavor::MultiThread)));
     work()
@@ -117,8 +117,33 @@ pub fn wait<R>(work: impl FnOnce() -> R) -> R {
     tokio::task::block_in_place(work)
 }
 
+/// As [`wait`], for work that waits for a server and not for the disk. It releases the caller's permit
+/// for the rest of its [`reading`], so the caller must limit how many wait.
+pub fn wait_for_server<R>(work: impl FnOnce() -> R) -> R {
+    drop(PERMIT.take());
+    wait(work)
+}
+
 thread_local! {
     static ON_WORKER: Cell<bool> = const { Cell::new(false) };
+    static PERMIT: Cell<Option<SemaphorePermit<'static>>> = const { Cell::new(None) };
+}
+
+/// Sets `PERMIT`, and releases it even after a panic.
+struct Held {
+    before: Option<SemaphorePermit<'static>>,
+}
+
+impl Held {
+    fn new(permit: Option<SemaphorePermit<'static>>) -> Self {
+        Self { before: PERMIT.replace(permit) }
+    }
+}
+
+impl Drop for Held {
+    fn drop(&mut self) {
+        drop(PERMIT.replace(self.before.take()));
+    }
 }
 
 /// Sets `ON_WORKER`, and restores it even after a panic.
@@ -201,6 +226,28 @@ mod tests {
             job.await.unwrap();
         }
         assert_eq!(most.load(Ordering::SeqCst), MAX_AT_ONCE);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn work_that_waits_for_a_server_leaves_its_permit_to_others() {
+        let _alone = ALONE.lock().await;
+        let (started, mut has_started) = tokio::sync::mpsc::unbounded_channel();
+        let mut waiting = Vec::new();
+        for _ in 0..MAX_AT_ONCE {
+            let started = started.clone();
+            let (answer, answered) = mpsc::channel::<()>();
+            let work = move || {
+                started.send(()).unwrap();
+                answered.recv_timeout(PATIENCE)
+            };
+            waiting.push((answer, tokio::spawn(reading(move || wait_for_server(work)))));
+            has_started.recv().await.unwrap();
+        }
+        blocking(|| ()).await;
+        for (answer, job) in waiting {
+            answer.send(()).unwrap();
+            assert_eq!(job.await.unwrap(), Ok(()));
+        }
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
