@@ -14,6 +14,7 @@ mod model;
 mod mvcc;
 mod private;
 mod pruning;
+mod repair;
 mod rwset;
 mod simulator;
 mod state;

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use weft_base::report;
 use weft_ledger::Ledger;
-use weft_ledger::archive::{Archive, Failure, SegmentStore};
+use weft_ledger::archive::{Archive, Damage, Failure, SegmentStore};
 use weft_ledger::kv::column::{BLOCKS, FORMAT, HISTORY, SPANS, TREES};
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Column, Direction, KeyRange, Kv};
@@ -17,11 +17,11 @@ use weft_protos::queryresult::KeyModification;
 use crate::common::*;
 
 /// The time that every transaction states.
-const STATED: u64 = 1_700_000_000;
+pub const STATED: u64 = 1_700_000_000;
 
 #[derive(Clone, Default)]
-struct Segments {
-    stored: Arc<Mutex<BTreeMap<String, Bytes>>>,
+pub struct Segments {
+    pub stored: Arc<Mutex<BTreeMap<String, Bytes>>>,
     truncates: bool,
 }
 
@@ -32,16 +32,16 @@ impl SegmentStore for Segments {
     }
 
     fn get(&self, name: &str, _: u64) -> Result<Bytes, Failure> {
-        Ok(self.stored.lock().get(name).cloned().ok_or("it is missing")?)
+        Ok(self.stored.lock().get(name).cloned().ok_or(Damage::Missing)?)
     }
 }
 
-fn blocks(count: u64) -> Keep {
+pub fn blocks(count: u64) -> Keep {
     Keep { blocks: Some(count), ..Keep::default() }
 }
 
 /// Each block writes `hot` twice, and a key that changes with every tenth block.
-fn grow(ledger: &Ledger, count: u64) {
+pub fn grow(ledger: &Ledger, count: u64) {
     for _ in 0..count {
         let number = ledger.height();
         let write = |key: &str| {
@@ -51,20 +51,20 @@ fn grow(ledger: &Ledger, count: u64) {
     }
 }
 
-fn grown(count: u64) -> Ledger {
+pub fn grown(count: u64) -> Ledger {
     let ledger = memory_ledger();
     grow(&ledger, count);
     ledger
 }
 
-fn open(kv: Arc<dyn Kv>, segments: Option<&Segments>) -> Ledger {
+pub fn open(kv: Arc<dyn Kv>, segments: Option<&Segments>) -> Ledger {
     let ledger = Ledger::open(kv, channel()).unwrap();
     ledger.blocks().use_archive(segments.cloned().map(Archive::new));
     ledger
 }
 
 /// Returns the first block kept.
-fn prune(
+pub fn prune(
     ledger: &Ledger,
     keep: Keep,
     segments: Option<&Segments>,
@@ -84,7 +84,7 @@ fn prune(
     }
 }
 
-fn history(ledger: &Ledger, key: &str) -> Vec<KeyModification> {
+pub fn history(ledger: &Ledger, key: &str) -> Vec<KeyModification> {
     ledger.history("cc", key).map(Result::unwrap).collect()
 }
 

@@ -14,6 +14,7 @@ use weft_types::block::{self, BlockError};
 use weft_types::{BlockNumber, ParsedEnvelope, TxFilter, ValidationCode};
 
 use super::error::{BlockStoreError, corrupt, store};
+use super::faults::Faults;
 use crate::archive::Archive;
 use crate::kv::column::{
     BASE, BLOCK_HASHES, BLOCKS, Base, FORMAT, PRUNED, Pruned, StoredConfig, TIP, TRANSACTIONS, Tip,
@@ -81,6 +82,7 @@ pub struct BlockStore {
     base: Option<Box<Base>>,
     pub(super) pruned: RwLock<Pruned>,
     pub(super) archive: RwLock<Option<Arc<Archive>>>,
+    pub(crate) faults: Mutex<Faults>,
 }
 
 impl BlockStore {
@@ -95,9 +97,13 @@ impl BlockStore {
         let (tip, suite) = (RwLock::new(tip), OnceLock::new());
         let base = BASE.get(&*kv).map_err(store("read the base of the chain"))?.map(Box::new);
         let pruned = PRUNED.get(&*kv).map_err(store("read the first kept block"))?;
+        let faults = pruned.map(|pruned| Faults::load(&*kv, pruned.first_readable)).transpose();
+        let faults = faults.map_err(store("read the damaged segments"))?;
+        let faults = Mutex::new(faults.unwrap_or_default());
         let pruned = RwLock::new(pruned.unwrap_or_default());
         let archive = RwLock::default();
-        let chain = Self { kv, tip, appending: Mutex::new(()), suite, base, pruned, archive };
+        let chain =
+            Self { kv, tip, appending: Mutex::new(()), suite, base, pruned, archive, faults };
         if let Some(base) = &chain.base {
             chain.suite.get_or_init(|| base.suite);
         } else if let Some(first) = chain.block(0)? {
@@ -389,7 +395,7 @@ fn next_tip(tip: &Tip, header: &BlockHeader, hash: Digest, append: &BlockAppend<
     }
 }
 
-fn decode_block(number: BlockNumber, bytes: Bytes) -> Result<Block, BlockStoreError> {
+pub(crate) fn decode_block(number: BlockNumber, bytes: Bytes) -> Result<Block, BlockStoreError> {
     decode("block", bytes).map_err(|source| BlockStoreError::Decode { number, source })
 }
 

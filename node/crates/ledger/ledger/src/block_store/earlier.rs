@@ -8,8 +8,11 @@ use weft_types::BlockNumber;
 
 use super::chain::BlockStore;
 use super::error::{BlockStoreError, corrupt, store};
+use super::faults::ArchiveStatus;
 use crate::archive::{Archive, ArchivedBlock};
-use crate::kv::column::{FORMAT, PINNED_BLOCKS, PRUNED, Pruned, SPANS, VERSION, WRITTEN_BY};
+use crate::kv::column::{
+    FORMAT, PINNED_BLOCKS, PRUNED, Pruned, SPANS, SegmentRef, Span, VERSION, WRITTEN_BY,
+};
 use crate::kv::{Batch, Direction, Durability, KeyRange};
 
 impl BlockStore {
@@ -40,6 +43,22 @@ impl BlockStore {
     pub fn check_archive(&self) -> Result<(), BlockStoreError> {
         let newest = (self.first_block()..self.first_kept()).next_back();
         newest.map_or(Ok(()), |number| self.archived(number, |_| ()).map(drop))
+    }
+
+    /// What is known to be wrong with the archived blocks; `None` without such blocks. It reads nothing.
+    pub fn archive_status(&self) -> Option<ArchiveStatus> {
+        let archived = self.first_block()..self.first_kept();
+        if archived.is_empty() {
+            return None;
+        }
+        Some(match self.archive() {
+            Some(_) => self.faults.lock().status(),
+            None => ArchiveStatus { without_archive: Some(archived), ..ArchiveStatus::default() },
+        })
+    }
+
+    pub(crate) fn archive(&self) -> Option<Arc<Archive>> {
+        self.archive.read().clone()
     }
 
     pub(crate) fn pruned(&self) -> Pruned {
@@ -86,19 +105,32 @@ impl BlockStore {
         if number >= first {
             return Ok(None);
         }
-        let up_to = KeyRange::new(Bytes::new(), (number + 1).to_be_bytes().to_vec());
-        let span = SPANS.scan(&**self.kv(), &up_to, Direction::Reverse, 1);
-        let span = span.map_err(store("look up an archived block"))?.pop();
-        let wanted = span.and_then(|(_, span)| span.segment.filter(|_| number < span.end));
-        let wanted = wanted.ok_or_else(|| self.gone(format!("block {number}")))?;
-        let archive =
-            self.archive.read().clone().ok_or(BlockStoreError::NoArchive { number, first })?;
-        let segment = (archive.read(self.suite(), &wanted))
-            .map_err(|source| BlockStoreError::Archive { number, first, source })?;
+        let found = self.segment_with(number)?;
+        let (span, wanted) = found.ok_or_else(|| self.gone(format!("block {number}")))?;
+        let archive = self.archive().ok_or(BlockStoreError::NoArchive { number, first })?;
+        let segment = archive.read(self.suite(), &wanted).map_err(|source| {
+            // Segments before discarded blocks were given up with them.
+            if span.first >= self.first_block() {
+                self.faults.lock().note(&(span.first..span.end), &source);
+            }
+            BlockStoreError::Archive { number, first, source }
+        })?;
         let block = segment.block(number);
         block
             .map(|block| Some(part(block)))
             .ok_or_else(|| corrupt(format!("its segment lacks block {number}")))
+    }
+
+    /// The span and the segment of an archived block.
+    pub(crate) fn segment_with(
+        &self,
+        number: BlockNumber,
+    ) -> Result<Option<(Span, SegmentRef)>, BlockStoreError> {
+        let up_to = KeyRange::new(Bytes::new(), (number + 1).to_be_bytes().to_vec());
+        let found = SPANS.scan(&**self.kv(), &up_to, Direction::Reverse, 1);
+        let found = found.map_err(store("look up an archived block"))?.pop();
+        let span = found.map(|(_, span)| span).filter(|span| number < span.end);
+        Ok(span.and_then(|span| span.segment.clone().map(|segment| (span, segment))))
     }
 
     /// The copy in memory follows the write, so a reader that has just missed a block needs this one.

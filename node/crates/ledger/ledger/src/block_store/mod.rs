@@ -9,10 +9,12 @@
 mod chain;
 mod earlier;
 mod error;
+mod faults;
 
-pub(crate) use chain::decode_number;
 pub use chain::{BlockAppend, BlockStore};
+pub(crate) use chain::{decode_block, decode_number};
 pub use error::BlockStoreError;
 pub(crate) use error::store;
+pub use faults::ArchiveStatus;
 
 pub use crate::kv::column::{Tip, TransactionLocation};

@@ -11,13 +11,19 @@
 //! | blocks that define a chaincode | the collections in a snapshot |
 //! | the ids of transactions, and a peer's hashes of blocks | duplicates and look-ups |
 //! | the last pruned write of each key | its history, which continues in the archive |
+//! | the outline of each segment | a [`Repair`], after the check of an [`ArchivedSegment`] has failed |
 //!
 //! A consensus log has its own copy of each entry, and needs no other block.
 
+mod check;
 mod keep;
+mod outline;
 mod pruner;
 mod removal;
+mod repair;
 
+pub use check::{ArchivedSegment, Verdict};
 pub use keep::Keep;
 pub use pruner::{Pruner, Step};
 pub use removal::{Due, Removal, reclaim};
+pub use repair::{Rebuilt, Repair, RepairError};

@@ -4,20 +4,20 @@ use bytes::Bytes;
 use weft_crypto::Suite;
 use weft_protos::common::Block;
 use weft_protos::names::LIFECYCLE;
-use weft_types::block::{self, metadata};
-use weft_types::transaction::ParsedTransaction;
-use weft_types::{BlockNumber, ChannelId, ParsedEnvelope};
+use weft_types::{BlockNumber, ChannelId, block};
 
+use super::outline::{outline_of, valid_results};
 use crate::Version;
 use crate::archive::{Archive, ArchivedBlock, Overwrite, Segment, SegmentError};
 use crate::block_store::{BlockStore, BlockStoreError, store};
 use crate::history::write_before;
 use crate::kv::column::{
     BASE_HASHES, BLOCK_HASHES, BLOCKS, BaseHashKey, HISTORY, HashKey, HistoryKey, MISSING_PRIVATE,
-    PINNED_BLOCKS, Pruned, SAVEPOINT, SPANS, STATE_HASHES, Span, TREES, WritesKey, place_of,
+    OUTLINES, OutlineKey, PINNED_BLOCKS, Pruned, SAVEPOINT, SPANS, STATE_HASHES, Span, TREES,
+    WritesKey, place_of,
 };
 use crate::kv::{Batch, KvError, KvRead};
-use crate::rwset::{NsRwSet, TxRwSet};
+use crate::rwset::NsRwSet;
 
 /// Blocks to prune. They do not keep their store open while they are uploaded.
 pub struct Due {
@@ -81,6 +81,9 @@ impl Due {
         channel: &ChannelId,
     ) -> Result<Removal, SegmentError> {
         self.span.segment = Some(archive.write(channel, self.suite, &self.segment)?);
+        if let Some(outline) = outline_of(self.suite, &self.segment) {
+            self.removal.batch.put(OUTLINES, OutlineKey(self.span.first), outline);
+        }
         self.removal.batch.put(SPANS, self.span.first, self.span);
         Ok(self.removal)
     }
@@ -197,19 +200,4 @@ fn key_of(number: BlockNumber) -> Bytes {
 
 fn is_config(block: &Block) -> bool {
     block::is_config(block::transactions(block))
-}
-
-fn valid_results(
-    suite: Suite,
-    number: BlockNumber,
-    block: &Block,
-) -> impl Iterator<Item = (Version, TxRwSet)> {
-    let codes = metadata::filter(block);
-    block::transactions(block).iter().enumerate().filter_map(move |(position, raw)| {
-        codes.as_ref().filter(|codes| codes.is_valid(position))?;
-        let envelope = ParsedEnvelope::parse(raw.clone()).ok()?;
-        let transaction = ParsedTransaction::parse(suite, &envelope.payload).ok()?;
-        let rwset = TxRwSet::parse(transaction.action.results).ok()?;
-        Some((Version::new(number, position as u64), rwset))
-    })
 }

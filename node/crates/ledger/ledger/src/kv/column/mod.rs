@@ -38,7 +38,7 @@ pub use indexes::{IndexKey, IndexRecord};
 pub use inventory::{AbsentKey, CountKey, InventoryMark, InventoryStage, NameKey};
 pub use parts::{KeyError, place_of};
 pub use private::{Ending, Expiry, WritesKey, ends_with};
-pub use pruned::{Pruned, SegmentRef, Span};
+pub use pruned::{Outline, OutlineKey, Pruned, SegmentRef, Span};
 pub use state::{HashKey, PrivateKey, StateKey, VersionedValue};
 
 /// A named part of a store, with one type of keys and one of values. Without types it is the
@@ -157,6 +157,15 @@ pub const BASE: Record<Base> = Record::new(CHAIN, "base");
 
 /// How far the chain is pruned.
 pub const PRUNED: Record<Pruned> = Record::new(CHAIN, "pruned");
+
+/// The outlines of archived segments. They are in [`CHAIN`], where earlier releases ignore them.
+pub const OUTLINES: Column<OutlineKey, Outline> = Column::new(CHAIN.name());
+
+/// The first blocks of the segments that are missing or altered.
+pub const DAMAGED_SEGMENTS: Record<BTreeSet<BlockNumber>> = Record::new(CHAIN, "segments_damaged");
+
+/// The block before which an unfinished check of the archive resumes; 0 if there is none.
+pub const UNCHECKED_SEGMENTS: Record<BlockNumber> = Record::new(CHAIN, "segments_unchecked");
 
 /// The blocks after which a snapshot is still to be written.
 pub const SNAPSHOT_REQUESTS: Record<BTreeSet<BlockNumber>> =

@@ -1,10 +1,13 @@
 //! The records of a ledger that is pruned.
 
+use std::borrow::Cow;
+
 use bytes::Bytes;
 use prost::Message as _;
 use weft_protos::ext::decode;
+use weft_types::BlockNumber;
 
-use crate::kv::codec::Value;
+use crate::kv::codec::{Key, Value};
 
 /// How far a ledger is pruned. Both numbers are 0 until it is.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
@@ -53,6 +56,51 @@ pub struct SegmentRef {
     /// The size of its content.
     #[prost(uint64, tag = "3")]
     pub bytes: u64,
+}
+
+/// The parts of a segment that no other node can vouch for. With it, and the same blocks from any node,
+/// a lost segment is written again.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct Outline {
+    /// The hash over each block's header hash, tree chain and overwrites. It covers no signature.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub digest: Bytes,
+    /// The tree chain of the first block.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub tree_chain: Bytes,
+    /// Each block's slot of validation codes, without the empty ones at the end.
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    pub codes: Vec<Bytes>,
+    /// The same for the slot of the commit hash.
+    #[prost(bytes = "bytes", repeated, tag = "4")]
+    pub commit_hashes: Vec<Bytes>,
+    /// For each key, in the order of the first writes: how many blocks before the segment it was last
+    /// written; 0 if never.
+    #[prost(uint64, repeated, tag = "5")]
+    pub earlier_distances: Vec<u64>,
+    /// The positions of those transactions in their blocks.
+    #[prost(uint64, repeated, tag = "6")]
+    pub earlier_txs: Vec<u64>,
+}
+
+/// `archived/`, then a segment's first block (u64).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OutlineKey(pub BlockNumber);
+
+impl Key for OutlineKey {
+    fn to_stored(&self) -> Cow<'_, [u8]> {
+        Cow::Owned([&b"archived/"[..], &self.0.to_be_bytes()[..]].concat())
+    }
+}
+
+impl Value for Outline {
+    fn to_stored(&self) -> Bytes {
+        self.encode_to_vec().into()
+    }
+
+    fn from_stored(stored: Bytes) -> Result<Self, &'static str> {
+        decode("outline", stored).map_err(|_| "message")
+    }
 }
 
 impl Value for Pruned {
