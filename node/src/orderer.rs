@@ -13,7 +13,7 @@ use weft_settings::OrdererSettings;
 use crate::args::NodeArgs;
 use crate::backup::Port;
 use crate::identity::{MspFolder, show_expiry};
-use crate::pruning::{Pruning, Worker};
+use crate::pruning::{OtherNodes, Pruning, Worker};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
 use crate::stores::{self, RocksStores};
@@ -44,7 +44,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         OperationsPort::start(&settings.operations, &settings.tls, &settings.limits, shown).await?;
     let ports = port.iter().flat_map(|port| &port.tls).chain([&tls, &admins]);
     let _folder = folder.revoking_at(ports).watch(interval);
-    let pruning = Pruning::load(&settings.storage)?;
+    let pruning = Pruning::load(&settings.storage, &settings.external_address)?;
     let stores =
         RocksStores::new(&settings.data_dir, ORDERER_COLUMNS, &settings.storage).pruned(&pruning);
     let own = (&tls, Vec::new());
@@ -71,7 +71,9 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         }
     };
     let registrar = Arc::clone(orderer.registrar());
-    let pruner = Worker::start(pruning, &registry, move || {
+    let others = OtherNodes::new(move |channel, numbers| registrar.other_copies(channel, &numbers));
+    let registrar = Arc::clone(orderer.registrar());
+    let pruner = Worker::start(pruning, &registry, &health, others, move || {
         let channels =
             registrar.names().into_iter().filter_map(|name| registrar.find(name.as_str()));
         channels.map(|channel| (channel.id().clone(), Arc::downgrade(channel.store()))).collect()

@@ -14,7 +14,7 @@ use crate::args::NodeArgs;
 use crate::backup::Port;
 use crate::encryption::Encryption;
 use crate::identity::{MspFolder, show_expiry};
-use crate::pruning::{Pruning, Worker};
+use crate::pruning::{OtherNodes, Pruning, Worker};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
 use crate::stores::{self, RocksStores};
@@ -40,7 +40,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let shown = setup::operations(registry.clone(), health.clone(), logging, build);
     let port =
         OperationsPort::start(&settings.operations, &settings.tls, &settings.limits, shown).await?;
-    let pruning = Pruning::load(&settings.storage)?;
+    let pruning = Pruning::load(&settings.storage, &settings.external_address)?;
     let stores =
         RocksStores::new(&settings.data_dir, PEER_COLUMNS, &settings.storage).pruned(&pruning);
     let own = (&tls, Vec::new());
@@ -73,8 +73,10 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
             return Ok(());
         }
     };
+    let other_copies = peer.other_copies();
+    let others = OtherNodes::new(move |channel, numbers| other_copies.of(channel, &numbers));
     let channels = Arc::clone(peer.channels());
-    let pruner = Worker::start(pruning, &registry, move || {
+    let pruner = Worker::start(pruning, &registry, &health, others, move || {
         let channels = channels.list().into_iter();
         channels.map(|channel| (channel.id().clone(), Arc::downgrade(channel.ledger()))).collect()
     })?;

@@ -1,90 +1,75 @@
 //! The bucket or directory of `storage.archive`, for the ledger's blocking calls.
 
-use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use anyhow::Context as _;
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio::runtime::{Builder, Handle};
-use tokio::sync::Semaphore;
-use weft_archive::{BlockArchive, Bucket, Credentials, Keys, Repository};
-use weft_ledger::archive::{Archive, Failure, SegmentStore};
+use weft_archive::{BlockArchive, ReadError, Repository};
+use weft_crypto::sha256;
+use weft_ledger::archive::{Damage, Failure, SegmentStore};
 
-/// A read has one of the permits that all reads of stores share. An archive that hangs leaves the
-/// other half to endorsements.
-const MAX_READS: usize = weft_blocking::MAX_AT_ONCE / 2;
+use super::access::Access;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 
-struct Destination {
-    archive: Arc<BlockArchive>,
+pub(super) struct Destination {
+    access: Mutex<Access>,
+    /// Names this node's segments. Nodes with equal blocks would otherwise share one copy, and lose it
+    /// together.
+    node_tag: String,
+    /// The segment that was read last.
+    witness: Mutex<Option<String>>,
     /// Its own, so that a blocked caller never waits for a task of its own thread.
     runtime: Handle,
-    reads: Semaphore,
-}
-
-/// No server is asked yet: a node starts and commits while its archive is down.
-pub fn open(settings: &weft_settings::Archive) -> anyhow::Result<Arc<Archive>> {
-    let keys = read(&settings.key_file)?.as_deref().map(Keys::parse).transpose()?;
-    let archive = Arc::new(BlockArchive { repository: repository(settings)?, keys });
-    let runtime = Builder::new_current_thread().enable_all().build()?;
-    let destination = Destination {
-        archive,
-        runtime: runtime.handle().clone(),
-        reads: Semaphore::new(MAX_READS),
-    };
-    let thread = std::thread::Builder::new().name("archive".to_owned());
-    thread.spawn(move || runtime.block_on(std::future::pending::<()>()))?;
-    Ok(Archive::new(destination))
-}
-
-fn repository(settings: &weft_settings::Archive) -> anyhow::Result<Repository> {
-    let weft_settings::Archive { directory, s3, .. } = settings;
-    if s3.bucket.is_empty() {
-        std::fs::create_dir_all(directory)
-            .with_context(|| format!("failed to create {}", directory.display()))?;
-        return Ok(Repository::folder(directory, "")?);
-    }
-    let login = read(&s3.access_key_id_file)?.zip(read(&s3.secret_access_key_file)?);
-    let bucket = Bucket {
-        name: &s3.bucket,
-        prefix: unless_empty(&s3.prefix),
-        endpoint: unless_empty(&s3.endpoint),
-        region: unless_empty(&s3.region),
-        virtual_hosted: s3.virtual_hosted,
-        credentials: Credentials::Key {
-            login: login.context("the bucket has no access key")?,
-            session_token: None,
-        },
-    };
-    Ok(Repository::s3(bucket, read(&s3.ca_file)?.as_deref())?)
-}
-
-fn unless_empty(text: &str) -> Option<&str> {
-    Some(text).filter(|text| !text.is_empty())
-}
-
-/// The text of an optional file, without what editors put around it.
-fn read(path: &Path) -> anyhow::Result<Option<String>> {
-    if path.as_os_str().is_empty() {
-        return Ok(None);
-    }
-    let text = std::fs::read_to_string(path)
-        .with_context(|| format!("failed to read {}", path.display()))?;
-    Ok(Some(text.trim_start_matches('\u{feff}').trim().to_owned()))
 }
 
 impl Destination {
-    fn wait<T: Send + 'static>(
+    /// No server is asked yet: a node starts and commits while its archive is down.
+    pub(super) fn open(
+        settings: &weft_settings::Archive,
+        node_address: &str,
+    ) -> anyhow::Result<Self> {
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        let handle = runtime.handle().clone();
+        let thread = std::thread::Builder::new().name("archive".to_owned());
+        thread.spawn(move || runtime.block_on(std::future::pending::<()>()))?;
+        Ok(Self {
+            access: Mutex::new(Access::load(settings)?),
+            node_tag: hex::encode(&sha256(node_address.as_bytes())[..4]),
+            witness: Mutex::default(),
+            runtime: handle,
+        })
+    }
+
+    /// Makes a request with the newest credentials. If it fails and they have never worked, it is
+    /// repeated with the last ones that did.
+    fn request<T>(&self, send: impl Fn(Repository) -> Result<T, Failure>) -> Result<T, Failure> {
+        let (latest, proven) = self.access.lock().repositories();
+        match (send(Repository::clone(&latest)), proven) {
+            (Ok(answer), _) => {
+                self.access.lock().prove(latest);
+                Ok(answer)
+            }
+            (Err(failure), Some(proven)) if !failure.is::<Damage>() => {
+                let error = weft_base::report(&*failure);
+                tracing::warn!(error, "the archive's new credentials fail; tries the earlier ones");
+                send(Arc::unwrap_or_clone(proven))
+            }
+            (Err(failure), _) => Err(failure),
+        }
+    }
+
+    fn run<T: Send + 'static>(
         &self,
         limit: Duration,
         call: impl Future<Output = Result<T, Failure>> + Send + 'static,
     ) -> Result<T, Failure> {
         let (sender, answer) = mpsc::channel();
         let task = self.runtime.spawn(async move { drop(sender.send(call.await)) });
-        let answer = weft_blocking::wait(|| answer.recv_timeout(limit));
+        let answer = answer.recv_timeout(limit);
         task.abort();
         answer.map_err(|_| format!("there was no answer in {} s", limit.as_secs()))?
     }
@@ -92,16 +77,47 @@ impl Destination {
 
 impl SegmentStore for Destination {
     fn put(&self, name: &str, content: Bytes) -> Result<String, Failure> {
-        let archive = Arc::clone(&self.archive);
-        let name = name.to_owned();
-        self.wait(WRITE_TIMEOUT, async move { archive.put(&name, &content).await })
+        self.access.lock().reload();
+        let keys = self.access.lock().keys_for_writing()?;
+        self.request(|repository| {
+            let archive = BlockArchive { repository, keys: keys.clone() };
+            let name = format!("{name}-{}", self.node_tag);
+            let content = content.clone();
+            self.run(WRITE_TIMEOUT, async move { archive.put(&name, &content).await })
+        })
     }
 
     fn get(&self, name: &str, bytes: u64) -> Result<Bytes, Failure> {
-        let _permit = (self.reads.try_acquire())
-            .map_err(|_| format!("the node reads {MAX_READS} other segments; try again"))?;
-        let archive = Arc::clone(&self.archive);
-        let name = name.to_owned();
-        self.wait(READ_TIMEOUT, async move { archive.get(&name, bytes).await })
+        self.access.lock().reload();
+        let keys = self.access.lock().keys_for_reading(name);
+        let content = self.request(|repository| {
+            let archive = BlockArchive { repository, keys: keys.clone() };
+            let witness = self.witness.lock().clone().filter(|witness| witness != name);
+            let name = name.to_owned();
+            self.run(READ_TIMEOUT, async move {
+                archive.get(&name, bytes, witness.as_deref()).await.map_err(failure_of)
+            })
+        })?;
+        self.access.lock().record_read(name);
+        *self.witness.lock() = Some(name.to_owned());
+        Ok(content)
+    }
+
+    /// An archive that hangs must not take the permits that endorsements need for their reads.
+    fn wait(&self, work: &mut dyn FnMut()) {
+        weft_blocking::wait_for_server(work);
     }
 }
+
+fn failure_of(error: ReadError) -> Failure {
+    match error {
+        ReadError::Missing => Damage::Missing.into(),
+        ReadError::Altered => Damage::Altered.into(),
+        ReadError::Destination(failure) => failure,
+        ReadError::NoKeys | ReadError::OtherKey => error.into(),
+    }
+}
+
+#[cfg(test)]
+#[path = "archive_tests.rs"]
+mod tests;

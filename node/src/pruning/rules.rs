@@ -10,6 +10,8 @@ use weft_ledger::pruning::{Keep, Pruner, Step, reclaim};
 use weft_settings::Storage;
 use weft_types::ChannelId;
 
+use super::archive::Destination;
+
 /// Steps of a turn, each for up to one segment. A long backlog so delays no other channel.
 const TURN_STEPS: usize = 8;
 
@@ -18,11 +20,12 @@ const TURN_STEPS: usize = 8;
 pub struct Pruning {
     keep: Keep,
     pub archive: Option<Arc<Archive>>,
+    pub(super) check_bytes_per_second: u64,
 }
 
 impl Pruning {
     /// The settings are valid: limits without an archive are asked for explicitly.
-    pub fn load(storage: &Storage) -> anyhow::Result<Self> {
+    pub fn load(storage: &Storage, node_address: &str) -> anyhow::Result<Self> {
         let limit = |amount: u64| (amount > 0).then_some(amount);
         let age = storage.keep.age;
         let keep = Keep {
@@ -30,8 +33,11 @@ impl Pruning {
             bytes: limit(storage.keep.bytes),
             seconds: (!age.is_zero()).then_some(age.as_secs().max(1)),
         };
-        let archive = storage.archive.is_set().then(|| super::archive::open(&storage.archive));
-        Ok(Self { keep, archive: archive.transpose().context("failed to use storage.archive")? })
+        let settings = &storage.archive;
+        let destination = settings.is_set().then(|| Destination::open(settings, node_address));
+        let destination = destination.transpose().context("failed to use storage.archive")?;
+        let archive = destination.map(Archive::new);
+        Ok(Self { keep, archive, check_bytes_per_second: settings.check_bytes_per_second })
     }
 
     pub(super) fn is_on(&self) -> bool {

@@ -1,17 +1,21 @@
-//! The thread that prunes all channels in turn.
+//! The threads that prune all channels in turn, and scrub their archive.
 
 use std::collections::BTreeMap;
-use std::sync::Weak;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use prometheus::{IntGaugeVec, Opts, Registry};
 use weft_ledger::BlockStore;
 use weft_ledger::pruning::Pruner;
 use weft_ops::field::CHANNEL;
+use weft_ops::health::Health;
 use weft_types::ChannelId;
 
+use super::metrics;
+use super::repair::OtherNodes;
 use super::rules::{Pruning, with};
+use super::scrubber::Scrubber;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 const RETRY_AFTER: Duration = Duration::from_secs(10);
@@ -19,9 +23,13 @@ const RETRY_AFTER: Duration = Duration::from_secs(10);
 /// How long a shutdown waits for a turn. A longer one waits for the archive, and can be cut off.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The running thread.
-pub struct Worker {
-    stop: Sender<()>,
+type List<L> = dyn Fn() -> Vec<(ChannelId, Weak<L>)> + Send + Sync;
+
+/// The running threads.
+pub struct Worker<L> {
+    /// Metrics and health have no strong reference, so that they keep no store open at the end.
+    list: Arc<List<L>>,
+    stops: [Sender<()>; 2],
     ended: Receiver<()>,
 }
 
@@ -38,26 +46,53 @@ struct State<L> {
     failed: Option<Instant>,
 }
 
-impl Worker {
-    /// Prunes the ledgers that `list` returns at each round, if there are limits.
-    pub fn start<L: AsRef<BlockStore> + Send + Sync + 'static>(
+impl<L: AsRef<BlockStore> + Send + Sync + 'static> Worker<L> {
+    /// Prunes the ledgers that `list` returns at each round, if there are limits, and scrubs their
+    /// segments, if there is an archive.
+    pub fn start(
         pruning: Pruning,
         registry: &Registry,
-        list: impl Fn() -> Vec<(ChannelId, Weak<L>)> + Send + 'static,
+        health: &Health,
+        others: OtherNodes,
+        list: impl Fn() -> Vec<(ChannelId, Weak<L>)> + Send + Sync + 'static,
     ) -> anyhow::Result<Self> {
+        let list: Arc<List<L>> = Arc::new(list);
+        let shown = Arc::downgrade(&list);
+        metrics::register(registry, health, move || {
+            let ledgers = shown.upgrade().map(|list| list()).unwrap_or_default();
+            let statuses = ledgers.into_iter().filter_map(|(channel, ledger)| {
+                Some((channel, with(&ledger, BlockStore::archive_status).ok()??))
+            });
+            statuses.collect()
+        })?;
+        let (running, ended) = mpsc::channel::<()>();
+        let (stop_scrubbing, stopped) = mpsc::channel::<()>();
+        if pruning.archive.is_some() {
+            let mut scrubber = Scrubber::<L>::new(pruning.check_bytes_per_second, others);
+            let running = running.clone();
+            let list = Arc::clone(&list);
+            std::thread::Builder::new().name("scrubbing".to_owned()).spawn(move || {
+                let _running = running;
+                let mut pause = Duration::ZERO;
+                while stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
+                    pause = scrubber.round(list());
+                }
+            })?;
+        }
+
         let gauge = |name: &str, help: &str| {
             let gauge = IntGaugeVec::new(Opts::new(name, help), &[CHANNEL])?;
             registry.register(Box::new(gauge.clone())).map(|()| gauge)
         };
-        let mut channels = Channels {
+        let mut channels = Channels::<L> {
             pruning,
             states: BTreeMap::new(),
             first_kept: gauge("ledger_first_kept_block", "The first block that is not pruned.")?,
             failing: gauge("ledger_pruning_failing", "1 while blocks cannot be pruned.")?,
         };
-        let (stop, stopped) = mpsc::channel();
-        let (running, ended) = mpsc::channel();
+        let (stop_pruning, stopped) = mpsc::channel::<()>();
         if channels.pruning.is_on() {
+            let list = Arc::clone(&list);
             std::thread::Builder::new().name("pruning".to_owned()).spawn(move || {
                 let _running = running;
                 let waits = |pause| stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout);
@@ -73,12 +108,13 @@ impl Worker {
                 }
             })?;
         }
-        Ok(Self { stop, ended })
+        Ok(Self { list, stops: [stop_pruning, stop_scrubbing], ended })
     }
 
     pub async fn stop(self) {
-        let Self { stop, ended } = self;
-        drop(stop);
+        let Self { list, stops, ended } = self;
+        drop(stops);
+        drop(list);
         let _ = tokio::task::spawn_blocking(move || ended.recv_timeout(STOP_TIMEOUT)).await;
     }
 }

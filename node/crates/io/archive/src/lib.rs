@@ -31,7 +31,7 @@ mod writer;
 pub use backup::{Backup, Index, new_id};
 pub use bucket::{Bucket, Credentials};
 pub use error::ArchiveError;
-pub use pruned::BlockArchive;
+pub use pruned::{BlockArchive, KeyRemoved, KeyRing, ReadError};
 pub use remote::Login;
 pub use repository::Repository;
 pub use seal::Keys;

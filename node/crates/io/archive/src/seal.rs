@@ -12,6 +12,7 @@ use crate::error::ArchiveError;
 const SALT: usize = 32;
 
 /// The user's keys: the first seals, and any opens.
+#[derive(Clone)]
 pub struct Keys(Vec<Zeroizing<Vec<u8>>>);
 
 impl Keys {
@@ -23,6 +24,11 @@ impl Keys {
         let key = |line| hex::decode(line).ok().map(Zeroizing::new).filter(|key| key.len() >= 16);
         let keys: Option<Vec<_>> = text.split_whitespace().map(key).collect();
         keys.filter(|keys| !keys.is_empty()).map(Keys).ok_or(ArchiveError::Keys)
+    }
+
+    /// Each key by itself.
+    pub(crate) fn each(&self) -> impl Iterator<Item = Keys> {
+        self.0.iter().map(|key| Keys(vec![key.clone()]))
     }
 
     /// Compresses and seals a part of the backup of that id.

@@ -25,7 +25,7 @@ pub struct Keep {
 }
 
 /// Where pruned blocks are written and read: a directory or a bucket.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Archive {
     /// A directory, which nodes may share. Default empty.
@@ -35,6 +35,20 @@ pub struct Archive {
     /// File with one key of 32 or more hexadecimal digits in each line. The first encrypts new
     /// segments; any opens one. Default empty: no encryption.
     pub key_file: PathBuf,
+    /// Rate at which the node checks its segments in the background, bytes per second. With 0, only
+    /// failed reads reveal a lost segment. Default 1 MiB.
+    pub check_bytes_per_second: u64,
+}
+
+impl Default for Archive {
+    fn default() -> Self {
+        Self {
+            directory: PathBuf::new(),
+            s3: ArchiveBucket::default(),
+            key_file: PathBuf::new(),
+            check_bytes_per_second: 1024 * 1024,
+        }
+    }
 }
 
 /// A bucket.

@@ -1,5 +1,7 @@
 //! Requests to a Deliver service.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use prost::Message as _;
 use weft_protos::{
@@ -56,6 +58,17 @@ impl Seek {
     #[must_use]
     pub const fn one(at: Position) -> Self {
         Self::range(at, at, SeekBehavior::FailIfNotReady)
+    }
+
+    /// Existing blocks, at least one, whether or not there is a consensus.
+    #[must_use]
+    pub const fn stored(numbers: &Range<BlockNumber>) -> Self {
+        let start = Position::Block(numbers.start);
+        let stop = Position::Block(numbers.end.saturating_sub(1));
+        Self {
+            error_response: SeekErrorResponse::BestEffort,
+            ..Self::range(start, stop, SeekBehavior::FailIfNotReady)
+        }
     }
 
     /// The blocks from `start` to `stop`, both included.

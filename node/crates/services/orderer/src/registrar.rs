@@ -6,6 +6,7 @@
 //! continues if its caller disconnects, and always reports its result.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -26,6 +27,7 @@ use weft_types::{BlockNumber, ChannelId};
 
 use crate::chain::Channel;
 use crate::context::Context;
+use crate::replication::{self, BlockStream};
 
 /// Time for readers to release a channel.
 const RELEASE: Duration = Duration::from_secs(2);
@@ -140,6 +142,16 @@ impl Registrar {
     /// The channel of this name, if it is running or has failed since it was opened last.
     pub fn find(&self, name: &str) -> Option<Arc<Channel>> {
         self.slots.read().get(name)?.channel.clone()
+    }
+
+    /// The address of each other orderer of a channel, with its unverified copy of these blocks.
+    pub fn other_copies(
+        &self,
+        id: &ChannelId,
+        numbers: &Range<BlockNumber>,
+    ) -> Vec<(String, BlockStream)> {
+        let Some(channel) = self.find(id.as_str()) else { return Vec::new() };
+        replication::copies(&self.context, &channel.bundle(), numbers)
     }
 
     /// Names of all channels, in any state.

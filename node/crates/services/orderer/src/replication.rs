@@ -4,11 +4,13 @@
 //! The genesis block has no signatures. One from another orderer is trusted until the chain reaches
 //! the join block, whose hash then confirms it.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
+use futures::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -258,6 +260,31 @@ async fn one(
     let mut blocks = open(context, channel, source, seek).await?;
     let next = blocks.message().await.map_err(|status| PullError::Call(Box::new(status)))?;
     block_of(next)
+}
+
+/// Blocks of one source, unverified. It is asked when the stream is first polled.
+pub type BlockStream = BoxStream<'static, Result<Block, PullError>>;
+
+/// The address of each other orderer, with its copy of these blocks.
+pub(crate) fn copies(
+    context: &Arc<Context>,
+    bundle: &Bundle,
+    numbers: &Range<BlockNumber>,
+) -> Vec<(String, BlockStream)> {
+    let seek = Seek::stored(numbers);
+    let copy_at = |source: Source| {
+        let address = source.address.clone();
+        let context = Arc::clone(context);
+        let channel = bundle.channel_id().clone();
+        let opening = async move { open(&context, &channel, &source, seek).await };
+        (address, stream::once(opening).map_ok(blocks_of).try_flatten().boxed())
+    };
+    sources(&context.settings.external_address, bundle).into_iter().map(copy_at).collect()
+}
+
+fn blocks_of(responses: Streaming<DeliverResponse>) -> BlockStream {
+    let responses = responses.map_err(|status| PullError::Call(Box::new(status)));
+    responses.map(|response| block_of(Some(response?))).boxed()
 }
 
 /// Whether any other orderer has a valid block behind `from`.

@@ -16,7 +16,7 @@ async fn nodes_with_different_keys_share_an_archive() {
         assert_eq!(String::from_utf8_lossy(&stored).contains(SECRET), keys.is_empty());
         names.push(name);
     }
-    let get = async |keys: &str, name: &str| with(keys).get(name, SECRET.len() as u64).await;
+    let get = async |keys: &str, name: &str| with(keys).get(name, SECRET.len() as u64, None).await;
     assert_eq!(get(KEY, &names[1]).await.unwrap(), SECRET);
     for name in &names {
         assert_eq!(get(&format!("{OTHER_KEY}\r\n{KEY}"), name).await.unwrap(), SECRET);

@@ -1,9 +1,10 @@
 //! Another peer as a source of blocks, with the orderers in its place while there is none to follow.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use async_trait::async_trait;
-use futures::stream::{self, BoxStream, StreamExt as _};
+use futures::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use weft_config::{Bundle, block as config_block};
@@ -48,6 +49,28 @@ impl Routed {
             return stream::empty().boxed();
         };
         headers.filter_map(|block| async { block.ok()?.header?.number.checked_add(1) }).boxed()
+    }
+
+    /// The address of each orderer and then of each of `peers`, with the unverified blocks that it sends
+    /// for `seek`. A node is asked when its stream is first polled.
+    pub fn copies(
+        self: &Arc<Self>,
+        config: &Bundle,
+        peers: Vec<ServerEndpoint>,
+        seek: Seek,
+    ) -> Vec<(String, BlockStream)> {
+        let orderers = ServerEndpoint::orderers(config).into_iter();
+        let orderers = orderers.map(|orderer| (Service::Orderer, orderer));
+        let peers = peers.into_iter().map(|peer| (Service::Peer, peer));
+        let copies = orderers.chain(peers).map(|(service, server)| {
+            let address = server.address.clone();
+            let routed = Arc::clone(self);
+            let channel = config.channel_id().clone();
+            let opening =
+                async move { routed.orderers.open_at(service, &channel, &server, seek).await };
+            (address, stream::once(opening).try_flatten().boxed())
+        });
+        copies.collect()
     }
 
     /// The height of one orderer, which `turn` chooses; `None` unless it shows a validly signed header.

@@ -13,6 +13,7 @@
 mod absent;
 mod blocks;
 mod chaincodes;
+mod copies;
 mod error;
 mod health;
 mod options;
@@ -27,6 +28,7 @@ use weft_committer::Channels;
 use weft_rpc::tls::{ReloadingTls, TlsError, TlsFiles, WatchGuard};
 use weft_settings::PeerSettings;
 
+pub use self::copies::OtherCopies;
 pub use self::error::StartError;
 pub use self::options::PeerOptions;
 use self::parts::Parts;
@@ -99,6 +101,12 @@ impl Peer {
     #[must_use]
     pub fn channels(&self) -> &Arc<Channels> {
         self.parts.channels()
+    }
+
+    /// The other nodes that have the channels' blocks.
+    #[must_use]
+    pub fn other_copies(&self) -> OtherCopies {
+        self.parts.other_copies()
     }
 
     /// Shuts the peer down, after it has written all received blocks.

@@ -40,6 +40,7 @@ use weft_settings::{ClientAuth, EncryptionScope, PeerSettings};
 use weft_types::MspId;
 
 use super::chaincodes::Runnable;
+use super::copies::OtherCopies;
 use super::error::StartError;
 use super::options::PeerOptions;
 use super::{absent, blocks};
@@ -254,6 +255,14 @@ impl Parts {
 
     pub(super) fn runtime(&self) -> &Runtime {
         &self.runtime
+    }
+
+    pub(super) fn other_copies(&self) -> OtherCopies {
+        OtherCopies {
+            channels: Arc::clone(&self.channels),
+            gossip: self.gossip.clone(),
+            source: Arc::clone(&self.block_source),
+        }
     }
 
     /// Starts gossip, the reconciler, the indexer and built contracts, which run until the peer stops.

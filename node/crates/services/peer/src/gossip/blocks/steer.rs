@@ -11,7 +11,7 @@ use weft_committer::receive::{Routed, ServerEndpoint};
 use weft_endorsing::gossip::election::{Candidacy, Complaint, Election, Heights, Role, is_starved};
 use weft_endorsing::gossip::message::PkiId;
 use weft_rpc::tls::certificates_from_pem;
-use weft_types::ChannelId;
+use weft_types::{ChannelId, MspId};
 
 use super::leaders::Linked;
 use crate::gossip::inner::Gossip;
@@ -56,6 +56,17 @@ impl Gossip {
             }
             sleep(TICK).await;
         }
+    }
+
+    /// The other peers of a channel that are alive, of any organization.
+    pub(crate) fn endpoints_of(&self, channel: &Channel) -> Vec<ServerEndpoint> {
+        let members = self.others_of(channel).into_iter().map(|peer| peer.member);
+        members
+            .filter(|member| !member.is_self && !member.endpoint.is_empty())
+            .map(|member| {
+                endpoint_at(member.endpoint.clone(), member.identity.claimed_msp_id(), channel)
+            })
+            .collect()
     }
 
     /// Returns when the orderers have blocks that do not arrive here.
@@ -170,9 +181,12 @@ impl Steering {
 }
 
 fn endpoint(other: &Linked, channel: &Channel) -> ServerEndpoint {
-    let address = other.peer.member.endpoint.clone();
+    endpoint_at(other.peer.member.endpoint.clone(), &other.link.remote.org, channel)
+}
+
+fn endpoint_at(address: String, org: &MspId, channel: &Channel) -> ServerEndpoint {
     let config = channel.bundle();
-    let member = config.application().and_then(|members| members.org_of(&other.link.remote.org));
+    let member = config.application().and_then(|members| members.org_of(org));
     let roots = (member.into_iter())
         .flat_map(|member| {
             member.org.tls_root_certs().iter().chain(member.org.tls_intermediate_certs())
