@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use futures::{TryStreamExt, stream};
 use weft_client::Call;
 use weft_converge::copies::heading;
+use weft_crypto::sha256;
 use weft_e2e::LocalNetwork;
 use weft_e2e::cluster::fixture::SMALL;
 use weft_e2e::load::{Load, assert_all_there};
@@ -18,10 +19,11 @@ use crate::restore::{copies, with_port};
 use crate::servers::files_below;
 use crate::snapshots::{answer, refused};
 use crate::support::faults::metric;
-use crate::support::{eventually, node_named, orderer};
+use crate::support::{eventually, http, node_named, orderer};
 
 const PEER: &str = "peer0.org1";
 const ORDERER: &str = "orderer0";
+const DAMAGED: &str = "ledger_archive_damaged_segments{";
 
 /// All nodes keep two blocks.
 fn manifest(ordering: &str, peers: &str) -> String {
@@ -97,8 +99,9 @@ async fn archived_blocks_serve_readers_and_new_nodes_until_they_are_altered() {
     assert_eq!(writes_in_history(&network, "key").await, 8);
 
     network.down().await.unwrap();
-    for file in fs::read_dir(archive(&network, "org1")).unwrap() {
-        fs::write(file.unwrap().path(), "altered").unwrap();
+    // No node is left to repair another one.
+    for file in ["org1", "ordering"].iter().flat_map(|org| files_below(&archive(&network, org))) {
+        fs::write(file, "altered").unwrap();
     }
     network.up().await.unwrap();
     refused(&network, &["ledger", "verify"], "it is altered");
@@ -106,6 +109,70 @@ async fn archived_blocks_serve_readers_and_new_nodes_until_they_are_altered() {
     refused(&network, &["query", "GetAssetHistory", "key"], "of the archive");
     write(&network, "key").await;
     assert_eq!(metric(&network, PEER, "ledger_pruning_failing{").await, Some(1.0));
+    assert!(metric(&network, PEER, DAMAGED).await >= Some(1.0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lost_segments_are_found_without_a_reader_and_repaired_from_other_nodes() {
+    let pruning = manifest("replicas: 3", "");
+    let network = LocalNetwork::start(&pruning).await.unwrap();
+    let (id, _) = write(&network, "key").await;
+    let height = until_pruned(&network).await;
+    network.down().await.unwrap();
+    // The peer loses all its segments, and one orderer does.
+    fs::remove_dir_all(archive(&network, "org1")).unwrap();
+    let tag = sha256(network.nodes().unwrap()[0].address().as_bytes()).to_string();
+    let own_segments = || {
+        let files = files_below(&archive(&network, "ordering")).into_iter();
+        let ending = format!("-{}.lz4", &tag[..8]);
+        Vec::from_iter(files.filter(|file| file.to_str().unwrap().ends_with(&ending)))
+    };
+    let lost = own_segments();
+    assert!(!lost.is_empty());
+    lost.iter().for_each(|file| fs::remove_file(file).unwrap());
+
+    network.apply(&pruning.replace("keep: {blocks: 2}, ", "")).await.unwrap();
+    // The oldest segments are the last to be checked.
+    let has_first = |files: Vec<PathBuf>| {
+        files.iter().any(|file| file.to_str().unwrap().contains("/000000000000-"))
+    };
+    eventually("the repairs", || async {
+        has_first(own_segments())
+            && has_first(files_below(&archive(&network, "org1")))
+            && metric(&network, ORDERER, DAMAGED).await == Some(0.0)
+            && metric(&network, PEER, DAMAGED).await == Some(0.0)
+    })
+    .await;
+    assert_orderers_whole(&network, height);
+    assert_eq!(answer(&network, &["ledger", "verify"])["height"], height);
+    assert_eq!(answer(&network, &["proof", "tx", &id])["transaction"]["id"], id);
+    assert_eq!(writes_in_history(&network, "key").await, 4);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_archive_with_segments_is_removed_only_on_purpose_and_then_missed() {
+    let pruning = manifest("replicas: 1", "");
+    let network = LocalNetwork::start(&pruning).await.unwrap();
+    write(&network, "key").await;
+    until_pruned(&network).await;
+    assert_eq!(metric(&network, ORDERER, DAMAGED).await, Some(0.0));
+    let with = |storage: &str| {
+        pruning.replace("keep: {blocks: 2}, archive: {volume: {claimName: archive}}", storage)
+    };
+    for storage in ["", "archive: {volume: {claimName: other-archive}}"] {
+        let refusal = network.apply(&with(storage)).await.unwrap_err().to_string();
+        assert!(refusal.contains("storage.formerArchive: volume:archive"), "{refusal}");
+    }
+
+    network.apply(&with("formerArchive: 'volume:archive'")).await.unwrap();
+    for name in [ORDERER, PEER] {
+        assert_eq!(metric(&network, name, DAMAGED).await, Some(1.0));
+        let node = node_named(&network, name);
+        let url = format!("http://{}/healthz", node.operations);
+        let health = http(&network, &node, None).get(&url).await.unwrap();
+        assert!(health.status.is_success());
+        assert!(health.text().contains("are archived, and storage.archive is not set"));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -195,7 +262,9 @@ async fn a_joined_peer_is_ready_while_its_archive_is_away() {
     let (_, block) = write(&network, "key").await;
     until_pruned(&network).await;
     network.down().await.unwrap();
-    fs::remove_dir_all(archive(&network, "org1")).unwrap();
+    for organization in ["org1", "ordering"] {
+        fs::remove_dir_all(archive(&network, organization)).unwrap();
+    }
     network.up().await.unwrap();
     refused(&network, &["block", &block, "--peer", "1"], "failed to read archived block");
 }

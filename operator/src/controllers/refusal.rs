@@ -83,6 +83,7 @@ pub fn of(error: &ReconcileError) -> Finding {
         GroupError::Node(
             NodeError::Secret(SecretError::Ours { .. })
             | NodeError::Settings { .. }
+            | NodeError::Archive { .. }
             | NodeError::Resource(ResourceError::Pod { .. }),
         )
         | GroupError::MspId { .. } => invalid(text),

@@ -4,7 +4,7 @@ use futures::stream;
 use serde_json::{Value, json};
 use weft_apiserver::ApiServer;
 use weft_archive::{ArchiveError, Backup, Index, Keys, Repository};
-use weft_objects::names::{annotation, label};
+use weft_objects::names::{annotation, label, path};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record};
 
@@ -74,6 +74,30 @@ async fn an_orderer_that_does_not_answer_keeps_its_volume() {
     assert_eq!(claim(), before);
     let said = message(&server, "LedgerNetwork", "basic", "Restored");
     assert!(said.starts_with("basic-orderer-0 does not say which blocks it has"), "{said}");
+}
+
+#[tokio::test]
+async fn a_node_that_may_have_segments_leaves_its_archive_only_on_purpose() {
+    let server = ApiServer::new();
+    let with = |storage: &str| {
+        SMALL.replace("peers: {", &format!("peers: {{node: {{storage: {{{storage}}}}}, "))
+    };
+    let has_archive = || {
+        ["ConfigMap", "StatefulSet"].map(|kind| {
+            let object = server.object(kind, NAMESPACE, "org1-peer-0").unwrap();
+            object.to_string().contains(path::ARCHIVE)
+        })
+    };
+    bring_about(&server, &with("archive: {volume: {claimName: archive}}"), None).await;
+    apply_manifest(&server, SMALL);
+    settled(&server).await;
+    assert_eq!(has_archive(), [true, true]);
+    let said = message(&server, "Organization", "org1", "Progressing");
+    assert!(said.contains("`storage.formerArchive: volume:archive`"), "{said}");
+
+    apply_manifest(&server, &with("formerArchive: 'volume:archive'"));
+    settled(&server).await;
+    assert_eq!(has_archive(), [false, false]);
 }
 
 #[tokio::test]

@@ -8,6 +8,7 @@ use weft_model::Problems;
 use weft_model::channel_config::ChannelConfigError;
 use weft_model::manifest::{LeftOut, ManifestError};
 use weft_model::node_settings::NodeSettingsError;
+use weft_model::storage::LostAccess;
 use weft_model::text::{counted, report};
 use weft_plan::preview::Plan;
 use weft_types::ChannelId;
@@ -63,6 +64,15 @@ pub enum LocalError {
         /// Each field.
         #[source]
         source: Problems,
+    },
+    /// The manifest takes from nodes the archive with their pruned blocks.
+    #[error("the network was left as it is: the nodes of {organization}: {source}")]
+    ArchiveNeeded {
+        /// The organization, or `ordering`.
+        organization: String,
+        /// The archive.
+        #[source]
+        source: LostAccess,
     },
     /// Parts of a change cannot be carried out, so none was.
     #[error("the network was left as it is, because the change is not possible:\n{}", .0.to_string().trim_end())]

@@ -8,6 +8,7 @@ pub mod access;
 mod addresses;
 mod agreement;
 mod answering;
+mod archives;
 mod building;
 mod ca_server;
 mod chaincodes;

@@ -375,7 +375,7 @@ fn peer(
     })
 }
 
-fn storage(spec: &weft_api::NodeSpec, layout: &Layout, organization: &str) -> Storage {
+pub(super) fn storage(spec: &weft_api::NodeSpec, layout: &Layout, organization: &str) -> Storage {
     let archives = layout.organization(organization).join("archives");
     weft_model::storage::settings(
         spec,

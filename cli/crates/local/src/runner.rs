@@ -20,6 +20,7 @@ use weft_rpc::clock::now;
 use weft_types::Timestamp;
 
 use super::access::{ADMIN, Access, load_actor};
+use super::archives::check_archives;
 use super::connection::ConnectionFile;
 use super::earlier::Earlier;
 use super::error::{LocalError, Unready};
@@ -168,6 +169,7 @@ impl Runner {
         let layout = Layout::new(absolute(&options.folder)?);
         let mut state = load(&layout, &read.network)?;
         check_changes(&layout, &state, &read.manifest)?;
+        check_archives(&layout, &read.network)?;
         let earlier = Earlier::of(&layout, &state);
         let now = now();
         let (nodes, organizations) = survey(&read.network, &layout, &mut state, now)?;

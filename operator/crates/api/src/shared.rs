@@ -158,10 +158,15 @@ pub struct StorageSpec {
     /// Where pruned blocks are. A node that has pruned into it needs it from then on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<ArchiveSpec>,
+    /// An archive that the nodes may leave although they have pruned into it, such as
+    /// `volume:old-archive` or `s3:BUCKET/PREFIX`. Without this, such a change of `archive` is refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 300))]
+    pub former_archive: Option<String>,
 }
 
-/// How a node runs. `weft up` uses only `hosts`, `logLevel`, `config`, `storage.keep` and
-/// `storage.archive`.
+/// How a node runs. `weft up` uses only `hosts`, `logLevel`, `config`, `storage.keep`,
+/// `storage.archive` and `storage.formerArchive`.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]

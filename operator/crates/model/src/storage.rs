@@ -1,4 +1,4 @@
-//! A node's settings for pruning, from a valid spec.
+//! A node's settings for pruning, from a valid spec, and the changes that take its archive from it.
 
 use std::path::PathBuf;
 
@@ -18,6 +18,53 @@ pub fn settings(
         keep: spec.keep.as_ref().map(keep).unwrap_or_default(),
         archive: spec.archive.as_ref().map(|spec| archive(spec, secret, claim)).unwrap_or_default(),
         ..Storage::default()
+    }
+}
+
+/// A change after which nodes cannot read the segments that they have in an archive.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "storage.archive: the pruned blocks in {archive} would become unreadable; leave {} as it was, \
+     or, if they were copied or may be lost, set `storage.formerArchive: {archive}`",
+    if self.loses_keys { "keySecretRef" } else { "the archive" }
+)]
+pub struct LostAccess {
+    /// The archive, as `formerArchive` names it.
+    pub archive: String,
+    /// Whether the nodes keep an archive, and lose the keys of its segments.
+    pub loses_keys: bool,
+}
+
+/// The archive of a node.
+pub fn archive_of(node: &NodeSpec) -> Option<&ArchiveSpec> {
+    node.storage.as_ref()?.archive.as_ref()
+}
+
+/// What nodes with segments in `before` would lose by running as `after`, unless that asks for it.
+/// Credentials, CAs and the region may change freely.
+pub fn lost_access(before: &ArchiveSpec, after: &NodeSpec) -> Option<LostAccess> {
+    let archive = name_of(before);
+    let storage = after.storage.clone().unwrap_or_default();
+    let discards = storage.keep.is_some_and(|keep| keep.without_archive);
+    if discards || storage.former_archive.as_ref() == Some(&archive) {
+        return None;
+    }
+    let server = |spec: &ArchiveSpec| spec.s3.as_ref().and_then(|s3| s3.endpoint.clone());
+    let next = storage.archive.as_ref();
+    let stays = next.is_some_and(|next| name_of(next) == archive && server(next) == server(before));
+    let loses_keys =
+        before.key_secret_ref.is_some() && next.is_some_and(|next| next.key_secret_ref.is_none());
+    (loses_keys || !stays).then_some(LostAccess { archive, loses_keys })
+}
+
+fn name_of(spec: &ArchiveSpec) -> String {
+    match (&spec.s3, &spec.volume) {
+        (Some(s3), _) => match &s3.prefix {
+            Some(prefix) => format!("s3:{}/{prefix}", s3.bucket),
+            None => format!("s3:{}", s3.bucket),
+        },
+        (None, Some(volume)) => format!("volume:{}", volume.claim_name),
+        (None, None) => String::new(),
     }
 }
 
@@ -58,5 +105,45 @@ fn archive(
         directory: spec.volume.as_ref().map(|volume| claim(&volume.claim_name)).unwrap_or_default(),
         s3: s3.unwrap_or_default(),
         key_file: file(spec.key_secret_ref.as_ref(), ArchiveSpec::KEYS),
+        ..Archive::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const BUCKET: &str = "archive: {keySecretRef: {name: keys}, \
+        s3: {bucket: blocks, prefix: org1, credentialsSecretRef: {name: s3}}}";
+
+    fn node(storage: &str) -> NodeSpec {
+        weft_yaml::from_str(&format!("{{storage: {{{storage}}}}}")).unwrap()
+    }
+
+    #[test]
+    fn an_archive_is_left_only_on_purpose() {
+        let before = node(BUCKET);
+        let lost = |after: &str| lost_access(archive_of(&before).unwrap(), &node(after));
+        for allowed in [
+            BUCKET,
+            &BUCKET.replace("name: s3", "name: other"),
+            &BUCKET.replace("name: keys", "name: other"),
+            "keep: {withoutArchive: true}",
+            "formerArchive: 's3:blocks/org1'",
+        ] {
+            assert_eq!(lost(allowed), None, "{allowed}");
+        }
+        for refused in [
+            "",
+            "formerArchive: 's3:blocks'",
+            "archive: {volume: {claimName: archive}}",
+            &BUCKET.replace("bucket: blocks", "bucket: other"),
+            &BUCKET.replace("prefix: org1", "prefix: org2"),
+            &BUCKET.replace("prefix: org1", "prefix: org1, endpoint: 'http://127.0.0.1:1'"),
+            &BUCKET.replace("keySecretRef: {name: keys}, ", ""),
+        ] {
+            let message = lost(refused).unwrap().to_string();
+            assert!(message.ends_with("`storage.formerArchive: s3:blocks/org1`"), "{message}");
+        }
     }
 }

@@ -103,6 +103,8 @@ pub mod annotation {
     pub const SECRET_VERSIONS: &str = "weft.dev/secret-versions";
     /// On a StatefulSet: hash of its pod template, by which a node with an old template is found.
     pub const TEMPLATE_HASH: &str = "weft.dev/template-hash";
+    /// On a node's StatefulSet: its `storage.archive` as JSON, by which a change of it is found.
+    pub const ARCHIVE: &str = "weft.dev/archive";
     /// On node pods: hash of the identity Secret. A change makes the kubelet read the Secret at
     /// once, not in its next round.
     pub const IDENTITY_HASH: &str = "weft.dev/identity-hash";

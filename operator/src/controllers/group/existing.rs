@@ -6,7 +6,9 @@ use kube::ResourceExt;
 use weft_objects::group::{Existing, GroupSpec, labels_of};
 use weft_objects::names::Group;
 use weft_objects::resources::labels::in_group;
+use weft_objects::resources::node::lost_archive;
 
+use super::archives::has_no_segments;
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
 use crate::controllers::stores::{Stores, find, select};
@@ -17,6 +19,10 @@ pub async fn of(context: &Context, spec: &GroupSpec) -> Result<Existing, ApplyEr
     for node in &spec.nodes {
         let (namespace, name) = (&node.namespace, &node.name);
         let set = find(&stores.stateful_sets, namespace, name);
+        let loses_archive = set.as_ref().is_some_and(|set| lost_archive(node, set).is_some());
+        if loses_archive && has_no_segments(context, node).await {
+            existing.without_segments.insert(name.clone());
+        }
         existing.sets.extend(set.map(|one| (name.clone(), one)));
         let volume = find(&stores.volumes, namespace, name);
         existing.volumes.extend(volume.map(|one| (name.clone(), one)));

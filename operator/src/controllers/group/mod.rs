@@ -14,6 +14,7 @@
 //! changes in the node's turn alone ([`weft_objects::group::rollout`]).
 
 pub mod apply;
+mod archives;
 pub mod cas;
 mod error;
 pub mod existing;

@@ -21,6 +21,7 @@ pub(super) fn merge(
     Some(StorageSpec {
         keep: own.keep.clone().or_else(|| inherited.keep.clone()),
         archive: own.archive.clone().or_else(|| inherited.archive.clone().filter(|_| !discards)),
+        former_archive: own.former_archive.clone().or_else(|| inherited.former_archive.clone()),
         ..if only_prunes { inherited } else { own }.clone()
     })
 }

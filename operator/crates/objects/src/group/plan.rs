@@ -1,6 +1,6 @@
 //! Plan: every object of a group, built from its spec, its CAs and what exists. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -11,6 +11,7 @@ use kube::ResourceExt;
 use weft_model::NodeKind;
 use weft_model::node_settings::NodeSettingsError;
 use weft_model::pki::{self, Leaf};
+use weft_model::storage::LostAccess;
 use weft_package::PackageId;
 use weft_types::Timestamp;
 
@@ -38,6 +39,8 @@ pub struct Existing {
     pub volumes: BTreeMap<String, Arc<PersistentVolumeClaim>>,
     /// The Secrets that the spec names, by their own names.
     pub secrets: BTreeMap<String, Outline>,
+    /// Of the nodes that would lose their archive, those that report to have no segments.
+    pub without_segments: BTreeSet<String>,
 }
 
 /// Why a node's objects cannot be built.
@@ -51,6 +54,15 @@ pub enum NodeError {
         /// The setting at fault.
         #[source]
         source: NodeSettingsError,
+    },
+    /// A node needs the archive that the spec takes from it.
+    #[error("{node} has pruned blocks, or does not answer: {source}")]
+    Archive {
+        /// The node.
+        node: String,
+        /// The archive.
+        #[source]
+        source: LostAccess,
     },
     /// A Secret of the user's cannot be used.
     #[error(transparent)]
@@ -201,6 +213,10 @@ fn node(
     existing: &Existing,
     node_image: &str,
 ) -> Result<NodeObjects, NodeError> {
+    let lost = existing.sets.get(&node.name).and_then(|set| build::lost_archive(node, set));
+    if let Some(source) = lost.filter(|_| !existing.without_segments.contains(&node.name)) {
+        return Err(NodeError::Archive { node: node.name.clone(), source });
+    }
     let settings = build::settings(node, &spec.owner)
         .map_err(|source| NodeError::Settings { node: node.name.clone(), source })?;
     let claim = existing.volumes.get(&node.name).map(AsRef::as_ref);

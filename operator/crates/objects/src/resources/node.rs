@@ -10,8 +10,10 @@ use k8s_openapi::api::core::v1::{
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
-use weft_api::StorageSpec;
+use kube::ResourceExt;
+use weft_api::{ArchiveSpec, StorageSpec};
 use weft_model::node_settings::NodeSettingsError;
+use weft_model::storage::{LostAccess, archive_of, lost_access};
 
 use super::group::{annotations, exposed};
 pub use super::pod::{CONTAINER, RunOptions};
@@ -97,6 +99,13 @@ pub(super) fn claim(metadata: ObjectMeta, storage: StorageSpec) -> PersistentVol
     }
 }
 
+/// What the node would lose by its spec, if it has segments in the archive that `live` runs with.
+pub fn lost_archive(node: &Node, live: &StatefulSet) -> Option<LostAccess> {
+    let recorded = live.annotations().get(annotation::ARCHIVE)?;
+    let before: ArchiveSpec = serde_json::from_str(recorded).ok()?;
+    lost_access(&before, &node.spec)
+}
+
 /// The StatefulSet that runs the node's pod. [`annotation::TEMPLATE_HASH`] is the hash of the pod
 /// template: the API server adds defaults to a template, so that templates cannot be compared.
 ///
@@ -111,7 +120,10 @@ pub fn stateful_set(
     let hash = hash::canonical(&template)
         .map_err(|source| ResourceError::TemplateHash { name: node.name.clone(), source })?;
     let mut metadata = meta(&node.name, &node.namespace, labels::for_node(node), Some(owner));
-    metadata.annotations = Some(BTreeMap::from([(annotation::TEMPLATE_HASH.to_owned(), hash)]));
+    let mut notes = BTreeMap::from([(annotation::TEMPLATE_HASH.to_owned(), hash)]);
+    let archive = archive_of(&node.spec).and_then(|archive| serde_json::to_string(archive).ok());
+    notes.extend(archive.map(|archive| (annotation::ARCHIVE.to_owned(), archive)));
+    metadata.annotations = Some(notes);
     Ok(StatefulSet {
         metadata,
         spec: StatefulSetSpec {

@@ -1,0 +1,27 @@
+//! Dereference: whether a node needs the archive that its spec is about to take from it.
+
+use weft_client::Operations;
+use weft_converge::CALL;
+use weft_objects::names::port;
+use weft_objects::topology::Node;
+use weft_plan::exposition::{self, Sample};
+
+use crate::controllers::context::Context;
+
+/// Whether a node reports that no ledger of its has archived blocks. A node that is silent or still
+/// starts, or that has a failed channel, may have some.
+pub(super) async fn has_no_segments(context: &Context, node: &Node) -> bool {
+    let host = context.stores.host_of(&node.namespace, &node.name);
+    let operations = Operations::new(format!("{host}:{}", port::operations(node.kind)), CALL);
+    if !operations.healthy().await.is_ok_and(|failed_channels| failed_channels.is_empty()) {
+        return false;
+    }
+    let metrics = operations.metrics().await;
+    metrics.is_ok_and(|text| !exposition::read(&text).iter().any(shows_segments))
+}
+
+/// Earlier releases have only the second metric.
+fn shows_segments(sample: &Sample) -> bool {
+    sample.name == "ledger_archive_damaged_segments"
+        || (sample.name == "ledger_first_kept_block" && sample.value > 0.0)
+}
