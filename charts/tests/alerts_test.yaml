@@ -300,6 +300,22 @@ tests:
           - {labels: 'ALERTS{alertname="VolumeFillingUp", alertstate="firing", severity="warning", namespace="n", node="demo-orderer-0", persistentvolumeclaim="demo-orderer-0"}', value: 1}
           - {labels: 'ALERTS{alertname="VolumeAlmostFull", alertstate="firing", severity="critical", namespace="n", node="org1-peer-12", persistentvolumeclaim="org1-peer-12"}', value: 1}
 
+  - name: a segment that stays lost, one that is repaired, and an archive that refuses a key
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x20'}
+      - {series: 'ledger_archive_damaged_segments{job="weft-node", namespace="n", node="org1-peer-0", channel="a"}', values: '2x20'}
+      - {series: 'ledger_archive_damaged_segments{job="weft-node", namespace="n", node="org1-peer-0", channel="b"}', values: '0x20'}
+      - {series: 'ledger_archive_damaged_segments{job="weft-node", namespace="n", node="org2-peer-0", channel="a"}', values: '1x10 0x10'}
+      - {series: 'ledger_archive_failing{job="weft-node", namespace="n", node="org1-peer-0", channel="a"}', values: '0x20'}
+      - {series: 'ledger_archive_failing{job="weft-node", namespace="n", node="org3-peer-0", channel="a"}', values: '1x20'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ArchiveDamaged", alertstate="firing", severity="critical", namespace="n", node="org1-peer-0"}', value: 1}
+          - {labels: 'ALERTS{alertname="ArchiveFailing", alertstate="firing", severity="warning", namespace="n", node="org3-peer-0"}', value: 1}
+
   - name: an archive that stays down, and one that comes back
     interval: 1m
     input_series:

@@ -396,6 +396,26 @@ groups:
             {{ $value | humanizePercentage }} of the volume of {{ $labels.namespace }}/{{ $labels.node }} is free.
             A node that cannot write stops.
           runbook_url: docs/runbooks/VolumeAlmostFull.md
+      - alert: ArchiveDamaged
+        expr: sum by (namespace, node) (ledger_archive_damaged_segments{job="weft-node"}) > 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.node }} has lost archived blocks'
+          description: >-
+            {{ $labels.namespace }}/{{ $labels.node }} has missing or altered segments, and has not repaired them.
+          runbook_url: docs/runbooks/ArchiveDamaged.md
+      - alert: ArchiveFailing
+        expr: max by (namespace, node) (ledger_archive_failing{job="weft-node"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.node }} cannot read its archive'
+          description: >-
+            {{ $labels.namespace }}/{{ $labels.node }} serves no archived blocks: its archive is down or refuses its keys.
+          runbook_url: docs/runbooks/ArchiveFailing.md
       - alert: PruningFailing
         expr: max by (namespace, node) (ledger_pruning_failing{job="weft-node"}) == 1
         for: 15m
