@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::Value;
 use weft_api::{ChaincodeSpec, RULES, Transition, schema_of, transition};
 
-use crate::manifest::{Manifest, Object};
+use crate::manifest::{Manifest, Object, Raw};
 use crate::problem::{CHAINCODE, CHANNEL, NETWORK, ORGANIZATION, ObjectId, Problem};
 
 /// The fields of an object that keep their values, by path. An element of a list stands there by its name.
@@ -32,6 +32,15 @@ pub fn changes(
     compare(ORGANIZATION, &all(&last.organizations), &new.organizations, &mut problems);
     compare(CHANNEL, &all(&last.channels), &new.channels, &mut problems);
     compare(CHAINCODE, committed, &new.chaincodes, &mut problems);
+    problems
+}
+
+/// What an API server refuses of an object that no [`Manifest`] has: faults by the schema of its spec,
+/// and changes of fixed fields since `last_spec`, which is null for a new object.
+pub fn refusals(object: &Raw, schema: &Value, last_spec: &Value) -> Vec<Problem> {
+    let mut problems = object.faults(schema);
+    let before = fields(schema, last_spec);
+    compare_spec(&object.id, schema, &before, &object.value["spec"], &mut problems);
     problems
 }
 
@@ -75,13 +84,23 @@ fn compare<S: JsonSchema + Serialize>(
         let Some(before) = before.get(&object.name) else { continue };
         let id = ObjectId::new(kind, &object.name);
         let spec = serde_json::to_value(&object.spec).unwrap_or_default();
-        walk(&schema, &spec, "spec", &mut |field, value, (may_follow, message)| {
-            if let Some(was) = before.get(field).filter(|was| !may_follow(was, value)) {
-                let message = format!("{message} (it was {was}, and is {value} now)");
-                problems.push(Problem::new(&id, field, message));
-            }
-        });
+        compare_spec(&id, &schema, before, &spec, problems);
     }
+}
+
+fn compare_spec(
+    id: &ObjectId,
+    schema: &Value,
+    before: &Fixed,
+    spec: &Value,
+    problems: &mut Vec<Problem>,
+) {
+    walk(schema, spec, "spec", &mut |field, value, (may_follow, message)| {
+        if let Some(was) = before.get(field).filter(|was| !may_follow(was, value)) {
+            let message = format!("{message} (it was {was}, and is {value} now)");
+            problems.push(Problem::new(id, field, message));
+        }
+    });
 }
 
 /// The changes that a field permits, and what to say of another one.

@@ -26,7 +26,7 @@ pub mod storage;
 pub mod text;
 mod validate;
 
-pub use changes::{Fixed, changes, fixed};
+pub use changes::{Fixed, changes, fixed, refusals};
 pub use consensus::{Bft, Consensus, Kafka, Quorum, Raft, Stake};
 pub use network::{
     Batch, Certificates, Chaincode, Channel, Collection, Endorsement, Network, NodeKind, Ordering,
@@ -34,5 +34,5 @@ pub use network::{
 };
 pub use place::{Place, SOURCE_NEEDS_MACHINE, misplaced};
 pub use problem::{ObjectId, Problem, Problems, Remedy};
-pub use validate::{RESERVED_NAME, admissible, check, validate};
+pub use validate::{RESERVED_NAME, admissible, check, inherit_node, validate};
 pub use weft_msp::policy::application::DEFAULT_ENDORSEMENT;

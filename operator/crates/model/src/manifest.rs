@@ -24,8 +24,8 @@ mod schema;
 mod yaml;
 
 pub use error::ManifestError;
-pub use objects::LeftOut;
-use objects::{Raw, Sorted};
+use objects::Sorted;
+pub use objects::{LeftOut, Raw};
 
 /// An object: its name and what its user wants of it.
 #[derive(Clone, Debug, PartialEq)]
@@ -62,6 +62,8 @@ pub struct Reading {
     pub is_partial: bool,
     /// Objects of other API groups, and of kinds that only a cluster has.
     pub others: Vec<LeftOut>,
+    /// The objects of every kind of `weft.dev`, as they are written.
+    pub written: Vec<Raw>,
 }
 
 impl Reading {
@@ -75,8 +77,9 @@ impl Reading {
             sorted.add(index, value)?;
         }
         self.others.extend(sorted.others);
+        self.written.extend(sorted.ours.iter().cloned());
         let mut schemas = BTreeMap::new();
-        for raw in sorted.ours {
+        for raw in sorted.ours.into_iter().filter(Raw::is_of_network) {
             let kind = raw.id.kind;
             let schema = schemas.entry(kind).or_insert_with(|| object_schema(kind));
             let (manifest, problems) = (&mut self.manifest, &mut self.problems);

@@ -3,9 +3,28 @@
 /// The bytes of a quantity such as `10Gi`, `1.5G` or `500M`; `None` for what is not one
 /// (Kubernetes: `apimachinery/pkg/api/resource/quantity.go`).
 pub fn bytes(text: &str) -> Option<u128> {
-    let split = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-    let (number, suffix) = text.split_at(split);
-    let factor = factor(suffix)?;
+    let (number, suffix) = split(text);
+    multiply(number, factor(suffix)?)
+}
+
+/// Any quantity, such as `500m` of a CPU, in billionths: the smallest unit that Kubernetes has.
+pub fn nanos(text: &str) -> Option<u128> {
+    let (number, suffix) = split(text);
+    let factor = match suffix {
+        "n" => 1,
+        "u" => 1_000,
+        "m" => 1_000_000,
+        _ => factor(suffix)?.checked_mul(1_000_000_000)?,
+    };
+    multiply(number, factor)
+}
+
+/// The number and the suffix.
+fn split(text: &str) -> (&str, &str) {
+    text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()))
+}
+
+fn multiply(number: &str, factor: u128) -> Option<u128> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let whole: u128 = if whole.is_empty() { 0 } else { whole.parse().ok()? };
     let scale = 10_u128.checked_pow(u32::try_from(fraction.len()).ok()?)?;
@@ -37,7 +56,15 @@ fn factor(suffix: &str) -> Option<u128> {
 
 #[cfg(test)]
 mod tests {
-    use super::bytes;
+    use super::{bytes, nanos};
+
+    #[test]
+    fn fractions_of_a_unit_are_read() {
+        assert_eq!(nanos("500m"), Some(500_000_000));
+        assert_eq!(nanos("0.5"), Some(500_000_000));
+        assert_eq!(nanos("1Ki"), Some(1_024_000_000_000));
+        assert_eq!(nanos("m"), None);
+    }
 
     #[test]
     fn quantities_are_read() {

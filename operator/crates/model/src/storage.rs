@@ -69,7 +69,7 @@ fn name_of(spec: &ArchiveSpec) -> String {
 }
 
 /// A limit that cannot be read is 0, which validation refuses.
-pub(crate) fn keep(spec: &KeepSpec) -> Keep {
+pub fn keep(spec: &KeepSpec) -> Keep {
     let bytes = spec.size.as_deref().and_then(quantity::bytes);
     Keep {
         age: spec.age.as_deref().and_then(|age| duration::parse(age).ok()).unwrap_or_default(),

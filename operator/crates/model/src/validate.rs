@@ -37,6 +37,7 @@ mod storage;
 
 use checker::Checker;
 use nodes::Level;
+pub use nodes::merge as inherit_node;
 use policies::ChannelMembers;
 
 /// Name that no `Organization` may have: the orderers' own.

@@ -7,16 +7,33 @@ use serde_json::Value;
 use weft_api::{API_VERSION, GROUP};
 
 use super::error::ManifestError;
-use crate::problem::{CHAINCODE, CHANNEL, NETWORK, ORGANIZATION, ObjectId};
+use super::schema;
+use crate::problem::{CHAINCODE, CHANNEL, NETWORK, ORGANIZATION, ObjectId, Problem};
 
 /// Kinds that are no part of a network, and mean nothing without a cluster.
 const OF_CLUSTERS: [&str; 3] = ["ChannelUpdate", "LedgerBackup", "ScheduledLedgerBackup"];
 
 /// An object of `weft.dev`, unchecked but for what identifies it.
-#[derive(Debug, PartialEq)]
-pub(super) struct Raw {
-    pub(super) id: ObjectId,
-    pub(super) value: Value,
+#[derive(Clone, Debug, PartialEq)]
+pub struct Raw {
+    /// Its kind and name.
+    pub id: ObjectId,
+    /// The whole object, with its metadata.
+    pub value: Value,
+}
+
+impl Raw {
+    /// Whether a [`Manifest`](super::Manifest) has objects of its kind.
+    pub fn is_of_network(&self) -> bool {
+        !OF_CLUSTERS.contains(&self.id.kind)
+    }
+
+    /// The parts of its spec that do not fit `spec_schema`.
+    pub(crate) fn faults(&self, spec_schema: &Value) -> Vec<Problem> {
+        let mut faults = Vec::new();
+        schema::fit(spec_schema, &mut self.value["spec"].clone(), "spec", &mut faults);
+        faults.into_iter().map(|(field, message)| Problem::new(&self.id, field, message)).collect()
+    }
 }
 
 /// An object that is no part of a network. It is for `kubectl`.
@@ -25,6 +42,13 @@ pub struct LeftOut {
     kind: String,
     name: String,
     api_version: String,
+}
+
+impl LeftOut {
+    /// Whether it is of another API group.
+    pub fn is_foreign(&self) -> bool {
+        group(&self.api_version) != GROUP
+    }
 }
 
 impl fmt::Display for LeftOut {
@@ -46,6 +70,7 @@ fn group(api_version: &str) -> &str {
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Sorted {
     pub(super) ours: Vec<Raw>,
+    /// An object of a kind that only a cluster has is in both lists.
     pub(super) others: Vec<LeftOut>,
 }
 
@@ -64,7 +89,10 @@ impl Sorted {
         {
             return items.into_iter().try_for_each(|item| self.add(index, item));
         }
-        if group(&version) != GROUP || OF_CLUSTERS.contains(&kind.as_str()) {
+        if group(&version) != GROUP {
+            self.others.push(LeftOut { kind, name, api_version: version });
+        } else if let Some(known) = OF_CLUSTERS.into_iter().find(|known| *known == kind) {
+            self.ours.push(Raw { id: ObjectId::new(known, &name), value });
             self.others.push(LeftOut { kind, name, api_version: version });
         } else if version != API_VERSION {
             return Err(ManifestError::Version { index, found: version });

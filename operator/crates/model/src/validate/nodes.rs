@@ -91,7 +91,7 @@ impl Checker {
 }
 
 /// The node's own spec, completed from the inherited one.
-pub(super) fn merge(inherited: &NodeSpec, own: &NodeSpec) -> NodeSpec {
+pub fn merge(inherited: &NodeSpec, own: &NodeSpec) -> NodeSpec {
     let mut config = inherited.config.clone();
     config.extend(own.config.clone());
     NodeSpec {
