@@ -109,7 +109,7 @@ impl Name {
 pub fn completions(name: Name, shell: clap_complete::Shell) -> Result<String, CommandError> {
     let generate = |program: &str| {
         let mut script = Vec::new();
-        clap_complete::generate(shell, &mut name.command(), program, &mut script);
+        clap_complete::generate(shell, &mut without_hidden(name), program, &mut script);
         String::from_utf8(script)
     };
     if shell != clap_complete::Shell::Bash {
@@ -119,6 +119,17 @@ pub fn completions(name: Name, shell: clap_complete::Shell) -> Result<String, Co
     // Only the `complete` commands, which end with the name, need the real one.
     let identifier = name.file().replace('-', "_");
     Ok(generate(&identifier)?.replace(&format!(" {identifier}\n"), &format!(" {}\n", name.file())))
+}
+
+/// The grammar without its hidden commands, which clap_complete would offer.
+fn without_hidden(name: Name) -> clap::Command {
+    let program = name.command();
+    let visible = program.get_subcommands().filter(|command| !command.is_hide_set());
+    clap::Command::new(name.file())
+        .version(weft_ops::version::text())
+        .propagate_version(true)
+        .args(program.get_arguments().cloned())
+        .subcommands(visible.cloned())
 }
 
 /// The commands. Those on a cluster alone are carried out by `kubectl-weft`.
@@ -476,6 +487,9 @@ mod tests {
                 let script = completions(name, shell).unwrap();
                 assert!(script.contains(name.file()), "{shell} {}", name.file());
                 assert!(script.contains("connection-profile"), "{shell} {}", name.file());
+                for hidden in ["supervise", "manpages"] {
+                    assert!(!script.contains(hidden), "{shell} offers {hidden}");
+                }
             }
         }
     }
