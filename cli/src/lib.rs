@@ -62,7 +62,7 @@ use weft_settings::key_tables;
 pub fn main() -> ExitCode {
     let called = std::env::args_os().next();
     let name = called.map_or(Name::Weft, |program| Name::of(Path::new(&program)));
-    start(name, async |cli| run(cli, name).await)
+    start(name, async |cli| run(cli, name).await.map_err(network::point_to_network_above))
 }
 
 /// Reads the command line, awaits `run` and turns its result into the exit code. Files that the

@@ -11,11 +11,12 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use weft_local::connection::ConnectionFile;
 use weft_local::layout::Layout;
 use weft_local::progress::{Dated, Progress, Terminal};
+use weft_local::state::State;
 use weft_local::{
     self as local, DEFAULT_MANIFEST, End, LocalError, LocalManifest, Runner, UpOptions,
 };
-use weft_model::manifest::{LeftOut, Manifest};
-use weft_model::text::counted;
+use weft_model::manifest::{LeftOut, Manifest, Reading};
+use weft_model::text::{counted, report};
 use weft_model::{Network, Place};
 use weft_plan::preview::{Effect, Plan};
 
@@ -27,8 +28,8 @@ pub(crate) const MANIFEST_SCHEMA: &str = include_str!("../../docs/manifest.schem
 /// Which manifest a command reads.
 #[derive(Debug, Args)]
 struct ManifestArgs {
-    /// The manifest: a file, a folder of files, or - for standard input. It may be in several. By
-    /// default network.yaml in the working directory, which `weft init` writes.
+    /// The manifest: a file, a directory of YAML and JSON files, or - for standard input. Repeat the
+    /// flag to combine several. The default is network.yaml in the working directory.
     #[arg(short = 'f', long, value_name = "FILE")]
     file: Vec<PathBuf>,
 }
@@ -97,11 +98,11 @@ impl DiffArgs {
     ///
     /// # Errors
     /// When a file cannot be read, or an object does not fit the schema of its kind.
-    pub fn read(self) -> Result<Manifest, CommandError> {
+    pub fn read(self) -> Result<Reading, CommandError> {
         let files = self.manifest.files()?;
         let reading = local::read_objects(&files)?;
         if reading.problems.is_empty() {
-            return Ok(reading.manifest);
+            return Ok(reading);
         }
         let (manifest, source) = (local::describe(&files), weft_model::Problems(reading.problems));
         Err(LocalError::Invalid { manifest, source }.into())
@@ -132,13 +133,21 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
             None => hint(dir, connection, args.detach),
         }
     };
+    let was_running = is_running(dir);
+    let failed = |error: LocalError| -> CommandError {
+        if was_running || !is_running(dir) {
+            return error.into();
+        }
+        let dir = local::shell::argument(dir);
+        format!("{}\nthe rest runs; `weft down --dir {dir}` stops it", report(&error)).into()
+    };
     if args.detach {
         let done = start(&options, &progress, args.detach).await;
         // Ready or not, running programs are supervised.
         if !matches!(done, Err(LocalError::Impossible(_))) {
             local::leave_supervisor(dir, &weft).await?;
         }
-        return show(&done?);
+        return show(&done.map_err(failed)?);
     }
     let mut signals = Signals::new()?;
     let done = tokio::select! {
@@ -151,7 +160,7 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
             eprintln!("error: {error}\nthe rest runs; Ctrl-C stops it");
             false
         }
-        Err(_) => return Ok(done.map(drop)?),
+        Err(_) => return done.map(drop).map_err(failed),
     };
     tokio::select! {
         end = local::supervise(dir, &weft, progress, args.watch) => match end? {
@@ -161,6 +170,31 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
         () = signals.asked_to_end() => stop(dir).await?,
     }
     if all_ready { Ok(()) } else { Err("not everything was ready after the start".into()) }
+}
+
+/// Whether any process of the network in `dir` runs.
+fn is_running(dir: &Path) -> bool {
+    let state = State::load(&Layout::new(dir.to_owned())).ok().flatten();
+    state.is_some_and(|state| state.processes.values().any(|process| process.is_running()))
+}
+
+/// Replaces the advice to start a network where a parent directory has one.
+pub(super) fn point_to_network_above(error: CommandError) -> CommandError {
+    let Some(LocalError::NoNetwork { folder }) = error.downcast_ref::<LocalError>() else {
+        return error;
+    };
+    let Some(found) = network_above(folder) else { return error };
+    let found = local::shell::argument(&found);
+    let missing = folder.display();
+    format!("there is no network in {missing}; a parent directory has one: add `--dir {found}`")
+        .into()
+}
+
+/// The nearest network whose directory has the same name as `directory`, and lies further up.
+fn network_above(directory: &Path) -> Option<PathBuf> {
+    let name = directory.file_name()?;
+    let mut candidates = directory.ancestors().skip(2).map(|parent| parent.join(name));
+    candidates.find(|candidate| Layout::new(candidate.clone()).state().is_file())
 }
 
 fn show_plan(plan: &Plan, output: Output) -> Result<(), CommandError> {
@@ -323,4 +357,25 @@ fn print_valid(
         );
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_network_in_a_parent_directory_is_named() {
+        let project = tempfile::tempdir().unwrap();
+        let advice = || {
+            let folder = project.path().join("contract/src/.weft");
+            point_to_network_above(LocalError::NoNetwork { folder }.into()).to_string()
+        };
+        assert!(advice().contains("start one with"), "{}", advice());
+
+        let network = project.path().join(".weft");
+        std::fs::create_dir(&network).unwrap();
+        std::fs::write(Layout::new(network.clone()).state(), "{}").unwrap();
+        let expected = format!("add `--dir {}`", local::shell::argument(&network));
+        assert!(advice().ends_with(&expected), "{}", advice());
+    }
 }

@@ -414,6 +414,7 @@ async fn a_broken_contract_is_reported_and_the_rest_is_supervised() {
     // At once, and not when the time to listen is over.
     assert!(told.contains("the program of org1 ended: no module broken_1.0:"), "{told}");
     assert!(told.contains("does not listen after 1 s"), "{told}");
+    assert!(told.contains("the rest runs; `weft down --dir "), "{told}");
     let invoke = ["invoke", "--chaincode", "asset", "Put", "k", "v"];
     let output = network.weft(&invoke);
     assert!(output.status.success(), "{output:?}");

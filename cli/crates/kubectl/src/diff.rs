@@ -1,26 +1,35 @@
 //! `kubectl weft diff`: what the operator would do if a manifest were applied. It only reads.
 //!
-//! This file gathers what the cluster and its ledgers have; [`words`] compares.
+//! This file reads what the cluster and its ledgers have, [`cluster`] turns that into facts, and
+//! [`weft_plan::diff`] compares.
 
+mod cluster;
+#[cfg(test)]
+mod schema_tests;
 #[cfg(test)]
 mod tests;
-mod words;
 
+use std::sync::Arc;
+
+use cluster::{Facts, Ledger};
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::ResourceExt;
+use kube::api::DynamicObject;
 use kube::core::object::HasSpec;
+use kube::core::{ApiResource, GroupVersionKind};
+use kube::{Api, ResourceExt};
+use serde_json::Value;
 use weft_cli::call::Wanted;
 use weft_cli::network::DiffArgs;
 use weft_cli::{CommandError, Output, put};
 use weft_client::lifecycle;
 use weft_config::Bundle;
-use weft_model::manifest::{Manifest, Object};
+use weft_model::manifest::{Manifest, Object, Raw, Reading};
 use weft_model::text::report;
-use weft_model::{Channel, Network};
+use weft_model::{Channel, Network, Place, Problem};
 use weft_objects::identity::bundle;
 use weft_objects::names::Group;
+use weft_plan::diff::{compare, compare_written};
 use weft_plan::preview::{Effect, Plan};
-use words::{Facts, Ledger};
 
 use super::context::Context;
 use super::error::ClusterError;
@@ -37,7 +46,11 @@ pub(super) async fn diff(
     args: DiffArgs,
     output: Output,
 ) -> Result<(), CommandError> {
-    let plan = plan(context, args.read()?).await?;
+    let given = args.read()?;
+    for other in given.others.iter().filter(|other| other.is_foreign()) {
+        eprintln!("note: {other}");
+    }
+    let plan = plan(context, given).await?;
     put(&output.structured(&plan.to_json())?.unwrap_or_else(|| plan.to_string()))?;
     if plan.has(Effect::Refused) {
         return Err("the change cannot be carried out as a whole".into());
@@ -45,7 +58,17 @@ pub(super) async fn diff(
     Ok(())
 }
 
-async fn plan(context: &Context, given: Manifest) -> Result<Plan, CommandError> {
+async fn plan(context: &Context, given: Reading) -> Result<Plan, CommandError> {
+    let mut plan = plan_networks(context, given.manifest).await?;
+    for kind in kinds()? {
+        for object in given.written.iter().filter(|object| object.id.kind == kind.resource.kind) {
+            add_written(&mut plan, context, &kind, object).await?;
+        }
+    }
+    Ok(plan)
+}
+
+async fn plan_networks(context: &Context, given: Manifest) -> Result<Plan, CommandError> {
     let objects = Objects::read(context).await?;
     let live = Manifest {
         networks: specs(&objects.networks),
@@ -57,17 +80,82 @@ async fn plan(context: &Context, given: Manifest) -> Result<Plan, CommandError> 
         |one: &&weft_api::Chaincode| one.status.as_ref().is_some_and(|it| it.sequence.is_some());
     let committed = objects.chaincodes.iter().filter(is_committed);
     let committed = committed.map(|one| (one.name_any(), weft_model::fixed(&one.spec))).collect();
-    let mut plan = Plan::default();
-    let next = words::applied(&live, given);
-    let networks = words::admit(&mut plan, &live, &committed, &next);
-    let (earlier, _) = weft_model::admissible(live.clone());
-    for network in &networks {
-        let before = earlier.iter().find(|one| one.name == network.name);
-        let facts = facts(context, &objects, network).await?;
-        words::network(&mut plan, before, network, &facts);
-        words::programs(&mut plan, network, &live, &next);
+    let next = cluster::applied(&live, given);
+    let problems = cluster::problems(&live, &committed, &next);
+    if !problems.is_empty() {
+        let mut plan = Plan::default();
+        refuse(&mut plan, &problems);
+        return Ok(plan);
     }
-    Ok(plan)
+    let (earlier, _) = weft_model::admissible(live.clone());
+    let mut networks = Vec::new();
+    for network in weft_model::admissible(next.clone()).0 {
+        let before = earlier.iter().find(|earlier| earlier.name == network.name);
+        let facts = facts(context, &objects, &network).await?;
+        networks.push(cluster::network(before, &network, &facts));
+    }
+    Ok(compare(&live, &next, Place::Cluster, &networks))
+}
+
+fn refuse(plan: &mut Plan, problems: &[Problem]) {
+    for Problem { object, field, message, .. } in problems {
+        plan.add(&object.to_string(), Effect::Refused, format!("{field}: {message}"));
+    }
+}
+
+/// A kind of `weft.dev`.
+struct Kind {
+    resource: ApiResource,
+    spec_schema: Value,
+}
+
+/// Every kind that has a CustomResourceDefinition.
+fn kinds() -> Result<Vec<Kind>, serde_json::Error> {
+    let mut kinds = Vec::new();
+    for crd in weft_api::crds() {
+        let Some(version) = crd.spec.versions.first() else { continue };
+        let id = GroupVersionKind::gvk(&crd.spec.group, &version.name, &crd.spec.names.kind);
+        let resource = ApiResource::from_gvk_with_plural(&id, &crd.spec.names.plural);
+        let schema = serde_json::to_value(&version.schema)?;
+        let spec_schema = schema["openAPIV3Schema"]["properties"]["spec"].clone();
+        kinds.push(Kind { resource, spec_schema });
+    }
+    Ok(kinds)
+}
+
+/// Adds the changes of an object that a [`Manifest`] does not show.
+async fn add_written(
+    plan: &mut Plan,
+    context: &Context,
+    kind: &Kind,
+    object: &Raw,
+) -> Result<(), serde_json::Error> {
+    // An object without a name cannot be asked for.
+    if object.id.name.is_empty() {
+        plan.add(&object.id.to_string(), Effect::Refused, "metadata.name: must be set");
+        return Ok(());
+    }
+    let api: Api<DynamicObject> =
+        Api::namespaced_with(context.client.clone(), &context.namespace, &kind.resource);
+    let live = match api.get_opt(&object.id.name).await {
+        Ok(live) => live.map(serde_json::to_value).transpose()?,
+        // A caller may be allowed to read networks, but not their backups.
+        Err(error) => {
+            let why = ClusterError::at("read it")(error);
+            plan.add(&object.id.to_string(), Effect::Unknown, report(&why));
+            return Ok(());
+        }
+    };
+    if !object.is_of_network() {
+        let last_spec = live.as_ref().map_or(&Value::Null, |live| &live["spec"]);
+        let problems = weft_model::refusals(object, &kind.spec_schema, last_spec);
+        if !problems.is_empty() {
+            refuse(plan, &problems);
+            return Ok(());
+        }
+    }
+    compare_written(plan, object, &kind.spec_schema, live.as_ref());
+    Ok(())
 }
 
 /// By age, as the operator reads them: of two that claim a name, the older one has it.
@@ -97,7 +185,7 @@ async fn facts(
             && let Some(admin) =
                 Identity::of_group(context, &group, msp_id.as_str(), "admin").await?
         {
-            facts.admins.insert(msp_id.clone(), admin.signer()?);
+            facts.admins.insert(msp_id.clone(), Arc::new(admin.signer()?));
         }
     }
     for channel in &network.channels {

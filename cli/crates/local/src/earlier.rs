@@ -1,13 +1,32 @@
-//! What a network ran before a change, so that it can return to it.
+//! What a network ran before a change: to plan the change, and to return from it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+
+use weft_model::Network;
+use weft_model::manifest::Manifest;
 
 use super::error::Unready;
 use super::layout::Layout;
 use super::manifest::{LocalManifest, read_manifest};
 use super::nodes;
 use super::state::State;
+
+/// What the last run has recorded in a network's directory, whether or not the network still runs.
+pub(super) struct Recorded {
+    pub(super) manifest: Manifest,
+    pub(super) network: Network,
+    pub(super) ports: BTreeSet<u16>,
+}
+
+impl Recorded {
+    /// `None` for a new network, and for a manifest that this version cannot read.
+    pub(super) fn load(layout: &Layout) -> Option<Recorded> {
+        let read = read_manifest(&[layout.manifest()]).ok()?;
+        let ports = State::load(layout).ok()??.ports.into_values().collect();
+        Some(Recorded { manifest: read.manifest, network: read.network, ports })
+    }
+}
 
 /// What a network ran before this change.
 pub(super) struct Earlier {

@@ -1,20 +1,27 @@
 //! What a run would do, found out before anything is written, started or stopped.
 //!
-//! The plan comes from a [`Runner`] that has neither the lock nor new files, and from the functions
-//! that the run itself uses. Renewals of certificates are no part of it.
+//! This file gathers the facts, with a [`Runner`] that has neither the lock nor new files, and with the
+//! functions that the run itself uses; [`weft_plan::diff`] compares. Renewals of certificates are no
+//! part of a plan.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use weft_converge::{NodeRef, chaincode, channel};
-use weft_model::{Chaincode, Channel, Network, NodeKind, Program};
+use weft_model::manifest::Manifest;
+use weft_model::text::report;
+use weft_model::{Chaincode, Channel, NodeKind, Place, Program, fixed};
+use weft_plan::diff::{
+    self, Config, Definition, KnownConfig, Ledger, NetworkFacts, NodeFacts, NodeState,
+};
 use weft_plan::preview::{Effect, Plan};
-use weft_plan::signatures::Signatories;
 
 use super::ca_server::{self, CaServer};
 use super::chaincodes::Move;
 use super::channels::node_ref;
+use super::earlier::Recorded;
 use super::error::LocalError;
 use super::files;
 use super::layout::ORDERING;
@@ -25,44 +32,52 @@ use super::runner::Runner;
 use super::state::package_name;
 
 impl Runner {
-    /// The plan, and the part of it that forbids the whole run: what cannot be done of the objects that
-    /// the manifest changes. Another failure is none of this change, and must not keep it out.
-    pub(super) async fn plan(&mut self) -> (Plan, Plan) {
-        let mut plan = Plan::default();
-        self.plan_organizations(&mut plan);
-        self.plan_ca_servers(&mut plan);
-        self.nodes.iter().for_each(|node| self.plan_node(&mut plan, node));
-        let mut unchanged = Vec::new();
+    /// The plan of the change from the recorded manifest to this one.
+    pub(super) async fn plan(&mut self, recorded: Option<&Recorded>) -> Plan {
+        let before = recorded.map(|recorded| recorded.network.clone());
+        let mut facts = NetworkFacts::new(before, self.network.clone(), self.now);
+        facts.issued = self.issued();
+        facts.nodes = self.node_facts(recorded);
         for channel in &self.network.channels.clone() {
-            let subject = format!("channel {}", channel.id);
-            if let Err(error) = self.plan_channel(&mut plan, &subject, channel).await {
-                plan.refuse(&subject, &error);
-            }
-            let earlier = self.earlier_channel(channel).cloned();
-            let without_contracts =
-                |one: &Channel| Channel { chaincodes: Vec::new(), ..one.clone() };
-            if earlier.as_ref().map(without_contracts) == Some(without_contracts(channel)) {
-                unchanged.push(subject);
+            if self.state.channels.contains_key(channel.id.as_str()) {
+                let ledger = self.ledger_facts(channel, recorded).await;
+                facts.ledgers.insert(channel.id.clone(), ledger);
             }
             for chaincode in &channel.chaincodes {
-                let subject = format!("chaincode {}", package_name(channel, chaincode, None));
-                if let Err(error) = self.plan_programs(&mut plan, &subject, channel, chaincode) {
-                    plan.refuse(&subject, &error);
-                }
-                self.plan_definition(&mut plan, &subject, channel, chaincode).await;
-                if !self.is_changed(channel, chaincode) {
-                    unchanged.push(subject);
+                let subject = subject_of(channel, chaincode);
+                let programs = &mut facts.programs;
+                if let Err(error) = self.plan_programs(programs, &subject, channel, chaincode) {
+                    programs.refuse(&subject, &error);
                 }
             }
         }
-        self.plan_stops(&mut plan);
+        self.add_surplus(&mut facts);
+        let empty = Manifest::default();
+        let before = recorded.map_or(&empty, |recorded| &recorded.manifest);
+        diff::compare(before, &self.manifest, Place::Machine, &[facts])
+    }
+
+    /// The part of a plan that forbids the whole run. Failures of unchanged channels and chaincodes do
+    /// not block the change.
+    pub(super) fn obstacles(&self, plan: &Plan, recorded: Option<&Recorded>) -> Plan {
+        let without_contracts =
+            |channel: &Channel| Channel { chaincodes: Vec::new(), ..channel.clone() };
+        let mut unchanged = Vec::new();
+        for earlier in recorded.iter().flat_map(|recorded| &recorded.network.channels) {
+            let mut channels = self.network.channels.iter();
+            let Some(channel) = channels.find(|channel| channel.id == earlier.id) else { continue };
+            if without_contracts(earlier) == without_contracts(channel) {
+                unchanged.push(format!("channel {}", channel.id));
+            }
+            let kept = channel.chaincodes.iter().filter(|kept| earlier.chaincodes.contains(kept));
+            unchanged.extend(kept.map(|chaincode| subject_of(channel, chaincode)));
+        }
         let mut obstacles = plan.clone();
         obstacles.entries.retain(|entry| {
             matches!(entry.effect, Effect::Refused | Effect::Unsigned)
-                && self.earlier.is_some()
                 && !unchanged.contains(&entry.subject)
         });
-        (plan, obstacles)
+        obstacles
     }
 
     /// Whether the manifest says another thing of a chaincode than the one that the network can return to.
@@ -75,127 +90,112 @@ impl Runner {
         self.earlier.as_ref()?.read.network.channels.iter().find(|one| one.id == channel.id)
     }
 
-    fn plan_organizations(&self, plan: &mut Plan) {
-        for name in self.organizations.keys() {
-            let subject = format!("organization {name}");
-            if !self.layout.tls_roots(name).exists() {
-                plan.change(&subject, "issue its certificates");
-            }
-            self.plan_users(plan, &subject, name);
-            let earlier = self.earlier.as_ref().map(|earlier| &earlier.read.network);
-            let earlier =
-                earlier.filter(|one| name == ORDERING || one.organization(name).is_some());
-            let wanted = self.ca_spec(name);
-            let before = earlier.map(|network| super::runner::ca_spec(network, name));
-            if before.is_some_and(|before| before.rollover != wanted.rollover) {
-                plan.change(&subject, "advance the rollover of its CAs");
-            }
-            let is_new = |serial: &&String| before.is_some_and(|one| !one.revoked.contains(serial));
-            for serial in wanted.revoked.iter().filter(is_new) {
-                plan.change(&subject, format!("revoke certificate {serial} for good"));
-            }
+    fn issued(&self) -> BTreeMap<String, BTreeSet<String>> {
+        let mut issued = BTreeMap::new();
+        for name in self.organizations.keys().filter(|name| self.layout.tls_roots(name).exists()) {
+            let users = self.network.organization(name).into_iter().flat_map(|own| &own.users);
+            let mut users: BTreeSet<String> = users.map(|user| user.name.clone()).collect();
+            users.retain(|user| self.layout.user(name, user).exists());
+            issued.insert(name.clone(), users);
         }
+        issued
     }
 
-    fn plan_users(&self, plan: &mut Plan, subject: &str, organization: &str) {
-        let users_of = |network: &Network| -> Option<Vec<String>> {
-            let users = network.organization(organization)?.users.iter();
-            Some(users.map(|user| user.name.clone()).collect())
-        };
-        let wanted = users_of(&self.network).unwrap_or_default();
-        let before = self.earlier.as_ref().and_then(|earlier| users_of(&earlier.read.network));
-        for user in &wanted {
-            if !self.layout.user(organization, user).exists() {
-                plan.change(subject, format!("issue certificates for user {user}"));
-            } else if before.as_ref().is_some_and(|before| !before.contains(user)) {
-                plan.change(
-                    subject,
-                    format!("add user {user} again; revoked certificates are replaced"),
-                );
-            }
-        }
-        for user in before.iter().flatten().filter(|user| !wanted.contains(user)) {
-            plan.change(
-                subject,
-                format!("remove user {user}; its certificates stay valid until revoked"),
-            );
-        }
-    }
-
-    fn plan_ca_servers(&mut self, plan: &mut Plan) {
+    fn node_facts(&mut self, recorded: Option<&Recorded>) -> Vec<NodeFacts> {
+        let mut facts = Vec::new();
         for (organization, material) in self.organizations.clone() {
             let name = ca_server::name_of(&organization);
-            match self.ca_server(&material) {
+            let state = match self.ca_server(&material) {
                 Ok(Some(CaServer { settings_file, settings, program, .. })) => {
-                    self.plan_start(plan, &name, &settings_file, &settings, &program);
+                    self.process_state(&name, &settings_file, &settings, &program)
                 }
-                Ok(None) => {}
-                Err(error) => plan.refuse(&name, &error),
-            }
+                Ok(None) => continue,
+                Err(error) => NodeState::Refused(report(&error)),
+            };
+            facts.push(NodeFacts { name, organization, state });
         }
+        facts.extend(self.nodes.iter().map(|node| NodeFacts {
+            name: node.name.clone(),
+            organization: node.organization.clone(),
+            state: self.node_state(node, recorded),
+        }));
+        facts
     }
 
-    fn plan_node(&self, plan: &mut Plan, node: &Node) {
+    fn node_state(&self, node: &Node, recorded: Option<&Recorded>) -> NodeState {
         let settings = match node.settings() {
             Ok(settings) => settings,
-            Err(error) => return plan.refuse(&node.name, &error),
+            Err(error) => return NodeState::Refused(report(&error)),
         };
-        if let Some(socket) = self.taken_socket(node) {
-            return plan.add(&node.name, Effect::Refused, format!("it cannot listen at {socket}"));
+        if let Some(socket) = recorded.and_then(|recorded| taken_socket(node, &recorded.ports)) {
+            return NodeState::Refused(format!("it cannot listen at {socket}"));
         }
-        let program = self.node_process(node);
-        self.plan_start(plan, &node.name, &node.settings_file(), &settings, &program);
+        self.process_state(&node.name, &node.settings_file(), &settings, &self.node_process(node))
     }
 
-    /// The start or restart of a node or a CA server whose `file` is to have these settings.
-    fn plan_start(
+    /// The state of a node or a CA server whose `file` is to have these settings.
+    fn process_state(
         &self,
-        plan: &mut Plan,
         name: &str,
         file: &Path,
         settings: &str,
         program: &Process,
-    ) {
+    ) -> NodeState {
         let written = files::read_text(file).ok().flatten();
         if !self.is_running(name) {
-            plan.change(name, "start");
+            NodeState::Absent
         } else if written.as_deref() != Some(settings) {
-            plan.change(name, "restart with new settings");
+            NodeState::NewSettings
         } else if !programs::is_current(&self.state, name, program) {
-            plan.change(name, "restart with a new weft-node");
+            NodeState::NewProgram
+        } else {
+            NodeState::Current
         }
     }
 
-    /// A new address of a node that cannot be bound, with the reason.
-    fn taken_socket(&self, node: &Node) -> Option<String> {
-        let known = &self.earlier.as_ref()?.ports;
-        let sockets = [node.grpc, node.operations, node.extra].into_iter().zip(node.sockets());
-        let mut new = sockets.filter(|(port, _)| known.values().all(|known| known != port));
-        new.find_map(|(_, socket)| Some(format!("{socket}: {}", TcpListener::bind(&socket).err()?)))
+    async fn ledger_facts(&self, channel: &Channel, recorded: Option<&Recorded>) -> Ledger {
+        let config = self.config_facts(channel).await;
+        // Also those of a member that leaves: the others may not have joined yet.
+        let peers = self.running(self.nodes_of(NodeKind::Peer));
+        let access = self.ledger_access();
+        let mut definitions = BTreeMap::new();
+        for Chaincode { name, .. } in &channel.chaincodes {
+            let definition = match chaincode::committed(&access, &peers, &channel.id, name).await {
+                Ok(Some(committed)) => Definition::Committed(Box::new(committed)),
+                Ok(None) => continue,
+                Err(_) => Definition::Unknown {
+                    has_earlier_collections: recorded
+                        .is_some_and(|recorded| self.is_committed(recorded, channel, name)),
+                },
+            };
+            definitions.insert(name.clone(), definition);
+        }
+        Ledger { config, definitions }
     }
 
-    async fn plan_channel(
-        &self,
-        plan: &mut Plan,
-        subject: &str,
-        channel: &Channel,
-    ) -> Result<(), LocalError> {
-        if !self.state.channels.contains_key(channel.id.as_str()) {
-            plan.change(subject, format!("create it for {}", channel.organizations.join(", ")));
-            return Ok(());
-        }
+    /// Whether the fixed fields of a recorded chaincode were committed. A manifest is recorded before
+    /// that, so it alone does not show it.
+    fn is_committed(&self, recorded: &Recorded, channel: &Channel, name: &str) -> bool {
+        recorded.manifest.chaincodes.iter().any(|object| {
+            object.spec.channel_ref == channel.id.as_str()
+                && object.spec.name.as_deref().unwrap_or(&object.name) == name
+                && self.state.committed.get(&object.name) == Some(&fixed(&object.spec))
+        })
+    }
+
+    async fn config_facts(&self, channel: &Channel) -> Config {
         let access = self.ledger_access();
         let orderers = self.running(self.nodes_of(NodeKind::Orderer).chain(&self.leaving));
         let Ok(current) = channel::current_config(&access, &orderers, &channel.id).await else {
-            plan.add(subject, Effect::Unknown, "no orderer returns its config");
-            return Ok(());
+            return Config::Unknown("no orderer returns its config".to_owned());
         };
         let (access, signers) = self.signers(access, channel, Some(&current));
         let names = std::iter::once(ORDERING).chain(signers.iter().map(String::as_str));
-        let admins = names.filter_map(|name| Some(access.admin(name)?.signer.as_ref())).collect();
-        let signatories = Signatories { admins, now: self.now };
-        plan.update_channel(&current, &self.desired_channel(channel)?, &signatories);
-        Ok(())
+        let admins = names.filter_map(|name| Some(access.admin(name)?.signer.clone())).collect();
+        match self.desired_channel(channel) {
+            Ok(desired) => Config::Known(Box::new(KnownConfig { current, desired, admins })),
+            Err(error) => Config::Refused(report(&error)),
+        }
     }
 
     fn plan_programs(
@@ -232,36 +232,16 @@ impl Runner {
         Ok(())
     }
 
-    async fn plan_definition(
-        &self,
-        plan: &mut Plan,
-        subject: &str,
-        channel: &Channel,
-        chaincode: &Chaincode,
-    ) {
-        if !self.state.channels.contains_key(channel.id.as_str()) {
-            return plan.define_chaincode(subject, chaincode, None);
-        }
-        // Also those of a member that leaves: the others may not have joined yet.
-        let peers = self.running(self.nodes_of(NodeKind::Peer));
-        let access = self.ledger_access();
-        match chaincode::committed(&access, &peers, &channel.id, &chaincode.name).await {
-            Ok(committed) => plan.define_chaincode(subject, chaincode, committed.as_ref()),
-            Err(_) => plan.add(subject, Effect::Unknown, "no peer returns its definition"),
-        }
-    }
-
-    fn plan_stops(&self, plan: &mut Plan) {
+    /// Adds the processes that run, and that the manifest no longer has.
+    fn add_surplus(&self, facts: &mut NetworkFacts) {
         let nodes = self.wanted_nodes();
         let (_, programs) = self.wanted_contracts();
         for key in self.state.processes.keys().filter(|key| self.is_running(key)) {
             match key.strip_prefix("chaincode/") {
                 Some(name) if !programs.contains(name) => {
-                    plan.change(&format!("chaincode {name}"), "stop it at the end");
+                    facts.surplus_programs.push(name.to_owned());
                 }
-                None if !nodes.contains(key) => {
-                    plan.change(key, "stop it once the channels have changed; its data stays");
-                }
+                None if !nodes.contains(key) => facts.surplus_nodes.push(key.clone()),
                 _ => {}
             }
         }
@@ -270,6 +250,17 @@ impl Runner {
     fn running<'a>(&self, nodes: impl Iterator<Item = &'a Node>) -> Vec<NodeRef> {
         nodes.filter(|node| self.is_running(&node.name)).map(node_ref).collect()
     }
+}
+
+fn subject_of(channel: &Channel, chaincode: &Chaincode) -> String {
+    format!("chaincode {}", package_name(channel, chaincode, None))
+}
+
+/// An address of a node that is not among the `known` ports and cannot be bound, with the reason.
+fn taken_socket(node: &Node, known: &BTreeSet<u16>) -> Option<String> {
+    let sockets = [node.grpc, node.operations, node.extra].into_iter().zip(node.sockets());
+    let mut new = sockets.filter(|(port, _)| !known.contains(port));
+    new.find_map(|(_, socket)| Some(format!("{socket}: {}", TcpListener::bind(&socket).err()?)))
 }
 
 /// Why a program is certain not to start.
@@ -287,3 +278,7 @@ fn cannot_start(program: &Process) -> Option<String> {
     let is_found = folders.any(|folder| is_program(&program.folder.join(folder).join(name)));
     (!is_found).then(|| format!("{name} is neither beside weft nor on the PATH"))
 }
+
+#[cfg(test)]
+#[path = "planning_tests.rs"]
+mod tests;

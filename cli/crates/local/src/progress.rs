@@ -13,6 +13,10 @@ pub trait Progress: Send + Sync {
     fn done(&self, subject: &str, outcome: &str, took: Duration);
     /// A note that does not stop the run.
     fn note(&self, text: &str);
+    /// A line of the plan, before any step is taken.
+    fn planned(&self, line: &str) {
+        self.note(line);
+    }
 }
 
 /// Lines on standard error, so that standard output is for answers.
@@ -26,6 +30,10 @@ impl Progress for Terminal {
 
     fn note(&self, text: &str) {
         eprintln!("  note: {text}");
+    }
+
+    fn planned(&self, line: &str) {
+        eprintln!("  plan: {line}");
     }
 }
 

@@ -15,14 +15,14 @@ use weft_api::{CaSpec, ChaincodeSpec};
 use weft_model::manifest::{LeftOut, Manifest, Object};
 use weft_model::pki::{self, Leaf, Role};
 use weft_model::{Chaincode, Channel, Network, NodeKind, fixed};
-use weft_plan::preview::Plan;
+use weft_plan::preview::{Effect, Plan};
 use weft_rpc::clock::now;
 use weft_types::Timestamp;
 
 use super::access::{ADMIN, Access, load_actor};
 use super::archives::check_archives;
 use super::connection::ConnectionFile;
-use super::earlier::Earlier;
+use super::earlier::{Earlier, Recorded};
 use super::error::{LocalError, Unready};
 use super::files;
 use super::layout::{Layout, ORDERING};
@@ -90,11 +90,14 @@ impl Runner {
     /// [`LocalError`] for a manifest that is invalid, or changes what cannot change.
     pub async fn dry_run(options: &UpOptions) -> Result<Plan, LocalError> {
         let read = read_manifest(&options.manifest)?;
-        Ok(Self::draft(&read, options, Arc::new(Silent), Deploy::All)?.plan().await.0)
+        let mut draft = Self::draft(&read, options, Arc::new(Silent), Deploy::All)?;
+        let recorded = Recorded::load(&draft.layout);
+        Ok(draft.plan(recorded.as_ref()).await)
     }
 
-    /// As [`prepare`](Self::prepare), after the running network has shown that the change is possible.
-    /// A change that then fails before it reaches a ledger is taken back.
+    /// As [`prepare`](Self::prepare), after a plan has shown that a new or changed manifest is possible.
+    /// The steps of a change are reported. If it then fails on a running network before it reaches a
+    /// ledger, it is taken back.
     ///
     /// # Errors
     /// As [`prepare`](Self::prepare), and [`LocalError::Impossible`].
@@ -104,10 +107,16 @@ impl Runner {
     ) -> Result<Runner, LocalError> {
         let read = read_manifest(&options.manifest)?;
         let mut draft = Self::draft(&read, options, progress, Deploy::All)?;
-        if draft.earlier.as_ref().is_some_and(|earlier| earlier.read.manifest != read.manifest) {
-            let (_, obstacles) = draft.plan().await;
+        let recorded = Recorded::load(&draft.layout);
+        if recorded.as_ref().is_none_or(|recorded| recorded.manifest != read.manifest) {
+            let plan = draft.plan(recorded.as_ref()).await;
+            let obstacles = draft.obstacles(&plan, recorded.as_ref());
             if !obstacles.entries.is_empty() {
                 return Err(LocalError::Impossible(obstacles));
+            }
+            if recorded.is_some() {
+                let steps = plan.entries.iter().filter(|entry| entry.effect == Effect::Changes);
+                steps.for_each(|step| draft.progress.planned(&step.to_string()));
             }
         }
         draft.open(&read.others)

@@ -11,12 +11,14 @@
 //! | [`chaincode`] | a chaincode's package and policies |
 //! | [`collections`] | the collections of a definition, and which changes of them a channel allows |
 //! | [`revision`] | the definition that follows the committed one |
-//! | [`preview`] | what a change would do, in words |
+//! | [`preview`] | a plan's lines, and those of config updates and definitions |
+//! | [`diff`] | the plan of a change from one manifest to another |
 
 pub mod chaincode;
 pub mod changes;
 pub mod collections;
 pub mod consenters;
+pub mod diff;
 mod error;
 pub mod exposition;
 pub mod facts;

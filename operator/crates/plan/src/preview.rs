@@ -61,11 +61,12 @@ impl Effect {
 }
 
 impl Plan {
-    /// Adds a line.
+    /// Adds a line. Its control characters are escaped, except the line ends of `text`.
     pub fn add(&mut self, subject: &str, effect: Effect, text: impl Into<String>) {
         let text = text.into();
-        let text = text.strip_prefix(&format!("{subject}: ")).unwrap_or(&text).to_owned();
-        self.entries.push(Entry { subject: subject.to_owned(), effect, text });
+        let text = text.strip_prefix(&format!("{subject}: ")).unwrap_or(&text);
+        let text = text.split('\n').map(escaped).collect::<Vec<_>>().join("\n");
+        self.entries.push(Entry { subject: escaped(subject), effect, text });
     }
 
     /// Adds a step that happens.
@@ -91,7 +92,7 @@ impl Plan {
 
     /// Adds the config updates that lead from the config on the ledger to the desired one, and who
     /// signs them. An orderer without certificates in `desired` keeps those that the config has.
-    pub fn update_channel(
+    pub(crate) fn update_channel(
         &mut self,
         current: &Bundle,
         desired: &DesiredChannel,
@@ -137,7 +138,7 @@ impl Plan {
     }
 
     /// Adds the definition that follows the `committed` one, if that is not the wanted one.
-    pub fn define_chaincode(
+    pub(crate) fn define_chaincode(
         &mut self,
         subject: &str,
         chaincode: &Chaincode,
@@ -154,6 +155,20 @@ impl Plan {
             Err(error) => self.refuse(subject, &error),
         }
     }
+}
+
+/// A manifest's text must not act on a terminal or a viewer, also when a plan is piped to one.
+fn escaped(line: &str) -> String {
+    let mut escaped = String::with_capacity(line.len());
+    for character in line.chars() {
+        let moves_text = matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        if character.is_control() || moves_text {
+            escaped.extend(character.escape_default());
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
 }
 
 /// Whose signatures an update needs: a set of administrators of whom none can be spared.

@@ -1,0 +1,240 @@
+//! The steps by which a network follows its new manifest, in the order in which they are taken.
+
+use std::sync::Arc;
+
+use weft_model::channel_config::Edit;
+use weft_model::{Chaincode, Channel, Network, Place, Program};
+use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
+use weft_types::MspId;
+
+use super::fields::{FieldEdit, shown};
+use super::groups::{Group, groups};
+use super::network_facts::{Config, Definition, NetworkFacts, NodeFacts, NodeState};
+use super::objects::ObjectChanges;
+use crate::error::PlanError;
+use crate::preview::{Effect, Plan};
+use crate::revision::{Revision, revision};
+use crate::signatures::Signatories;
+
+/// The fields of a chaincode that make another program in a cluster.
+const PROGRAM_FIELDS: [&str; 4] = ["spec.version", "spec.image", "spec.package", "spec.shared"];
+/// The fields that make other pods of the same program.
+const POD_FIELDS: [&str; 4] = ["spec.env", "spec.resources", "spec.pod", "spec.indexes"];
+
+/// The change of one network.
+pub(super) struct Steps<'a> {
+    pub(super) place: Place,
+    pub(super) facts: &'a NetworkFacts,
+    pub(super) objects: &'a ObjectChanges,
+}
+
+impl Steps<'_> {
+    pub(super) fn add_to(&self, plan: &mut Plan) {
+        let earlier = self.facts.before.as_ref().map(groups).unwrap_or_default();
+        let wanted = groups(&self.facts.after);
+        for (name, group) in &wanted {
+            self.certificates(plan, name, earlier.get(name), group);
+        }
+        for node in &self.facts.nodes {
+            self.node(plan, node);
+            if let Some(group) = wanted.get(node.organization.as_str()) {
+                self.volume(plan, node, group);
+            }
+        }
+        for channel in &self.facts.after.channels {
+            self.channel(plan, channel);
+            channel
+                .chaincodes
+                .iter()
+                .for_each(|chaincode| self.chaincode(plan, channel, chaincode));
+        }
+        self.stops(plan);
+    }
+
+    fn certificates(&self, plan: &mut Plan, name: &str, was: Option<&Group>, group: &Group) {
+        let subject = format!("organization {name}");
+        let issued = self.facts.issued.get(name);
+        if issued.is_none() {
+            plan.change(&subject, "issue its certificates");
+        }
+        for user in &group.users {
+            if !issued.is_some_and(|users| users.contains(*user)) {
+                plan.change(&subject, format!("issue certificates for user {user}"));
+            } else if was.is_some_and(|was| !was.users.contains(user)) {
+                let text = format!("add user {user} again; revoked certificates are replaced");
+                plan.change(&subject, text);
+            }
+        }
+        let Some(was) = was else { return };
+        for user in was.users.iter().filter(|user| !group.users.contains(user)) {
+            let text = format!("remove user {user}; its certificates stay valid until revoked");
+            plan.change(&subject, text);
+        }
+        for field in [group.ca_field, "spec.users"] {
+            if self.place == Place::Cluster && self.objects.touches(&group.object, field) {
+                plan.change(&group.object, format!("follow the new {field}"));
+            }
+        }
+        if self.objects.touches(&group.object, &format!("{}.rollover", group.ca_field)) {
+            plan.change(&subject, "advance the rollover of its CAs");
+        }
+        for serial in group.ca.revoked.iter().filter(|serial| !was.ca.revoked.contains(serial)) {
+            plan.change(&subject, format!("revoke certificate {serial} for good"));
+        }
+    }
+
+    fn node(&self, plan: &mut Plan, node: &NodeFacts) {
+        let text = match (&node.state, self.place) {
+            (NodeState::Current, _) => return,
+            (NodeState::Refused(why), _) => return plan.add(&node.name, Effect::Refused, why),
+            (NodeState::Absent, _) => "start",
+            (NodeState::NewSettings, Place::Machine) => "restart with new settings",
+            (NodeState::NewSettings, Place::Cluster) => "restart in its turn",
+            (NodeState::NewProgram, _) => "restart with a new weft-node",
+        };
+        plan.change(&node.name, text);
+    }
+
+    fn volume(&self, plan: &mut Plan, node: &NodeFacts, group: &Group) {
+        if self.place == Place::Machine || node.state == NodeState::Absent {
+            return;
+        }
+        let storage = format!("{}.storage", group.node_field);
+        let class = self.objects.edit_of(&group.object, &format!("{storage}.className"));
+        if class.is_some() || self.objects.touches(&group.object, &format!("{storage}.size")) {
+            plan.change(&node.name, "have its volume follow the new storage");
+        }
+        if let Some(FieldEdit::Set { value, .. }) = class
+            && !value.is_null()
+        {
+            let text = format!(
+                "delete its volume in its turn, unless that has the class {}; it then fetches its \
+                 ledgers from the other nodes",
+                shown(value)
+            );
+            plan.change(&node.name, text);
+        }
+    }
+
+    fn channel(&self, plan: &mut Plan, channel: &Channel) {
+        let subject = format!("channel {}", channel.id);
+        match self.facts.ledgers.get(&channel.id).map(|ledger| &ledger.config) {
+            None => {
+                plan.change(&subject, format!("create it for {}", channel.organizations.join(", ")))
+            }
+            Some(Config::Known(config)) => {
+                let admins = config.admins.iter().map(Arc::as_ref).collect();
+                let signatories = Signatories { admins, now: self.facts.now };
+                plan.update_channel(&config.current, &config.desired, &signatories);
+            }
+            Some(Config::Foreign) => {}
+            Some(Config::Refused(why)) => plan.add(&subject, Effect::Refused, why),
+            Some(Config::Unknown(why)) => {
+                plan.add(&subject, Effect::Unknown, why);
+                for edit in self.member_edits(channel) {
+                    plan.change(&subject, format!("config update: {edit}"));
+                }
+            }
+        }
+    }
+
+    /// The members that come and go by the two manifests.
+    fn member_edits(&self, channel: &Channel) -> Vec<Edit> {
+        let Some((network, earlier)) = self.earlier_channel(channel) else { return Vec::new() };
+        if self.facts.after.ordering.external.is_some() {
+            return Vec::new();
+        }
+        let was = msp_ids(network, earlier);
+        let wanted = msp_ids(&self.facts.after, channel);
+        let added = wanted.iter().filter(|msp_id| !was.contains(msp_id)).cloned();
+        let removed = was.iter().filter(|msp_id| !wanted.contains(msp_id)).cloned();
+        added.map(Edit::AddMember).chain(removed.map(Edit::RemoveMember)).collect()
+    }
+
+    fn earlier_channel(&self, channel: &Channel) -> Option<(&Network, &Channel)> {
+        let network = self.facts.before.as_ref()?;
+        Some((network, network.channels.iter().find(|earlier| earlier.id == channel.id)?))
+    }
+
+    fn chaincode(&self, plan: &mut Plan, channel: &Channel, chaincode: &Chaincode) {
+        let subject = format!("chaincode {}.{}", channel.id, chaincode.name);
+        let programs = self.facts.programs.entries.iter();
+        plan.entries.extend(programs.filter(|entry| entry.subject == subject).cloned());
+        let earlier = self.earlier_channel(channel).and_then(|(_, earlier)| {
+            earlier.chaincodes.iter().find(|earlier| earlier.name == chaincode.name)
+        });
+        let ledger = self.facts.ledgers.get(&channel.id);
+        match ledger.and_then(|ledger| ledger.definitions.get(&chaincode.name)) {
+            None => plan.define_chaincode(&subject, chaincode, None),
+            Some(Definition::Committed(committed)) => {
+                plan.define_chaincode(&subject, chaincode, Some(&**committed));
+            }
+            Some(Definition::Unknown { has_earlier_collections }) => {
+                plan.add(&subject, Effect::Unknown, "no peer returns its definition");
+                match revision_after(earlier, chaincode) {
+                    Ok(next) if next.is_committed => {}
+                    Err(PlanError::Chaincode { what, .. }) if *has_earlier_collections => {
+                        plan.add(&subject, Effect::Refused, what);
+                    }
+                    _ => {
+                        let text = format!("approve and commit version {}", chaincode.version);
+                        plan.change(&subject, text);
+                    }
+                }
+            }
+        }
+        if matches!(chaincode.program, Program::Image(_) | Program::Package(_)) {
+            self.pods(plan, &subject, earlier.is_none());
+        }
+    }
+
+    fn pods(&self, plan: &mut Plan, subject: &str, is_new: bool) {
+        let touches = |field: &str| self.objects.touches(subject, field);
+        if is_new {
+            plan.change(subject, "start its programs");
+        } else if PROGRAM_FIELDS.into_iter().any(touches) {
+            let text = "start new programs; the earlier ones serve until those are approved";
+            plan.change(subject, text);
+        } else if POD_FIELDS.into_iter().any(touches) {
+            plan.change(subject, "replace its pods one by one");
+        } else if let Some(FieldEdit::Set { value, .. }) =
+            self.objects.edit_of(subject, "spec.replicas")
+        {
+            plan.change(subject, format!("scale its programs to {value}"));
+        }
+    }
+
+    fn stops(&self, plan: &mut Plan) {
+        for name in &self.facts.surplus_programs {
+            plan.change(&format!("chaincode {name}"), "stop it at the end");
+        }
+        let text = match self.place {
+            Place::Machine => "stop it once the channels have changed; its data stays",
+            Place::Cluster => "remove it once the channels have changed",
+        };
+        self.facts.surplus_nodes.iter().for_each(|name| plan.change(name, text));
+    }
+}
+
+fn msp_ids(network: &Network, channel: &Channel) -> Vec<MspId> {
+    let members = channel.organizations.iter().filter_map(|name| network.organization(name));
+    members.map(|member| member.msp_id.clone()).collect()
+}
+
+/// The definition that follows if that of the `earlier` manifest is committed.
+fn revision_after(
+    earlier: Option<&Chaincode>,
+    chaincode: &Chaincode,
+) -> Result<Revision, PlanError> {
+    let Some(earlier) = earlier else { return revision(chaincode, None) };
+    let first = revision(earlier, None)?;
+    let committed = QueryChaincodeDefinitionResult {
+        sequence: first.sequence,
+        version: earlier.version.clone(),
+        validation_parameter: first.policy,
+        init_required: earlier.init_required,
+        collections: first.collections,
+        ..Default::default()
+    };
+    revision(chaincode, Some(&committed))
+}
