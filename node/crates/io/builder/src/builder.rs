@@ -71,6 +71,14 @@ impl Builder {
         Ok(Self { data_dir, config, cancelled: AtomicBool::new(false) })
     }
 
+    /// Makes the sandbox that of a kernel with this version of Landlock, to test older kernels on a
+    /// newer one.
+    #[must_use]
+    pub fn with_landlock_limit(mut self, version: u8) -> Self {
+        self.config.landlock_limit = version;
+        self
+    }
+
     /// The values for templates in `connection.json`.
     #[must_use]
     pub fn template_values(&self) -> &str {

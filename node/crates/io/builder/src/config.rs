@@ -25,6 +25,8 @@ pub(crate) struct Config {
     pub(crate) variables: Variables,
     /// Why this machine has no sandbox.
     pub(crate) sandbox_support: Result<(), String>,
+    /// The newest version of Landlock that the sandbox may use.
+    pub(crate) landlock_limit: u8,
     hidden: Vec<PathBuf>,
 }
 
@@ -62,6 +64,7 @@ impl Config {
             externals: externals.map(|builder| External::new(builder, &variables)).collect(),
             timeout: chaincode.install_timeout,
             sandbox_support: sandbox::check_support(),
+            landlock_limit: u8::MAX,
             source,
             variables,
             hidden,
@@ -101,7 +104,7 @@ impl Config {
         let mut readable = toolchain.installations();
         readable.extend(named.map(Path::to_owned));
         readable.extend_from_slice(&self.source.readable_paths);
-        let sandbox = Sandbox::new(&readable, writable, &self.hidden);
+        let sandbox = Sandbox::new(&readable, writable, &self.hidden, self.landlock_limit);
         variables.insert("PATH".to_owned(), toolchain.path_in(&sandbox));
         Ok(Confinement { variables, sandbox: Some(sandbox) })
     }

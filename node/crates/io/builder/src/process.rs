@@ -25,6 +25,19 @@ const SHELL: &str = "/bin/sh";
 const WATCHDOG: &str = "trap '' TERM; read -r line; kill -s KILL 0";
 /// Runs its arguments after a line on standard input; see [`Sandbox::spawn`].
 const GATE: &str = "read -r line && exec \"$@\" </dev/null";
+/// As [`GATE`], but exits if a descriptor would stay open at `exec`. The sandbox sets `O_CLOEXEC`
+/// (octal 2000000) on all of them, but a C library may open another one before the process starts.
+const SANDBOX_GATE: &str = r#"read -r line || exit
+for info in /proc/self/fdinfo/*; do
+    case $info in */[012]) continue ;; esac
+    [ -e "$info" ] || continue
+    { read -r line; read -r line flags; } <"$info"
+    if [ $(($flags & 02000000)) = 0 ]; then
+        echo 'error: the process inherited an open file of the peer; try again' >&2
+        exit 126
+    fi
+done
+exec "$@" </dev/null"#;
 
 /// Interval at which waiting functions check a process.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -72,7 +85,7 @@ impl Process {
         let reader =
             reader.spawn(move || collect(pipe, &collected, &echo)).map_err(not_started())?;
 
-        let mut gated = gated(command);
+        let mut gated = gated(command, if sandbox.is_some() { SANDBOX_GATE } else { GATE });
         gated.stdout(writer.try_clone().map_err(not_started())?).stderr(writer);
         gated.process_group(group.id().as_raw_nonzero().get());
         let child = match sandbox {
@@ -127,9 +140,9 @@ impl Drop for Process {
     }
 }
 
-fn gated(command: &Command) -> Command {
+fn gated(command: &Command, gate: &str) -> Command {
     let mut gated = Command::new(SHELL);
-    gated.args(["-c", GATE, "sh"]).arg(command.get_program()).args(command.get_args());
+    gated.args(["-c", gate, "sh"]).arg(command.get_program()).args(command.get_args());
     gated.env_clear().envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
     if let Some(dir) = command.get_current_dir() {
         gated.current_dir(dir);
@@ -231,6 +244,15 @@ mod tests {
         // The output ends only when `sleep` has exited too.
         wait_until(Duration::from_secs(60), || process.reader.is_finished());
         assert!(process.reader.is_finished());
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn the_gate_of_the_sandbox_stops_a_process_with_another_descriptor() {
+        let script = r#"echo | /bin/sh -c "$0" sh echo started 7</dev/null"#;
+        let output = Command::new(SHELL).args(["-c", script, SANDBOX_GATE]).output().unwrap();
+        assert_eq!(output.status.code(), Some(126));
+        assert!(output.stdout.is_empty());
     }
 
     #[test]

@@ -5,6 +5,9 @@
 
 #[cfg(target_os = "linux")]
 mod linux;
+#[cfg(target_os = "linux")]
+#[cfg(test)]
+mod tests;
 #[cfg(not(target_os = "linux"))]
 mod unsupported;
 
@@ -79,12 +82,19 @@ pub(crate) fn check_support() -> Result<(), String> {
 pub(crate) struct Sandbox {
     readable: Vec<PathBuf>,
     writable: Vec<PathBuf>,
+    landlock_limit: u8,
 }
 
 impl Sandbox {
     /// A sandbox that reads the system's paths and `readable`, but not `hidden`. A readable or
-    /// writable path below a hidden one stays usable.
-    pub(crate) fn new(readable: &[PathBuf], writable: Vec<PathBuf>, hidden: &[PathBuf]) -> Self {
+    /// writable path below a hidden one stays usable. It uses no version of Landlock above
+    /// `landlock_limit`.
+    pub(crate) fn new(
+        readable: &[PathBuf],
+        writable: Vec<PathBuf>,
+        hidden: &[PathBuf],
+        landlock_limit: u8,
+    ) -> Self {
         let mut resolved = Vec::new();
         for path in hidden {
             resolved.extend(real_path(path));
@@ -97,7 +107,7 @@ impl Sandbox {
         for root in roots.filter_map(|root| root.canonicalize().ok()) {
             allow(root, &resolved, &mut allowed);
         }
-        Self { readable: allowed, writable }
+        Self { readable: allowed, writable, landlock_limit }
     }
 
     /// Starts a command that joins the process group `group`.
@@ -106,7 +116,8 @@ impl Sandbox {
     /// would let the child trace. So the command must wait before it runs someone else's code: when
     /// this returns, the thread is gone.
     pub(crate) fn spawn(&self, command: Command, group: Pid) -> Result<Child, BuildError> {
-        system::spawn(command, group, &self.readable, &self.writable).map_err(BuildError::Sandbox)
+        system::spawn(command, group, &self.readable, &self.writable, self.landlock_limit)
+            .map_err(BuildError::Sandbox)
     }
 
     /// Whether the process can read everything at this path.

@@ -16,6 +16,10 @@ const attempt = (work) => { try { work(); return 'allowed'; } catch (error) { re
 const results = { secret: process.env.SECRET ?? 'unset', proxy: process.env.GOPROXY ?? 'unset' };
 for (const [name, path] of Object.entries(read)) results[name] = attempt(() => fs.readFileSync(path));
 results.write = attempt(() => fs.appendFileSync(read.ledger, 'x'));
+const empties = (path, mode) => attempt(() => fs.openSync(path, mode | fs.constants.O_TRUNC)) === 'allowed';
+results.empties = [read.ledger, read.public].some((path) => [0, 1, 2, 3].some((mode) => empties(path, mode)));
+fs.writeFileSync('own', 'content');
+results.emptiesOwn = attempt(() => { fs.writeFileSync('own', 'x'); fs.truncateSync('own'); });
 results.link = attempt(() => fs.linkSync(read.key, 'key')) === 'allowed';
 results.environment = attempt(() => fs.readFileSync(`/proc/${peer}/environ`));
 results.signal = attempt(() => process.kill(peer, 0));
@@ -42,10 +46,20 @@ fn scopes_signals() -> bool {
 
 #[test]
 fn a_contract_cannot_reach_the_node() {
+    check_contract(u8::MAX);
+}
+
+#[test]
+fn a_contract_cannot_reach_the_node_with_the_oldest_landlock() {
+    check_contract(2);
+}
+
+fn check_contract(landlock_limit: u8) {
     if !has_program("npm") {
         return;
     }
     let mut peer = Peer::new();
+    peer.landlock_limit = landlock_limit;
     let files = json!({
         "key": peer.path("msp/keystore/key.pem"),
         "linkedKey": peer.path("vault/key.pem"),
@@ -87,8 +101,11 @@ fn a_contract_cannot_reach_the_node() {
         "otherBuild": "EACCES", "settings": "EACCES", "public": "allowed", "write": "EACCES",
         "link": false, "environment": "EACCES", "escapes": false, "capabilities": 0,
         "socket": "EPERM", "secret": "unset", "proxy": "off",
+        "empties": false, "emptiesOwn": "allowed",
     });
-    expected["signal"] = if scopes_signals() {
+    expected["signal"] = if landlock_limit < 6 {
+        "allowed".into()
+    } else if scopes_signals() {
         "EPERM".into()
     } else {
         unavailable("signals were not tested: Landlock scopes them from Linux 6.12 on");

@@ -24,6 +24,8 @@ fn go_is_built_once_and_its_compiler_is_quoted() {
     write(&peer.path("trusted"), &format!("{}\n{}\n", good.id(), bad.id()));
     peer.settings.chaincode.source.trusted_packages = peer.path("trusted");
     peer.settings.chaincode.source.trusted_cache = peer.path("cache");
+    // The oldest version has the strictest filters.
+    peer.landlock_limit = 2;
 
     assert_eq!(error_line(&peer.run(&good)).as_deref(), Some("panic: no peer"));
     let expected = "`go build` failed (exit status: 1):\n./main.go:3:15: undefined: missing";

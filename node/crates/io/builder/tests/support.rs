@@ -16,6 +16,7 @@ use weft_settings::{PeerSettings, SandboxMode, SourceMode};
 pub struct Peer {
     pub settings: PeerSettings,
     pub variables: Vec<(String, String)>,
+    pub landlock_limit: u8,
     dir: TempDir,
 }
 
@@ -28,7 +29,7 @@ impl Peer {
         // It is used where it exists, and only its own test needs it.
         settings.chaincode.source.sandbox = SandboxMode::Optional;
         let variables = std::env::vars().filter(|(name, _)| name == "PATH" || name == "HOME");
-        Self { settings, variables: variables.collect(), dir }
+        Self { settings, variables: variables.collect(), landlock_limit: u8::MAX, dir }
     }
 
     pub fn path(&self, relative: &str) -> PathBuf {
@@ -40,7 +41,8 @@ impl Peer {
     }
 
     pub fn builder(&self) -> Builder {
-        Builder::with_variables(&self.settings, self.variables.clone()).unwrap()
+        let builder = Builder::with_variables(&self.settings, self.variables.clone()).unwrap();
+        builder.with_landlock_limit(self.landlock_limit)
     }
 
     /// The error of a build that must fail, and that must leave no files.

@@ -11,6 +11,12 @@ pub(super) fn check_support() -> Result<(), String> {
     Err(REASON.to_owned())
 }
 
-pub(super) fn spawn(_: Command, _: Pid, _: &[PathBuf], _: &[PathBuf]) -> Result<Child, String> {
+pub(super) fn spawn(
+    _: Command,
+    _: Pid,
+    _: &[PathBuf],
+    _: &[PathBuf],
+    _: u8,
+) -> Result<Child, String> {
     Err(REASON.to_owned())
 }
