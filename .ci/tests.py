@@ -50,6 +50,21 @@ class Stages(unittest.TestCase):
         self.assertEqual([line.split()[-1] for line in listed], expected)
 
 
+def service_settings(role):
+    unit = (HERE.parent / f"packaging/systemd/weft-{role}.service").read_text()
+    return unit.split("[Service]\n")[1].split("\n[")[0].splitlines()
+
+
+class Units(unittest.TestCase):
+    def test_the_peer_survives_a_contract_that_runs_out_of_memory(self):
+        policies = [line for line in service_settings("peer") if line.startswith("OOMPolicy=")]
+        self.assertEqual(policies, ["OOMPolicy=continue"])
+
+    def test_a_killed_node_is_restarted(self):
+        for role in ("ca", "orderer", "peer"):
+            self.assertIn("Restart=on-failure", service_settings(role))
+
+
 class TryInstall(unittest.TestCase):
     def test_an_empty_choice_of_ways_is_refused(self):
         command = [HERE.parent / "packaging/try-install", "dist"]
