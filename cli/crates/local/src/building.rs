@@ -108,6 +108,10 @@ impl Runner {
         loop {
             let trial = try_start(&access, &package.id, &node_ref(peer)).await;
             let trial = trial.map_err(|error| report(&error))?;
+            // The time to start begins after the build, which has the peer's own limit.
+            if trial.building {
+                patience.renew();
+            }
             // A contract with a fixed port, such as a debugger's, cannot run twice.
             let state = if trial.registered || says_port_is_taken(&trial.failure) {
                 ProcessState::Running

@@ -1,20 +1,22 @@
 //! A peer's builds: which builder takes a package, where the result is kept, and how it starts.
 
 use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::SystemTime;
 
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use weft_package::{Language, Package, PackageId, TEMPLATE_VARIABLE};
 use weft_settings::{PeerSettings, SourceMode};
 
-use crate::built::{Built, WORK, absolute, check_address};
+use crate::built::{BUILD, Built, WORK, absolute, check_address};
 use crate::config::{Config, Confinement};
 use crate::error::{BuildError, failed};
 use crate::external::{External, Unpacked};
 use crate::files;
-use crate::process::{Echo, POLL_INTERVAL, Process};
+use crate::process::{Echo, OLD_LOG_EXTENSION, POLL_INTERVAL, Process};
 use crate::registration::{Registration, pass_registration};
 use crate::steps::Steps;
 use crate::toolchain::{self, Job, Toolchain, Workspace, own_variables};
@@ -27,6 +29,8 @@ const LOGS: &str = "contract-logs";
 const UNPACKED: &str = "unpacked";
 /// In a package's directory: the certificates and temporary files of its running contract.
 const RUN: &str = "run";
+/// In a package's directory: a build that is being removed.
+const REMOVED: &str = "removed";
 
 /// The file with the output of a contract that the peer with this data directory runs.
 #[must_use]
@@ -38,8 +42,23 @@ fn file_stem(id: &PackageId) -> String {
     format!("{}.{}", id.label(), id.hash())
 }
 
-/// Builds the packages of one peer and starts their contracts. The caller must not build or start
-/// one package twice at the same time.
+/// The package whose directory this is.
+fn package_of(dir: &Path) -> Option<PackageId> {
+    let (label, hash) = dir.file_name()?.to_str()?.rsplit_once('.')?;
+    format!("{label}:{hash}").parse().ok()
+}
+
+/// A finished build on a peer's disk.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredBuild {
+    /// Its package.
+    pub id: PackageId,
+    /// The time at which it finished.
+    pub built_at: SystemTime,
+}
+
+/// Builds the packages of one peer and starts their contracts. The caller must not build, start or
+/// remove one package twice at the same time.
 pub struct Builder {
     data_dir: PathBuf,
     config: Config,
@@ -47,7 +66,8 @@ pub struct Builder {
 }
 
 impl Builder {
-    /// The builder of a peer with this process's environment. Removes what interrupted builds left.
+    /// The builder of a peer with this process's environment. Removes what interrupted builds and
+    /// removals left.
     ///
     /// # Errors
     /// Fails when the data directory has no absolute path.
@@ -65,7 +85,7 @@ impl Builder {
     ) -> Result<Self, BuildError> {
         let data_dir = absolute(&settings.data_dir)?;
         for dir in files::entries(&data_dir.join(BUILDS)) {
-            tidy(&dir, &[WORK, UNPACKED, RUN]);
+            tidy(&dir, &[WORK, UNPACKED, RUN, REMOVED]);
         }
         let config = Config::new(settings, variables.into_iter().collect());
         Ok(Self { data_dir, config, cancelled: AtomicBool::new(false) })
@@ -154,6 +174,49 @@ impl Builder {
     /// Removes the key and the temporary files of a contract that has exited.
     pub fn clean_up(&self, id: &PackageId) {
         tidy(&self.dir_of(id), &[RUN]);
+    }
+
+    /// All finished builds, also those that the settings no longer allow.
+    ///
+    /// # Errors
+    /// Fails when one cannot be read, so that the list is never partial.
+    pub fn list(&self) -> Result<Vec<StoredBuild>, BuildError> {
+        let root = self.data_dir.join(BUILDS);
+        let entries = match fs::read_dir(&root) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries.map_err(failed("list", &root))?,
+        };
+        let mut builds = Vec::new();
+        for entry in entries {
+            let dir = entry.map_err(failed("list", &root))?.path();
+            let Some(id) = package_of(&dir) else { continue };
+            let build = dir.join(BUILD);
+            match fs::metadata(&build).and_then(|found| found.modified()) {
+                Ok(built_at) => builds.push(StoredBuild { id, built_at }),
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => return Err(failed("read", &build)(error)),
+            }
+        }
+        Ok(builds)
+    }
+
+    /// Removes the finished build of a package whose contract does not run, and its logs. A crash
+    /// leaves the whole build or none.
+    ///
+    /// # Errors
+    /// Fails when there is no such build, and when the disk fails.
+    pub fn remove(&self, id: &PackageId) -> Result<(), BuildError> {
+        // First, because only the build leads to another attempt.
+        let log = log_file(&self.data_dir, id);
+        files::remove_file(&log.with_extension(OLD_LOG_EXTENSION))?;
+        files::remove_file(&log)?;
+
+        let dir = self.dir_of(id);
+        files::remove_tree(&dir.join(REMOVED))?;
+        files::rename(&dir.join(BUILD), &dir.join(REMOVED))?;
+        weft_files::durable::sync_directory(&dir).map_err(failed("sync", &dir))?;
+        tidy(&dir, &[RUN, REMOVED]);
+        Ok(())
     }
 
     /// Ends all builds, also later ones.

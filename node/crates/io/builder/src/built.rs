@@ -22,7 +22,7 @@ use crate::toolchain::{self, Job, Toolchain, Variables, Workspace, own_variables
 
 const FORMAT: Format = Format::new("the build", 1);
 const RECORD: &str = "build.json";
-const BUILD: &str = "build";
+pub(crate) const BUILD: &str = "build";
 pub(crate) const WORK: &str = "work";
 pub(crate) const RELEASE: &str = "release";
 /// In a release: the address of a contract that runs as a service.

@@ -53,6 +53,14 @@ pub(crate) fn rename(from: &Path, to: &Path) -> Result<(), BuildError> {
     fs::rename(from, to).map_err(failed("move", from))
 }
 
+/// Removes a file if it exists.
+pub(crate) fn remove_file(path: &Path) -> Result<(), BuildError> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.map_err(failed("remove", path)),
+    }
+}
+
 /// Removes a directory if it exists, also one with read-only directories such as Go's module cache.
 pub(crate) fn remove_tree(path: &Path) -> Result<(), BuildError> {
     match fs::remove_dir_all(path) {

@@ -7,7 +7,7 @@
 //!
 //! # Invariants
 //!
-//! - A build's directory has its final name only when the build is complete and on disk.
+//! - A build's directory has its final name only while the build is complete and on disk.
 //! - Unpacking writes nothing outside of its directory, and the files that a build leaves are never
 //!   followed out of it.
 //! - No process outlives its [`Process`], or the program that started it.
@@ -27,7 +27,7 @@ mod start;
 mod steps;
 mod toolchain;
 
-pub use builder::{Builder, log_file};
+pub use builder::{Builder, StoredBuild, log_file};
 pub use built::{Built, build_unconfined};
 pub use error::BuildError;
 pub use pack::{Packed, detect_language, pack, source_files};

@@ -51,6 +51,8 @@ const MAX_LINE_BYTES: u64 = 8 * 1024;
 const TAIL_BYTES: usize = 256 * 1024;
 /// Size at which a log file replaces its predecessor.
 const MAX_LOG_BYTES: u64 = 10 * 1024 * 1024;
+/// The extension of that predecessor.
+pub(crate) const OLD_LOG_EXTENSION: &str = "old";
 
 /// Where a process's output is copied to.
 #[derive(Debug, Clone)]
@@ -217,7 +219,7 @@ fn collect(pipe: PipeReader, output: &Mutex<Output>, echo: &Echo) {
 fn append(path: &Path, log: &mut Option<BoundedLog>, line: &[u8]) -> io::Result<()> {
     let mut open = match log.take() {
         Some(open) => open,
-        None => BoundedLog::open(path, MAX_LOG_BYTES, Predecessors::Extension("old"))?,
+        None => BoundedLog::open(path, MAX_LOG_BYTES, Predecessors::Extension(OLD_LOG_EXTENSION))?,
     };
     open.make_room(line.len());
     open.file().write_all(line)?;

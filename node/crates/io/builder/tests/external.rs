@@ -45,6 +45,29 @@ fn the_builder_that_detects_a_package_builds_and_runs_it() {
 }
 
 #[test]
+fn a_removal_leaves_nothing_even_if_it_is_interrupted() {
+    let mut peer = Peer::new();
+    add_builder(&mut peer, "golang", &[COPY, ("run", r#"cat "$1/code""#)]);
+    let package = package("golang", &[("code", "built")]);
+    let log = weft_builder::log_file(&peer.settings.data_dir, package.id());
+    let dir = peer.path(&format!("data/builds/asset.{}", package.id().hash()));
+
+    assert_eq!(peer.run(&package), "built");
+    write(&log.with_extension("old"), "earlier output");
+    let builder = peer.builder();
+    assert_eq!(builder.list().unwrap()[0].id, *package.id());
+    builder.remove(package.id()).unwrap();
+    assert!(!dir.exists() && !log.exists() && !log.with_extension("old").exists());
+
+    // A crash after the rename.
+    assert_eq!(peer.run(&package), "built");
+    std::fs::rename(dir.join("build"), dir.join("removed")).unwrap();
+    assert!(builder.list().unwrap().is_empty());
+    assert!(peer.builder().built(package.id()).unwrap().is_none());
+    assert!(!dir.exists());
+}
+
+#[test]
 fn a_release_has_an_address_and_indexes() {
     let mut peer = Peer::new();
     add_builder(&mut peer, "service", &[COPY, ("release", r#"cp -R "$1"/. "$2""#)]);

@@ -129,7 +129,7 @@ pub(crate) fn index_files(shared: &Shared, id: &PackageId) -> Result<Vec<IndexFi
 
 /// Whether an external builder may release files when the package's build is repeated. Only the
 /// build records which builder took the package.
-fn may_release(launcher: &Launcher, id: &PackageId) -> bool {
+pub(crate) fn may_release(launcher: &Launcher, id: &PackageId) -> bool {
     let status = launcher.supervised.lock().get(id).map(|one| one.status.borrow().clone());
     launcher.is_built(id)
         && launcher.builder.has_external_builders()

@@ -20,10 +20,13 @@ use crate::package::PackageId;
 
 /// Builds that run at the same time; one can use all cores and gigabytes of memory.
 const MAX_BUILDS: usize = 2;
+/// Below the data directory: the packages that each chaincode has run.
+const HISTORY_FILE: &str = "build-history";
 
 /// The part of a runtime that builds packages and starts their contracts.
 pub struct Launcher {
     pub(crate) builder: Builder,
+    pub(crate) history_file: PathBuf,
     pub(crate) msp_id: String,
     pub(crate) timeout: Duration,
     pub(crate) grpc: GrpcOptions,
@@ -81,6 +84,7 @@ impl Launcher {
             !chaincode.listen.is_empty() && !chaincode.external_address.is_empty();
         Ok(Self {
             builder: Builder::open(settings)?,
+            history_file: settings.data_dir.join(HISTORY_FILE),
             msp_id: settings.msp.id.clone(),
             timeout: chaincode.launch_timeout,
             grpc: GrpcOptions::from(&settings.limits),
@@ -108,15 +112,26 @@ impl Launcher {
         }
     }
 
-    /// Waits for other installs of the package.
+    /// Waits for other installs of the package, and for the repetition or removal of its build.
     pub(crate) async fn lock_install(&self, id: &PackageId) -> OwnedMutexGuard<()> {
-        let lock = {
-            let mut installing = self.installing.lock();
-            installing.retain(|_, lock| lock.strong_count() > 0);
-            let lock = installing.get(id).and_then(Weak::upgrade).unwrap_or_default();
-            installing.insert(id.clone(), Arc::downgrade(&lock));
-            lock
-        };
-        lock.lock_owned().await
+        self.install_lock(id).lock_owned().await
+    }
+
+    /// As [`lock_install`](Self::lock_install); `None` instead of a wait.
+    pub(crate) fn try_lock_install(&self, id: &PackageId) -> Option<OwnedMutexGuard<()>> {
+        self.install_lock(id).try_lock_owned().ok()
+    }
+
+    /// Whether a task has the package's lock or waits for it.
+    pub(crate) fn is_locked(&self, id: &PackageId) -> bool {
+        self.installing.lock().get(id).is_some_and(|lock| lock.strong_count() > 0)
+    }
+
+    fn install_lock(&self, id: &PackageId) -> Arc<tokio::sync::Mutex<()>> {
+        let mut installing = self.installing.lock();
+        installing.retain(|_, lock| lock.strong_count() > 0);
+        let lock = installing.get(id).and_then(Weak::upgrade).unwrap_or_default();
+        installing.insert(id.clone(), Arc::downgrade(&lock));
+        lock
     }
 }

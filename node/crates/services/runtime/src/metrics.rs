@@ -1,8 +1,10 @@
 //! Metrics of the runtime, with Fabric's names (core/chaincode/metrics.go). The label
 //! `chaincode` is the id that the contract registers under.
 
+use std::collections::HashMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use prometheus::core::{Collector, MetricVec, MetricVecBuilder};
 use prometheus::{
     GaugeVec, HistogramOpts, HistogramVec, IntCounterVec, IntGaugeVec, Opts, Registry,
 };
@@ -139,6 +141,19 @@ impl RuntimeMetrics {
         self.build_duration.with_label_values(&labels).observe(took.as_secs_f64());
     }
 
+    /// Removes the series of a contract that no longer runs.
+    pub(super) fn forget(&self, chaincode: &str) {
+        remove_series(&self.connected, chaincode);
+        for histogram in [&self.build_duration, &self.launch_duration, &self.execute_duration] {
+            remove_series(histogram, chaincode);
+        }
+        for counter in
+            [&self.restarts, &self.launch_failures, &self.execute_timeouts, &self.requests]
+        {
+            remove_series(counter, chaincode);
+        }
+    }
+
     pub(super) fn restarted(&self, chaincode: &str) {
         self.restarts.with_label_values(&[chaincode]).inc();
     }
@@ -163,6 +178,19 @@ impl RuntimeMetrics {
     pub(super) fn answered(&self, kind: Type, channel: &str, chaincode: &str, success: bool) {
         let labels = [kind.as_str_name(), channel, chaincode, text(success)];
         self.requests.with_label_values(&labels).inc();
+    }
+}
+
+fn remove_series<T: MetricVecBuilder>(metric: &MetricVec<T>, chaincode: &str) {
+    for family in metric.collect() {
+        for series in family.get_metric() {
+            let pairs = series.get_label().iter().map(|label| (label.name(), label.value()));
+            let labels: HashMap<&str, &str> = pairs.collect();
+            if labels.get(CHAINCODE) == Some(&chaincode) {
+                // It fails only for a series that is gone already.
+                let _ = metric.remove(&labels);
+            }
+        }
     }
 }
 

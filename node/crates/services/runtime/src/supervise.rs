@@ -164,6 +164,7 @@ impl Supervisor {
 
     /// The build, made again if it is missing; `None` if the peer does not start its contract.
     async fn build(&self) -> Result<Option<Built>, BuildError> {
+        let _lock = self.launcher.lock_install(&self.id).await;
         let mut built = blocking(|| self.launcher.builder.built(&self.id)).await?;
         if built.is_none() {
             let package = blocking(|| self.shared.packages.package(&self.id)).await;

@@ -114,6 +114,23 @@ impl KvState {
         self.entries(PRIVATE_STATE, namespace, prefix, range, limit)
     }
 
+    /// The hashes of all keys of a small collection, each with the hash of its value.
+    ///
+    /// # Errors
+    /// Fails when the state cannot be read.
+    pub fn all_hashes(
+        &self,
+        namespace: &str,
+        collection: &str,
+    ) -> Result<Vec<(Bytes, Bytes)>, StateError> {
+        let prefix = HashKey { namespace, collection, key_hash: &[] }.to_stored().into_owned();
+        let skip = prefix.len();
+        let range = KeyRange::prefix(prefix);
+        let found = STATE_HASHES.scan(&*self.reader, &range, Direction::Forward, usize::MAX);
+        let entry = |(key, hash): (Bytes, VersionedValue)| (key.slice(skip..), hash.value);
+        Ok(found.map_err(failed("read a range"))?.into_iter().map(entry).collect())
+    }
+
     fn entries<K: Key>(
         &self,
         column: Column<K, VersionedValue>,

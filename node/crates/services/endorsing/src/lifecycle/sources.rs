@@ -4,20 +4,22 @@
 //! The chain has the hash of the approved package id. A peer compares it with the ids of its installed
 //! packages, so that it needs no private value.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::RwLock;
-use weft_ledger::state::StateReader;
+use weft_ledger::state::{KvState, StateReader};
 use weft_package::PackageId;
 use weft_types::{ChannelId, MspId};
 use weft_validation::lifecycle::layout::{
     Field, LOCAL_PACKAGE, LayoutError, NAMESPACES, PACKAGE_ID, Record, SOURCES, field_key,
     private_name,
 };
-use weft_validation::lifecycle::state::{ReadHashes, SnapshotHashes};
-use weft_validation::lifecycle::{Definition, DefinitionError, definition, implicit_collection};
+use weft_validation::lifecycle::state::{AccessError, ReadHashes, SnapshotHashes};
+use weft_validation::lifecycle::{
+    Definition, DefinitionError, NAMESPACE, definition, implicit_collection,
+};
 
 /// The parts of a chaincode's definition and approval that an endorser needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -202,6 +204,42 @@ impl Sources {
         let package =
             installed.iter().find(|id| hashes.is_hash_of(approved.as_ref(), &stored_form(id)));
         package.cloned().ok_or_else(|| SourcesError::NotInstalled(definition.name.clone()))
+    }
+
+    /// Leaves out the packages that the organization has approved on a channel: for one of its
+    /// `definitions`, for the sequence before or after it, or for a chaincode without a definition.
+    ///
+    /// # Errors
+    /// [`SourcesError::Approval`].
+    pub fn without_approved(
+        &self,
+        state: &KvState,
+        definitions: &[Definition],
+        mut packages: Vec<PackageId>,
+    ) -> Result<Vec<PackageId>, SourcesError> {
+        if packages.is_empty() {
+            return Ok(packages);
+        }
+        // No public key names a chaincode without a definition. So every hash in the collection
+        // counts, except those of the outdated approvals.
+        let suite = state.suite();
+        let mut outdated: HashSet<Vec<u8>> = HashSet::new();
+        for definition in definitions {
+            for sequence in 1..definition.sequence.saturating_sub(1) {
+                let key = field_key(SOURCES, &private_name(&definition.name, sequence), PACKAGE_ID);
+                outdated.insert(suite.hash(key.as_bytes()).to_vec());
+            }
+        }
+        let unreadable =
+            |error| SourcesError::Approval(LayoutError::Access(AccessError::State(error)));
+        let mut approved: HashSet<Vec<u8>> = HashSet::new();
+        for (key, value) in state.all_hashes(NAMESPACE, &self.collection).map_err(unreadable)? {
+            if !outdated.contains(&key[..]) {
+                approved.insert(value.to_vec());
+            }
+        }
+        packages.retain(|id| !approved.contains(&suite.hash(&stored_form(&id.to_string()))[..]));
+        Ok(packages)
     }
 
     /// The hash of the approved package's id, as it is stored.

@@ -131,6 +131,7 @@ impl EndorserParts {
         if channel.ledger().indexes().are_of_package(chaincode, package_id) {
             return false;
         }
+        self.runtime.await_build(package_id).await;
         blocking(|| crate::indexer::prepare(&self.runtime, channel, chaincode, package_id)).await;
         true
     }

@@ -23,6 +23,8 @@ use weft_runtime::package::{PackageId, StoreError};
 use weft_runtime::{LaunchError, Runtime};
 use weft_validation::lifecycle::definitions;
 
+use super::old_builds::OldBuilds;
+
 /// Interval at which the peer checks which packages its definitions use.
 const USAGE_INTERVAL: Duration = Duration::from_millis(500);
 /// Longest wait of one call for a trial start. A slow contract would outlast the caller's deadline.
@@ -172,7 +174,7 @@ impl Installed {
             Ok(Err(error)) if !matches!(*error, LaunchError::Starting(_)) => {
                 TryPackageResult { failure: error.to_string(), ..starting }
             }
-            _ => starting,
+            _ => TryPackageResult { building: self.runtime.is_building(&package_id), ..starting },
         })
     }
 
@@ -195,9 +197,14 @@ impl Installed {
         Ok(GetInstalledChaincodePackageResult { chaincode_install_package })
     }
 
-    /// Runs the contracts of the built packages that definitions use, and reconnects those that have
-    /// hung, until `stop`.
+    /// Runs the contracts of the built packages that definitions use, reconnects those that have hung,
+    /// and removes old builds, until `stop`.
     pub async fn run_used_packages(self, stop: CancellationToken) {
+        let old_builds = OldBuilds::new(
+            Arc::clone(&self.channels),
+            Arc::clone(&self.sources),
+            self.runtime.clone(),
+        );
         let follow = async {
             loop {
                 if self.runtime.has_built_packages() || !self.runtime.outages().lost().is_empty() {
@@ -212,6 +219,7 @@ impl Installed {
         tokio::select! {
             () = stop.cancelled() => {}
             () = follow => {}
+            () = old_builds.run() => {}
         }
     }
 

@@ -15,6 +15,7 @@ mod cscc;
 mod install;
 mod lifecycle;
 mod lscc;
+mod old_builds;
 mod qscc;
 mod snapshots;
 mod state;
@@ -35,6 +36,7 @@ use weft_validation::lifecycle::NAMESPACE;
 
 use crate::turns::Scheduler;
 pub use install::{InstallError, Installed};
+pub use old_builds::OldBuilds;
 use weft_endorsing::acl::{Acl, AclError};
 
 /// The system chaincodes of a peer.

@@ -14,6 +14,7 @@ mod development;
 mod layout;
 mod lifecycle;
 mod lscc;
+mod old_builds;
 mod queries;
 mod recorded;
 mod refusals;

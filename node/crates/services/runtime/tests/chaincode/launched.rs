@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use weft_rpc::tls::RootSet;
 use weft_runtime::package::{Label, Package, PackageId, PackageStore, StoreError};
-use weft_runtime::{InstallError, LaunchError, Launcher, Runtime, RuntimeConfig};
+use weft_runtime::{InstallError, LaunchError, Launcher, Runtime, RuntimeConfig, RuntimeMetrics};
 use weft_settings::{ExternalBuilder, PeerSettings};
 
 use crate::packages::archive;
@@ -16,9 +16,13 @@ use crate::support::{config, eventually};
 
 /// A runtime whose builder takes every package. Its programs append their names to `calls`.
 fn runtime(dir: &Path, run: &str) -> Runtime {
+    runtime_with(dir, "", run, None)
+}
+
+fn runtime_with(dir: &Path, build: &str, run: &str, metrics: Option<RuntimeMetrics>) -> Runtime {
     let bin = dir.join("builder/bin");
     fs::create_dir_all(&bin).unwrap();
-    for (name, script) in [("detect", ""), ("build", ""), ("run", run)] {
+    for (name, script) in [("detect", ""), ("build", build), ("run", run)] {
         let calls = dir.join("calls");
         let script = format!("#!/bin/sh\necho {name} >> {}\n{script}\n", calls.display());
         fs::write(bin.join(name), script).unwrap();
@@ -32,7 +36,7 @@ fn runtime(dir: &Path, run: &str) -> Runtime {
     let packages = PackageStore::open(dir.join("packages"), weft_testkit::suite()).unwrap();
     let startup_timeout = Duration::from_millis(200);
     let config = RuntimeConfig { startup_timeout, execute_timeout: Duration::MAX, ..config() };
-    Runtime::with_launcher(config, packages, None, launcher).unwrap()
+    Runtime::with_launcher(config, packages, metrics, launcher).unwrap()
 }
 
 fn calls(dir: &Path, name: &str) -> usize {
@@ -80,6 +84,39 @@ async fn a_contract_that_exits_is_explained_and_restarted() {
         stop(restarted).await;
         fs::remove_dir_all(dir.join("builds")).unwrap();
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_build_is_made_again_and_stays_while_it_is_in_use() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    let pause = dir.join("pause");
+    let build = format!("while [ -e '{}' ]; do sleep 0.05; done", pause.display());
+    let registry = prometheus::Registry::new();
+    let metrics = RuntimeMetrics::register(&registry).unwrap();
+    let runtime = runtime_with(dir, &build, "exit 1", Some(metrics));
+    let id = runtime.install(package()).await.unwrap();
+    let name = id.to_string();
+    let has_series = || format!("{:?}", registry.gather()).contains(&name);
+
+    assert!(has_series());
+    assert!(runtime.remove_build(&id).await.unwrap());
+    assert!(!has_series());
+    assert!(runtime.packages().is_installed(&id));
+    assert!(matches!(runtime.index_files(&id), Err(StoreError::Io { .. })));
+
+    fs::write(&pause, "").unwrap();
+    let observe = async {
+        eventually("a second build", || calls(dir, "build") == 2).await;
+        assert!(runtime.is_building(&name));
+        assert!(!runtime.remove_build(&id).await.unwrap());
+        fs::remove_file(&pause).unwrap();
+    };
+    tokio::join!(runtime.await_build(&name), observe);
+    assert!(runtime.index_files(&id).unwrap().is_empty());
+    // The peer keeps restarting its contract.
+    assert!(!runtime.remove_build(&id).await.unwrap());
+    stop(runtime).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
