@@ -369,3 +369,52 @@ async fn a_gm_network_has_keys_of_sm2_and_refuses_cas_and_bundles_of_p256() {
         assert!(said.contains("has a key of P-256, and the manifest asks for GM"), "{said}");
     }
 }
+
+/// A root whose name constraints make nodes refuse their own identities: certificate and key.
+fn constrained_root() -> [String; 2] {
+    let directory = tempfile::tempdir().unwrap();
+    let arguments = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem \
+                     -out ca.pem -subj /CN=own -days 400 \
+                     -addext nameConstraints=critical,permitted;DNS:example.org";
+    let mut openssl = std::process::Command::new("openssl");
+    let output = openssl.args(arguments.split_whitespace()).current_dir(&directory).output();
+    assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+    ["ca.pem", "key.pem"].map(|name| std::fs::read_to_string(directory.path().join(name)).unwrap())
+}
+
+fn put_own_ca(server: &ApiServer, [certificate, private]: [String; 2]) {
+    let mut data = json!({});
+    data[key::CA_CERT] = STANDARD.encode(certificate).into();
+    data[key::CA_KEY] = STANDARD.encode(private).into();
+    let metadata = json!({"name": "own"});
+    let object = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data});
+    server.put(&object, NAMESPACE);
+}
+
+#[tokio::test]
+async fn a_ca_whose_identities_nodes_refuse_is_not_recorded() {
+    let server = ApiServer::new();
+    apply_manifest(&server, SMALL);
+    put_own_ca(&server, constrained_root());
+    set_ca(&server, json!({"identitySecretRef": {"name": "own"}})).await;
+    says(&server, "Ready", "CaUnusable", "refuse the identity that it issues for org1-peer-0");
+    assert!(secret(&server, PEER).is_none());
+
+    let private = PrivateKey::generate().unwrap();
+    let root = CertificateAuthority::new_root(private, &profile("root", 900)).unwrap();
+    let pem = root.key().to_pkcs8_pem().unwrap().to_string();
+    put_own_ca(&server, [root.certificate().pem(), pem]);
+    settled(&server).await;
+    assert!(peer_is_from(&server, "own"));
+}
+
+#[tokio::test]
+async fn a_rollover_waits_for_a_ca_whose_identities_nodes_accept() {
+    let server = running().await;
+    put_own_ca(&server, constrained_root());
+    let ca = json!({"identitySecretRef": {"name": "own"}, "rollover": {"generation": 1}});
+    set_ca(&server, ca).await;
+    says(&server, "RolledOver", "Waiting", "name constraints");
+    says(&server, "CertificatesReady", "Issued", "");
+    assert!(secret(&server, RECORD).is_none());
+}

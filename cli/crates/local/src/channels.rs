@@ -43,7 +43,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const AT_ONCE: usize = 16;
 
 /// A channel whose genesis block is on disk.
-struct Founded {
+pub(super) struct Founded {
     desired: DesiredChannel,
     genesis: Block,
     /// Whether the block was made now.
@@ -120,7 +120,7 @@ impl Runner {
         Ok(results)
     }
 
-    fn found(&mut self, channel: &Channel) -> Result<Founded, LocalError> {
+    pub(super) fn found(&mut self, channel: &Channel) -> Result<Founded, LocalError> {
         let desired = self.desired_channel(channel)?;
         let (genesis, made) = self.genesis(channel, &desired)?;
         Ok(Founded { desired, genesis, made })

@@ -115,9 +115,14 @@ impl Layout {
         self.root.join(organization).join("nodes").join(node)
     }
 
+    /// The directory of the genesis blocks.
+    pub fn channels(&self) -> PathBuf {
+        self.root.join("channels")
+    }
+
     /// A channel's genesis block.
     pub fn genesis(&self, channel: &ChannelId) -> PathBuf {
-        self.root.join("channels").join(format!("{channel}.block"))
+        self.channels().join(format!("{channel}.block"))
     }
 
     /// The log of an organization's own program of a contract, or what its processes of a contract

@@ -35,6 +35,7 @@ mod planning;
 pub mod process;
 mod programs;
 pub mod progress;
+mod refused_ca;
 mod replacing;
 mod rollover;
 mod runner;

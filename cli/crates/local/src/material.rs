@@ -17,7 +17,7 @@ use weft_api::UserSpec;
 use weft_crypto::{Certificate, Crl, LeafUsage, PrivateKey};
 use weft_model::Certificates;
 use weft_model::pki::rollover::{self, CaRef, Rollover};
-use weft_model::pki::{self, CaChain, CaFault, Fresh, Leaf, Reason, RootUse};
+use weft_model::pki::{self, CaChain, CaFault, Fresh, IssueError, Leaf, Reason, RootUse};
 use weft_msp::SigningIdentity;
 use weft_msp::folder::{self, FolderParts, entry};
 use weft_package::PackageId;
@@ -118,10 +118,12 @@ impl OrgMaterial {
 
     /// Checks that nodes accept the MSP, and what its CAs issue.
     fn check(&self, folder: &Path, leaves: Vec<Leaf>, now: Timestamp) -> Result<(), MaterialError> {
-        let ([_, tls], [_, place]) = (&self.issuing, &self.places);
-        pki::check_issuer(tls, leaves, now, &self.certificates).map_err(|source| {
-            MaterialError::Root { folder: folder.join(place), source: source.into() }
-        })?;
+        let cas = self.issuing.iter().zip(&self.places);
+        for (use_, (ca, place)) in RootUse::ALL.into_iter().zip(cas) {
+            pki::check_issuer(ca, use_, &self.msp_id, &leaves, now, &self.certificates).map_err(
+                |source| MaterialError::Root { folder: folder.join(place), source: source.into() },
+            )?;
+        }
         pki::define_msp(&self.msp_id, &self.public_parts())
             .map(drop)
             .map_err(|fault| self.refused(fault))
@@ -346,15 +348,18 @@ impl OrgMaterial {
                 None => return Ok(None),
             };
         let is_new = key.is_none();
+        let failed = |source: IssueError| MaterialError::Issue {
+            subject: subject.clone(),
+            key: path.to_owned(),
+            source,
+        };
         let Fresh { certificate, key, reason } =
-            pki::issue(leaf, key, ca.issuer(), reason, now, &self.certificates).map_err(
-                |source| MaterialError::Issue {
-                    subject: subject.clone(),
-                    key: path.to_owned(),
-                    source,
-                },
-            )?;
+            pki::issue(leaf, key, ca.issuer(), reason, now, &self.certificates).map_err(failed)?;
         if let Some(old) = &current {
+            if leaf.usage == LeafUsage::Tls {
+                ca.check_tls_successor(old, &certificate, now)
+                    .map_err(|fault| failed(IssueError::Refused(fault.into())))?;
+            }
             record_replaced(cert, old, now)?;
         }
         if is_new {
@@ -544,7 +549,7 @@ impl TlsPaths {
 }
 
 /// The name under which the fingerprint of a root is recorded.
-fn record(organization: &str, use_: RootUse) -> String {
+pub(super) fn record(organization: &str, use_: RootUse) -> String {
     format!("{organization}/{}", use_.label())
 }
 

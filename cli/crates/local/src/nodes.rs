@@ -134,6 +134,13 @@ impl Node {
         self.folder.join("msp/signcerts/cert.pem")
     }
 
+    /// Whether the user has put a certificate of another name there, which is never reissued.
+    pub(super) fn brings_identity(&self) -> bool {
+        let pem = std::fs::read_to_string(self.sign_cert()).ok();
+        let found = pem.and_then(|pem| weft_crypto::Certificate::from_pem(&pem).ok());
+        found.is_some_and(|found| found.subject_cn() != Some(self.name.as_str()))
+    }
+
     /// Its TLS certificate.
     pub fn tls_cert(&self) -> PathBuf {
         self.folder.join("tls/server.crt")

@@ -106,6 +106,7 @@ impl Runner {
         progress: Arc<dyn Progress>,
     ) -> Result<Runner, LocalError> {
         let read = read_manifest(&options.manifest)?;
+        Self::release_refused_cas(&read.network, options, progress.as_ref()).await?;
         let mut draft = Self::draft(&read, options, progress, Deploy::All)?;
         let recorded = Recorded::load(&draft.layout);
         if recorded.as_ref().is_none_or(|recorded| recorded.manifest != read.manifest) {
@@ -430,7 +431,7 @@ impl Runner {
 }
 
 /// The record of the network, or a new one.
-fn load(layout: &Layout, network: &Network) -> Result<State, LocalError> {
+pub(super) fn load(layout: &Layout, network: &Network) -> Result<State, LocalError> {
     super::deletion::check_not_begun(layout)?;
     let state = State::load(layout)?.unwrap_or_default();
     if !state.network.is_empty() && state.network != network.name {
@@ -485,11 +486,14 @@ pub(super) fn ca_spec<'a>(network: &'a Network, organization: &str) -> &'a CaSpe
 /// The certificates that an organization's CAs must be able to issue.
 pub(super) fn leaves(nodes: &[Node], organization: &str) -> Vec<Leaf> {
     let own = nodes.iter().filter(|node| node.organization == organization);
-    own.flat_map(Node::leaves).chain(pki::user_leaves(ADMIN, Role::Admin, organization)).collect()
+    let users = [(ADMIN, Role::Admin), ("user", Role::Client)];
+    let users =
+        users.into_iter().flat_map(|(name, role)| pki::user_leaves(name, role, organization));
+    own.flat_map(Node::leaves).chain(users).collect()
 }
 
 /// The nodes and roots that the network should have, each checked. Nothing is written.
-fn survey(
+pub(super) fn survey(
     network: &Network,
     layout: &Layout,
     state: &mut State,
@@ -502,15 +506,14 @@ fn survey(
     for (name, msp_id, certificates) in
         own.chain([(ORDERING, &ordering.msp_id, ordering.certificates)])
     {
-        let mut material = OrgMaterial::find(
-            layout,
-            state,
-            name,
-            msp_id,
-            certificates,
-            leaves(&nodes, name),
-            now,
-        )?;
+        let mut to_issue = leaves(&nodes, name);
+        for node in nodes.iter().filter(|node| node.organization == name && node.brings_identity())
+        {
+            let [identity, _] = node.leaves();
+            to_issue.retain(|leaf| *leaf != identity);
+        }
+        let mut material =
+            OrgMaterial::find(layout, state, name, msp_id, certificates, to_issue, now)?;
         material.revoke(Vec::new(), &ca_spec(network, name).revoked, now)?;
         organizations.insert(name.to_owned(), material);
     }

@@ -381,6 +381,9 @@ pub enum IssueError {
     /// The CA could not issue.
     #[error("failed to issue a certificate")]
     Issue(#[source] CaError),
+    /// Nodes would refuse the new certificate, and accept the present one.
+    #[error("the present certificate stays")]
+    Refused(#[source] Box<CaFault>),
 }
 
 /// A certificate that was issued, with its key. `Debug` does not show the key.
@@ -445,19 +448,38 @@ pub fn make_root(
     CertificateAuthority::new_root(key, &profile).map(CaChain::from).map_err(IssueError::Issue)
 }
 
-/// Whether nodes accept the TLS certificates among `leaves` when this CA issues them. Called before a
-/// CA is recorded: no other one can take its place afterwards.
+/// Tries a CA with the nodes' own checks: sets up an MSP with it, issues those of `leaves` that are
+/// for `use_`, and validates each. Called before a CA is recorded, because no other one can take its
+/// place afterwards.
 ///
 /// # Errors
-/// [`CaFault`] names the first certificate that they would refuse.
+/// [`CaFault`] names the MSP's fault, or the first certificate that nodes would refuse.
 pub fn check_issuer(
     ca: &CaChain,
-    leaves: impl IntoIterator<Item = Leaf>,
+    use_: RootUse,
+    msp_id: &MspId,
+    leaves: &[Leaf],
     now: Timestamp,
     certificates: &Certificates,
 ) -> Result<(), CaFault> {
-    let mut tls = leaves.into_iter().filter(|leaf| leaf.usage == LeafUsage::Tls);
-    tls.try_for_each(|leaf| ca.check_tls(&leaf.profile(ca.certificate(), now, certificates), now))
+    // An MSP demands the same of the CAs of both uses, so each can be tried without the other.
+    let define = || define_msp(msp_id, &msp_parts(ca, ca));
+    for leaf in leaves.iter().filter(|leaf| leaf.root() == use_) {
+        // A user's choice of another suite says nothing about the CA.
+        let leaf = Leaf { suite: None, ..leaf.clone() };
+        let trial = issue(&leaf, None, ca.issuer(), Reason::Missing, now, certificates);
+        let Fresh { certificate, key, .. } = trial.map_err(|error| CaFault::Trial {
+            holder: leaf.common_name.clone(),
+            reason: weft_base::report(&error),
+        })?;
+        match leaf.usage {
+            LeafUsage::Identity => chain::check_identity(&define()?, certificate, key, now)?,
+            LeafUsage::Tls => ca.check_tls(&certificate, now)?,
+            // No node validates it.
+            LeafUsage::Encryption => {}
+        }
+    }
+    define().map(drop)
 }
 
 /// Hash of a certificate, hexadecimal: the fingerprint of a CA.

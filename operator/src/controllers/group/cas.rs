@@ -229,6 +229,8 @@ impl Reader<'_> {
             Decision::Use(ca) => Ok(secrets.check_suite(use_, &source.secret, &ca).map(|()| ca)?),
             Decision::Adopt(ca) => Ok(secrets.check(use_, &source.secret, &ca).map(|()| ca)?),
             Decision::Renewed(ca) => {
+                // The same name and key may come with other constraints.
+                secrets.check(use_, &source.secret, &ca)?;
                 self.renewals.extend(source.recorded.clone().map(|was| (was, ca.fingerprint())));
                 self.notes.push(Note::normal("CaRenewed", format!("{name} was renewed")));
                 Ok(ca)

@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use weft_api::IssuerRef;
 use weft_crypto::Name;
-use weft_model::pki::{self, RootUse};
+use weft_model::pki::{self, Leaf, RootUse};
 use weft_objects::group::GroupSpec;
 use weft_objects::identity::{Ca, CaError, SecretData};
 use weft_objects::names::{component, key};
@@ -159,13 +159,9 @@ impl Secrets<'_> {
         self.check_suite(use_, secret, ca)?;
         let (spec, group) = (self.spec, self.spec.group.name());
         let users = spec.users.iter().flat_map(|user| pki::leaves_of(user, &group));
-        let leaves = spec
-            .nodes
-            .iter()
-            .flat_map(Node::leaves)
-            .chain(users)
-            .filter(|leaf| leaf.root() == use_);
-        pki::check_issuer(ca.chain(), leaves, self.context.now(), &spec.certificates)
+        let leaves: Vec<Leaf> = spec.nodes.iter().flat_map(Node::leaves).chain(users).collect();
+        let now = self.context.now();
+        pki::check_issuer(ca.chain(), use_, &spec.msp_id, &leaves, now, &spec.certificates)
             .map_err(|source| CaError::Unusable { secret: secret.to_owned(), source })
     }
 }

@@ -1,22 +1,23 @@
 //! A CA that issues, with the certificates above it.
 //!
 //! Once a CA is recorded no other one takes its place. So it is checked before, by the rules that nodes
-//! apply to what it issues: [`CaChain::read`] checks the chain, [`define_msp`] sets up the MSP of both
-//! CAs, and [`CaChain::check_tls`] verifies a TLS certificate for trial.
+//! apply to what it issues: [`CaChain::read`] checks the chain, and
+//! [`check_issuer`](super::check_issuer) tries it with `check_identity` and [`CaChain::check_tls`].
 
 use std::time::Duration;
 
 use rustls_pki_types::{CertificateDer, UnixTime};
 use webpki::{ALL_VERIFICATION_ALGS, EndEntityCert, KeyUsage, anchor_from_trusted_cert};
 use weft_api::CryptoSuite;
+use weft_base::report;
 use weft_crypto::{
     CaError, Certificate, CertificateAuthority, CertificateError, CrlError, KeyAlgorithm, KeyError,
-    LeafProfile, PrivateKey, SubjectAltName, Suite, pem,
+    PrivateKey, SubjectAltName, Suite, pem,
 };
 use weft_msp::folder::{self, DefinitionError, FolderParts, NodeOus};
-use weft_msp::{Msp, MspError};
+use weft_msp::{Msp, MspError, SigningIdentity};
 use weft_protos::msp::FabricMspConfig;
-use weft_types::{MspId, Timestamp};
+use weft_types::{MspId, Signer as _, Timestamp};
 
 use crate::network::crypto_of;
 
@@ -130,9 +131,25 @@ pub enum CaFault {
     /// The roles of the MSP cannot be tied to the CA.
     #[error("failed to define the roles of its MSP")]
     Units(#[source] DefinitionError),
-    /// Nodes do not accept the MSP of the organization's two CAs.
-    #[error("nodes refuse the MSP of the two CAs")]
+    /// Nodes do not accept an MSP with the CA.
+    #[error("nodes refuse the MSP")]
     Msp(#[source] Box<MspError>),
+    /// Nodes do not accept the identities that it issues.
+    #[error("nodes refuse the identity that it issues for {holder}: {reason}")]
+    Identity {
+        /// The node or user.
+        holder: String,
+        /// Why.
+        reason: String,
+    },
+    /// It fails to issue a certificate for trial.
+    #[error("failed to issue a certificate for {holder}: {reason}")]
+    Trial {
+        /// The node or user.
+        holder: String,
+        /// Why.
+        reason: String,
+    },
     /// Nodes do not accept the TLS certificates that it issues.
     #[error("nodes refuse the TLS certificate that it issues for {names}: {reason}")]
     Tls {
@@ -248,29 +265,43 @@ impl CaChain {
         self.iter().take(self.above.len())
     }
 
-    /// Whether nodes and their clients accept the TLS certificate that this CA issues by `profile`: its
-    /// purposes and names have to be allowed by this CA and those above it.
+    /// Whether nodes and their clients accept a TLS certificate of this CA: its purposes and names
+    /// have to be allowed by this CA and those above it.
     ///
     /// # Errors
     /// [`CaFault::Tls`] and [`CaFault::KeyIdentifier`].
-    pub fn check_tls(&self, profile: &LeafProfile, now: Timestamp) -> Result<(), CaFault> {
+    pub fn check_tls(&self, certificate: &Certificate, now: Timestamp) -> Result<(), CaFault> {
         for (lower, upper) in self.links() {
             if lower.aki().is_some_and(|named| upper.ski().is_some_and(|own| own != named)) {
                 return Err(CaFault::KeyIdentifier { subject: subject(lower) });
             }
         }
-        let any_key = self.certificate().public_key();
-        let trial = self.issuer.issue(any_key, profile).map_err(CaFault::Unusable)?;
-        self.verify_tls(&trial, now).map_err(|reason| {
-            let names = profile.sans.iter().filter_map(|name| match name {
+        self.verify_tls(certificate, now).map_err(|reason| {
+            let names = certificate.sans().iter().filter_map(|name| match name {
                 SubjectAltName::Dns(name) => Some(name.clone()),
                 SubjectAltName::Ip(address) => Some(address.to_string()),
                 _ => None,
             });
-            let names: Vec<String> =
-                std::iter::once(profile.name.common_name.clone()).chain(names).collect();
+            let names: Vec<String> = std::iter::once(holder(certificate)).chain(names).collect();
             CaFault::Tls { names: names.join(", "), reason: in_words(&reason) }
         })
+    }
+
+    /// Checks that a reissued TLS certificate does not break connections that work, as it would with
+    /// a new host outside this CA's name constraints.
+    ///
+    /// # Errors
+    /// As [`Self::check_tls`], if nodes accept `current` and would refuse `next`.
+    pub fn check_tls_successor(
+        &self,
+        current: &Certificate,
+        next: &Certificate,
+        now: Timestamp,
+    ) -> Result<(), CaFault> {
+        match self.check_tls(current, now) {
+            Ok(()) => self.check_tls(next, now),
+            Err(_) => Ok(()),
+        }
     }
 
     fn verify_tls(&self, certificate: &Certificate, now: Timestamp) -> Result<(), webpki::Error> {
@@ -340,6 +371,10 @@ fn subject(certificate: &Certificate) -> String {
     certificate.subject_text().to_owned()
 }
 
+fn holder(certificate: &Certificate) -> String {
+    certificate.subject_cn().unwrap_or(certificate.subject_text()).to_owned()
+}
+
 fn parse(text: &str) -> Result<Vec<Certificate>, CaFault> {
     Certificate::all_from_pem(text).map_err(|source| match other_key(text) {
         Some((index, found)) => CaFault::Algorithm { index, found },
@@ -397,6 +432,23 @@ pub fn define_msp(msp_id: &MspId, parts: &FolderParts) -> Result<FabricMspConfig
     let definition = folder::define(parts, msp_id).map_err(CaFault::Units)?;
     Msp::new(&definition).map_err(|source| CaFault::Msp(Box::new(source)))?;
     Ok(definition)
+}
+
+/// Validates the holder of a certificate and its key as a node does, under the MSP of `definition`.
+pub(super) fn check_identity(
+    definition: &FabricMspConfig,
+    certificate: Certificate,
+    key: PrivateKey,
+    now: Timestamp,
+) -> Result<(), CaFault> {
+    let msp = Msp::new(definition).map_err(|source| CaFault::Msp(Box::new(source)))?;
+    let holder = holder(&certificate);
+    let refused = |reason: String| CaFault::Identity { holder: holder.clone(), reason };
+    let signer = SigningIdentity::new(msp.id().clone(), certificate, key);
+    let signer = signer.map_err(|error| refused(report(&error)))?;
+    let member = msp.deserialize_identity(&signer.serialized_identity());
+    let member = member.map_err(|error| refused(report(&error)))?;
+    member.validate(now).map_err(|error| refused(report(&error)))
 }
 
 #[cfg(test)]

@@ -3,7 +3,8 @@ use std::time::SystemTime;
 
 use super::*;
 use crate::network::Certificates;
-use crate::pki::{Leaf, Role, check_issuer};
+use crate::network::NodeKind;
+use crate::pki::{Leaf, Reason, Role, RootUse, check_issuer, issue, node_leaves, user_leaves};
 
 /// Extensions of a CA, as `openssl` reads them.
 const CA: &str = "basicConstraints=critical,CA:true\nsubjectKeyIdentifier=hash\n";
@@ -50,12 +51,23 @@ impl Openssl {
         self.certify("root", None, extensions);
     }
 
-    /// What is wrong with a CA and those above it for both uses of an organization.
-    fn validate(&self, names: &[&str]) -> Result<(), CaFault> {
+    fn read(&self, names: &[&str]) -> Result<CaChain, CaFault> {
         let chain: String = names.iter().map(|name| self.text(&format!("{name}.pem"))).collect();
-        let ca = CaChain::read(&chain, "", &self.text(&format!("{}.key", names[0])), now())?;
-        check_issuer(&ca, [peer()], now(), &certificates())?;
-        define_msp(&MspId::new("Org1MSP").unwrap(), &msp_parts(&ca, &ca)).map(drop)
+        CaChain::read(&chain, "", &self.text(&format!("{}.key", names[0])), now())
+    }
+
+    /// What is wrong with a CA and those above it for one use.
+    fn try_for(&self, use_: RootUse, names: &[&str], leaves: &[Leaf]) -> Result<(), CaFault> {
+        let msp_id = MspId::new("Org1MSP").unwrap();
+        check_issuer(&self.read(names)?, use_, &msp_id, leaves, now(), &certificates())
+    }
+
+    /// The same for both uses, with a user's certificates and a peer's for TLS.
+    fn validate(&self, names: &[&str]) -> Result<(), CaFault> {
+        let leaves = [vec![peer()], user_leaves("admin", Role::Admin, "org1").to_vec()].concat();
+        [RootUse::Tls, RootUse::Identity]
+            .into_iter()
+            .try_for_each(|use_| self.try_for(use_, names, &leaves))
     }
 
     #[track_caller]
@@ -158,4 +170,49 @@ fn an_rsa_ca_issues_or_stands_above_the_issuer() {
     openssl.key("ca", P256);
     openssl.certify("ca", Some("root"), CA);
     openssl.validate(&["ca", "root"]).unwrap();
+}
+
+#[test]
+fn identities_are_tried_as_an_msp_validates_them() {
+    let openssl = Openssl::new();
+    let constrained = format!("{CA}nameConstraints=critical,permitted;DNS:example.org");
+    let refusal = |names: &[&str], kind: NodeKind, node: &str| {
+        let leaves = node_leaves(node, kind, Vec::new());
+        weft_base::report(&openssl.try_for(RootUse::Identity, names, &leaves).unwrap_err())
+    };
+    openssl.root(&constrained);
+    for (kind, node) in [(NodeKind::Peer, "peer0.org1"), (NodeKind::Orderer, "orderer0")] {
+        let error = refusal(&["root"], kind, node);
+        let start = format!("nodes refuse the identity that it issues for {node}:");
+        assert!(error.starts_with(&start) && error.contains("name constraints"), "{error}");
+    }
+    // An organization without nodes can work under it.
+    let users = user_leaves("ada", Role::Client, "org1");
+    openssl.try_for(RootUse::Identity, &["root"], &users).unwrap();
+
+    openssl.key("ca", P256);
+    openssl.certify("ca", Some("root"), CA);
+    let error = refusal(&["ca", "root"], NodeKind::Peer, "peer0.org1");
+    assert!(error.contains("name constraints"), "{error}");
+
+    openssl.root(&format!("{CA}1.2.3.4=critical,ASN1:NULL"));
+    let error = refusal(&["root"], NodeKind::Peer, "peer0.org1");
+    assert!(error.contains("critical extension 1.2.3.4"), "{error}");
+}
+
+#[test]
+fn a_tls_certificate_that_works_has_no_successor_that_nodes_refuse() {
+    let openssl = Openssl::new();
+    openssl.root(&format!("{CA}nameConstraints=permitted;DNS:org1.example.com"));
+    let ca = openssl.read(&["root"]).unwrap();
+    let [inside, outside] = ["peer0.org1.example.com", "peer0.example.net"].map(|host| {
+        let leaf = Leaf { hosts: vec![host.to_owned()], ..peer() };
+        let fresh = issue(&leaf, None, ca.issuer(), Reason::Missing, now(), &certificates());
+        fresh.unwrap().certificate
+    });
+    let error = ca.check_tls_successor(&inside, &outside, now()).unwrap_err().to_string();
+    assert!(error.contains("peer0.example.net"), "{error}");
+    for (current, next) in [(&inside, &inside), (&outside, &inside), (&outside, &outside)] {
+        ca.check_tls_successor(current, next, now()).unwrap();
+    }
 }

@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::ByteString;
 use weft_crypto::{Certificate, LeafUsage, PrivateKey};
-use weft_model::pki::{self, Fresh, Leaf, Reason, Replaced};
+use weft_model::pki::{self, Fresh, IssueError, Leaf, Reason, Replaced};
 use weft_package::PackageId;
 use weft_types::Timestamp;
 
@@ -178,7 +178,19 @@ impl CaPair {
             (held, Some(certificate)) if hold => {
                 Ok(Half { usage, certificate, key: stored, issued: None, held, renew_at: None })
             }
-            (reason, _) => self.issue(leaf, key, stored, reason.unwrap_or(Reason::Missing), now),
+            (reason, found) => {
+                let next = self.issue(leaf, key, stored, reason.unwrap_or(Reason::Missing), now)?;
+                if let Some(current) = found.filter(|_| usage == LeafUsage::Tls) {
+                    let checked =
+                        self.tls().chain().check_tls_successor(&current, &next.certificate, now);
+                    checked.map_err(|fault| IdentityError::Issue {
+                        subject: leaf.common_name.clone(),
+                        which: usage,
+                        source: IssueError::Refused(fault.into()),
+                    })?;
+                }
+                Ok(next)
+            }
         }
     }
 

@@ -1,0 +1,158 @@
+use std::process::Command;
+use std::sync::Arc;
+
+use weft_base::report;
+use weft_model::NodeKind;
+
+use super::*;
+use crate::progress::Silent;
+
+const CONSTRAINED: &str = "nameConstraints=critical,permitted;DNS:example.org";
+const PLAIN: &str = "keyUsage=critical,keyCertSign,cRLSign";
+
+/// A network whose nodes are never started.
+struct Place {
+    _directory: tempfile::TempDir,
+    options: UpOptions,
+    layout: Layout,
+}
+
+impl Place {
+    fn new() -> Place {
+        let directory = tempfile::tempdir().unwrap();
+        let manifest = directory.path().join("network.yaml");
+        fs::write(&manifest, include_str!("../../../../examples/basic.yaml")).unwrap();
+        let options = UpOptions {
+            manifest: vec![manifest],
+            manifest_folder: None,
+            folder: directory.path().join("net"),
+            weft: directory.path().join("weft"),
+        };
+        let layout = Layout::new(options.folder.clone());
+        Place { _directory: directory, options, layout }
+    }
+
+    /// The state in which an earlier release left it: the CA is recorded, and was never tried.
+    fn stuck(organization: &str) -> (Place, Runner) {
+        let place = Place::new();
+        let ca = place.put_ca(organization, "ca", CONSTRAINED);
+        let mut state = State::default();
+        state.cas.insert(material::record(organization, RootUse::Identity), pki::fingerprint(&ca));
+        let tls = place.put_ca(organization, "tlsca", PLAIN);
+        state.cas.insert(material::record(organization, RootUse::Tls), pki::fingerprint(&tls));
+        state.save(&place.layout).unwrap();
+        let runner = Runner::prepare(&place.options, Arc::new(Silent)).unwrap();
+        (place, runner)
+    }
+
+    fn put_ca(&self, organization: &str, name: &str, extension: &str) -> Certificate {
+        let directory = self.layout.organization(organization).join(name);
+        fs::create_dir_all(&directory).unwrap();
+        let arguments = format!(
+            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem \
+             -out ca.pem -subj /CN=own-{name} -days 400 -addext {extension}"
+        );
+        let mut openssl = Command::new("openssl");
+        let output = openssl.args(arguments.split_whitespace()).current_dir(&directory).output();
+        assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+        Certificate::from_pem(&fs::read_to_string(directory.join(CERTIFICATE)).unwrap()).unwrap()
+    }
+
+    async fn up(&self) -> Result<Runner, String> {
+        Runner::planned(&self.options, Arc::new(Silent)).await.map_err(|error| report(&error))
+    }
+}
+
+/// Writes and records the channel's genesis block.
+fn found_channel(runner: &mut Runner) {
+    let channel = runner.network.channels[0].clone();
+    runner.found(&channel).map(drop).unwrap();
+    runner.state.save(&runner.layout).unwrap();
+}
+
+fn assert_nodes_accept_themselves(runner: &Runner) {
+    for node in runner.nodes() {
+        let (definition, identity) =
+            weft_msp_folder::load(&node.folder.join("msp"), &node.msp_id).unwrap();
+        weft_msp::NodeMsp::new(definition, identity).unwrap().check(now()).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_ca_that_nodes_would_refuse_is_not_recorded() {
+    for (organization, node) in [("org1", "peer0.org1"), (ORDERING, "orderer0")] {
+        let place = Place::new();
+        place.put_ca(organization, "ca", CONSTRAINED);
+        let error = place.up().await.err().unwrap();
+        assert!(error.contains(node) && error.contains("name constraints"), "{error}");
+        assert_eq!(State::load(&place.layout).unwrap(), None);
+
+        place.put_ca(organization, "ca", PLAIN);
+        assert_nodes_accept_themselves(&place.up().await.unwrap());
+    }
+}
+
+#[tokio::test]
+async fn the_next_ca_of_a_rollover_is_tried_too() {
+    let place = Place::new();
+    let runner = place.up().await.unwrap();
+    let begin = || {
+        let leaves = crate::runner::leaves(runner.nodes(), "org1");
+        runner.material("org1").unwrap().roll_over(&place.layout, 1, leaves, now())
+    };
+    place.put_ca("org1", "ca-1", CONSTRAINED);
+    let error = report(&begin().unwrap_err());
+    assert!(error.contains("org1/ca-1") && error.contains("name constraints"), "{error}");
+    place.put_ca("org1", "ca-1", PLAIN);
+    begin().unwrap();
+}
+
+#[tokio::test]
+async fn a_recorded_ca_that_nodes_refuse_gives_way_to_one_that_they_accept() {
+    let (place, runner) = Place::stuck("org1");
+    drop(runner);
+    let key = place.layout.node("org1", "peer0.org1").join("msp/keystore/key.pem");
+    let kept = || (fs::read(&key).unwrap(), State::load(&place.layout).unwrap().unwrap().cas);
+    let before = kept();
+    // The trial does not stop a network that has the CA already.
+    place.up().await.unwrap();
+
+    place.put_ca("org1", "ca", CONSTRAINED);
+    let error = place.up().await.err().unwrap();
+    assert!(error.contains("name constraints"), "{error}");
+    assert_eq!(kept(), before);
+
+    place.put_ca("org1", "ca", PLAIN);
+    assert_nodes_accept_themselves(&place.up().await.unwrap());
+    assert_eq!(kept().0, before.0);
+
+    place.put_ca("org1", "ca", PLAIN);
+    let error = place.up().await.err().unwrap();
+    assert!(error.contains("was altered"), "{error}");
+}
+
+#[tokio::test]
+async fn a_refused_ca_stays_while_a_channel_has_it() {
+    let (place, mut runner) = Place::stuck("org1");
+    found_channel(&mut runner);
+    drop(runner);
+    place.put_ca("org1", "ca", PLAIN);
+    let error = place.up().await.err().unwrap();
+    assert!(error.contains("was altered"), "{error}");
+}
+
+#[tokio::test]
+async fn the_channels_of_refused_orderers_are_set_aside() {
+    let (place, mut runner) = Place::stuck(ORDERING);
+    found_channel(&mut runner);
+    let data = runner.nodes_of(NodeKind::Orderer).next().unwrap().data_dir();
+    files::write(&data.join("ledger"), b"blocks").unwrap();
+    drop(runner);
+
+    fs::remove_dir_all(place.layout.ca(ORDERING, RootUse::Identity)).unwrap();
+    let runner = place.up().await.unwrap();
+    assert_nodes_accept_themselves(&runner);
+    assert!(runner.state.channels.is_empty());
+    assert!(!data.exists() && !place.layout.channels().exists());
+    assert_eq!(fs::read(data.with_file_name("data.refused-ca").join("ledger")).unwrap(), b"blocks");
+}
