@@ -231,6 +231,20 @@ tests:
           - {labels: 'ALERTS{alertname="OrdererQuarantined", alertstate="firing", severity="critical", job="weft-node", namespace="n", network="demo", node="2", channel="c"}', value: 1}
           - {labels: 'ALERTS{alertname="ChannelFailed", alertstate="firing", severity="critical", job="weft-node", namespace="n", network="demo", node="2", channel="c", state="failed"}', value: 1}
 
+  - name: a peer keeps the ledger of a channel that its organization has left
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x60'}
+      - {series: 'participation_height{job="weft-node", namespace="n", network="demo", node="0", channel="c"}', values: '100x60'}
+      - {series: 'ledger_blockchain_height{job="weft-node", namespace="n", network="demo", organization="org1", node="member", channel="c"}', values: '10x60'}
+      - {series: 'ledger_blockchain_height{job="weft-node", namespace="n", network="demo", organization="org2", node="left", channel="c"}', values: '10x60'}
+      - {series: 'weft_operator_ledger_height{namespace="n", network="demo", node="member", channel="c"}', values: '10x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertname="PeerLagging", alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PeerLagging", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", node="member", channel="c"}', value: 1}
+
   - name: peers that are down, busy, without their contract, or that start again and again
     interval: 1m
     input_series:

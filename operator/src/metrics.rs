@@ -1,16 +1,18 @@
 //! Metrics of the operator and of its networks.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod series;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
 use prometheus::{
     HistogramOpts, HistogramVec, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
 };
-use weft_model::NodeKind;
+use series::{Gauge, Series};
+pub use series::{ObjectKey, Watched};
 use weft_model::pki::{CaChain, RootUse};
-use weft_objects::names::{self, Group};
+use weft_objects::group::GroupSpec;
 use weft_types::Timestamp;
 
 /// Labels, which are fields of log lines as well.
@@ -40,26 +42,14 @@ pub mod field {
 /// The `kind` of the reconciles that poll peers for their packages.
 pub const PACKAGES: &str = "Packages";
 
-/// The certificates of an identity, and those of CAs.
-const CERTIFICATES: [&str; 9] = [
-    "signing",
-    "tls",
-    "encryption",
-    "ca",
-    "ca-intermediate",
-    "ca-root",
-    "tlsca",
-    "tlsca-intermediate",
-    "tlsca-root",
-];
-
-/// An object, as metrics name it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ObjectKey {
-    /// Its namespace.
-    pub namespace: String,
-    /// Its name.
-    pub name: String,
+/// A certificate, as metrics show it.
+pub struct Expiry {
+    /// The value of the label [`field::CERTIFICATE`].
+    pub which: String,
+    /// When it expires.
+    pub ends: Timestamp,
+    /// How long it is valid in all.
+    pub life: Duration,
 }
 
 /// The metrics of the operator. Clones share them.
@@ -68,22 +58,10 @@ pub struct Metrics {
     reconciles: IntCounterVec,
     durations: HistogramVec,
     writes: IntCounterVec,
-    ready: IntGaugeVec,
-    certificates: IntGaugeVec,
-    lifetimes: IntGaugeVec,
-    wanted: IntGaugeVec,
-    needed: IntGaugeVec,
-    heights: IntGaugeVec,
-    backups: IntGaugeVec,
     leader: IntGauge,
-    /// Channels and nodes whose heights are shown.
-    shown: Arc<Mutex<BTreeSet<(ObjectKey, String, String)>>>,
-    /// The wanted nodes of each group: network, role and name.
-    groups: Arc<Mutex<Groups>>,
+    /// Everything about objects.
+    series: Series,
 }
-
-/// By namespace and group.
-type Groups = BTreeMap<(String, Group), BTreeSet<[String; 3]>>;
 
 impl Metrics {
     /// Makes the metrics in a registry.
@@ -97,9 +75,7 @@ impl Metrics {
             Ok::<_, prometheus::Error>(counter)
         };
         let gauge = |name: &str, help: &str, labels: &[&str]| {
-            let gauge = IntGaugeVec::new(Opts::new(name, help), labels)?;
-            registry.register(Box::new(gauge.clone()))?;
-            Ok::<_, prometheus::Error>(gauge)
+            IntGaugeVec::new(Opts::new(name, help), labels)
         };
         let options = HistogramOpts::new(
             "weft_operator_reconcile_duration_seconds",
@@ -111,6 +87,65 @@ impl Metrics {
         let leader =
             IntGauge::new("weft_operator_leader", "1 on the leading replica, 0 on a standby.")?;
         registry.register(Box::new(leader.clone()))?;
+        let series = Series::new(BTreeMap::from([
+            (
+                Gauge::Ready,
+                gauge(
+                    "weft_operator_ready",
+                    "1 for an object whose condition Ready is True, 0 for another.",
+                    &[field::NAMESPACE, field::KIND, field::NAME],
+                )?,
+            ),
+            (
+                Gauge::Expiry,
+                gauge(
+                    "weft_operator_certificate_expiry_seconds",
+                    "When a certificate of a CA, node, user or contract expires, in seconds since 1970.",
+                    &[field::NAMESPACE, field::NAME, field::CERTIFICATE],
+                )?,
+            ),
+            (
+                Gauge::Lifetime,
+                gauge(
+                    "weft_operator_certificate_lifetime_seconds",
+                    "How long such a certificate is valid in all.",
+                    &[field::NAMESPACE, field::NAME, field::CERTIFICATE],
+                )?,
+            ),
+            (
+                Gauge::Wanted,
+                gauge(
+                    "weft_operator_node_wanted",
+                    "1 for each node that should run.",
+                    &[field::NAMESPACE, field::NETWORK, field::ROLE, field::NODE],
+                )?,
+            ),
+            (
+                Gauge::Needed,
+                gauge(
+                    "weft_operator_orderers_needed",
+                    "How many orderers of a network have to run for it to order transactions.",
+                    &[field::NAMESPACE, field::NETWORK],
+                )?,
+            ),
+            (
+                Gauge::Backup,
+                gauge(
+                    "weft_operator_backup_timestamp_seconds",
+                    "When a backup, or the last good one of a schedule, was taken, in seconds since 1970.",
+                    &[field::NAMESPACE, field::KIND, field::NAME],
+                )?,
+            ),
+            (
+                Gauge::Height,
+                gauge(
+                    "weft_operator_ledger_height",
+                    "Number of blocks of a channel at a node.",
+                    &[field::NAMESPACE, field::NETWORK, field::CHANNEL, field::NODE],
+                )?,
+            ),
+        ]));
+        registry.register(Box::new(series.clone()))?;
         Ok(Metrics {
             reconciles: counter(
                 "weft_operator_reconcile_total",
@@ -122,45 +157,9 @@ impl Metrics {
                 "Writes to the API server.",
                 &[field::KIND, field::VERB],
             )?,
-            ready: gauge(
-                "weft_operator_ready",
-                "1 for an object whose condition Ready is True, 0 for another.",
-                &[field::NAMESPACE, field::KIND, field::NAME],
-            )?,
-            certificates: gauge(
-                "weft_operator_certificate_expiry_seconds",
-                "When a certificate of a CA, node, user or contract expires, in seconds since 1970.",
-                &[field::NAMESPACE, field::NAME, field::CERTIFICATE],
-            )?,
-            lifetimes: gauge(
-                "weft_operator_certificate_lifetime_seconds",
-                "How long such a certificate is valid in all.",
-                &[field::NAMESPACE, field::NAME, field::CERTIFICATE],
-            )?,
-            wanted: gauge(
-                "weft_operator_node_wanted",
-                "1 for each node that should run.",
-                &[field::NAMESPACE, field::NETWORK, field::ROLE, field::NODE],
-            )?,
-            needed: gauge(
-                "weft_operator_orderers_needed",
-                "How many orderers of a network have to run for it to order transactions.",
-                &[field::NAMESPACE, field::NETWORK],
-            )?,
-            backups: gauge(
-                "weft_operator_backup_timestamp_seconds",
-                "When a backup, or the last good one of a schedule, was taken, in seconds since 1970.",
-                &[field::NAMESPACE, field::KIND, field::NAME],
-            )?,
-            heights: gauge(
-                "weft_operator_ledger_height",
-                "Number of blocks of a channel at a node.",
-                &[field::NAMESPACE, field::NETWORK, field::CHANNEL, field::NODE],
-            )?,
             durations,
             leader,
-            shown: Arc::default(),
-            groups: Arc::default(),
+            series,
         })
     }
 
@@ -174,152 +173,124 @@ impl Metrics {
         self.writes.with_label_values(&[kind, verb]).inc();
     }
 
+    /// Shows the series of the objects that `watch` has, for as long as the caller keeps it.
+    pub fn follow(&self, watch: &Arc<dyn Watched>) {
+        self.series.follow(watch);
+    }
+
+    /// Frees the series of deleted objects, which a scrape does too.
+    pub fn drop_deleted(&self) {
+        self.series.drop_unwatched();
+    }
+
     /// Whether an object is ready.
     pub fn ready(&self, object: &ObjectKey, kind: &str, ready: bool) {
-        let labels = [object.namespace.as_str(), kind, object.name.as_str()];
-        self.ready.with_label_values(&labels).set(i64::from(ready));
+        self.series.edit(object, |values| {
+            values.set(Gauge::Ready, &[kind, object.name.as_str()], i64::from(ready));
+        });
     }
 
-    /// When a certificate expires, and how long it is valid in all.
-    pub fn certificate(
+    /// All certificates of the group's Secret `name`.
+    pub fn certificates(&self, group: &GroupSpec, name: &str, all: &[Expiry]) {
+        self.series.edit(&ObjectKey::from(group), |values| {
+            for gauge in [Gauge::Expiry, Gauge::Lifetime] {
+                values.remove(gauge, |labels| labels[0] == name);
+            }
+            for Expiry { which, ends, life } in all {
+                let labels = [name, which.as_str()];
+                values.set(Gauge::Expiry, &labels, ends.seconds());
+                values.set(Gauge::Lifetime, &labels, saturated(life.as_secs()));
+            }
+        });
+    }
+
+    /// Drops the certificates of a group but those of its CAs and of these Secrets. An orderer's
+    /// Secret outlives the orderer.
+    pub fn keep_certificates(&self, group: &GroupSpec, names: impl Iterator<Item = String>) {
+        let cas = RootUse::ALL.map(|use_| group.group.ca(use_));
+        let kept: Vec<String> = names.chain(cas).collect();
+        self.series.edit(&ObjectKey::from(group), |values| {
+            for gauge in [Gauge::Expiry, Gauge::Lifetime] {
+                values.remove(gauge, |labels| !kept.contains(&labels[0]));
+            }
+        });
+    }
+
+    /// The certificates of a CA, of its root, and of the first to expire between the two.
+    pub fn ca(&self, group: &GroupSpec, use_: RootUse, chain: &CaChain) {
+        let between = chain.below_root().skip(1).min_by_key(|above| above.not_after());
+        let root = chain.iter().skip(1).last();
+        let places = [("", Some(chain.certificate())), ("-intermediate", between), ("-root", root)];
+        let all = places.into_iter().filter_map(|(place, certificate)| {
+            let certificate = certificate?;
+            let ends = certificate.not_after();
+            let life = ends.since(certificate.not_before()).unwrap_or_default();
+            Some(Expiry { which: format!("{}{place}", use_.label()), ends, life })
+        });
+        self.certificates(group, &group.group.ca(use_), &Vec::from_iter(all));
+    }
+
+    /// The nodes of a group that should run, and how many of them have to if they are orderers.
+    pub fn wanted(&self, group: &GroupSpec) {
+        let network = group.network.as_str();
+        let role = group.node_group().kind().word();
+        self.series.edit(&ObjectKey::from(group), |values| {
+            values.remove(Gauge::Wanted, |_| true);
+            for node in group.nodes.iter().filter(|_| !group.hibernated) {
+                values.set(Gauge::Wanted, &[network, role, node.name.as_str()], 1);
+            }
+            if let Some(quorum) = group.quorum {
+                let needed = quorum.of(group.nodes.len());
+                values.set(Gauge::Needed, &[network], saturated(needed));
+            }
+        });
+    }
+
+    /// Drops what is shown of the nodes and certificates of an object whose nodes run elsewhere.
+    pub fn runs_elsewhere(&self, object: &ObjectKey) {
+        self.series.edit(object, |values| {
+            for gauge in [Gauge::Expiry, Gauge::Lifetime, Gauge::Wanted, Gauge::Needed] {
+                values.remove(gauge, |_| true);
+            }
+        });
+    }
+
+    /// The heights of a channel at all its nodes. A node that `is_silent` keeps its last one.
+    pub fn heights(
         &self,
-        namespace: &str,
-        name: &str,
-        which: &str,
-        ends: Timestamp,
-        life: Duration,
+        channel: &ObjectKey,
+        network: &str,
+        heights: &BTreeMap<String, u64>,
+        is_silent: impl Fn(&str) -> bool,
     ) {
-        let labels = [namespace, name, which];
-        self.certificates.with_label_values(&labels).set(ends.seconds());
-        let life = i64::try_from(life.as_secs()).unwrap_or(i64::MAX);
-        self.lifetimes.with_label_values(&labels).set(life);
-    }
-
-    /// The same of a CA, of its root, and of the first to expire between the two.
-    pub fn ca(&self, namespace: &str, group: &Group, use_: RootUse, chain: &CaChain) {
-        let between = chain.below_root().skip(1).min_by_key(|one| one.not_after());
-        let (name, root) = (group.ca(use_), chain.iter().skip(1).last());
-        for (place, one) in
-            [("", Some(chain.certificate())), ("-intermediate", between), ("-root", root)]
-        {
-            let which = format!("{}{place}", use_.label());
-            let Some(one) = one else {
-                self.forget_certificate([namespace, &name, &which]);
-                continue;
-            };
-            let life = one.not_after().since(one.not_before()).unwrap_or_default();
-            self.certificate(namespace, &name, &which, one.not_after(), life);
-        }
-    }
-
-    /// The nodes of a group that should run.
-    pub fn wanted(
-        &self,
-        (namespace, network): (&str, &str),
-        group: &Group,
-        kind: NodeKind,
-        nodes: impl Iterator<Item = String>,
-    ) {
-        let of_node = |node| [network.to_owned(), kind.word().to_owned(), node];
-        self.set_wanted(namespace, group, nodes.map(of_node).collect());
-    }
-
-    /// How many orderers of a network have to run.
-    pub fn needed(&self, (namespace, network): (&str, &str), orderers: usize) {
-        let orderers = i64::try_from(orderers).unwrap_or(i64::MAX);
-        self.needed.with_label_values(&[namespace, network]).set(orderers);
-    }
-
-    fn set_wanted(&self, namespace: &str, group: &Group, nodes: BTreeSet<[String; 3]>) {
-        let labels = |node: &[String; 3]| -> Vec<String> {
-            std::iter::once(namespace.to_owned()).chain(node.iter().cloned()).collect()
-        };
-        for node in &nodes {
-            self.wanted.with_label_values(&labels(node)).set(1);
-        }
-        let key = (namespace.to_owned(), group.clone());
-        let mut groups = self.groups.lock();
-        let gone = groups.remove(&key).unwrap_or_default();
-        for node in gone.difference(&nodes) {
-            let _ = self.wanted.remove_label_values(&labels(node));
-            // An orderer's Secret may stay.
-            self.forget_certificates(&key.0, &names::node_identity(&node[2]));
-        }
-        if !nodes.is_empty() {
-            groups.insert(key, nodes);
-        }
-    }
-
-    /// The height of a channel at a node.
-    pub fn height(&self, channel: &ObjectKey, network: &str, node: &str, height: u64) {
-        let labels = [channel.namespace.as_str(), network, channel.name.as_str(), node];
-        self.shown.lock().insert((channel.clone(), network.to_owned(), node.to_owned()));
-        let height = i64::try_from(height).unwrap_or(i64::MAX);
-        self.heights.with_label_values(&labels).set(height);
+        self.series.edit(channel, |values| {
+            values.remove(Gauge::Height, |labels| !is_silent(labels[2].as_str()));
+            for (node, height) in heights {
+                let labels = [network, channel.name.as_str(), node.as_str()];
+                values.set(Gauge::Height, &labels, saturated(*height));
+            }
+        });
     }
 
     /// When a backup was taken, RFC 3339; `None` while there is no good one.
     pub fn backup(&self, object: &ObjectKey, kind: &str, taken: Option<&str>) {
-        let labels = [object.namespace.as_str(), kind, object.name.as_str()];
-        match taken.and_then(|text| text.parse::<k8s_openapi::jiff::Timestamp>().ok()) {
-            Some(time) => self.backups.with_label_values(&labels).set(time.as_second()),
-            None => drop(self.backups.remove_label_values(&labels)),
-        }
+        let taken = taken.and_then(|text| text.parse::<k8s_openapi::jiff::Timestamp>().ok());
+        self.series.edit(object, |values| match taken {
+            Some(time) => {
+                values.set(Gauge::Backup, &[kind, object.name.as_str()], time.as_second())
+            }
+            None => values.remove(Gauge::Backup, |_| true),
+        });
     }
 
     /// Whether this replica reconciles.
     pub fn leads(&self, leads: bool) {
         self.leader.set(i64::from(leads));
     }
-
-    /// Drops the series of a deleted object.
-    pub fn forget(&self, kind: &str, object: &ObjectKey) {
-        // A series that never was has nothing to remove.
-        let (namespace, name) = (object.namespace.as_str(), object.name.as_str());
-        let _ = self.ready.remove_label_values(&[namespace, kind, name]);
-        self.backup(object, kind, None);
-        self.forget_certificates(namespace, name);
-        let group = match kind {
-            "LedgerNetwork" => {
-                let _ = self.needed.remove_label_values(&[namespace, name]);
-                Some(Group::Ordering(name.to_owned()))
-            }
-            "Organization" => Some(Group::Organization(name.to_owned())),
-            _ => None,
-        };
-        if let Some(group) = group {
-            self.set_wanted(namespace, &group, BTreeSet::new());
-            // Their Secrets may stay.
-            for use_ in [RootUse::Identity, RootUse::Tls] {
-                self.forget_certificates(namespace, &group.ca(use_));
-            }
-        }
-        if kind != "Channel" {
-            return;
-        }
-        let mut shown = self.shown.lock();
-        let (gone, kept) =
-            std::mem::take(&mut *shown).into_iter().partition(|(channel, _, _)| channel == object);
-        *shown = kept;
-        let gone: BTreeSet<_> = gone;
-        for (channel, network, node) in gone {
-            let labels = [channel.namespace.as_str(), &network, &channel.name, &node];
-            let _ = self.heights.remove_label_values(&labels);
-        }
-    }
 }
 
-impl Metrics {
-    fn forget_certificates(&self, namespace: &str, name: &str) {
-        for which in CERTIFICATES {
-            self.forget_certificate([namespace, name, which]);
-        }
-    }
-
-    fn forget_certificate(&self, labels: [&str; 3]) {
-        let _ = self.certificates.remove_label_values(&labels);
-        let _ = self.lifetimes.remove_label_values(&labels);
-    }
+fn saturated(number: impl TryInto<i64>) -> i64 {
+    number.try_into().unwrap_or(i64::MAX)
 }
 
 /// A running reconciliation.

@@ -254,6 +254,11 @@ groups:
           max by (namespace, network, channel, organization, node) (
             ledger_blockchain_height{job="weft-node"}
           ) > 20
+          unless on (namespace, channel, node) (
+            ledger_blockchain_height{job="weft-node"}
+              and on (namespace, channel) weft_operator_ledger_height
+              unless on (namespace, channel, node) weft_operator_ledger_height
+          )
         for: 10m
         labels:
           severity: warning

@@ -20,6 +20,7 @@ use weft_base::address::bracket;
 use weft_objects::names::service_host;
 
 use crate::apply::Object;
+use crate::metrics::{ObjectKey, Watched};
 
 /// The caches.
 #[derive(Clone)]
@@ -103,6 +104,26 @@ impl Stores {
         self.policies.wait_until_ready().await.map_err(|_| WatchEnded)?;
         Ok(())
     }
+}
+
+impl Watched for Stores {
+    fn has(&self, object: &ObjectKey) -> bool {
+        is_in(&self.networks, object)
+            || is_in(&self.organizations, object)
+            || is_in(&self.channels, object)
+            || is_in(&self.chaincodes, object)
+            || is_in(&self.updates, object)
+            || is_in(&self.backups, object)
+            || is_in(&self.schedules, object)
+    }
+}
+
+fn is_in<K>(store: &Store<K>, object: &ObjectKey) -> bool
+where
+    K: Resource<DynamicType = ()> + Clone + 'static,
+{
+    let found = find(store, &object.namespace, &object.name);
+    found.is_some_and(|found| found.as_ref().meta().uid.as_ref() == Some(&object.uid))
 }
 
 /// A kind of object that is watched and cached.

@@ -26,7 +26,7 @@ use weft_objects::names::{MANAGER, label};
 
 use super::stores::Stores;
 use super::triggers::{self, Seen, Target};
-use crate::metrics::{Metrics, ObjectKey};
+use crate::metrics::{Metrics, Watched};
 
 /// Capacity of the queue of objects to reconcile, for each kind. A full one slows the watch down.
 pub const QUEUE: usize = 1024;
@@ -143,7 +143,11 @@ pub fn start(
         hub.watch(volumes_writer, Scope::Ours, part),
         hub.watch(policies_writer, Scope::Ours, part),
     ];
+    let watched: Arc<dyn Watched> = Arc::new(stores.clone());
+    metrics.follow(&watched);
     let drive = Box::pin(async move {
+        // Caches that nothing fills any more must not keep series alive.
+        let _watched = watched;
         futures::future::join_all(drives).await;
     });
     (stores, requests, drive)
@@ -255,13 +259,11 @@ impl Hub {
                         continue;
                     }
                 };
+                if !is_ours && objects.iter().any(|(_, is_gone)| *is_gone) {
+                    metrics.drop_deleted();
+                }
                 for (object, is_gone) in objects {
                     let namespace = object.namespace().unwrap_or_default();
-                    if is_gone {
-                        let name = object.name_any();
-                        let key = ObjectKey { namespace: namespace.clone(), name };
-                        metrics.forget(&K::kind(&()), &key);
-                    }
                     let found = {
                         let mut seen = seen.lock();
                         if is_gone {

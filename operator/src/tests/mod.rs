@@ -12,6 +12,7 @@ mod encryption;
 mod kafka;
 mod kept;
 mod lifecycle;
+mod metrics;
 pub mod newer;
 pub mod operator;
 mod packages;

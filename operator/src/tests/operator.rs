@@ -81,6 +81,14 @@ impl Operator {
         operator
     }
 
+    /// Ends the watches, as the loss of the Lease does.
+    pub async fn stand_by(&mut self) {
+        for task in self.tasks.drain(..) {
+            task.abort();
+            let _ = task.await;
+        }
+    }
+
     /// Waits until the caches show what the server has.
     pub async fn catch_up(&self) {
         let mut rounds = 0;

@@ -30,9 +30,12 @@ pub(super) fn report(
     let parts: Vec<Finding> = parts.into_iter().flatten().collect();
     let all_well = parts.iter().all(|part| part.status == Some(true));
     let (orderer_heights, peer_heights) = heights(outcome);
-    for (node, height) in &outcome.heights {
-        context.metrics.height(&context.key(object), &object.spec.network_ref, node, *height);
-    }
+    let seen = &outcome.observation;
+    let is_silent = |node: &str| {
+        (seen.orderers.contains_key(node) || seen.peers.contains_key(node)) && !seen.answered(node)
+    };
+    let network = &object.spec.network_ref;
+    context.metrics.heights(&context.key(object), network, &outcome.heights, is_silent);
     let height = peer_heights.values().chain(orderer_heights.values()).max().copied();
     let did = outcome.did.iter().map(|text| Note::normal("ChannelChanged", text.clone()));
     let report = Report {

@@ -107,12 +107,7 @@ pub async fn apply(
         }
     }
     let nodes = roll_out(context, &spec, &nodes, &blocked, state, refusals).await?;
-    let names = spec.nodes.iter().filter(|_| !spec.hibernated).map(|node| node.name.clone());
-    let (place, kind) = ((&*spec.namespace, &*spec.network), spec.node_group().kind());
-    context.metrics.wanted(place, &spec.group, kind, names);
-    if let Some(quorum) = spec.quorum {
-        context.metrics.needed(place, quorum.of(spec.nodes.len()));
-    }
+    context.metrics.wanted(&spec);
     pass(refusals, server::apply(context, &spec, &cas.pair, &cas.secrets).await)?;
     refusals.pass(pods::replace_stuck(context, &spec.namespace, &spec.group.ca_server()).await)?;
     let routes = routes::apply(context, &spec, &planned.routes).await;

@@ -276,7 +276,7 @@ impl Reader<'_> {
 
 async fn publish(context: &Context, spec: &GroupSpec, cas: &Cas) -> Result<(), GroupError> {
     for use_ in RootUse::ALL {
-        context.metrics.ca(&spec.namespace, &spec.group, use_, cas.pair.ca(use_).chain());
+        context.metrics.ca(spec, use_, cas.pair.ca(use_).chain());
     }
     let annotations = [
         (annotation::CA_FINGERPRINT, cas.pair.identity().fingerprint()),

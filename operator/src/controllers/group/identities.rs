@@ -19,6 +19,7 @@ use crate::apply::{Created, Refusals, Replaced};
 use crate::controllers::context::Context;
 use crate::controllers::stores::find;
 use crate::events::Note;
+use crate::metrics::Expiry;
 
 /// The certificates of a group.
 #[derive(Clone, Debug, Default)]
@@ -44,6 +45,7 @@ pub async fn issue(
     wanted: &[Identity],
     refusals: &mut Refusals,
 ) -> Result<Identities, GroupError> {
+    context.metrics.keep_certificates(spec, wanted.iter().map(|identity| identity.name.clone()));
     let mut found = Identities::default();
     let mut renewal = spec.renewal;
     let issuer = Issuer { context, spec, cas: &cas.pair };
@@ -149,16 +151,16 @@ impl Issuer<'_> {
             _ => Note::normal("CertificateRenewed", one.to_string()),
         };
         found.notes.extend(ensured.issued.iter().map(note));
-        for (use_, expires) in ensured.expires {
+        let life = self.cas.certificates().duration;
+        let expiries = ensured.expires.into_iter().map(|(use_, ends)| {
             let which = match use_ {
                 LeafUsage::Identity => "signing",
                 LeafUsage::Tls => "tls",
                 LeafUsage::Encryption => "encryption",
             };
-            let (metrics, life) = (&self.context.metrics, self.cas.certificates().duration);
-            let (namespace, name) = (&self.spec.namespace, &identity.name);
-            metrics.certificate(namespace, name, which, expires, life);
-        }
+            Expiry { which: which.to_owned(), ends, life }
+        });
+        self.context.metrics.certificates(self.spec, &identity.name, &Vec::from_iter(expiries));
     }
 }
 

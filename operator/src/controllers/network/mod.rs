@@ -62,6 +62,7 @@ pub async fn reconcile(
     let has_none = orderers.wanted.is_empty() && orderers.surplus.is_empty();
     let bundle = external::publish(context, object, network, has_none).await?;
     if let Some(bundle) = bundle.clone().filter(|_| has_none) {
+        context.metrics.runs_elsewhere(&context.key(object.as_ref()));
         let report = status::external(context, object, &snapshot, bundle).with(unprotected);
         return Ok(report::conclude(context, object.as_ref(), report).await?);
     }

@@ -81,6 +81,7 @@ async fn external(
 ) -> Result<Report<OrganizationStatus>, ReconcileError> {
     let namespace = organization.namespace().unwrap_or_default();
     console::remove(context, organization).await?;
+    context.metrics.runs_elsewhere(&context.key(organization));
     let part = match super::msps::of_external(context, &namespace, member, None).await? {
         Ok(_) => Finding::yes(kind::CERTIFICATES, "BundleRead", "the public bundle is valid"),
         Err(error) => Finding::no(kind::CERTIFICATES, "BundleUnusable", error.to_string()),
