@@ -45,7 +45,7 @@ pub enum Step {
         /// The directory of the build.
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
-        /// The port that is open while the peer has a process for the package.
+        /// The port that is open while the process has reached the peer.
         #[arg(long, value_name = "PORT")]
         ready_port: u16,
     },

@@ -10,7 +10,7 @@ use tonic::transport::Channel;
 use tonic::{Response, Status};
 use weft_package::PackageId;
 use weft_protos::packages::packages_client::PackagesClient;
-use weft_protos::packages::{GetStatusRequest, ReadRequest};
+use weft_protos::packages::{GetStatusRequest, GetStatusResponse, ReadRequest};
 use weft_rpc::connect::{ConnectOptions, Connector, Endpoint, explain};
 use weft_rpc::tls::{ReloadingTls, TlsFiles};
 use weft_settings::Limits;
@@ -52,13 +52,13 @@ impl<'a> Peer<'a> {
         Ok(answer.data)
     }
 
-    /// Whether a process has registered for the package.
-    pub(super) async fn has_process(&mut self) -> anyhow::Result<bool> {
+    /// The processes that the peer has for the package.
+    pub(super) async fn status(&mut self) -> anyhow::Result<GetStatusResponse> {
         let request = GetStatusRequest { package_id: self.args.package_id.to_string() };
         let mut client = self.take_client()?;
         let answer = answer_of(client.get_status(request)).await?;
         self.client = Some(client);
-        Ok(answer.connected)
+        Ok(answer)
     }
 
     fn take_client(&mut self) -> anyhow::Result<PackagesClient<Channel>> {

@@ -5,8 +5,8 @@
 //! peer is back. Only a process that fails before it registers ends the container: that is a fault
 //! of the contract, and the operator reports it.
 //!
-//! A peer takes one process for a package. During a rollout the new pod therefore reports ready
-//! while the old pod's process is registered, and starts its own when that one is gone.
+//! One process of a package serves at a peer. During a rollout the new pod's process stands by there,
+//! and only then is the pod ready: the old pod is never stopped for one that does not work.
 
 use std::path::Path;
 use std::process::ExitStatus;
@@ -18,6 +18,7 @@ use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 use weft_builder::Built;
+use weft_protos::packages::GetStatusResponse;
 
 use super::peer::{Peer, PeerArgs};
 use crate::shutdown::Signals;
@@ -38,16 +39,16 @@ pub(super) async fn run(args: &PeerArgs, dir: &Path, ready_port: u16) -> anyhow:
     let readiness = Readiness { port: ready_port, listening: JoinSet::new() };
     let mut watcher = Watcher { peer: Peer::new(args), readiness, last_error: None };
     loop {
-        tokio::select! {
-            turn = watcher.wait_for_turn() => turn?,
+        let mut process = tokio::select! {
+            others = watcher.wait_for_peer() => Process::beside(others?),
             _ = signals.requested() => return Ok(()),
-        }
+        };
         let mut command = Command::from(built.command(&args.peer, &std::env::temp_dir())?);
         // Its own group, because `npm start` runs the contract as a grandchild.
         let mut child = command.process_group(0).spawn().context("failed to start the contract")?;
         let group = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
         let end = tokio::select! {
-            end = watcher.watch(&mut child) => end?,
+            end = watcher.watch(&mut child, &mut process) => end?,
             _ = signals.requested() => End::Stopped,
         };
         stop(&mut child, group).await;
@@ -63,15 +64,64 @@ pub(super) async fn run(args: &PeerArgs, dir: &Path, ready_port: u16) -> anyhow:
 }
 
 /// Why a process is no longer watched.
+#[derive(Debug, PartialEq, Eq)]
 enum End {
     /// The pod is being stopped.
     Stopped,
     /// It lost its peer, or another process took its place.
     Disconnected,
-    /// It exited before it registered, although the peer waited for it.
+    /// It exited before it served, although the peer waited for it.
     Failed(ExitStatus),
     /// It neither registered nor exited.
     Silent,
+}
+
+/// What is known of this pod's process.
+struct Process {
+    /// The peer's numbers for the processes that it had before this one started.
+    others: Vec<u64>,
+    has_registered: bool,
+}
+
+impl Process {
+    fn beside(others: Vec<u64>) -> Self {
+        Self { others, has_registered: false }
+    }
+
+    /// Whether it serves or stands by.
+    fn is_at_peer(&self, status: &GetStatusResponse) -> bool {
+        refuses_standby(status) || status.processes.iter().any(|own| !self.others.contains(own))
+    }
+
+    /// Follows the peer's answer, if there is one; `None` while the process is to run on.
+    fn follow(
+        &mut self,
+        exited: Option<ExitStatus>,
+        answer: Option<&GetStatusResponse>,
+        is_late: bool,
+    ) -> Option<End> {
+        let Some(status) = answer else { return exited.map(|_| End::Disconnected) };
+        let is_at_peer = self.is_at_peer(status);
+        // The peer has not restarted, and this process has never had its turn.
+        let is_behind = status.processes.iter().any(|other| self.others.contains(other));
+        match exited {
+            Some(exit) if is_behind || !(self.has_registered || is_at_peer) => {
+                Some(End::Failed(exit))
+            }
+            Some(_) => Some(End::Disconnected),
+            None if is_at_peer => {
+                self.has_registered = true;
+                None
+            }
+            None if self.has_registered => Some(End::Disconnected),
+            None => is_late.then_some(End::Silent),
+        }
+    }
+}
+
+/// Whether the peer has a process, and is of a release that refuses a second one.
+fn refuses_standby(status: &GetStatusResponse) -> bool {
+    status.connected && status.processes.is_empty()
 }
 
 /// Follows what the peer says about the package.
@@ -82,43 +132,43 @@ struct Watcher<'a> {
 }
 
 impl Watcher<'_> {
-    /// Waits until the peer answers and has no process for the package.
-    async fn wait_for_turn(&mut self) -> anyhow::Result<()> {
-        while self.ask().await? != Some(false) {
-            sleep(POLL_WAITING).await;
-        }
-        Ok(())
-    }
-
-    async fn watch(&mut self, child: &mut Child) -> anyhow::Result<End> {
-        let deadline = Instant::now() + REGISTER_TIME;
-        let mut has_registered = false;
+    /// Waits until the peer would take a process, and returns those that it has. Where it takes only
+    /// one, the pod has to be ready for the old one to go.
+    async fn wait_for_peer(&mut self) -> anyhow::Result<Vec<u64>> {
         loop {
-            let pause = if has_registered { POLL_SERVING } else { POLL_WAITING };
-            let exited = timeout(pause, child.wait()).await.ok().transpose()?;
-            match (exited, self.ask().await?) {
-                (Some(status), Some(false)) if !has_registered => return Ok(End::Failed(status)),
-                (Some(_), _) => return Ok(End::Disconnected),
-                (None, Some(true)) => has_registered = true,
-                (None, Some(false)) if has_registered => return Ok(End::Disconnected),
-                (None, Some(false)) if Instant::now() > deadline => return Ok(End::Silent),
-                (None, _) => {}
+            let answer = self.ask().await;
+            self.readiness.set(answer.as_ref().is_some_and(refuses_standby)).await?;
+            match answer {
+                Some(status) if !refuses_standby(&status) => return Ok(status.processes),
+                _ => sleep(POLL_WAITING).await,
             }
         }
     }
 
-    /// Whether the peer has a process for the package; `None` if it does not answer. The pod is
-    /// ready exactly while it has one.
-    async fn ask(&mut self) -> anyhow::Result<Option<bool>> {
-        let answer = self.peer.has_process().await;
+    /// The pod is ready exactly while its process is at the peer.
+    async fn watch(&mut self, child: &mut Child, process: &mut Process) -> anyhow::Result<End> {
+        let deadline = Instant::now() + REGISTER_TIME;
+        loop {
+            let pause = if process.has_registered { POLL_SERVING } else { POLL_WAITING };
+            let exited = timeout(pause, child.wait()).await.ok().transpose()?;
+            let answer = self.ask().await;
+            let is_at_peer = answer.as_ref().is_some_and(|status| process.is_at_peer(status));
+            self.readiness.set(is_at_peer && exited.is_none()).await?;
+            if let Some(end) = process.follow(exited, answer.as_ref(), Instant::now() > deadline) {
+                return Ok(end);
+            }
+        }
+    }
+
+    /// `None` if the peer does not answer.
+    async fn ask(&mut self) -> Option<GetStatusResponse> {
+        let answer = self.peer.status().await;
         let error = answer.as_ref().err().map(|error| format!("{error:#}"));
         if let Some(text) = error.as_ref().filter(|_| error != self.last_error) {
             eprintln!("waiting for the peer: {text}");
         }
         self.last_error = error;
-        let answer = answer.ok();
-        self.readiness.set(answer == Some(true)).await?;
-        Ok(answer)
+        answer.ok()
     }
 }
 
@@ -156,4 +206,60 @@ async fn stop(child: &mut Child, group: Option<Pid>) {
     let _ = kill_process_group(group, Signal::TERM);
     let _ = timeout(STOP_TIME, child.wait()).await;
     let _ = kill_process_group(group, Signal::KILL);
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::ExitStatusExt;
+
+    use super::*;
+
+    const OLD: u64 = 1;
+    const OWN: u64 = 2;
+
+    fn peer_with(processes: &[u64]) -> GetStatusResponse {
+        GetStatusResponse { connected: !processes.is_empty(), processes: processes.to_vec() }
+    }
+
+    fn crash() -> ExitStatus {
+        ExitStatus::from_raw(1 << 8)
+    }
+
+    #[test]
+    fn the_old_pods_process_does_not_count_for_a_new_one_that_crashes() {
+        let mut process = Process::beside(vec![OLD]);
+        let old_alone = peer_with(&[OLD]);
+        assert!(!process.is_at_peer(&old_alone));
+        assert_eq!(process.follow(None, Some(&old_alone), false), None);
+        assert_eq!(process.follow(None, Some(&old_alone), true), Some(End::Silent));
+        let failed = Some(End::Failed(crash()));
+        assert_eq!(process.follow(Some(crash()), Some(&old_alone), false), failed);
+
+        // Also if it has stood by for a moment.
+        assert_eq!(process.follow(None, Some(&peer_with(&[OLD, OWN])), false), None);
+        assert_eq!(process.follow(Some(crash()), Some(&old_alone), false), failed);
+    }
+
+    #[test]
+    fn a_process_stands_by_takes_over_and_is_restarted_with_its_peer() {
+        let mut process = Process::beside(vec![OLD]);
+        for status in [peer_with(&[OLD, OWN]), peer_with(&[OWN])] {
+            assert!(process.is_at_peer(&status));
+            assert_eq!(process.follow(None, Some(&status), true), None);
+        }
+        assert_eq!(process.follow(None, None, true), None);
+        for exited in [None, Some(crash())] {
+            let end = process.follow(exited, Some(&peer_with(&[])), false);
+            assert_eq!(end, Some(End::Disconnected));
+        }
+    }
+
+    #[test]
+    fn a_peer_of_an_earlier_release_lists_no_processes() {
+        let mut process = Process::beside(Vec::new());
+        let connected = GetStatusResponse { connected: true, processes: Vec::new() };
+        assert!(refuses_standby(&connected) && process.is_at_peer(&connected));
+        let end = process.follow(Some(crash()), Some(&peer_with(&[])), false);
+        assert_eq!(end, Some(End::Failed(crash())));
+    }
 }

@@ -16,7 +16,7 @@ use super::stores::{find, select};
 pub struct Program {
     /// Name of its objects.
     pub name: String,
-    /// Whether a pod of it serves.
+    /// Whether a pod of it serves, with its present template.
     pub serves: bool,
     /// Why one does not, where that is known.
     pub trouble: Option<Trouble>,
@@ -75,11 +75,14 @@ async fn trouble(
     pods::trouble(context, &workload).await.map(Trouble::Pod)
 }
 
+/// Whether a pod of its present template serves: more pods do than there are earlier ones.
 fn serves(deployment: &Deployment) -> bool {
     let Some(status) = &deployment.status else { return false };
+    let updated = status.updated_replicas.unwrap_or(0);
+    let earlier = (status.replicas.unwrap_or(0) - updated).max(0);
     status.observed_generation == deployment.metadata.generation
-        && status.updated_replicas.unwrap_or(0) > 0
-        && status.available_replicas.unwrap_or(0) > 0
+        && updated > 0
+        && status.available_replicas.unwrap_or(0) > earlier
 }
 
 /// Whether every pod of it serves. While a new one does not, an earlier one may.

@@ -8,9 +8,11 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use weft_apiserver::{ApiServer, crash_after, normal};
 use weft_crypto::{Certificate, PrivateKey, SubjectAltName};
+use weft_objects::conditions::kind;
 use weft_package::PackageId;
 
 use super::operator::{NAMESPACE, Operator, apply_manifest, start_pods};
+use super::refusals::message;
 use super::runs::{
     PLURAL, Running, SMALL, bring_about, check_made_once, check_same, condition, undisturbed,
 };
@@ -229,4 +231,40 @@ async fn running_controllers_follow_at_once() {
     running.quiet().await;
     assert!(server.object("Secret", NAMESPACE, SECRETS[0]).is_none());
     running.stop().await;
+}
+
+/// An edit may also bring another package, which only the new pods answer to.
+#[tokio::test]
+async fn an_edit_that_crashes_is_reported_and_nothing_is_committed_for_it() {
+    let server = ApiServer::new();
+    bring_about(&server, SMALL, None).await;
+    server.edit("Chaincode", NAMESPACE, "asset", |chaincode| {
+        chaincode["spec"]["env"] = json!([{"name": "MODE", "value": "wrong"}]);
+    });
+    settle(&server).await;
+    let chaincode = server.object("Chaincode", NAMESPACE, "asset").unwrap();
+    let name = chaincode["status"]["programs"][0].as_str().unwrap();
+    let deployment = server.object("Deployment", NAMESPACE, name).unwrap();
+    let rolling = json!({
+        "observedGeneration": deployment["metadata"]["generation"], "replicas": 2,
+        "updatedReplicas": 1, "readyReplicas": 1, "availableReplicas": 1, "unavailableReplicas": 1,
+    });
+    server.set_status("Deployment", NAMESPACE, name, rolling);
+    let template = &deployment["spec"]["template"];
+    let metadata = json!({"name": "asset-new", "labels": template["metadata"]["labels"]});
+    let pod =
+        json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]});
+    server.put(&pod, NAMESPACE);
+    let ended = json!({"exitCode": 1, "reason": "Error", "message": "Error: unknown MODE"});
+    let container = json!({
+        "name": "chaincode", "image": "asset", "imageID": "", "ready": false, "restartCount": 1,
+        "state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": {"terminated": ended},
+    });
+    server.set_status("Pod", NAMESPACE, "asset-new", json!({"containerStatuses": [container]}));
+    settle(&server).await;
+
+    let ready = message(&server, "Chaincode", "asset", "Ready");
+    assert!(ready.contains("Error: unknown MODE"), "{ready}");
+    let committed = message(&server, "Chaincode", "asset", kind::COMMITTED);
+    assert_eq!(committed, format!("waits for {name} to serve"));
 }

@@ -35,14 +35,21 @@ pub enum Code {
         toolchain: String,
     },
     /// The image that a package of the type `k8s` names.
-    Image(String),
+    Image {
+        /// The image.
+        image: String,
+        /// Whether its peer lets a second process stand by.
+        can_stand_by: bool,
+    },
 }
 
 impl Code {
     /// The code of a package; `None` if its peer does not leave it to pods.
     pub fn of(package: &StoredPackage, toolchains: &Toolchains) -> Option<Code> {
         let Some(language) = Language::from_kind(&package.pod_type) else {
-            return (!package.image.is_empty()).then(|| Code::Image(package.image.clone()));
+            let code =
+                Code::Image { image: package.image.clone(), can_stand_by: package.takes_standby };
+            return (!package.image.is_empty()).then_some(code);
         };
         let toolchain = match language {
             Language::Go => &toolchains.go,

@@ -21,7 +21,7 @@
 //!   and others in development mode.
 //! - Source packages are built and run without containers, by a [`Launcher`].
 //! - A second registration of the same package ends that stream with ALREADY_EXISTS; Fabric
-//!   leaves the stream open and silent.
+//!   leaves the stream open and silent. For a package that pods run, it stands by and takes over.
 //! - A contract reached by `Connect` must announce the id of the dialled package.
 //! - A service may have several instances: the peer connects to every address of its name and distributes
 //!   the transactions. Fabric has one connection for a package.
@@ -66,6 +66,7 @@ mod runs;
 mod runtime;
 mod shared;
 mod shim;
+mod standby;
 mod state;
 mod supervise;
 mod transaction;

@@ -19,7 +19,9 @@ use crate::builds;
 use crate::connection::{Connection, OUTBOX};
 use crate::dial::{Registration, read_register, serve};
 use crate::package::{PackageId, StoreError};
+use crate::pods::pod_type;
 use crate::shared::Shared;
+use crate::standby::Listed;
 
 /// The service at which contracts register.
 #[derive(Clone)]
@@ -123,6 +125,7 @@ impl Session {
             tracing::warn!(address = self.address, %refusal, "refused a registration");
             Status::permission_denied(refusal.to_string())
         })?;
+        let _listed = self.stand_by(admitted.id(), &mut inbound).await?;
         let limit = self.shared.config.max_message_bytes;
         let connection =
             Connection::new(admitted, self.address, has_timestamp, self.out, self.closed, limit);
@@ -141,6 +144,29 @@ impl Session {
         }
         tracing::info!(chaincode = connection.id(), address = connection.address(), "registered");
         serve(&self.shared, connection, inbound).await
+    }
+
+    /// Has the process of a package that pods run wait until the earlier ones are gone.
+    async fn stand_by(
+        &self,
+        package_id: &str,
+        inbound: &mut Streaming<ChaincodeMessage>,
+    ) -> Result<Option<Listed>, Status> {
+        let Ok(id) = package_id.parse::<PackageId>() else { return Ok(None) };
+        let found = blocking(|| pod_type(&self.shared, &id)).await;
+        if !found.is_ok_and(|found| !found.kind.is_empty()) {
+            return Ok(None);
+        }
+        let listed = self.shared.pod_processes.add(package_id);
+        let leaves = async { while let Some(Ok(_)) = inbound.next().await {} };
+        tokio::select! {
+            // A process that need not wait keeps all its messages.
+            biased;
+            () = listed.turn() => {}
+            () = leaves => return Err(Status::cancelled("the stream ended while it stood by")),
+            () = self.closed.cancelled() => return Err(Status::unavailable("the peer shuts down")),
+        }
+        Ok(Some(listed))
     }
 
     /// Checks that the client is the announced contract. The certificate is checked before the package, so

@@ -121,6 +121,7 @@ impl Runtime {
             packages,
             launcher,
             pod_types: Default::default(),
+            pod_processes: Default::default(),
             registry: Registry::default(),
             resolver,
             metrics,

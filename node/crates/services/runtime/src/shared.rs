@@ -13,6 +13,7 @@ use crate::outages::Outages;
 use crate::package::{PackageId, PackageStore};
 use crate::registry::Registry;
 use crate::resolver::Resolver;
+use crate::standby::Processes;
 
 /// The parts of a runtime that its tasks use.
 pub(crate) struct Shared {
@@ -21,6 +22,7 @@ pub(crate) struct Shared {
     pub(crate) launcher: Option<Arc<Launcher>>,
     /// Cached, because reading one decompresses its package.
     pub(crate) pod_types: Mutex<HashMap<PackageId, PodType>>,
+    pub(crate) pod_processes: Processes,
     pub(crate) registry: Registry,
     pub(crate) outages: Arc<Outages>,
     pub(crate) resolver: Arc<dyn Resolver>,

@@ -1,5 +1,5 @@
 //! The pod that runs a source or `k8s` package for one peer. The contract registers with that peer,
-//! which takes one process for a package.
+//! at which one process of a package serves.
 //!
 //! The pod of a source package has three containers, which run one after the other:
 //!
@@ -57,6 +57,10 @@ const SCRATCH: Mount = Mount { name: "tmp", path: "/tmp" };
 const BUILT_SIZE: &str = "8Gi";
 /// The same for `/tmp`.
 const SCRATCH_SIZE: &str = "2Gi";
+/// How long a new pod's process must stay at the peer before the old pod is stopped.
+const SOURCE_READY_SECONDS: i32 = 5;
+/// The same for a `k8s` package. Nothing probes its image, so this has to cover the start too.
+const IMAGE_READY_SECONDS: i32 = 20;
 /// The kubelet takes a container's termination message from this file.
 const MESSAGE_FILE: &str = "/dev/termination-log";
 
@@ -140,7 +144,7 @@ impl PackagePod {
 pub fn deployment(pod: &PackagePod, owner: &OwnerReference) -> Result<Deployment, ResourceError> {
     let spec = match &pod.code {
         Code::Source { toolchain } => source_pod(pod, toolchain),
-        Code::Image(image) => common_pod(pod, contract_container(pod, image)),
+        Code::Image { image, .. } => common_pod(pod, contract_container(pod, image)),
     };
     let mut template = PodTemplateSpec {
         metadata: Some(ObjectMeta { labels: Some(pod.labels()), ..ObjectMeta::default() }),
@@ -154,6 +158,10 @@ pub fn deployment(pod: &PackagePod, owner: &OwnerReference) -> Result<Deployment
     Ok(Deployment {
         metadata,
         spec: DeploymentSpec {
+            min_ready_seconds: Some(match pod.code {
+                Code::Source { .. } => SOURCE_READY_SECONDS,
+                Code::Image { .. } => IMAGE_READY_SECONDS,
+            }),
             replicas: Some(i32::from(!pod.is_stopped)),
             revision_history_limit: Some(2),
             selector: selector(pod.selector()),
@@ -173,12 +181,12 @@ pub fn policy(pod: &PackagePod, owner: &OwnerReference) -> NetworkPolicy {
     NetworkPolicy { metadata: pod.meta(owner), spec: Some(spec) }
 }
 
-/// A new pod of a source package builds while the old one serves, and then waits for its turn at
-/// the peer. The image of a `k8s` package cannot wait.
+/// A new pod builds and starts while the old one serves, and stands by at the peer. A peer of an
+/// earlier release refuses a second process, which the image of a `k8s` package cannot wait out.
 fn strategy(code: &Code) -> DeploymentStrategy {
     let (surge, unavailable) = match code {
-        Code::Source { .. } => (1, 0),
-        Code::Image(_) => (0, 1),
+        Code::Source { .. } | Code::Image { can_stand_by: true, .. } => (1, 0),
+        Code::Image { can_stand_by: false, .. } => (0, 1),
     };
     DeploymentStrategy {
         rolling_update: Some(RollingUpdateDeployment {

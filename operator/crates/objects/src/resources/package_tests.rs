@@ -22,7 +22,8 @@ fn source() -> PackagePod {
 }
 
 fn image() -> PackagePod {
-    PackagePod { code: Code::Image("asset@sha256:00".to_owned()), ..source() }
+    let code = Code::Image { image: "asset@sha256:00".to_owned(), can_stand_by: true };
+    PackagePod { code, ..source() }
 }
 
 fn template(pod: &PackagePod) -> PodTemplateSpec {
@@ -96,4 +97,19 @@ fn the_service_account_of_the_nodes_is_not_inherited() {
     let own = pod_options(Some(&options("{serviceAccountName: own}")), Some(&network)).unwrap();
     assert_eq!(own.unwrap().service_account_name.as_deref(), Some("own"));
     assert!(pod_options(Some(&options("{tolerations: [{kay: a}]}")), None).is_err());
+}
+
+#[test]
+fn the_old_pod_serves_until_the_new_one_has_run_for_a_while() {
+    let rollout = |pod: &PackagePod| {
+        let spec = deployment(pod, &OwnerReference::default()).unwrap().spec;
+        assert!(spec.min_ready_seconds > Some(0));
+        spec.strategy.unwrap().rolling_update.unwrap().max_unavailable
+    };
+    for pod in [source(), image()] {
+        assert_eq!(rollout(&pod), Some(IntOrString::Int(0)));
+    }
+    // Its peer would refuse the new pod for ever.
+    let code = Code::Image { image: "asset@sha256:00".to_owned(), can_stand_by: false };
+    assert_eq!(rollout(&PackagePod { code, ..source() }), Some(IntOrString::Int(1)));
 }

@@ -7,11 +7,12 @@ use tonic::Code;
 use weft_package::{Label, Language, Package};
 use weft_protos::packages::packages_client::PackagesClient;
 use weft_protos::packages::{GetStatusRequest, ReadRequest};
+use weft_protos::peer::chaincode_message::Type;
 use weft_runtime::package::Connection;
 
 use crate::contract::contract;
 use crate::pki::{self, certificate};
-use crate::register::connect;
+use crate::register::{Raw, connect};
 use crate::support::{Peer, config, eventually, register};
 
 /// Installs a source package of more than one part, and returns its id and bytes.
@@ -67,4 +68,46 @@ async fn a_pod_fetches_its_own_package_and_no_other() {
     assert_eq!((source.pod_type.as_str(), source.size), ("node", bytes.len() as u64));
     assert!(source.connected && source.installed_at_ms > 0);
     assert_eq!(describe(&other).pod_type, "");
+}
+
+#[tokio::test]
+async fn a_second_pod_stands_by_until_the_first_is_gone() {
+    let mut peer = Peer::new(config());
+    let (id, _) = install_source(&peer);
+    let address = peer.listen().await;
+    let mut client =
+        PackagesClient::new(connect(address, Some(certificate(&[&id]))).await.unwrap());
+    let mut processes = async |count: usize| {
+        for _ in 0..1000 {
+            let status = client.get_status(GetStatusRequest { package_id: id.clone() }).await;
+            let found = status.unwrap().into_inner().processes;
+            if found.len() == count {
+                return found;
+            }
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        }
+        panic!("the peer never has {count} processes");
+    };
+    let announced = async || {
+        let raw = Raw::open(address, certificate(&[&id])).await;
+        raw.announce(&id).await;
+        raw
+    };
+    let mut old = announced().await;
+    assert_eq!(old.next().await.unwrap(), Type::Registered);
+    let serving = processes(1).await;
+
+    // One that crashes while it stands by leaves the first as it is.
+    let crashing = announced().await;
+    processes(2).await;
+    drop(crashing);
+    assert_eq!(processes(1).await, serving);
+    assert!(peer.runtime.is_connected(&id));
+
+    let mut new = announced().await;
+    let both = processes(2).await;
+    drop(old);
+    assert_eq!(new.next().await.unwrap(), Type::Registered);
+    assert_eq!(processes(1).await, both[1..]);
+    assert!(peer.runtime.stored_package(&id.parse().unwrap()).unwrap().takes_standby);
 }

@@ -96,13 +96,13 @@ pub async fn connect(
 }
 
 /// A stream to the peer, at the level of messages.
-struct Raw {
+pub struct Raw {
     out: mpsc::Sender<ChaincodeMessage>,
     inbound: Streaming<ChaincodeMessage>,
 }
 
 impl Raw {
-    async fn open(address: SocketAddr, shown: Shown) -> Self {
+    pub async fn open(address: SocketAddr, shown: Shown) -> Self {
         let (out, outbox) = mpsc::channel(16);
         let mut client = ChaincodeSupportClient::new(connect(address, Some(shown)).await.unwrap());
         let inbound = client.register(ReceiverStream::new(outbox)).await.unwrap().into_inner();
@@ -122,12 +122,12 @@ impl Raw {
         self.out.send(message).await.unwrap();
     }
 
-    async fn announce(&self, id: &str) {
+    pub async fn announce(&self, id: &str) {
         let id = ChaincodeId { name: id.into(), ..Default::default() };
         self.send(Type::Register, id.encode_to_vec()).await;
     }
 
-    async fn next(&mut self) -> Result<Type, Status> {
+    pub async fn next(&mut self) -> Result<Type, Status> {
         self.inbound.next().await.unwrap().map(|message| message.r#type())
     }
 }
