@@ -16,7 +16,7 @@ use super::nodes::Node;
 use super::runner::Runner;
 use super::wait::Patience;
 
-/// Time for nodes to catch up with the furthest one.
+/// Time for a node that is behind to get its next block.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 impl Runner {
@@ -85,8 +85,10 @@ impl Runner {
         let mut patience = Patience::new(PATIENCE);
         loop {
             let found = self.height(access, channel, node).await;
-            if found.as_ref().is_ok_and(|height| *height >= target) {
-                return Ok(());
+            match &found {
+                Ok(height) if *height >= target => return Ok(()),
+                Ok(height) => patience.follow(&node.name, *height, target),
+                Err(_) => {}
             }
             if patience.lasts().await {
                 continue;

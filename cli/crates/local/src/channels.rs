@@ -36,7 +36,7 @@ use super::state::{ChannelRecord, State};
 use super::wait::Patience;
 
 /// How long a channel may take for one step towards what it should be, such as the election of a
-/// leader or the catching up of an orderer.
+/// leader or the next block of a node that catches up.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Channels that are worked on at once. Most of a channel's time is spent waiting for its nodes.
@@ -146,6 +146,9 @@ impl Runner {
                     changes.add(&outcome);
                     known_height = outcome.heights.values().copied().fold(known_height, u64::max);
                     state.lock().await.record_height(&self.layout, &channel.id, known_height)?;
+                    for (node, height) in &outcome.heights {
+                        patience.follow(node, *height, known_height);
+                    }
                     // The message has the bytes that are written or read so far.
                     let wait =
                         outcome.peers.clone().filter(|wait| wait.reason == JOINING_BY_SNAPSHOT);

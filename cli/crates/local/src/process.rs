@@ -124,6 +124,12 @@ impl ProcessId {
         Some(Usage { cpu: stat.cpu()?, resident_bytes })
     }
 
+    /// How many bytes it has read from files (proc(5), `/proc/PID/io`).
+    pub(super) fn bytes_read(self) -> Option<u64> {
+        let counters = fs::read_to_string(format!("/proc/{}/io", self.pid)).ok()?;
+        counters.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse().ok())
+    }
+
     /// The name and the CPU time of each thread that it has now.
     pub fn threads(self) -> Vec<(String, Duration)> {
         let thread = |task: fs::DirEntry| {

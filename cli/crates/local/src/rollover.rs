@@ -1,5 +1,6 @@
 //! [Roll-overs](weft_model::pki::rollover) of a local network's CAs, by the operator's rules.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use weft_converge::rollover::Goal;
@@ -58,7 +59,12 @@ impl Runner {
         let (access, nodes) =
             (self.ledger_access(), Vec::from_iter(self.nodes.iter().map(node_ref)));
         let mut patience = Patience::new(PATIENCE + 2 * self.network.ordering.consensus.delay());
+        let mut awaited = BTreeSet::new();
         while let Err(missing) = goal.is_reached(&access, &nodes).await {
+            // It names the first channel or node that has not followed: another one is progress.
+            if awaited.insert(missing.clone()) {
+                patience.renew();
+            }
             if !patience.lasts().await {
                 return Err(LocalError::Unready(vec![Unready::new(
                     &subject,

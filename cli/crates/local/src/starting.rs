@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::TcpListener;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::future::{join_all, try_join_all};
 use tokio::net::TcpStream;
@@ -24,6 +24,8 @@ use super::wait::Patience;
 
 /// Time for a node to serve after its start.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// The same while it keeps reading, as for the recovery of its stores. A pod gets as long.
+const RECOVERY: Duration = Duration::from_secs(300);
 /// Time for the system to take a killed process's sockets away.
 const PORTS_PATIENCE: Duration = Duration::from_secs(3);
 
@@ -120,16 +122,23 @@ impl Runner {
         let [_, operations, extra] = node.sockets();
         let url = format!("http://{operations}/healthz");
         let mut patience = Patience::new(PATIENCE);
+        let began = Instant::now();
         loop {
             if client.get(&url).await.is_ok_and(|response| response.status.is_success())
                 && TcpStream::connect(&extra).await.is_ok()
             {
                 return Ok(());
             }
+            let read =
+                self.state.processes.get(&node.name).and_then(|process| process.bytes_read());
+            if let Some(bytes) = read.filter(|_| began.elapsed() < RECOVERY) {
+                // In MiB, which these polls do not add up to.
+                patience.follow(&node.name, bytes >> 20, u64::MAX);
+            }
             let what = match self.is_running(&node.name) {
                 false => "it ended".to_owned(),
                 true if patience.lasts().await => continue,
-                true => format!("it does not serve after {} s", PATIENCE.as_secs()),
+                true => format!("it does not serve after {} s", began.elapsed().as_secs()),
             };
             return Err(Unready::new(&node.name, self.with_last_words(&node.name, &what)));
         }
