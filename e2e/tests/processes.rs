@@ -33,6 +33,7 @@ mod fault_tls;
 mod fault_torn;
 mod fault_wall_clock;
 mod files;
+mod fixed_ports;
 mod flood;
 mod gm_network;
 mod hung_contracts;

@@ -22,10 +22,10 @@ use weft_plan::chaincode::PackageFile;
 use super::channels::node_ref;
 use super::error::LocalError;
 use super::files;
+use super::held::says_port_is_taken;
 use super::nodes::Node;
 use super::packing;
 use super::peer_contracts::{self, PeerContract, ProcessState};
-use super::replacing::says_port_is_taken;
 use super::runner::{Deploy, Runner};
 use super::state::package_name;
 use super::wait::Patience;
@@ -153,10 +153,21 @@ impl Runner {
         let failed = |what| LocalError::Chaincode { chaincode: chaincode.name.clone(), what };
         for process in processes.iter().filter(|process| process.contract == contract) {
             let PeerContract { peer, log, .. } = process;
-            while !has_started(process.state().await, peer, log, &mut patience)
-                .await
-                .map_err(failed)?
-            {}
+            loop {
+                let state = match process.state().await {
+                    // The peer stops the earlier version, which has the port, in a few seconds.
+                    ProcessState::Failed(line) if says_port_is_taken(&line) => {
+                        if patience.lasts().await {
+                            continue;
+                        }
+                        ProcessState::Failed(line)
+                    }
+                    state => state,
+                };
+                if has_started(state, peer, log, &mut patience).await.map_err(failed)? {
+                    break;
+                }
+            }
         }
         Ok(())
     }

@@ -129,9 +129,9 @@ pub(super) enum Move {
 }
 
 impl Begun<'_> {
-    /// The keys of the programs that are to serve.
+    /// The keys of the programs that may still fail to start. A replacement listens already.
     pub(super) fn keys(&self) -> impl Iterator<Item = String> {
-        self.services.iter().map(Service::key)
+        self.services.iter().filter(|service| service.next != Move::Replace).map(Service::key)
     }
 }
 
@@ -271,7 +271,7 @@ impl Runner {
         }
         for service in begun.services.iter().filter(|one| one.next == Move::Replace) {
             match &defined {
-                Ok(_) => self.promote(service).await?,
+                Ok(_) => self.promote(chaincode, service).await?,
                 // Refused before any approval.
                 Err(LocalError::Ledger(LedgerError::Plan(_))) => {
                     self.discard_replacement(&service.name).await?
@@ -381,6 +381,10 @@ impl Runner {
             let trial = Service { address, ..service.clone() };
             let env = self.environment_of_service(channel, chaincode, &trial);
             self.start_replacement(chaincode, &trial, Process { env, ..program.clone() }).await?;
+            self.forget_replacement(&service.name).await?;
+        }
+        if service.next == Move::Start && self.is_running(&replacement_key(&service.name)) {
+            // The change is taken back, and its program may have this one's port or lock.
             self.forget_replacement(&service.name).await?;
         }
         self.ensure_process(&service.key(), program).await

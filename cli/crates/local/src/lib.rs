@@ -22,6 +22,7 @@ mod error;
 pub mod expiry;
 pub mod files;
 pub mod hangs;
+mod held;
 pub mod layout;
 mod lock;
 pub mod logs;

@@ -150,11 +150,16 @@ impl ProcessId {
             Some(stat) if stat.field(22) != Some(self.started) => return false,
             _ => {}
         }
+        self.group().any(is_marked)
+    }
+
+    /// The ids of the processes in the group that it began.
+    pub(super) fn group(self) -> impl Iterator<Item = u32> {
         let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
         let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
-        ids.into_iter().any(|pid| {
-            let stat = Stat::of(pid).filter(|stat| !stat.has_ended());
-            stat.is_some_and(|stat| stat.field(5) == Some(self.pid.into())) && is_marked(pid)
+        ids.filter(move |pid| {
+            let stat = Stat::of(*pid).filter(|stat| !stat.has_ended());
+            stat.is_some_and(|stat| stat.field(5) == Some(self.pid.into()))
         })
     }
 

@@ -7,6 +7,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::error::LocalError;
+use super::held::Held;
 use super::layout::Layout;
 use super::logs;
 use super::process::{ProcessId, Program};
@@ -49,7 +50,7 @@ pub(super) async fn start(
     program: Program,
 ) -> Result<(), LocalError> {
     if let Some(process) = state.processes.get(key).copied() {
-        process.stop(&program.name, STOP_PATIENCE).await?;
+        stop(process, &program.name).await?;
     }
     // A log that cannot be cut is no reason not to start.
     let _ = logs::bound(&program.log, logs::MAX_BYTES);
@@ -67,6 +68,14 @@ pub(super) async fn start(
     }
     state.save(layout)?;
     spawned?;
+    Ok(())
+}
+
+/// Stops a program so that the next one can have its ports.
+pub(super) async fn stop(process: ProcessId, name: &str) -> Result<(), LocalError> {
+    let held = Held::of(process);
+    process.stop(name, STOP_PATIENCE).await?;
+    held.await_release().await;
     Ok(())
 }
 

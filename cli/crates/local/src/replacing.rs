@@ -4,18 +4,24 @@
 //! program that serves is stopped only after the replacement listens and, if it has another package,
 //! after the channel has switched to it. A run that ends in between leaves both supervised, and the
 //! next run completes or undoes the change.
+//!
+//! Two runs cannot share a fixed port or a lock, such as a debugger's. A replacement that fails for
+//! that reason starts again after the earlier program has stopped, and one that runs on without it
+//! restarts once the switch is done.
 
+use tokio::time::Instant;
 use weft_model::Chaincode;
 
 use super::chaincodes::Service;
 use super::error::LocalError;
+use super::held::Held;
 use super::process::Program;
-use super::programs::{self, STOP_PATIENCE};
+use super::programs;
 use super::runner::Runner;
-use super::state::{program_key, replacement_key};
+use super::state::{program_key, replacement_key, split_organization};
 
-/// Lines of a program's output in which a taken port is looked for.
-const LAST_LINES: usize = 40;
+/// Lines of a program's output in which a taken port is looked for. Stacks may follow it.
+const LAST_LINES: usize = 2000;
 
 impl Runner {
     /// Starts the replacement of a service's program, and waits until it listens. One that does not
@@ -27,9 +33,17 @@ impl Runner {
         program: Program,
     ) -> Result<(), LocalError> {
         let mut listens = self.launch(chaincode, service, program.clone()).await;
-        if listens.is_err() && self.found_port_taken(&replacement_key(&service.name)) {
-            // A program with a fixed port, such as a debugger's, cannot run twice.
-            self.stop_process(&program_key(&service.name)).await?;
+        let replacement = replacement_key(&service.name);
+        let mut in_the_way = Vec::new();
+        if listens.is_err() {
+            let output = self.output_of(&replacement);
+            in_the_way = self.predecessors(service, |held| held.may_explain(&output));
+        }
+        if !in_the_way.is_empty() {
+            self.stop_process(&replacement).await?;
+            for key in &in_the_way {
+                self.stop_process(key).await?;
+            }
             listens = self.launch(chaincode, service, program).await;
         }
         if listens.is_err() {
@@ -46,12 +60,33 @@ impl Runner {
     ) -> Result<(), LocalError> {
         let key = replacement_key(&service.name);
         self.ensure_process(&key, program).await?;
-        self.await_service(chaincode, service, &key, tokio::time::Instant::now()).await
+        self.await_service(chaincode, service, &key, Instant::now()).await
     }
 
-    fn found_port_taken(&self, key: &str) -> bool {
-        let ended = self.state.programs.get(key).filter(|_| !self.is_running(key));
-        ended.is_some_and(|started| says_port_is_taken(&started.last_words(LAST_LINES)))
+    /// The keys of the running programs that a service takes over from, if what they have `matters`.
+    /// With a change of `shared` they have other keys than the service.
+    fn predecessors(&self, service: &Service, matters: impl Fn(&Held) -> bool) -> Vec<String> {
+        let (contract, organization) = split_organization(&service.name);
+        let precedes = |name: &str| {
+            let (its_contract, its_organization) = split_organization(name);
+            name == service.name
+                || (its_contract == contract
+                    && its_organization.is_some() != organization.is_some())
+        };
+        let names = self.state.packages.keys().filter(|name| precedes(name.as_str()));
+        let keys = names.map(|name| program_key(name));
+        keys.filter(|key| self.is_running(key) && matters(&self.held_by(key))).collect()
+    }
+
+    fn held_by(&self, key: &str) -> Held {
+        let held = self.state.processes.get(key).map(|process| Held::of(*process));
+        let is_chosen = |port: u16| self.state.ports.values().any(|chosen| *chosen == port);
+        held.unwrap_or_default().without_ports(is_chosen)
+    }
+
+    fn output_of(&self, key: &str) -> String {
+        let started = self.state.programs.get(key);
+        started.map(|started| started.last_words(LAST_LINES)).unwrap_or_default()
     }
 
     /// Ends the replacement of a package's program, and has the earlier program run.
@@ -76,9 +111,18 @@ impl Runner {
     }
 
     /// Records the package that the channel has switched to, and stops the program of the earlier one.
-    pub(super) async fn promote(&mut self, service: &Service) -> Result<(), LocalError> {
+    pub(super) async fn promote(
+        &mut self,
+        chaincode: &Chaincode,
+        service: &Service,
+    ) -> Result<(), LocalError> {
         let key = program_key(&service.name);
         let replacement = replacement_key(&service.name);
+        let held = self.held_by(&replacement);
+        let output = self.output_of(&replacement);
+        let mut in_the_way =
+            self.predecessors(service, |earlier| earlier.is_missed_by(&held, &output));
+        let is_deprived = self.is_running(&replacement) && !in_the_way.is_empty();
         if let Some(started) = self.state.programs.remove(&replacement) {
             self.stop_process(&key).await?;
             let state = &mut self.state;
@@ -86,23 +130,30 @@ impl Runner {
             let process = state.processes.remove(&replacement);
             state.processes.extend(process.map(|process| (key.clone(), process)));
             let port = state.ports.remove(&replacement);
-            state.ports.extend(port.map(|port| (key, port)));
+            state.ports.extend(port.map(|port| (key.clone(), port)));
         }
         self.state.packages.insert(service.name.clone(), service.package.id.clone());
-        Ok(self.state.save(&self.layout)?)
+        self.state.save(&self.layout)?;
+        if let Some(started) = self.state.programs.get(&key).filter(|_| is_deprived).cloned() {
+            let name = &started.program.name;
+            self.note(&format!(
+                "{name} restarts to get a port or lock that its earlier version had"
+            ));
+            in_the_way.retain(|earlier| *earlier != key);
+            for earlier in &in_the_way {
+                self.stop_process(earlier).await?;
+            }
+            programs::start(&self.layout, &mut self.state, &key, started.program).await?;
+            self.await_service(chaincode, service, &key, Instant::now()).await?;
+        }
+        Ok(())
     }
 
     async fn stop_process(&mut self, key: &str) -> Result<(), LocalError> {
-        if let Some(process) = self.state.processes.get(key) {
-            process.stop(key, STOP_PATIENCE).await?;
+        if let Some(process) = self.state.processes.get(key).copied() {
+            programs::stop(process, key).await?;
         }
         self.state.processes.remove(key);
         Ok(())
     }
-}
-
-/// Whether output has `EADDRINUSE`, by its name or by the C library's text for it.
-pub(super) fn says_port_is_taken(output: &str) -> bool {
-    let output = output.to_lowercase();
-    ["addrinuse", "address already in use", "address in use"].iter().any(|one| output.contains(one))
 }
