@@ -13,6 +13,7 @@ mod packages;
 mod pods;
 mod rbac;
 mod readme;
+mod recovery;
 mod schema;
 mod values;
 

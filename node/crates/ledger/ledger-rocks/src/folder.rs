@@ -77,8 +77,9 @@ pub(crate) fn stored_columns(path: &Path) -> Result<Vec<String>, KvError> {
         Ok(_) => {}
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let what = format!(
-                "{} holds files of a database and no CURRENT: restore the folder from a backup, \
-                 or remove it and join the channel again",
+                "{} holds files of a database and no CURRENT: move it away and join the channel \
+                 again, or restore a peer or CA server from a backup; never start one orderer from \
+                 an old copy",
                 path.display()
             );
             return Err(KvError::Corrupt { what });

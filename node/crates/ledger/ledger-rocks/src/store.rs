@@ -203,7 +203,8 @@ fn check_synced(path: &Path, db: &Db, record: Option<Synced>) -> Result<Synced, 
     if found < synced {
         let what = format!(
             "{store}: the write-ahead log ends at write {found}, but writes up to {synced} were \
-             synced; restore the folder from a backup, or remove it and join the channel again"
+             synced; move its directory away and join the channel again, or restore a peer or CA \
+             server from a backup; never start one orderer from an old copy"
         );
         return Err(KvError::Corrupt { what });
     }
