@@ -17,7 +17,7 @@ use weft_rpc::listen::PeerInfo;
 use crate::admission::Holder;
 use crate::package::{PackageId, StoreError};
 use crate::runtime::Runtime;
-use crate::shared::{PodType, Shared};
+use crate::shared::PodType;
 
 /// Largest part of a package in one answer, bytes.
 const PART_BYTES: u64 = 1024 * 1024;
@@ -102,7 +102,7 @@ impl Runtime {
     pub fn stored_package(&self, id: &PackageId) -> Result<StoredPackage, StoreError> {
         let metadata = self.packages().file(id)?.metadata().ok();
         let installed = metadata.as_ref().and_then(|file| file.modified().ok());
-        let PodType { kind, image } = pod_type(self.shared(), id)?;
+        let PodType { kind, image } = self.shared().pod_type(id)?;
         let package_id = id.to_string();
         let hangs = self.outages().hangs(&package_id).into_iter();
         let hangs = hangs.map(|hang| Hang { address: hang.address, at_ms: unix_millis(hang.at) });
@@ -119,28 +119,4 @@ impl Runtime {
             definitions: Vec::new(),
         })
     }
-}
-
-/// The type of an installed package, if pods run it. Blocks on the disk.
-pub(crate) fn pod_type(shared: &Shared, id: &PackageId) -> Result<PodType, StoreError> {
-    let runs_here = shared
-        .launcher
-        .as_ref()
-        .is_some_and(|launcher| !launcher.builder.only_stores() || launcher.is_built(id));
-    if runs_here {
-        return Ok(PodType::default());
-    }
-    if let Some(known) = shared.pod_types.lock().get(id) {
-        return Ok(known.clone());
-    }
-    let package = shared.packages.package(id)?;
-    let mut found = PodType::default();
-    if package.is_image() {
-        found.image = package.image().map_err(StoreError::Package)?.to_string();
-    }
-    if package.is_image() || package.language().is_some() {
-        found.kind = package.kind().to_ascii_lowercase();
-    }
-    shared.pod_types.lock().insert(id.clone(), found.clone());
-    Ok(found)
 }

@@ -19,7 +19,6 @@ use crate::builds;
 use crate::connection::{Connection, OUTBOX};
 use crate::dial::{Registration, read_register, serve};
 use crate::package::{PackageId, StoreError};
-use crate::pods::pod_type;
 use crate::shared::Shared;
 use crate::standby::Listed;
 
@@ -153,7 +152,7 @@ impl Session {
         inbound: &mut Streaming<ChaincodeMessage>,
     ) -> Result<Option<Listed>, Status> {
         let Ok(id) = package_id.parse::<PackageId>() else { return Ok(None) };
-        let found = blocking(|| pod_type(&self.shared, &id)).await;
+        let found = blocking(|| self.shared.pod_type(&id)).await;
         if !found.is_ok_and(|found| !found.kind.is_empty()) {
             return Ok(None);
         }

@@ -10,7 +10,7 @@ use crate::config::RuntimeConfig;
 use crate::launcher::Launcher;
 use crate::metrics::RuntimeMetrics;
 use crate::outages::Outages;
-use crate::package::{PackageId, PackageStore};
+use crate::package::{PackageId, PackageStore, StoreError};
 use crate::registry::Registry;
 use crate::resolver::Resolver;
 use crate::standby::Processes;
@@ -28,6 +28,32 @@ pub(crate) struct Shared {
     pub(crate) resolver: Arc<dyn Resolver>,
     pub(crate) metrics: Option<RuntimeMetrics>,
     pub(crate) shutdown: CancellationToken,
+}
+
+impl Shared {
+    /// The type of an installed package, if pods run it. Blocks on the disk.
+    pub(crate) fn pod_type(&self, id: &PackageId) -> Result<PodType, StoreError> {
+        let runs_here = self
+            .launcher
+            .as_ref()
+            .is_some_and(|launcher| !launcher.builder.only_stores() || launcher.is_built(id));
+        if runs_here {
+            return Ok(PodType::default());
+        }
+        if let Some(known) = self.pod_types.lock().get(id) {
+            return Ok(known.clone());
+        }
+        let package = self.packages.package(id)?;
+        let mut found = PodType::default();
+        if package.is_image() {
+            found.image = package.image().map_err(StoreError::Package)?.to_string();
+        }
+        if package.is_image() || package.language().is_some() {
+            found.kind = package.kind().to_ascii_lowercase();
+        }
+        self.pod_types.lock().insert(id.clone(), found.clone());
+        Ok(found)
+    }
 }
 
 /// The type and image of a package that pods run; empty for any other.
