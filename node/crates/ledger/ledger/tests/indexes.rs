@@ -7,6 +7,7 @@ use weft_ledger::indexes::Keyspace;
 use weft_ledger::kv::column::{DERIVED_COLUMNS, INDEX_ENTRIES, PRIVATE_INDEX_ENTRIES};
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Batch, Column, Direction, Durability, KeyRange, Kv, KvRead};
+use weft_ledger::simulator::QueryLimits;
 use weft_ledger::updates::PrivateUpdate;
 use weft_ledger::{Ledger, SearchError, SimulationError, Simulator, StateSearch, Version};
 use weft_query::{IndexDefinition, Page};
@@ -22,6 +23,12 @@ fn sized(size: usize) -> Bytes {
 
 fn index_on(collection: Option<&str>, field: &str) -> (Option<String>, IndexDefinition) {
     let file = format!(r#"{{"index":{{"fields":["{field}"]}},"ddoc":"d","name":"n"}}"#);
+    (collection.map(str::to_owned), IndexDefinition::parse(file.as_bytes()).unwrap())
+}
+
+/// An index with `body` as the `index` of its file, in a design document of its own name.
+fn named(collection: Option<&str>, name: &str, body: &str) -> (Option<String>, IndexDefinition) {
+    let file = format!(r#"{{"index":{body},"ddoc":"{name}","name":"{name}"}}"#);
     (collection.map(str::to_owned), IndexDefinition::parse(file.as_bytes()).unwrap())
 }
 
@@ -62,6 +69,16 @@ fn keys(mut search: StateSearch) -> Vec<String> {
     std::iter::from_fn(|| search.next(&|| false).unwrap()).map(|row| row.key).collect()
 }
 
+/// The rows of one page of the public state, and its bookmark.
+fn answer(ledger: &Ledger, query: &str, page: &Page) -> (Vec<(String, Bytes)>, String) {
+    let keyspace = Keyspace::new("cc", None);
+    let limits = ledger.query_limits();
+    let mut search = StateSearch::open(ledger.state(), keyspace, query, page, limits).unwrap();
+    let rows = std::iter::from_fn(|| search.next(&|| false).unwrap());
+    let rows = rows.map(|row| (row.key, row.value)).collect();
+    (rows, search.search().bookmark())
+}
+
 fn entries(store: &dyn KvRead, column: Column) -> usize {
     store.scan(column, &KeyRange::all(), Direction::Forward, usize::MAX).unwrap().len()
 }
@@ -94,10 +111,66 @@ fn an_index_is_built_between_blocks_and_used_when_it_is_complete() {
     assert_eq!(ledger.indexes().list()[0].keys_read, Some(512));
     assert!(matches!(open(&ledger, None, BY_SIZE), Err(SearchError::Building { .. })));
     let unsorted = open(&ledger, None, r#"{"selector":{"size":{"$lt":10}}}"#).unwrap();
-    assert!(unsorted.search().scans());
+    assert!(unsorted.costliest().scans());
     assert_eq!(keys(unsorted), ["k0001", "k0511", "k0512", "k1101", "k5000"]);
     build(&ledger);
     assert_follows_state(&ledger);
+}
+
+#[test]
+fn a_query_has_the_same_answer_before_and_after_its_index_is_built() {
+    let ledger = memory_ledger();
+    write(&ledger, (0..300).map(|number| (number, 1 + number * 7 % 150)));
+    let by_other = named(None, "z", r#"{"fields":["other"]}"#);
+    let both = named(None, "y", r#"{"fields":["size","other"]}"#);
+    ledger.indexes().define("cc", "first", &[by_other, both]).unwrap();
+    build(&ledger);
+    let by_size = named(None, "a", r#"{"fields":["size"]}"#);
+    let small = r#"{"fields":["size"],"partial_filter_selector":{"size":{"$lt":20}}}"#;
+    ledger.indexes().define("cc", "second", &[by_size, named(None, "small", small)]).unwrap();
+
+    let cases = [
+        // In place of the keys, with more rows than one chunk has.
+        (r#"{"selector":{"size":{"$gt":5}}}"#, 0),
+        (r#"{"selector":{"size":{"$gt":5}},"skip":3,"fields":["other"]}"#, 0),
+        (r#"{"selector":{"other":{"$exists":true}},"sort":[{"size":"desc"}]}"#, 0),
+        // In place of another index, whose bookmarks look the same.
+        (r#"{"selector":{"size":{"$gt":5},"other":{"$gt":0}},"use_index":"a"}"#, 0),
+        (r#"{"selector":{"size":{"$exists":true},"other":{"$gt":0}},"use_index":"a"}"#, 7),
+        // The index leaves rows out.
+        (r#"{"selector":{"size":{"$gt":5}},"use_index":"small"}"#, 0),
+        (r#"{"selector":{"size":{"$gt":5}},"use_index":"small"}"#, 7),
+    ];
+    let answers = || {
+        cases.map(|(query, size)| {
+            let (rows, bookmark) = answer(&ledger, query, &Page { size, bookmark: String::new() });
+            assert!(!rows.is_empty(), "{query}");
+            (rows, answer(&ledger, query, &Page { size, bookmark }))
+        })
+    };
+    let early = answers();
+    build(&ledger);
+    for ((early, late), case) in early.into_iter().zip(answers()).zip(cases) {
+        assert_eq!(early, late, "{case:?}");
+    }
+}
+
+#[test]
+fn too_many_matches_for_an_unfinished_index_are_an_error_but_a_page_is_not() {
+    let ledger = memory_ledger();
+    write(&ledger, (0..100).map(|number| (number, 200 - number)));
+    define(&ledger, None, "size");
+    let limits = QueryLimits { page_bytes: 1000, ..QueryLimits::default() };
+    let search = |size: usize| {
+        let page = Page { size, bookmark: String::new() };
+        let query = r#"{"selector":{"size":{"$gt":0}}}"#;
+        StateSearch::open(ledger.state(), Keyspace::new("cc", None), query, &page, &limits).unwrap()
+    };
+    let mut all = search(0);
+    for _ in 0..2 {
+        assert!(matches!(all.next(&|| false), Err(SearchError::Building { .. })));
+    }
+    assert_eq!(keys(search(2)), ["k0000", "k0001"]);
 }
 
 #[test]

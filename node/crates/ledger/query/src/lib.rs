@@ -39,6 +39,6 @@ pub use document::{
 pub use error::{QueryError, SourceError};
 pub use index::{IndexDefinition, IndexError, entries_of};
 pub use limits::{Dialect, Limits};
-pub use plan::Span;
+pub use plan::{Span, chosen_index};
 pub use query::Query;
 pub use search::{Page, Row, Search, Source};

@@ -73,6 +73,12 @@ pub(crate) fn plan(query: &Query, indexes: &[&IndexDefinition]) -> Result<Plan, 
     Ok(Plan { index: None, span, scans })
 }
 
+/// The position of the index that a query would read among these; `None` if none is usable.
+#[must_use]
+pub fn chosen_index(query: &Query, indexes: &[&IndexDefinition]) -> Option<usize> {
+    choose(query, indexes, &Ranges::of(&query.selector)).map(|(position, _)| position)
+}
+
 /// Of the usable indexes: one that the query names, then the one with most leading fields that
 /// have bounds, then the one with fewest fields, then the first by name.
 fn choose<'i>(

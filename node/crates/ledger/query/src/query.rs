@@ -66,6 +66,12 @@ impl Query {
         Ok(query)
     }
 
+    /// The query for all of its matches with their whole values, from any index that fits.
+    #[must_use]
+    pub fn all_matches(&self) -> Self {
+        Self { fields: None, skip: 0, use_index: None, bookmark: String::new(), ..self.clone() }
+    }
+
     fn set(&mut self, option: &str, value: &Value<'_>) -> Result<(), QueryError> {
         let needs = |what| QueryError::invalid("invalid_value", format!("{option} must be {what}"));
         match (option, value) {

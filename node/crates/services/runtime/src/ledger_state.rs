@@ -205,8 +205,8 @@ impl StateAccess for LedgerState {
             None => self.failed("open a rich query")(error),
         })?;
         self.private_queried |= collection.is_some();
-        let scans = search.search().scans();
-        let advice = if scans { search.search().advice() } else { None };
+        let scans = search.costliest().scans();
+        let advice = if scans { search.costliest().advice() } else { None };
         let search = OpenSearch::new(search, page.is_some(), *self.ledger.query_limits());
         Ok(RichQuery { id: self.keep(Query::Rich(Box::new(search))), scans, advice })
     }

@@ -4,7 +4,7 @@
 //! - An index has exactly the entries of the keys that it covers. They change in the same write as
 //!   the keys, so expiry and purges remove them too.
 //! - A new index covers a growing prefix of the keys, recorded with each step of its build. Queries
-//!   use it once it covers all.
+//!   read it once it covers all.
 //! - Indexes are derived from the state, and a backup leaves them out. After a release that does
 //!   not know them has written blocks, they are built again.
 

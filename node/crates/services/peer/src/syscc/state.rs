@@ -95,7 +95,7 @@ impl Inspection<'_> {
                 Err(Stop::Failed(reason)) => return Err(reason),
             }
         };
-        let search = results.search.search();
+        let search = results.search.costliest();
         let wastes_rows = search.scans() || search.examined() > matched;
         let advice = search.advice().filter(|_| wastes_rows);
         let advice =
