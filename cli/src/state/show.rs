@@ -236,11 +236,12 @@ mod tests {
             size,
             is_complete: keys_read == 0,
             keys_read,
+            ..IndexStatus::default()
         };
         let size = IndexSize { entries: 70, bytes: 2049 };
         let all = vec![status("", "one", Some(size), 0), status("prices", "t\n", None, 512)];
         assert_eq!(
-            indexes(IndexList { indexes: all }, Output::Text).unwrap(),
+            indexes(IndexList { indexes: all, package_id: String::new() }, Output::Text).unwrap(),
             "CHAINCODE  COLLECTION  INDEX  FIELDS  ENTRIES  KiB  STATE\n\
              asset      -           d/one  a, b         70    3  ready\n\
              asset      prices      d/t\\n  a, b          -    -  building, 512 keys read\n"

@@ -3,9 +3,10 @@
 use bytes::Bytes;
 use prost::Message;
 use weft_protos::inspection::{
-    Explanation, HotKey, HotKeys, IndexList, IndexQuery, StatePage, StateQuery,
+    DropIndexResult, Explanation, HotKey, HotKeys, IndexList, IndexName, IndexQuery, StatePage,
+    StateQuery,
 };
-use weft_protos::names::{EXPLAIN_QUERY, GET_HOT_KEYS, LIST_INDEXES, QUERY_STATE};
+use weft_protos::names::{DROP_INDEX, EXPLAIN_QUERY, GET_HOT_KEYS, LIST_INDEXES, QUERY_STATE};
 use weft_types::ChannelId;
 
 use crate::error::ClientError;
@@ -58,6 +59,23 @@ impl Peer {
     ) -> Result<IndexList, ClientError> {
         let query = IndexQuery { chaincode: chaincode.unwrap_or_default().to_owned() };
         self.inspect(channel, LIST_INDEXES, &query).await
+    }
+
+    /// Drops an index that its chaincode's current package lacks, and says whether the peer had it.
+    ///
+    /// # Errors
+    /// [`ClientError::Proposal`] if the package defines the index, or the signer is no administrator
+    /// of the peer. No ACL changes that.
+    pub async fn drop_index(
+        &self,
+        channel: &ChannelId,
+        index: &IndexName,
+    ) -> Result<bool, ClientError> {
+        let args: Vec<Bytes> =
+            vec![DROP_INDEX.into(), channel.to_string().into(), index.encode_to_vec().into()];
+        let answer = self.call_args(None, "cscc", args).await;
+        let answer = answer.map_err(|error| reworded(error, DROP_INDEX))?;
+        self.read(answer).map(|DropIndexResult { was_present }| was_present)
     }
 
     async fn inspect<M: Message + Default>(

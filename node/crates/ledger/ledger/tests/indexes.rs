@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use weft_ledger::indexes::Keyspace;
+use weft_ledger::indexes::{DropError, Keyspace};
 use weft_ledger::kv::column::{DERIVED_COLUMNS, INDEX_ENTRIES, PRIVATE_INDEX_ENTRIES};
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Batch, Column, Direction, Durability, KeyRange, Kv, KvRead};
@@ -240,6 +240,90 @@ fn an_index_replaces_its_namesake_with_all_entries() {
         .define("cc", "next", &[index_on(None, "other"), index_on(None, "size")])
         .unwrap();
     assert!(!ledger.indexes().build_step().unwrap(), "the last file of a name counts");
+}
+
+/// The name of each index, and whether it is a leftover.
+fn listed(ledger: &Ledger) -> Vec<(String, bool)> {
+    let all = ledger.indexes().list().into_iter();
+    all.map(|index| (index.definition.name().to_owned(), index.is_leftover)).collect()
+}
+
+#[test]
+fn a_leftover_serves_until_it_is_dropped_and_returns_only_with_a_package() {
+    let store = Arc::new(MemoryKv::new());
+    let ledger = Ledger::open(store.clone(), channel()).unwrap();
+    let public = Keyspace::new("cc", None);
+    write(&ledger, (0..300).map(|number| (number, 2000 - number)));
+    define(&ledger, None, "size");
+    build(&ledger);
+    let refused = ledger.indexes().drop_leftover(&public, "d", "n");
+    assert!(matches!(refused, Err(DropError::InPackage { .. })), "{refused:?}");
+
+    let second = [named(None, "other", r#"{"fields":["other"]}"#)];
+    ledger.indexes().define("cc", "second", &second).unwrap();
+    assert_eq!(listed(&ledger), [("n".to_owned(), true), ("other".to_owned(), false)]);
+    let running = open(&ledger, None, BY_SIZE).unwrap();
+    assert!(ledger.indexes().drop_leftover(&public, "d", "n").unwrap());
+    assert!(!ledger.indexes().drop_leftover(&public, "d", "n").unwrap());
+    assert!(matches!(open(&ledger, None, BY_SIZE), Err(SearchError::Query(_))));
+    build(&ledger);
+    assert_eq!(keys(running).len(), 300);
+    assert_eq!(entries(&**ledger.kv(), INDEX_ENTRIES), 300);
+
+    let ledger = Ledger::open(store, channel()).unwrap();
+    ledger.indexes().define("cc", "second", &second).unwrap();
+    assert_eq!(listed(&ledger), [("other".to_owned(), false)]);
+    define(&ledger, None, "size");
+    build(&ledger);
+    assert_eq!(keys(open(&ledger, None, BY_SIZE).unwrap()).len(), 300);
+}
+
+#[test]
+fn a_crash_at_any_write_of_a_drop_leaves_the_whole_index_or_none() {
+    for fault in [Fault::Before, Fault::After] {
+        for good_writes in 0..3 {
+            let store = Arc::new(MemoryKv::new());
+            let ledger = Ledger::open(store.clone(), channel()).unwrap();
+            write(&ledger, (0..600).map(|number| (number, 2000 - number)));
+            define(&ledger, None, "size");
+            build(&ledger);
+            let faulty = Arc::new(FaultyKv::new(store.clone(), good_writes, fault));
+            let ledger = Ledger::open(faulty, channel()).unwrap();
+            ledger.indexes().define("cc", "second", &[]).unwrap();
+            if ledger.indexes().drop_leftover(&Keyspace::new("cc", None), "d", "n").is_ok() {
+                while ledger.indexes().build_step().unwrap_or(false) {}
+            }
+            let ledger = Ledger::open(store, channel()).unwrap();
+            write(&ledger, [(3, 4), (500, 0)]);
+            build(&ledger);
+            if good_writes == 0 && fault == Fault::Before {
+                assert_follows_state(&ledger);
+            } else {
+                assert!(ledger.indexes().list().is_empty());
+                assert_eq!(entries(&**ledger.kv(), INDEX_ENTRIES), 0);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_collections_index_is_dropped_during_its_build_and_its_public_namesake_stays() {
+    let ledger = memory_ledger();
+    let put = |simulator: &mut Simulator| {
+        for number in 0..600 {
+            simulator.put_private("cc", "coll", &format!("k{number}"), sized(number)).unwrap();
+        }
+    };
+    golden::commit(&ledger, true, &[&put]);
+    define(&ledger, Some("coll"), "size");
+    ledger.indexes().build_step().unwrap();
+    assert_eq!(entries(&**ledger.kv(), PRIVATE_INDEX_ENTRIES), 512);
+    ledger.indexes().define("cc", "second", &[index_on(None, "size")]).unwrap();
+    let private = Keyspace::new("cc", Some("coll"));
+    assert!(ledger.indexes().drop_leftover(&private, "d", "n").unwrap());
+    build(&ledger);
+    assert_eq!(entries(&**ledger.kv(), PRIVATE_INDEX_ENTRIES), 0);
+    assert_eq!(listed(&ledger), [("n".to_owned(), false)]);
 }
 
 #[test]

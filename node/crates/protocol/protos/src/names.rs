@@ -13,6 +13,8 @@ pub const QUERY_STATE: &str = "QueryState";
 pub const EXPLAIN_QUERY: &str = "ExplainQuery";
 /// The function of `qscc` that lists the indexes of rich queries.
 pub const LIST_INDEXES: &str = "ListIndexes";
+/// The function of `cscc` that drops an index which its chaincode's package lacks.
+pub const DROP_INDEX: &str = "DropIndex";
 
 /// The function of `qscc` that lists a peer's snapshots; see [`snapshots`](crate::snapshots).
 pub const LIST_SNAPSHOTS: &str = "ListSnapshots";

@@ -3,6 +3,9 @@
 //! As in Fabric, a package's indexes are defined once it is installed and the committed definition
 //! that the organization approved names it. A background task finds such packages. A proposal does
 //! not wait for that task, so that the first query after a deployment has its indexes.
+//!
+//! Only the newest state names the package. A slow proposal for an earlier one must not bring back
+//! an index that was replaced or dropped since.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -31,8 +34,8 @@ const PROPOSAL_SLICE: Duration = Duration::from_secs(1);
 static DEFINING: Mutex<()> = Mutex::new(());
 
 /// Defines the indexes of the package that runs a chaincode, for a proposal. It blocks.
-pub(crate) fn prepare(runtime: &Runtime, channel: &Channel, chaincode: &str, package_id: &str) {
-    let prepared = define(runtime, channel, chaincode, package_id)
+pub(crate) fn prepare(runtime: &Runtime, sources: &Sources, channel: &Channel, chaincode: &str) {
+    let prepared = define(runtime, sources, channel, chaincode)
         .and_then(|has_indexes| Ok(has_indexes && build(channel, PROPOSAL_SLICE)?));
     logged(channel, prepared);
 }
@@ -73,29 +76,36 @@ fn define_all(runtime: &Runtime, sources: &Sources, channel: &Channel) -> Result
     let state = channel.ledger().state();
     // Gossip and the endorser report definitions that cannot be read.
     for definition in lifecycle::definitions(&state).unwrap_or_default() {
-        let name = &definition.name;
-        if let Ok(found) = sources.endorsable(channel.id(), &state, name, definition.sequence) {
-            define(runtime, channel, name, &found.package_id)?;
-        }
+        define(runtime, sources, channel, &definition.name)?;
     }
     Ok(())
 }
 
-/// Defines a package's indexes unless that was done, and says whether it had to define any.
+/// Defines the indexes of a chaincode's package unless that was done, and says whether it had to
+/// define any.
 fn define(
     runtime: &Runtime,
+    sources: &Sources,
     channel: &Channel,
     chaincode: &str,
-    package_id: &str,
 ) -> Result<bool, KvError> {
     let indexes = channel.ledger().indexes();
     let _defining = DEFINING.lock();
-    if indexes.are_of_package(chaincode, package_id) {
+    let Some(package_id) = current_package(sources, channel, chaincode) else { return Ok(false) };
+    if indexes.are_of_package(chaincode, &package_id) {
         return Ok(false);
     }
-    let Some(definitions) = definitions_of(runtime, package_id) else { return Ok(false) };
-    indexes.define(chaincode, package_id, &definitions)?;
+    let Some(definitions) = definitions_of(runtime, &package_id) else { return Ok(false) };
+    indexes.define(chaincode, &package_id, &definitions)?;
     Ok(!definitions.is_empty())
+}
+
+/// The id of the package that runs a chaincode now; `None` if this peer cannot run it.
+fn current_package(sources: &Sources, channel: &Channel, chaincode: &str) -> Option<String> {
+    let state = channel.ledger().state();
+    let sequence = lifecycle::sequence(&state, chaincode).ok()?;
+    let found = sources.endorsable(channel.id(), &state, chaincode, sequence).ok()?;
+    Some(found.package_id.clone())
 }
 
 /// The valid indexes of a package, each with its collection. As in Fabric, others are only logged.

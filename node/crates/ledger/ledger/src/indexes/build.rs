@@ -1,4 +1,4 @@
-//! The steps that build a new index and remove a replaced one. Each is one write, so a restart
+//! The steps that build a new index and remove a dropped one. Each is one write, so a restart
 //! continues after the last.
 
 use weft_query::{IndexDefinition, Span, entries_of};

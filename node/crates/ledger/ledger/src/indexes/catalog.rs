@@ -137,26 +137,31 @@ impl Catalog {
         self.indexes.remove(&index.record.number);
     }
 
-    /// Adds an index unless it is there, and drops another one of its name.
+    /// The index with this design document and name, unless it is dropped.
+    pub(super) fn find(&self, keyspace: &Keyspace, design: &str, name: &str) -> Option<&Index> {
+        let is_named = |found: &IndexDefinition| found.design() == design && found.name() == name;
+        self.indexes()
+            .find(|index| index.keyspace() == *keyspace && index.definition().is_some_and(is_named))
+    }
+
+    /// Adds an index unless it is there, and drops another one of its name. Returns its number.
     pub(super) fn define(
         &mut self,
         keyspace: &Keyspace,
         definition: &IndexDefinition,
         batch: &mut Batch,
-    ) {
-        let namesake = self.indexes().find(|index| {
-            index.keyspace() == *keyspace
-                && index.definition().is_some_and(|other| other.has_name_of(definition))
-        });
-        match namesake.cloned() {
-            Some(index) if index.definition() == Some(definition) => return,
+    ) -> u32 {
+        let namesake = self.find(keyspace, definition.design(), definition.name()).cloned();
+        match namesake {
+            Some(index) if index.definition() == Some(definition) => return index.record.number,
             Some(index) => self.drop_index(index, batch),
             None => {}
         }
+        let number = self.indexes.last_key_value().map_or(0, |(last, _)| last + 1);
         let record = IndexRecord {
             namespace: keyspace.namespace.clone(),
             collection: keyspace.collection_name().to_owned(),
-            number: self.indexes.last_key_value().map_or(0, |(last, _)| last + 1),
+            number,
             file: definition.text().to_owned(),
             key_form: KEY_FORM,
             unbuilt_from: Some(Vec::new()),
@@ -167,9 +172,10 @@ impl Catalog {
         index.save(batch);
         record_height(batch, self.height);
         self.set(index);
+        number
     }
 
-    fn drop_index(&mut self, mut index: Index, batch: &mut Batch) {
+    pub(super) fn drop_index(&mut self, mut index: Index, batch: &mut Batch) {
         index.record.is_dropped = true;
         index.save(batch);
         self.set(index);

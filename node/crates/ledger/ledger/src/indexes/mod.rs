@@ -7,13 +7,15 @@
 //!   read it once it covers all.
 //! - Indexes are derived from the state, and a backup leaves them out. After a release that does
 //!   not know them has written blocks, they are built again.
+//! - An index that its chaincode's package lacks is a *leftover*. Queries use it until it is
+//!   dropped, and no other index can be dropped.
 
 mod build;
 mod catalog;
 mod keyspace;
 mod update;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard, RwLock};
@@ -38,6 +40,22 @@ pub struct IndexStatus {
     pub bytes: u64,
     /// While it is built, the number of keys read so far.
     pub keys_read: Option<u64>,
+    /// Whether its chaincode's package is known, and lacks it.
+    pub is_leftover: bool,
+}
+
+/// An index was not dropped.
+#[derive(Debug, thiserror::Error)]
+pub enum DropError {
+    /// It would return at the next restart.
+    #[error("the package {package_id} defines it; deploy a package without it first")]
+    InPackage {
+        /// The chaincode's package.
+        package_id: String,
+    },
+    /// The store cannot be written.
+    #[error(transparent)]
+    Store(KvError),
 }
 
 /// The indexes of a ledger.
@@ -46,7 +64,15 @@ pub struct Indexes {
     /// Locked from the reading of the state that entries depend on until they are written.
     catalog: Mutex<Catalog>,
     /// For each namespace, the package whose indexes were defined last since the ledger was opened.
-    packages: RwLock<HashMap<String, String>>,
+    /// It changes only while `catalog` is locked.
+    packages: RwLock<HashMap<String, Package>>,
+}
+
+/// The package of a chaincode.
+struct Package {
+    id: String,
+    /// The numbers of the indexes that it defines.
+    indexes: BTreeSet<u32>,
 }
 
 /// A write in preparation. No other can change the state or an index until it is dropped.
@@ -76,7 +102,12 @@ impl Indexes {
 
     /// Whether [`define`](Self::define) was last called with this package for a namespace.
     pub fn are_of_package(&self, namespace: &str, package_id: &str) -> bool {
-        self.packages.read().get(namespace).is_some_and(|last| last == package_id)
+        self.packages.read().get(namespace).is_some_and(|last| last.id == package_id)
+    }
+
+    /// The package with which [`define`](Self::define) was last called for a namespace.
+    pub fn package_of(&self, namespace: &str) -> Option<String> {
+        self.packages.read().get(namespace).map(|package| package.id.clone())
     }
 
     /// Adds the indexes of a chaincode's package, each for a collection or for the public state. An
@@ -94,24 +125,53 @@ impl Indexes {
         let mut catalog = self.catalog.lock();
         let mut next = catalog.clone();
         let mut batch = Batch::new();
+        let mut package = Package { id: package_id.to_owned(), indexes: BTreeSet::new() };
         for (position, (collection, definition)) in definitions.iter().enumerate() {
             let is_replaced = definitions[position + 1..]
                 .iter()
                 .any(|(other, later)| other == collection && later.has_name_of(definition));
             if !is_replaced {
                 let keyspace = Keyspace::new(namespace, collection.as_deref());
-                next.define(&keyspace, definition, &mut batch);
+                package.indexes.insert(next.define(&keyspace, definition, &mut batch));
             }
         }
         if !batch.is_empty() {
             self.kv.write(batch, Durability::Buffered)?;
         }
         *catalog = next;
-        self.packages.write().insert(namespace.to_owned(), package_id.to_owned());
+        self.packages.write().insert(namespace.to_owned(), package);
         Ok(())
     }
 
-    /// Takes one short step in building a new index, or in removing a replaced one, while blocks
+    /// Drops an index that its chaincode's package lacks, and says whether there was one. Queries
+    /// that have begun still read it in their snapshots. [`build_step`](Self::build_step) removes
+    /// its entries, also after a restart.
+    ///
+    /// # Errors
+    /// [`DropError`]
+    pub fn drop_leftover(
+        &self,
+        keyspace: &Keyspace,
+        design: &str,
+        name: &str,
+    ) -> Result<bool, DropError> {
+        let mut catalog = self.catalog.lock();
+        let Some(index) = catalog.find(keyspace, design, name).cloned() else { return Ok(false) };
+        if let Some(package) = self.packages.read().get(&keyspace.namespace)
+            && package.indexes.contains(&index.record.number)
+        {
+            return Err(DropError::InPackage { package_id: package.id.clone() });
+        }
+        let mut next = catalog.clone();
+        let mut batch = Batch::new();
+        next.drop_index(index, &mut batch);
+        // Unlike a definition, a drop that a crash loses is not repeated.
+        self.kv.write(batch, Durability::Synced).map_err(DropError::Store)?;
+        *catalog = next;
+        Ok(true)
+    }
+
+    /// Takes one short step in building a new index, or in removing a dropped one, while blocks
     /// wait. Returns `false` if there was nothing to do.
     ///
     /// # Errors
@@ -133,14 +193,17 @@ impl Indexes {
     /// All indexes, by chaincode and collection, in the order in which they were defined.
     pub fn list(&self) -> Vec<IndexStatus> {
         let catalog = self.catalog.lock();
+        let packages = self.packages.read();
         let statuses = catalog.indexes().filter_map(|index| {
             let record = &index.record;
+            let package = packages.get(&record.namespace);
             Some(IndexStatus {
                 keyspace: index.keyspace(),
                 definition: index.definition()?.clone(),
                 entries: record.entries,
                 bytes: record.bytes,
                 keys_read: record.unbuilt_from.as_ref().map(|_| record.keys_read),
+                is_leftover: package.is_some_and(|known| !known.indexes.contains(&record.number)),
             })
         });
         let mut statuses: Vec<IndexStatus> = statuses.collect();

@@ -132,7 +132,8 @@ impl EndorserParts {
             return false;
         }
         self.runtime.await_build(package_id).await;
-        blocking(|| crate::indexer::prepare(&self.runtime, channel, chaincode, package_id)).await;
+        blocking(|| crate::indexer::prepare(&self.runtime, &self.sources, channel, chaincode))
+            .await;
         true
     }
 

@@ -6,7 +6,9 @@ use weft_committer::JoinError;
 use weft_protos::common::Block;
 use weft_protos::ext::decode;
 use weft_protos::inspection::HotKeys;
-use weft_protos::names::{DELETE_SNAPSHOT, GET_HOT_KEYS, GET_SNAPSHOT_JOIN, JOIN_FROM_PEER};
+use weft_protos::names::{
+    DELETE_SNAPSHOT, DROP_INDEX, GET_HOT_KEYS, GET_SNAPSHOT_JOIN, JOIN_FROM_PEER,
+};
 use weft_protos::peer::{ChannelInfo, ChannelQueryResponse, Response};
 
 use super::{Named, SystemCall, SystemChaincodes, error, success};
@@ -22,6 +24,7 @@ impl SystemChaincodes {
             "JoinChain" => self.join_chain(call).await,
             "GetConfigBlock" | "GetChannelConfig" => self.config(call).await,
             "GetChannels" => self.channels(call),
+            DROP_INDEX => self.drop_index(call).await,
             GET_HOT_KEYS => self.hot_keys(call),
             "JoinChainBySnapshot"
             | "JoinBySnapshotStatus"

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio_util::sync::CancellationToken;
 use weft_blocking::blocking;
-use weft_committer::Channels;
+use weft_committer::{Channel, Channels};
 use weft_endorsing::lifecycle::{Sources, SourcesError};
 use weft_protos::lifecycle::query_installed_chaincode_result::{Chaincode, References};
 use weft_protos::lifecycle::query_installed_chaincodes_result as list;
@@ -87,6 +87,11 @@ impl Installed {
     #[must_use]
     pub fn sources(&self) -> &Sources {
         &self.sources
+    }
+
+    /// Gives a channel's ledger the indexes of the package that runs a chaincode. It blocks.
+    pub(super) fn prepare_indexes(&self, channel: &Channel, chaincode: &str) {
+        crate::indexer::prepare(&self.runtime, &self.sources, channel, chaincode);
     }
 
     /// Builds and stores a package. It is on disk when this returns.

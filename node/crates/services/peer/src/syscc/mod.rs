@@ -1,6 +1,6 @@
 //! System chaincodes: functions of the peer itself, called with proposals like contracts.
 //!
-//! - `cscc` joins channels and returns their configuration;
+//! - `cscc` joins channels, returns their configuration and drops indexes;
 //! - `qscc` reads blocks and transactions, signs proofs of them, and answers rich queries;
 //! - `_lifecycle` installs and defines chaincodes ([`weft_endorsing::lifecycle`] has its functions for channels);
 //! - `lscc` answers clients of the older lifecycle.
@@ -12,6 +12,7 @@
 //! Calls read ledgers through [`Blocking`] only.
 
 mod cscc;
+mod drop_index;
 mod install;
 mod lifecycle;
 mod lscc;

@@ -9,7 +9,7 @@ use weft_committer::Channel;
 use weft_endorsing::syscc::QSCC;
 use weft_msp::SigningIdentity;
 use weft_proof::Proof;
-use weft_protos::names::{LIST_SNAPSHOTS, READ_SNAPSHOT};
+use weft_protos::names::{LIST_INDEXES, LIST_SNAPSHOTS, READ_SNAPSHOT};
 use weft_protos::peer::Response;
 use weft_types::BlockNumber;
 
@@ -71,10 +71,12 @@ impl SystemChaincodes {
                     caller: call.creator,
                     peer: &peer,
                     answer_bytes: self.answer_bytes,
+                    prepare_indexes: &|name: &str| self.installed.prepare_indexes(channel, name),
                 };
                 inspection.answer(&function, argument)
             };
-            let _turn = long_turn().await;
+            // Status depends on the list, which must not wait behind slow queries.
+            let _turn = if function == LIST_INDEXES { None } else { Some(long_turn().await) };
             return stored
                 .run(|channel| wait(|| inspect(channel)))
                 .await

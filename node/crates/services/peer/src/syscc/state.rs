@@ -42,6 +42,8 @@ pub(super) struct Inspection<'a> {
     pub(super) peer: &'a Authenticated,
     /// Largest answer, bytes.
     pub(super) answer_bytes: usize,
+    /// Gives the ledger the indexes of a chaincode's current package.
+    pub(super) prepare_indexes: &'a dyn Fn(&str),
 }
 
 impl Inspection<'_> {
@@ -119,11 +121,15 @@ impl Inspection<'_> {
 
     fn indexes(&self, query: &IndexQuery) -> Result<IndexList, String> {
         let state = self.ledger.state();
-        let mut statuses = self.ledger.indexes().list();
-        if !query.chaincode.is_empty() {
+        let is_of_all = query.chaincode.is_empty();
+        if !is_of_all {
             self.check_defined(&state, &query.chaincode)?;
-            statuses.retain(|status| status.keyspace.namespace == query.chaincode);
+            (self.prepare_indexes)(&query.chaincode);
         }
+        // In this order, so that the list is never older than the package.
+        let package_id = self.ledger.indexes().package_of(&query.chaincode).unwrap_or_default();
+        let mut statuses = self.ledger.indexes().list();
+        statuses.retain(|status| is_of_all || status.keyspace.namespace == query.chaincode);
         let shown = |status: IndexStatus| {
             let may_read = self.check_readable(&state, &status.keyspace).is_ok();
             let size = IndexSize { entries: status.entries, bytes: status.bytes };
@@ -134,9 +140,11 @@ impl Inspection<'_> {
                 size: may_read.then_some(size),
                 is_complete: status.keys_read.is_none(),
                 keys_read: status.keys_read.unwrap_or_default(),
+                is_leftover: status.is_leftover,
+                partial_filter: partial_filter(&status.definition).unwrap_or_default(),
             }
         };
-        Ok(IndexList { indexes: statuses.into_iter().map(shown).collect() })
+        Ok(IndexList { indexes: statuses.into_iter().map(shown).collect(), package_id })
     }
 
     fn open(&self, query: &StateQuery) -> Result<Results, String> {
@@ -254,6 +262,13 @@ fn described(definition: &IndexDefinition) -> Index {
         fields: definition.fields().map(str::to_owned).collect(),
         is_partial: definition.is_partial(),
     }
+}
+
+/// The selector of a partial index, as JSON.
+fn partial_filter(definition: &IndexDefinition) -> Option<String> {
+    let file: serde_json::Value = serde_json::from_str(definition.text()).ok()?;
+    let filter = file.pointer("/index/partial_filter_selector")?;
+    definition.is_partial().then(|| filter.to_string())
 }
 
 /// A user's text for an error: shortened, with control characters escaped.

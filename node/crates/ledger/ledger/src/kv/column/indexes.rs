@@ -59,7 +59,7 @@ pub struct IndexRecord {
     /// The keys that building it has read.
     #[prost(uint64, tag = "7")]
     pub keys_read: u64,
-    /// Whether another index has replaced it, so that its entries are being removed.
+    /// Whether it was dropped or replaced, so that its entries are being removed.
     #[prost(bool, tag = "8")]
     pub is_dropped: bool,
     /// The number of its entries.
