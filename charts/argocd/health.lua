@@ -5,7 +5,7 @@ local held = {
 local passing = {}
 for _, reason in ipairs({
   "Starting", "Waiting", "RollingOut", "ScalingDown", "PeersNotReady", "OrderersNotReady", "ChannelNotReady",
-  "JoiningBySnapshot",
+  "JoiningBySnapshot", "BuildingIndexes", "IndexesUnknown",
   "CatchingUp", "ChangingConfig", "NodesUnreachable", "OrderersUnreachable", "EndorsersUnknown", "Running",
   "Restoring", "MovingVolumes", "Sent", "RevocationsUnread",
 }) do

@@ -123,7 +123,7 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
     };
     eprintln!("{} in {}", local::describe(&files), dir.display());
     if args.dry_run {
-        return show_plan(&Runner::dry_run(&options).await?, output);
+        return show_plan(&Runner::dry_run(&options, progress.as_ref()).await?, output);
     }
     let show = |connection: &ConnectionFile| -> Result<(), CommandError> {
         eprintln!("ready in {:.1} s", begun.elapsed().as_secs_f64());

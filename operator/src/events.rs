@@ -188,6 +188,7 @@ fn is_alarming(finding: &Finding) -> bool {
         "Starting",
         "Waiting",
         "JoiningBySnapshot",
+        "BuildingIndexes",
         "RollingOut",
         "Hibernated",
         "Paused",

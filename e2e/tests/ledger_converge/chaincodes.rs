@@ -29,6 +29,7 @@ fn asset(version: &str) -> model::Chaincode {
         init: Vec::new(),
         working_dir: None,
         indexes: Vec::new(),
+        drops_leftover_indexes: false,
         collections: Vec::new(),
     }
 }

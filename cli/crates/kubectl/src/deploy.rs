@@ -29,13 +29,14 @@ use super::pods;
 use super::secret::Identity;
 
 /// Reasons that pass by themselves. The package that was missing has just been installed.
-const UNDER_WAY: [&str; 8] = [
+const UNDER_WAY: [&str; 9] = [
     "Starting",
     "Waiting",
     "PeersNotReady",
     "CatchingUp",
     "JoiningBySnapshot",
     "EndorsersUnknown",
+    "BuildingIndexes",
     "NodesUnreachable",
     "PackageMissing",
 ];

@@ -17,7 +17,7 @@ use weft_model::text::report;
 use weft_model::{Chaincode, Channel, NodeKind, Organization, Program};
 use weft_package::PackageId;
 use weft_plan::Waiting;
-use weft_plan::chaincode::{PackageFile, package};
+use weft_plan::chaincode::{PackageFile, Packages, package};
 use weft_types::MspId;
 
 use super::channels::node_ref;
@@ -292,6 +292,7 @@ impl Runner {
                 self.ensure_answering(chaincode, &service.name).await?;
             }
         }
+        self.converge_indexes(channel, chaincode, &begun.services).await;
         if let Some(node) = self.channel_peers(channel).first() {
             let step = || LocalError::step(format!("make the first call of {}", chaincode.name));
             let peer = self.access.peer(node).map_err(step())?;
@@ -463,13 +464,10 @@ impl Runner {
         let members =
             channel.organizations.iter().map(|name| Ok(self.material(name)?.msp_id.clone()));
         let members = members.collect::<Result<Vec<MspId>, LocalError>>()?;
-        let package = |one: &Service| {
-            (one.organization.as_ref().map(|of| of.msp_id.clone()), one.package.clone())
-        };
         let input = ChaincodeInput {
             channel: &channel.id,
             chaincode,
-            packages: &services.iter().map(package).collect(),
+            packages: &packages_of(services),
             peers: &peers,
             members: &members,
             orderers: &orderers,
@@ -512,6 +510,15 @@ impl Runner {
             }
         }
     }
+}
+
+/// The package of each service, by its organization.
+pub(super) fn packages_of(services: &[Service]) -> Packages {
+    let entry = |service: &Service| {
+        let msp_id = service.organization.as_ref().map(|organization| organization.msp_id.clone());
+        (msp_id, service.package.clone())
+    };
+    services.iter().map(entry).collect()
 }
 
 /// Where the program is: a path is taken from its working directory, a bare name from beside

@@ -23,6 +23,7 @@ pub mod expiry;
 pub mod files;
 pub mod hangs;
 mod held;
+mod indexes;
 pub mod layout;
 mod lock;
 pub mod logs;

@@ -85,14 +85,17 @@ pub struct Runner {
 
 impl Runner {
     /// What [`Runner::planned`] and [`Runner::bring_up`] would do. Nothing is written.
+    /// `progress` gets notes on what is wrong already.
     ///
     /// # Errors
     /// [`LocalError`] for a manifest that is invalid, or changes what cannot change.
-    pub async fn dry_run(options: &UpOptions) -> Result<Plan, LocalError> {
+    pub async fn dry_run(options: &UpOptions, progress: &dyn Progress) -> Result<Plan, LocalError> {
         let read = read_manifest(&options.manifest)?;
         let mut draft = Self::draft(&read, options, Arc::new(Silent), Deploy::All)?;
         let recorded = Recorded::load(&draft.layout);
-        Ok(draft.plan(recorded.as_ref()).await)
+        let mut plan = draft.plan(recorded.as_ref()).await;
+        draft.plan_indexes(&mut plan, progress).await;
+        Ok(plan)
     }
 
     /// As [`prepare`](Self::prepare), after a plan has shown that a new or changed manifest is possible.

@@ -153,6 +153,11 @@ pub struct ChaincodeSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100))]
     pub indexes: Vec<IndexSpec>,
+    /// Whether the peers drop every index that the contract's current package lacks, so that old
+    /// and new peers have the same indexes. When absent, a peer keeps the indexes of earlier
+    /// packages, as in Fabric. A `sort` that needs a dropped index fails.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub drop_leftover_indexes: bool,
     /// Whether the operator leaves this chaincode alone, as with the annotation `weft.dev/paused`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,

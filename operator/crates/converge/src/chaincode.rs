@@ -19,6 +19,7 @@ use weft_config::{Bundle, keys};
 use weft_model as model;
 use weft_model::text::report;
 use weft_plan::chaincode::{PackageFile, Packages};
+use weft_plan::indexes::Warning;
 use weft_plan::revision::revision;
 use weft_plan::{Waiting, collections};
 use weft_protos::common::SignaturePolicyEnvelope;
@@ -164,6 +165,8 @@ pub struct ChaincodeOutcome {
     pub sequence: Option<i64>,
     /// The version that is committed.
     pub version: Option<String>,
+    /// What [`indexes::complete`](crate::indexes::complete) has found, the gravest first.
+    pub index_warnings: Vec<Warning>,
     /// Its state.
     pub state: ChaincodeState,
 }
@@ -528,6 +531,7 @@ impl Run<'_> {
             approvals,
             sequence: self.committed.as_ref().map(|committed| committed.sequence),
             version: self.committed.map(|committed| committed.version),
+            index_warnings: Vec::new(),
             state,
         }
     }

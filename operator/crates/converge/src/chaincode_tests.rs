@@ -20,6 +20,7 @@ fn chaincode(version: &str) -> model::Chaincode {
         init: Vec::new(),
         working_dir: None,
         indexes: Vec::new(),
+        drops_leftover_indexes: false,
         collections: Vec::new(),
     }
 }

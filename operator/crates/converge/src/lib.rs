@@ -13,6 +13,7 @@
 //! | [`observe`] | the reported state of nodes: health, channels, heights, leader, certificate |
 //! | [`channel`] | a channel's genesis, joins and config |
 //! | [`chaincode`] | a chaincode's package, approvals and definition |
+//! | [`indexes`] | the indexes of a chaincode at its peers |
 //! | [`packages`] | the packages that peers have, and copies between peers |
 //! | [`update`] | a config update that several owners sign |
 //! | [`copies`] | ledgers as streams, out of nodes |
@@ -28,6 +29,7 @@ pub mod channel;
 pub mod copies;
 mod endorsers;
 mod error;
+pub mod indexes;
 pub mod init;
 pub mod observe;
 pub mod packages;

@@ -222,6 +222,8 @@ pub struct Chaincode {
     pub collections: Vec<Collection>,
     /// The indexes that the manifest declares, as files of its package.
     pub indexes: Vec<IndexFile>,
+    /// Whether peers drop the indexes that its package lacks.
+    pub drops_leftover_indexes: bool,
 }
 
 /// A collection of private data.

@@ -450,6 +450,7 @@ impl Checker {
             init: spec.init.clone(),
             collections: collections?,
             indexes,
+            drops_leftover_indexes: spec.drop_leftover_indexes,
         })
     }
 

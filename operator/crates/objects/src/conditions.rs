@@ -24,6 +24,8 @@ pub mod kind {
     pub const PACKAGES: &str = "PackagesReady";
     /// A chaincode's definition on the ledger is what the spec says.
     pub const COMMITTED: &str = "Committed";
+    /// A chaincode's peers have the indexes of its package, and no others. Only while they do not.
+    pub const INDEXES: &str = "IndexesInSync";
     /// The Gateway that the spec names leads to the nodes. Only where it names one.
     pub const ROUTES: &str = "RoutesReady";
     /// The CAs are of the generation that the spec asks for.

@@ -198,6 +198,7 @@ mod tests {
             init: Vec::new(),
             working_dir: None,
             indexes: Vec::new(),
+            drops_leftover_indexes: false,
             collections: Vec::new(),
         }
     }

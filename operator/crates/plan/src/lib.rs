@@ -10,6 +10,7 @@
 //! | [`signatures`] | whether the signatures made here suffice for a config update, and which are missing |
 //! | [`chaincode`] | a chaincode's package and policies |
 //! | [`collections`] | the collections of a definition, and which changes of them a channel allows |
+//! | [`indexes`] | how the peers' indexes differ from each other, and from a package's |
 //! | [`revision`] | the definition that follows the committed one |
 //! | [`preview`] | a plan's lines, and those of config updates and definitions |
 //! | [`diff`] | the plan of a change from one manifest to another |
@@ -22,6 +23,7 @@ pub mod diff;
 mod error;
 pub mod exposition;
 pub mod facts;
+pub mod indexes;
 pub mod joining;
 pub mod preview;
 pub mod revision;

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Resource, ResourceExt};
 use weft_converge::chaincode::{self as ledger, ChaincodeInput, ChaincodeOutcome, ChaincodeState};
-use weft_converge::{LedgerError, NodeRef, init};
+use weft_converge::{LedgerError, NodeRef, indexes, init};
 use weft_model::Organization;
 use weft_model::text::report;
 use weft_objects::conditions::{self, Finding, kind};
@@ -191,6 +191,7 @@ async fn converge(
         Finding::no(kind::COMMITTED, reason, report(&error))
     })?;
     init::complete(&access, &input, &mut outcome).await;
+    indexes::complete(&access, &input, &mut outcome).await;
     Ok(outcome)
 }
 
