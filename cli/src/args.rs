@@ -156,7 +156,7 @@ pub enum Command {
     /// Search a contract's state with a rich query, or explain one.
     #[command(subcommand)]
     State(StateCommand),
-    /// List the indexes of rich queries.
+    /// List the indexes of rich queries, or drop one.
     #[command(subcommand)]
     Index(IndexCommand),
     /// Show a block: its transactions, what they read and write, and what came of them.
@@ -422,6 +422,7 @@ mod tests {
             "state query - --limit 5 --bookmark g1 --collection prices --org org1",
             "state explain @query.json --chaincode asset",
             "index list --channel supply -o json",
+            "index drop sizes/bySize --collection prices --org org1 --peer 0",
             "tx - -o yaml",
             "identity issue org1 ada --role admin --out keys",
             "channel inspect supply -o yaml",

@@ -32,6 +32,15 @@ pub struct Wanted {
     pub any_member: bool,
 }
 
+/// A member of a channel whose peers run here.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Member {
+    /// Its MSP id.
+    pub msp_id: String,
+    /// The number of its peers.
+    pub peers: u32,
+}
+
 /// A peer, and the identity by which it is asked.
 pub struct Reached {
     /// To the peer.

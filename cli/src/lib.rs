@@ -57,6 +57,7 @@ use args::{ChannelCommand, Cli, Command, Name, completions};
 use call::{Reached, Wanted};
 use weft_model::text::report;
 use weft_settings::key_tables;
+use weft_types::ChannelId;
 
 /// Runs `weft` with the arguments of this process.
 pub fn main() -> ExitCode {
@@ -112,8 +113,9 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         return Err(cluster::hand_over());
     }
     let (dir, output) = (cli.dir, cli.output);
+    let uses_variables = || !dir.exists() && std::env::var_os(peer::MSP_PATH).is_some();
     let reach = async |wanted: &Wanted| -> Result<Reached, CommandError> {
-        match !dir.exists() && std::env::var_os(peer::MSP_PATH).is_some() {
+        match uses_variables() {
             true => peer::reach(wanted).await,
             false => local::reach(&dir, wanted),
         }
@@ -134,7 +136,13 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Invoke(args) => invoke::invoke(args, output, reach).await,
         Command::Query(args) => invoke::query(args, output, reach).await,
         Command::State(command) => state::run(command, output, reach).await,
-        Command::Index(command) => state::index(command, output, reach).await,
+        Command::Index(command) => {
+            let members = async |channel: &ChannelId| match uses_variables() {
+                true => Ok(Vec::new()),
+                false => local::members(&dir, channel),
+            };
+            state::index(command, output, reach, members).await
+        }
         Command::Block(args) => block::block(args, output, reach).await,
         Command::Tx(args) => match args.offline {
             Some(step) => offline::run(step, reach).await,

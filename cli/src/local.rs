@@ -21,7 +21,7 @@ use weft_rpc::tls::TlsIdentity;
 use weft_types::{ChannelId, MspId};
 
 use crate::answer::CommandError;
-use crate::call::{Reached, Wanted};
+use crate::call::{Member, Reached, Wanted};
 use crate::choice::{ChoiceError, Contract, choose};
 use crate::profile::{
     CaSource, ChannelSource, Host, PeerSource, Profile, ProfileArgs, Source, hosts,
@@ -68,6 +68,17 @@ pub(super) fn reach(dir: &Path, wanted: &Wanted) -> Result<Reached, CommandError
         no_certificate: Some(user.tls_cert).filter(|path| path.has_root() && !path.is_file()),
         explain: Box::new(move |text| explain_if_stopped(&directory, text)),
     })
+}
+
+/// The members of a channel that have peers in the network's connection file.
+///
+/// # Errors
+/// As [`connection_file`].
+pub(super) fn members(dir: &Path, channel: &ChannelId) -> Result<Vec<Member>, CommandError> {
+    let mut orgs = connection_file(dir)?.orgs;
+    orgs.retain(|org| org.channels.iter().any(|id| id == channel.as_str()));
+    let member = |org: OrgEntry| Member { msp_id: org.msp_id, peers: org.peers.len() as u32 };
+    Ok(orgs.into_iter().map(member).collect())
 }
 
 /// Adds to the error of a call that the network is stopped, if none of its processes runs.

@@ -1,6 +1,7 @@
-//! `weft state` and `weft index`: a contract's state and indexes at one peer, read without the
+//! `weft state` and `weft index`: a contract's state and indexes at its peers, reached without the
 //! contract.
 
+mod drop_index;
 mod hot;
 mod selector;
 mod show;
@@ -8,10 +9,11 @@ mod show;
 use clap::{Args, Subcommand};
 use weft_client::ClientError;
 use weft_protos::inspection::StateQuery;
+use weft_types::ChannelId;
 
 use self::selector::{GivenQuery, ignores_use_index};
 use crate::answer::{CommandError, Output, patiently, put};
-use crate::call::{Reached, Wanted};
+use crate::call::{Member, Reached, Wanted};
 use crate::channel::AskArgs;
 
 /// Rows of `state query` unless the flag or the query says otherwise.
@@ -33,6 +35,9 @@ pub enum StateCommand {
 pub enum IndexCommand {
     /// List a peer's indexes, with their size and the progress of their build.
     List(ListArgs),
+    /// Drop an index that the contract's current package lacks, at all of the channel's peers that
+    /// run here. --org and --peer choose fewer.
+    Drop(drop_index::DropArgs),
 }
 
 /// Arguments of `state query`.
@@ -120,12 +125,25 @@ pub async fn run(
     }
 }
 
-/// Runs a command of `index`. `reach` finds the peer and the identity.
+/// Runs a command of `index`. `reach` finds a peer and the identity, and `members` the
+/// organizations of a channel whose peers it can reach.
 ///
 /// # Errors
-/// Those of `reach`, and why the peer does not answer.
+/// Those of `reach` and `members`, and why a peer does not answer or refuses.
 pub async fn index(
-    IndexCommand::List(args): IndexCommand,
+    command: IndexCommand,
+    output: Output,
+    reach: impl AsyncFn(&Wanted) -> Result<Reached, CommandError>,
+    members: impl AsyncFnOnce(&ChannelId) -> Result<Vec<Member>, CommandError>,
+) -> Result<(), CommandError> {
+    match command {
+        IndexCommand::List(args) => list_indexes(args, output, reach).await,
+        IndexCommand::Drop(args) => drop_index::run(args, output, reach, members).await,
+    }
+}
+
+async fn list_indexes(
+    args: ListArgs,
     output: Output,
     reach: impl AsyncFnOnce(&Wanted) -> Result<Reached, CommandError>,
 ) -> Result<(), CommandError> {

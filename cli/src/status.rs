@@ -1,5 +1,7 @@
 //! `weft status`: what runs, its ledger height, and when the first certificate expires.
 
+mod indexes;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,6 +24,7 @@ use weft_model::text::report;
 use weft_model::{Network, NodeKind};
 use weft_types::{ChannelId, Timestamp};
 
+use self::indexes::IndexWarning;
 use crate::answer::{CommandError, Output, put};
 
 /// Time for a node to report its health.
@@ -41,6 +44,9 @@ pub struct NetworkStatus {
     pub nodes: Vec<NodeStatus>,
     /// Each contract, once for every organization with a package of its own.
     pub chaincodes: Vec<ChaincodeState>,
+    /// Indexes that differ between peers, are being built, or are left over.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub index_warnings: Vec<IndexWarning>,
     /// When the first certificate expires, RFC 3339.
     pub soonest_expiry: Option<String>,
     /// Whose certificate that is.
@@ -127,6 +133,9 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let access = Access::open(&layout, &network)?;
     let asked = all.iter().map(|node| node_status(node, &network, &state, &access));
     let nodes = futures::future::join_all(asked).await;
+    let answering = all.iter().zip(&nodes).filter(|(_, status)| !status.heights.is_empty());
+    let answering: Vec<&Node> = answering.map(|(node, _)| node).collect();
+    let index_warnings = indexes::warnings(&network, &answering, &access).await;
     let expiry = soonest_expiry(&layout, &network, &all)?;
     let processes = peer_contracts::all(&network, &all, &state);
     let reports = Reports::gather(&all).await;
@@ -144,6 +153,7 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
         supervisor,
         nodes,
         chaincodes,
+        index_warnings,
         soonest_expiry: expiry.as_ref().map(|(_, end)| end.to_string()),
         soonest_expiry_of: expiry.map(|(subject, _)| subject),
     })
@@ -303,6 +313,7 @@ fn text(status: &NetworkStatus) -> String {
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
     }
+    lines.extend(status.index_warnings.iter().map(IndexWarning::line));
     if let (Some(end), Some(subject)) = (&status.soonest_expiry, &status.soonest_expiry_of) {
         lines.push(format!("\nfirst certificate to expire: {subject}, {end}"));
     }

@@ -1,4 +1,4 @@
-//! Rich queries on a network of one peer: through a contract, and with `weft state` and `weft index`.
+//! Rich queries on small networks: through a contract, and with `weft state` and `weft index`.
 
 use serde_json::{Value, json};
 use weft_client::Call;
@@ -114,6 +114,80 @@ async fn queries_use_the_manifests_indexes_across_an_upgrade_and_a_restart() {
     check_sorted_queries(&network).await;
     check_new_index(&network).await;
     assert_eq!(scans(&network).await.0, 0);
+}
+
+/// Two organizations that both endorse, and a contract with these lines in its spec. Readers may
+/// list the indexes.
+fn of_two(lines: &str) -> String {
+    let second = "\
+apiVersion: weft.dev/v1alpha1
+kind: Organization
+metadata: {name: org2}
+spec: {networkRef: small, mspId: Org2MSP}
+---
+";
+    let members = "organizations: [org1, org2], acls: {qscc/ListIndexes: Readers}";
+    let (head, _) = MANIFEST.split_once("  collections:").unwrap();
+    format!("{second}{}  {lines}\n", head.replace("organizations: [org1]", members))
+}
+
+/// What `weft up` prints for a manifest, with this flag.
+fn printed_by_up(network: &LocalNetwork, manifest: &str, flag: &str) -> String {
+    let file = network.dir().with_file_name("manifest.yaml");
+    std::fs::write(&file, weft_e2e::in_suite(manifest).unwrap()).unwrap();
+    let output = network.weft(&["up", flag, "-f", file.to_str().unwrap()]).unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8([output.stderr, output.stdout].concat()).unwrap()
+}
+
+fn index_names(network: &LocalNetwork, org: &str) -> Value {
+    column(&column(&answer(network, &["index", "list", "--org", org]), "index"), "name")
+}
+
+const SIZE: &str = "indexes: [{name: bySize, fields: [Size]}]";
+const OWNER: &str = "indexes: [{name: byOwner, fields: [Owner]}]";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_index_that_an_upgrade_leaves_out_is_named_until_it_is_dropped() {
+    let network = LocalNetwork::start(&of_two(OWNER)).await.unwrap();
+    text(&network, &["invoke", "InitLedger"]);
+    check_refused(&network, &["index", "drop", "byOwner"], "is in the package");
+
+    let plan = printed_by_up(&network, &of_two(SIZE), "--dry-run");
+    assert!(plan.contains(r#"the new package leaves out index "byOwner/byOwner""#), "{plan}");
+    let run = printed_by_up(&network, &of_two(SIZE), "--detach");
+    assert!(run.contains(r#"index "byOwner/byOwner" is left over"#), "{run}");
+    let sorted = evaluate(&network, "QueryAssets", &[BY_OWNER]).await;
+    assert_eq!(sorted[0]["Owner"], "Tomoko");
+
+    let as_reader = ["index", "drop", "byOwner", "--org", "org1", "--user", "ada"];
+    check_refused(&network, &as_reader, "for the peer's administrators");
+    // Now the second peer is like one that was replaced.
+    text(&network, &["index", "drop", "byOwner", "--org", "org2"]);
+    let status = text(&network, &["status"]);
+    assert!(status.contains("is at peer0.org1 but not at peer0.org2"), "{status}");
+    let both_endorse = ["invoke", "QueryAssets", r#"{"selector": {"Owner": {"$gt": "B"}}}"#];
+    check_refused(&network, &both_endorse, "do not match");
+
+    let dropped = answer(&network, &["index", "drop", "byOwner/byOwner"]);
+    assert_eq!(dropped["droppedAt"], json!(["peer 0 of Org1MSP"]));
+    text(&network, &both_endorse);
+    assert_eq!(index_names(&network, "org1"), json!(["bySize"]));
+    assert!(!text(&network, &["status"]).contains("byOwner"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_manifest_has_leftover_indexes_dropped_for_good() {
+    let network = LocalNetwork::start(&of_two(OWNER)).await.unwrap();
+    let dropping = of_two(&format!("{SIZE}\n  dropLeftoverIndexes: true"));
+    let plan = printed_by_up(&network, &dropping, "--dry-run");
+    assert!(plan.contains(r#"drop index "byOwner/byOwner""#), "{plan}");
+    network.apply(&dropping).await.unwrap();
+    assert_eq!(index_names(&network, "org2"), json!(["bySize"]));
+
+    network.kill("peer0.org1").await.unwrap();
+    network.apply(&of_two(SIZE)).await.unwrap();
+    assert_eq!(index_names(&network, "org1"), json!(["bySize"]));
 }
 
 async fn check_sorted_queries(network: &LocalNetwork) {

@@ -47,6 +47,7 @@ struct IndexStatusView {
     bytes: Option<u64>,
     ready: bool,
     keys_read: Option<u64>,
+    leftover: bool,
 }
 
 impl From<Index> for IndexView {
@@ -76,6 +77,7 @@ impl From<IndexStatus> for IndexStatusView {
             bytes: status.size.map(|size| size.bytes),
             ready: status.is_complete,
             keys_read: (!status.is_complete).then_some(status.keys_read),
+            leftover: status.is_leftover,
         }
     }
 }
@@ -167,6 +169,8 @@ pub(super) fn indexes(list: IndexList, output: Output) -> Result<String, Command
     let mut table = Table::new(&headings);
     let number = |number: Option<u64>| number.map_or("-".to_owned(), |number| number.to_string());
     for view in &views {
+        let state =
+            view.keys_read.map_or("ready".to_owned(), |keys| format!("building, {keys} keys read"));
         table.row(vec![
             cell(&view.chaincode),
             cell(view.collection.as_deref().unwrap_or("-")),
@@ -174,7 +178,7 @@ pub(super) fn indexes(list: IndexList, output: Output) -> Result<String, Command
             cell(&view.index.columns()),
             number(view.entries),
             number(view.bytes.map(|bytes| bytes.div_ceil(1024))),
-            view.keys_read.map_or("ready".to_owned(), |keys| format!("building, {keys} keys read")),
+            if view.leftover { format!("{state}, leftover") } else { state },
         ]);
     }
     Ok(table.render())
@@ -236,6 +240,7 @@ mod tests {
             size,
             is_complete: keys_read == 0,
             keys_read,
+            is_leftover: name == "one",
             ..IndexStatus::default()
         };
         let size = IndexSize { entries: 70, bytes: 2049 };
@@ -243,7 +248,7 @@ mod tests {
         assert_eq!(
             indexes(IndexList { indexes: all, package_id: String::new() }, Output::Text).unwrap(),
             "CHAINCODE  COLLECTION  INDEX  FIELDS  ENTRIES  KiB  STATE\n\
-             asset      -           d/one  a, b         70    3  ready\n\
+             asset      -           d/one  a, b         70    3  ready, leftover\n\
              asset      prices      d/t\\n  a, b          -    -  building, 512 keys read\n"
         );
     }

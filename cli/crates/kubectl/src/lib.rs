@@ -41,9 +41,10 @@ use std::process::ExitCode;
 
 use context::Context;
 use weft_cli::args::{ChaincodeCommand, ChannelCommand, Cli, Command, Name, completions};
-use weft_cli::call::{Reached, Wanted};
+use weft_cli::call::{Member, Reached, Wanted};
 use weft_cli::{CommandError, block, invoke as call, network, put};
 use weft_model::Place;
+use weft_types::ChannelId;
 
 /// Runs `kubectl-weft` with the arguments of this process.
 pub fn main() -> ExitCode {
@@ -75,7 +76,12 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Invoke(args) => call::invoke(args, output, reach).await,
         Command::Query(args) => call::query(args, output, reach).await,
         Command::State(command) => weft_cli::state::run(command, output, reach).await,
-        Command::Index(command) => weft_cli::state::index(command, output, reach).await,
+        Command::Index(command) => {
+            let members = async |channel: &ChannelId| -> Result<Vec<Member>, CommandError> {
+                Ok(objects::Objects::read(&open().await?).await?.members(channel.as_str())?)
+            };
+            weft_cli::state::index(command, output, reach, members).await
+        }
         Command::Block(args) => block::block(args, output, reach).await,
         Command::Tx(args) => match args.offline {
             Some(step) => weft_cli::offline::run(step, reach).await,

@@ -5,7 +5,7 @@ use kube::api::ListParams;
 use kube::{Api, ResourceExt};
 use serde::de::DeserializeOwned;
 use weft_api::{Chaincode, Channel, LedgerNetwork, Organization, Stored, unknown_value};
-use weft_cli::call::Wanted;
+use weft_cli::call::{Member, Wanted};
 use weft_cli::choice::{Contract, choose};
 use weft_cli::patiently;
 
@@ -160,6 +160,20 @@ impl Objects {
             members.truncate(1);
         }
         self.only("organization", "--org", members)
+    }
+
+    /// The members of a channel whose peers run here.
+    pub(super) fn members(&self, channel: &str) -> Result<Vec<Member>, ClusterError> {
+        let channel = self.named("channel", &self.channels, channel)?;
+        let here = self.organizations.iter().filter(|organization| {
+            channel.spec.organizations.contains(&organization.name_any())
+                && organization.spec.external.is_none()
+        });
+        let member = |organization: &Organization| Member {
+            msp_id: organization.spec.msp_id.clone(),
+            peers: organization.spec.peers.replicas,
+        };
+        Ok(here.map(member).collect())
     }
 
     /// The organization of that name or MSP id.

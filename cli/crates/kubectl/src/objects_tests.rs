@@ -57,6 +57,13 @@ fn what_is_named_is_taken() {
 }
 
 #[test]
+fn a_channels_members_here_leave_out_external_ones() {
+    let member = |msp_id: &str, peers| Member { msp_id: msp_id.to_owned(), peers };
+    assert_eq!(objects().members("supply").unwrap(), [member("Org1MSP", 2), member("Org2MSP", 1)]);
+    assert_eq!(objects().members("audit").unwrap(), [member("Org1MSP", 2)]);
+}
+
+#[test]
 fn what_is_left_open_is_the_only_one() {
     // `notary` is on one channel only, and that has one member with peers here.
     check(&wanted("", "", "notary"), "ada of org1 on audit notary");
