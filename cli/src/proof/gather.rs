@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
-use weft_client::Call;
+use weft_client::{Call, ClientError};
 use weft_config::Bundle;
 use weft_config::block::{bundle_from_block, last_config_index};
 use weft_model::text::report;
 use weft_proof::{Demand, FUNCTION, Proof};
 use weft_protos::common::Block;
+use weft_protos::ext::decode;
 
 use crate::answer::CommandError;
 use crate::call::Reached;
@@ -19,14 +20,15 @@ use crate::call::Reached;
 const CATCH_UP: Duration = Duration::from_secs(15);
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// A proof that holds under the peer's own genesis block.
+/// A proof that holds under the genesis block of the own organization's peers.
 pub(super) async fn proof(
     reached: &Reached,
     id: &str,
     demand: &Demand,
 ) -> Result<Proof, CommandError> {
     // Nobody waits for a transaction that the own peer does not know.
-    reached.peer().block_of(&reached.channel, id).await.map_err(|error| reached.error(error))?;
+    let found = reached.peer().block_of(&reached.channel, id).await;
+    or_from_others(reached, found, "GetBlockByTxID", id).await?;
     let (genesis, configs) = configs(reached).await?;
     let newest = bundle_from_block(configs.last().unwrap_or(&genesis))?;
     let members = newest.application().into_iter().flat_map(|group| group.msp_ids());
@@ -59,8 +61,9 @@ pub(super) async fn proof(
 /// before it.
 async fn configs(reached: &Reached) -> Result<(Block, Vec<Block>), CommandError> {
     let peer = reached.peer();
-    let block = async |number| {
-        peer.block(&reached.channel, number).await.map_err(|error| reached.error(error))
+    let block = async |number: u64| {
+        let found = peer.block(&reached.channel, number).await;
+        or_from_others(reached, found, "GetBlockByNumber", &number.to_string()).await
     };
     let (mut configs, mut up_to) = (Vec::new(), u64::MAX);
     while up_to > 0 {
@@ -76,6 +79,26 @@ async fn configs(reached: &Reached) -> Result<(Block, Vec<Block>), CommandError>
     }
     configs.reverse();
     Ok((block(0).await?, configs))
+}
+
+/// The block that the own peer has `found`. If it refused, the gateway asks the organization's other
+/// peers, which may have begun earlier.
+async fn or_from_others(
+    reached: &Reached,
+    found: Result<Block, ClientError>,
+    function: &str,
+    argument: &str,
+) -> Result<Block, CommandError> {
+    let refusal = match found {
+        Err(refusal @ ClientError::Proposal { .. }) => refusal,
+        found => return found.map_err(|error| reached.error(error)),
+    };
+    let call = Call::new("qscc", function, [reached.channel.as_str(), argument])
+        .endorsed_by([reached.signer.msp_id().as_str()]);
+    match timeout(ANSWER, reached.gateway().evaluate(call)).await {
+        Ok(Ok(block)) => Ok(decode("block", block)?),
+        _ => Err(reached.error(refusal)),
+    }
 }
 
 /// The part of a peer of `org`.

@@ -11,6 +11,7 @@ pub mod discovery;
 pub mod endorser;
 pub mod gateway;
 pub mod gossip;
+mod holdings;
 mod indexer;
 pub mod peer;
 mod snapshots;

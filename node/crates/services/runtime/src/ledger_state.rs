@@ -7,6 +7,7 @@ mod rich;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use weft_ledger::history::HistoryQuery;
@@ -29,6 +30,8 @@ pub struct LedgerState {
     private_queried: bool,
     queries: BTreeMap<QueryId, Query>,
     last_query: u64,
+    /// Set when a request fails because of what this peer lacks.
+    has_lacked: Option<Arc<AtomicBool>>,
 }
 
 /// An open query.
@@ -58,7 +61,28 @@ impl LedgerState {
             private_queried: false,
             queries: BTreeMap::new(),
             last_query: 0,
+            has_lacked: None,
         }
+    }
+
+    /// Sets `has_lacked` when a request fails because this peer lacks history, a private value or an
+    /// index. The contract decides what becomes of the error's text.
+    #[must_use]
+    pub fn noting_lacks(self, has_lacked: Arc<AtomicBool>) -> Self {
+        Self { has_lacked: Some(has_lacked), ..self }
+    }
+
+    fn note_lack(&self) {
+        if let Some(has_lacked) = &self.has_lacked {
+            has_lacked.store(true, Ordering::Relaxed);
+        }
+    }
+
+    fn noted(&self, error: StateError) -> StateError {
+        if matches!(error, StateError::Lacking(_)) {
+            self.note_lack();
+        }
+        error
     }
 
     /// The simulation, for reads of definitions and the like.
@@ -95,7 +119,9 @@ impl LedgerState {
                 refused(&self.tx_id, why)
             }
             SimulationError::TooManyCursors { .. } => StateError::Refused(error.to_string()),
-            SimulationError::Search(error) => rich::failed(error, self.ledger.query_limits()),
+            SimulationError::Search(error) => {
+                self.noted(rich::failed(error, self.ledger.query_limits()))
+            }
             error => StateError::Store { step, source: error.into() },
         }
     }
@@ -213,6 +239,7 @@ impl StateAccess for LedgerState {
 
     fn open_history(&mut self, namespace: &str, key: &str) -> Result<QueryId, StateError> {
         if !self.keeps_history {
+            self.note_lack();
             return Err(StateError::Unsupported("history database is not enabled".to_owned()));
         }
         let history = self.ledger.history(namespace, key);
@@ -227,18 +254,22 @@ impl StateAccess for LedgerState {
                 Ok(next.map(|entry| QueryResult::State(self.entry_as_read(entry))))
             }
             Some(Query::Private(range)) => {
-                let next = range.next(&mut self.simulator)?;
+                let next = range.next(&mut self.simulator);
+                let next = next.map_err(|error| self.noted(error))?;
                 Ok(next.map(|entry| QueryResult::State(self.entry_as_read(entry))))
             }
             Some(Query::Rich(search)) => {
-                Ok(search.next(&mut self.simulator)?.map(QueryResult::State))
+                let next = search.next(&mut self.simulator);
+                Ok(next.map_err(|error| self.noted(error))?.map(QueryResult::State))
             }
             Some(Query::Page { entries, .. }) => Ok(entries.pop_front().map(QueryResult::State)),
             Some(Query::History(history)) => {
-                let next = history.next().transpose().map_err(|source| StateError::Store {
-                    step: "read a key's history",
-                    source: weft_base::report(&source).into(),
-                })?;
+                let next = history.next().transpose();
+                let next =
+                    next.inspect_err(|_| self.note_lack()).map_err(|source| StateError::Store {
+                        step: "read a key's history",
+                        source: weft_base::report(&source).into(),
+                    })?;
                 Ok(next.map(QueryResult::History))
             }
         }

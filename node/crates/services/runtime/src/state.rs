@@ -42,6 +42,9 @@ pub enum StateError {
     /// The request is not allowed, such as a write after a query in pages.
     #[error("{0}")]
     Refused(String),
+    /// This peer lacks what the request needs, and another one may have it.
+    #[error("{0}")]
+    Lacking(String),
     /// This peer has no such feature, such as the history of keys.
     #[error("{0}")]
     Unsupported(String),

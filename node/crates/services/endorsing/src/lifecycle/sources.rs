@@ -242,6 +242,25 @@ impl Sources {
         Ok(packages)
     }
 
+    /// Whether the organization has approved a package for a definition, and this peer lacks it.
+    #[must_use]
+    pub fn lacks_package(
+        &self,
+        channel: &ChannelId,
+        state: &dyn StateReader,
+        definition: &Definition,
+    ) -> bool {
+        let found = self.package_of(channel, state, definition);
+        if self.development || !matches!(found, Err(SourcesError::NotInstalled(_))) {
+            return false;
+        }
+        let approved = self.approved_package(state, &definition.name, definition.sequence);
+        let hashes = SnapshotHashes { state, collection: &self.collection };
+        // An organization that does not endorse approves the empty id.
+        approved
+            .is_ok_and(|hash| hash.is_some() && !hashes.is_hash_of(hash.as_ref(), &stored_form("")))
+    }
+
     /// The hash of the approved package's id, as it is stored.
     fn approved_package(
         &self,

@@ -2,6 +2,7 @@
 //! (Fabric: core/endorser/msgvalidation.go, core/handlers/auth/filter).
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use weft_committer::Channel;
 use weft_endorsing::acl::PEER_PROPOSE;
@@ -27,6 +28,8 @@ pub(super) struct Admitted {
     pub(super) creator: Authenticated,
     /// The time of the checks.
     pub(super) now: Timestamp,
+    /// Whether its contract has asked for a part of a ledger that this peer lacks.
+    pub(super) has_lacked: Arc<AtomicBool>,
 }
 
 impl Admitted {
@@ -55,7 +58,14 @@ pub(super) fn admit(
     };
     let Some(channel) = channel else {
         let creator = creator(&parts.acl.local(), &proposal, now)?;
-        return Ok(Admitted { signed, proposal, channel: None, creator, now });
+        return Ok(Admitted {
+            signed,
+            proposal,
+            channel: None,
+            creator,
+            now,
+            has_lacked: Arc::default(),
+        });
     };
     let bundle = channel.bundle();
     match proposal.suite == bundle.suite() {
@@ -70,7 +80,14 @@ pub(super) fn admit(
         let allowed = parts.acl.check_authenticated(&bundle, PEER_PROPOSE, &creator, now);
         allowed.map_err(EndorserError::Access)?;
     }
-    Ok(Admitted { signed, proposal, channel: Some(channel), creator, now })
+    Ok(Admitted {
+        signed,
+        proposal,
+        channel: Some(channel),
+        creator,
+        now,
+        has_lacked: Arc::default(),
+    })
 }
 
 fn check_time(

@@ -223,6 +223,7 @@ impl Host for ProposalHost<'_> {
         let channel = self.channel(channel).map_err(|e| HostError::new(e.to_string()))?;
         let ledger = Arc::clone(channel.ledger());
         let state = LedgerState::new(ledger, tx_id, self.parts.keeps_history);
+        let state = state.noting_lacks(Arc::clone(&self.admitted.has_lacked));
         Ok(Box::new(Blocking::new(state)))
     }
 

@@ -38,6 +38,7 @@ mod service;
 mod simulation;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -209,7 +210,7 @@ impl Endorser {
     async fn answer(&self, admitted: &Admitted, turn: Option<&Turn>) -> Option<ProposalResponse> {
         let started = Instant::now();
         let answer = match self.run_in_turn(admitted, turn).await.transpose()? {
-            Ok(run) => self.endorse(admitted, run).await,
+            Ok(run) => self.endorse(admitted, run).await.map(|answer| marked(admitted, answer)),
             Err(failed) => Err(failed),
         };
         let (channel, chaincode) = (admitted.channel_id(), &admitted.proposal.chaincode);
@@ -324,6 +325,15 @@ fn cache_own_signature(admitted: &Admitted, response: &ProposalResponse) {
     if let Ok(own) = bundle.msps().deserialize_identity(&endorsement.endorser) {
         let signed = proposal::endorsed_bytes(&response.payload, &endorsement.endorser);
         own.remember_signature(&signed, &endorsement.signature);
+    }
+}
+
+/// Marks the error of a contract that has met what this peer lacks, so that a gateway asks another.
+fn marked(admitted: &Admitted, response: ProposalResponse) -> ProposalResponse {
+    let has_lacked = admitted.has_lacked.load(Ordering::Relaxed);
+    ProposalResponse {
+        ledger_is_incomplete: has_lacked && response.endorsement.is_none(),
+        ..response
     }
 }
 

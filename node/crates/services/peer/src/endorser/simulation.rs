@@ -140,7 +140,8 @@ impl EndorserParts {
     fn state(&self, admitted: &Admitted) -> Option<LedgerState> {
         let channel = admitted.channel.as_ref()?;
         let (ledger, tx_id) = (Arc::clone(channel.ledger()), &admitted.proposal.tx_id);
-        Some(LedgerState::new(ledger, tx_id.to_string(), self.keeps_history))
+        let state = LedgerState::new(ledger, tx_id.to_string(), self.keeps_history);
+        Some(state.noting_lacks(Arc::clone(&admitted.has_lacked)))
     }
 }
 

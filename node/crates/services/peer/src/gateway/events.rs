@@ -2,7 +2,8 @@
 //! internal/pkg/gateway/chaincodeevents.go).
 //!
 //! Blocks are read when the client is ready for more, so nothing is buffered here. Access is checked
-//! again after every change of the channel's configuration, which Fabric's gateway does not do.
+//! again after every change of the channel's configuration, which Fabric's gateway does not do. The
+//! events of blocks that this peer lacks come from another one ([`super::relay`]).
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -17,6 +18,7 @@ use weft_blocking::blocking;
 use weft_committer::{Channel, PublishedBlock};
 use weft_crypto::Suite;
 use weft_endorsing::acl::GATEWAY_CHAINCODE_EVENTS;
+use weft_ledger::BlockStoreError;
 use weft_msp::policy::SignedData;
 use weft_protos::ext::decode_bounded;
 use weft_protos::gateway::{
@@ -30,6 +32,7 @@ use weft_types::{BlockNumber, ParsedEnvelope};
 
 use super::admission::Admission;
 use super::inner::Inner;
+use super::relay::{Relay, Relayed};
 
 /// The stream of responses.
 pub type EventStream = Pin<Box<dyn Stream<Item = Result<ChaincodeEventsResponse, Status>> + Send>>;
@@ -42,6 +45,14 @@ struct Reader {
     config: watch::Receiver<u64>,
     height: watch::Receiver<u64>,
     next: BlockNumber,
+    /// The block before which the stream ends, for a gateway that relays it.
+    until: Option<BlockNumber>,
+    /// Whether the request gives the same events at another peer, and at a later time.
+    is_repeatable: bool,
+    /// Whether the transaction that the events follow was committed when the stream began.
+    follows_committed: bool,
+    /// The relay of the next blocks, with this peer's own error for them.
+    relay: Option<(Relay, Status)>,
     filter: Filter,
     shutdown: CancellationToken,
     _slot: Slot,
@@ -58,6 +69,7 @@ impl Inner {
     pub(super) async fn chaincode_events(
         self: &Arc<Self>,
         signed: SignedChaincodeEventsRequest,
+        until: Option<BlockNumber>,
         admission: &Admission<'_>,
     ) -> Result<EventStream, Status> {
         if signed.request.is_empty() {
@@ -77,7 +89,12 @@ impl Inner {
         };
         self.check(&channel, GATEWAY_CHAINCODE_EVENTS, &signed)?;
         let slot = admission.slot(Some(&signed.identity))?;
-        let next = blocking(|| start(&channel, &request)).await?;
+        let committed = blocking(|| block_of_last_seen(&channel, &request)).await?;
+        let position =
+            request.start_position.as_ref().and_then(|position| position.r#type.as_ref());
+        let next = committed.map_or_else(|| start(&channel, position), Ok)?;
+        let is_repeatable =
+            committed.is_some() || matches!(position, Some(seek_position::Type::Specified(_)));
         let filter =
             Filter { chaincode: request.chaincode_id, after: request.after_transaction_id };
         let reader = Reader {
@@ -88,28 +105,41 @@ impl Inner {
             signed,
             config,
             next,
+            until,
+            is_repeatable,
+            follows_committed: committed.is_some(),
+            relay: None,
             filter,
             _slot: slot,
         };
         Ok(Box::pin(stream::unfold(Some(reader), |reader| async move {
             let mut reader = reader?;
             match reader.response().await {
-                Ok(response) => Some((Ok(response), Some(reader))),
+                Ok(response) => Some((Ok(response?), Some(reader))),
                 Err(status) => Some((Err(status), None)),
             }
         })))
     }
 }
 
-/// The block to begin with.
-fn start(channel: &Channel, request: &ChaincodeEventsRequest) -> Result<BlockNumber, Status> {
-    if !request.after_transaction_id.is_empty() {
-        let known = channel.tx_status(&request.after_transaction_id);
-        if let Some(known) = known.map_err(|error| Status::aborted(report(&error)))? {
-            return Ok(known.block);
-        }
+/// The block of the transaction that the events follow, if it is committed. It is 0 if that was before
+/// this peer's snapshot, so that the stream begins with a relay.
+fn block_of_last_seen(
+    channel: &Channel,
+    request: &ChaincodeEventsRequest,
+) -> Result<Option<BlockNumber>, Status> {
+    if request.after_transaction_id.is_empty() {
+        return Ok(None);
     }
-    let position = request.start_position.as_ref().and_then(|position| position.r#type.as_ref());
+    match channel.tx_status(&request.after_transaction_id) {
+        Ok(known) => Ok(known.map(|known| known.block)),
+        Err(BlockStoreError::Gone { .. } | BlockStoreError::Discarded { .. }) => Ok(Some(0)),
+        Err(error) => Err(Status::aborted(report(&error))),
+    }
+}
+
+/// The block at a position.
+fn start(channel: &Channel, position: Option<&seek_position::Type>) -> Result<BlockNumber, Status> {
     match position {
         None | Some(seek_position::Type::NextCommit(_)) => Ok(channel.height()),
         Some(seek_position::Type::Specified(block)) => Ok(block.number),
@@ -124,26 +154,77 @@ fn unsupported(position: &str) -> Status {
 }
 
 impl Reader {
-    /// The next block that has such events.
-    async fn response(&mut self) -> Result<ChaincodeEventsResponse, Status> {
+    /// The next block that has such events; `None` at `until`.
+    async fn response(&mut self) -> Result<Option<ChaincodeEventsResponse>, Status> {
         loop {
+            if let Some(response) = self.relayed().await? {
+                return Ok(Some(response));
+            }
+            if self.until.is_some_and(|until| self.next >= until) {
+                return Ok(None);
+            }
             self.wait().await?;
             if self.config.has_changed().unwrap_or(false) {
                 self.config.mark_unchanged();
                 self.gateway.check(&self.channel, GATEWAY_CHAINCODE_EVENTS, &self.signed)?;
             }
             let number = self.next;
-            let block = self.channel.read_block(number).await;
-            let block = block.map_err(|error| Status::aborted(report(&error)))?;
+            let block = match self.channel.read_block(number).await {
+                Ok(block) => block,
+                Err(error) => {
+                    self.begin_relay(Status::aborted(report(&error)))?;
+                    continue;
+                }
+            };
             let block =
                 block.ok_or_else(|| Status::aborted(format!("block {number} is missing")))?;
             self.next += 1;
             let events = self.filter.events(self.channel.ledger().suite(), &block)?;
             if !events.is_empty() {
-                return Ok(ChaincodeEventsResponse { events, block_number: number });
+                return Ok(Some(ChaincodeEventsResponse { events, block_number: number }));
             }
             // A long search must not starve other tasks.
             tokio::task::yield_now().await;
+        }
+    }
+
+    /// Turns to other peers for the blocks before those in the store, or returns this peer's `failure`.
+    fn begin_relay(&mut self, failure: Status) -> Result<(), Status> {
+        let first_kept = self.channel.ledger().blocks().first_kept();
+        if self.until.is_some() || !self.is_repeatable || self.next >= first_kept {
+            return Err(failure);
+        }
+        let request = SignedChaincodeEventsRequest {
+            request: self.signed.data.clone(),
+            signature: self.signed.signature.clone(),
+        };
+        let Some(relay) = Relay::new(&self.gateway, &self.channel, request, first_kept) else {
+            return Err(failure);
+        };
+        self.relay = Some((relay, failure));
+        Ok(())
+    }
+
+    /// The next events from another peer; `None` once this peer's own blocks follow.
+    async fn relayed(&mut self) -> Result<Option<ChaincodeEventsResponse>, Status> {
+        let Some((relay, failure)) = &mut self.relay else { return Ok(None) };
+        // Boxed, or every stream would have its size.
+        let asked = Box::pin(relay.next(&self.gateway, &self.channel, self.next));
+        let relayed = self.shutdown.run_until_cancelled(asked).await;
+        match relayed.ok_or_else(|| Status::unavailable("the peer is shutting down"))? {
+            Relayed::Events(response) => {
+                self.next = response.block_number + 1;
+                Ok(Some(response))
+            }
+            Relayed::Complete => {
+                self.next = relay.until;
+                self.relay = None;
+                if self.follows_committed {
+                    self.filter.after.clear();
+                }
+                Ok(None)
+            }
+            Relayed::Failed => Err(failure.clone()),
         }
     }
 

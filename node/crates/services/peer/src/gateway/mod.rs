@@ -15,6 +15,8 @@
 //! - A slow orderer or endorser does not hold a call up: another one is called as well ([`hedge`]), and
 //!   nodes that do not answer are called last from then on ([`health`]). Fabric's gateway gives each
 //!   node the whole timeout. For a query or a first endorsement, the other one is of the same organization.
+//! - A peer that lacks a block, a key's history, a private value or an index does not end `Evaluate`
+//!   (`lacking`) or `ChaincodeEvents` (`relay`): the other peers of its organization are asked.
 //! - `CommitStatus` ends at a config block that refuses the transaction (`accepted`) or the caller.
 //! - `Endorse` waits for uncommitted transactions on the same keys ([`crate::turns`]).
 //! - Calls beyond the limit fail with RESOURCE_EXHAUSTED.
@@ -31,9 +33,11 @@ mod events;
 pub mod health;
 pub mod hedge;
 mod inner;
+mod lacking;
 mod local;
 mod orderers;
 mod propose;
+mod relay;
 mod repeat;
 mod selection;
 mod service;

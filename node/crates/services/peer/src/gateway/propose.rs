@@ -18,6 +18,7 @@ use super::deadline;
 use super::error::describe;
 use super::hedge::{Race, Step};
 use super::inner::Inner;
+use super::lacking::is_lack;
 use super::local::LocalRefusal;
 use crate::endorser::seen;
 use crate::turns::{Turn, wire};
@@ -53,6 +54,9 @@ pub struct Failure {
     pub message: String,
     /// Whether another peer may succeed.
     pub retry: bool,
+    /// Whether it is due to what the peer lacks of the ledger. It is then final only when the other
+    /// peers of that organization have failed too.
+    pub is_lack: bool,
 }
 
 /// Separates an endorsement from the errors that a response can hold.
@@ -66,10 +70,15 @@ fn endorsement(response: ProposalResponse) -> Result<ProposalResponse, Failure> 
     }
     if response.payload.is_empty() && (status == 500 || response.response.is_none()) {
         // The peer's own error, not the chaincode's.
-        return Err(Failure { code: Code::Aborted, message: message.to_owned(), retry: true });
+        return Err(Failure {
+            code: Code::Aborted,
+            message: message.to_owned(),
+            retry: true,
+            is_lack: false,
+        });
     }
     let message = format!("chaincode response {status}, {message}");
-    Err(Failure { code: Code::Unknown, message, retry: false })
+    Err(Failure { code: Code::Unknown, message, retry: false, is_lack: is_lack(&response) })
 }
 
 impl Inner {
@@ -149,6 +158,7 @@ impl Inner {
                     return Ok((Arc::clone(peer), response));
                 }
                 (index, peer, Err(failure)) => {
+                    let may_end = !failure.is_lack;
                     tracing::debug!(
                         endpoint = %peer.endpoint, reason = %failure.message,
                         "a peer did not answer a proposal"
@@ -157,7 +167,7 @@ impl Inner {
                     let ends = is_final(&failure) && race.overtaken_by(index).next().is_none();
                     race.failed(index, false);
                     failures.push((Arc::clone(peer), failure));
-                    if ends || proposal.ends_attempt(&mut asked).await {
+                    if (ends && may_end) || proposal.ends_attempt(&mut asked).await {
                         return Err(failures);
                     }
                 }
@@ -202,9 +212,12 @@ impl Inner {
         match self.deps.endorser.process(proposal.signed.clone(), proposal.turn).await {
             Ok(response) => endorsement(response),
             Err(LocalRefusal { message, retry: true }) => Err(unavailable(message)),
-            Err(LocalRefusal { message, retry: false }) => {
-                Err(Failure { code: Code::FailedPrecondition, message, retry: false })
-            }
+            Err(LocalRefusal { message, retry: false }) => Err(Failure {
+                code: Code::FailedPrecondition,
+                message,
+                retry: false,
+                is_lack: false,
+            }),
         }
     }
 
@@ -253,7 +266,7 @@ fn late(limit: Duration) -> String {
 }
 
 fn unavailable(message: String) -> Failure {
-    Failure { code: Code::Unavailable, message, retry: true }
+    Failure { code: Code::Unavailable, message, retry: true, is_lack: false }
 }
 
 /// The failure of a peer, for the client.

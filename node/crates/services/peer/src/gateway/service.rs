@@ -15,6 +15,7 @@ use weft_types::ParsedHeader;
 use super::admission::Admission;
 use super::events::EventStream;
 use super::inner::{Deps, Inner, Options};
+use super::relay;
 
 /// The service. Clones share everything.
 #[derive(Clone)]
@@ -101,6 +102,8 @@ impl gateway_server::Gateway for Gateway {
         request: Request<SignedChaincodeEventsRequest>,
     ) -> Result<Response<EventStream>, Status> {
         let admission = self.admission("ChaincodeEvents", &request);
-        self.inner.chaincode_events(request.into_inner(), &admission).await.map(Response::new)
+        let until = relay::until(&request);
+        let events = self.inner.chaincode_events(request.into_inner(), until, &admission).await;
+        events.map(Response::new)
     }
 }

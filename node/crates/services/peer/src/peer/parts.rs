@@ -32,7 +32,7 @@ use weft_rpc::listen::Security;
 use weft_rpc::metrics::GrpcMetrics;
 use weft_rpc::server::{GrpcOptions, GrpcServer};
 use weft_rpc::tls::ReloadingTls;
-use weft_runtime::package::PackageStore;
+use weft_runtime::package::{PackageStore, StoreError};
 use weft_runtime::{
     ChaincodeSupport, Launcher, PackageService, Runtime, RuntimeConfig, RuntimeMetrics,
 };
@@ -50,6 +50,7 @@ use crate::discovery::{self, Discovery};
 use crate::endorser::{Endorser, EndorserMetrics, EndorserParts};
 use crate::gateway::{self, Gateway};
 use crate::gossip::{self, Gossip, GossipService};
+use crate::holdings;
 use crate::snapshots::SnapshotRequests;
 use crate::syscc::{Installed, SystemChaincodes};
 use crate::turns::Scheduler;
@@ -58,6 +59,17 @@ use crate::turns::Scheduler;
 const PACKAGES: &str = "chaincodes";
 /// Below the data directory: snapshots, unless the settings name another place.
 const SNAPSHOTS: &str = "snapshots";
+
+/// Opens the installed packages of a peer that does not run yet.
+///
+/// # Errors
+/// Fails when their directory cannot be created or read.
+pub fn package_store(
+    settings: &PeerSettings,
+    identity: &CurrentIdentity,
+) -> Result<PackageStore, StoreError> {
+    PackageStore::open(settings.data_dir.join(PACKAGES), identity.current().key().suite())
+}
 
 /// Listeners that are bound and do not serve yet.
 pub(super) struct Listeners {
@@ -155,6 +167,7 @@ pub(super) struct Parts {
     runtime: Runtime,
     installed: Installed,
     sources: Arc<Sources>,
+    holdings: holdings::Gauges,
     deliver: DeliverService<PeerBlocks>,
     endorser: Endorser,
     gossip: Gossip,
@@ -184,9 +197,7 @@ impl Parts {
             .map_err(StartError::Builds)?;
         let PeerOptions { settings, identity, local_msp, tls, stores, registry, .. } = options;
         let msp_id = identity.current().msp_id().clone();
-        let suite = identity.current().key().suite();
-        let packages = PackageStore::open(settings.data_dir.join(PACKAGES), suite)
-            .map_err(StartError::Packages)?;
+        let packages = package_store(&settings, &identity).map_err(StartError::Packages)?;
         let runtime = Runtime::with_launcher(
             RuntimeConfig::from_settings(&settings),
             packages.clone(),
@@ -230,6 +241,7 @@ impl Parts {
         let gateway = common.gateway(&channels, &endorsers, &endorser, pool);
         let discovery = common.discovery(&channels, endorsers);
         let snapshots = SnapshotRequests::new(Arc::clone(&channels), common.acl.clone());
+        let holdings = holdings::Gauges::register(&registry).map_err(StartError::Metrics)?;
         let identity = common.identity.clone();
         Ok(Self {
             settings,
@@ -238,6 +250,7 @@ impl Parts {
             runtime,
             installed,
             sources,
+            holdings,
             deliver,
             endorser,
             gossip,
@@ -282,12 +295,17 @@ impl Parts {
             self.runtime.clone(),
             self.stop.clone(),
         );
+        let holdings = self.holdings.clone().run(
+            Arc::clone(&self.channels),
+            Arc::clone(&self.sources),
+            self.stop.clone(),
+        );
         let steering = OptionFuture::from(blocks::candidacy(&self.settings).map(|candidacy| {
             let steering = self.gossip.clone().steer(Arc::clone(&self.block_source), candidacy);
             tokio::spawn(self.stop.clone().run_until_cancelled_owned(steering))
         }));
         tokio::spawn(async {
-            tokio::join!(contracts, gossip, reconciler, indexer, steering);
+            tokio::join!(contracts, gossip, reconciler, indexer, holdings, steering);
         })
     }
 

@@ -123,7 +123,14 @@ fn block_by_hash(channel: &Channel, hash: &[u8]) -> Result<Bytes, String> {
     let failed = |e: String| format!("Failed to get block hash {text}, error {e}");
     let number = channel.ledger().blocks().number_by_hash(hash);
     let number = number.map_err(|e| failed(report(&e)))?;
-    let number = number.ok_or_else(|| failed(format!("no such block hash [{text}] in index")))?;
+    let number = number.ok_or_else(|| {
+        let unknown = format!("no such block hash [{text}] in index");
+        // The hashes of pruned blocks go with them.
+        failed(match channel.ledger().blocks().first_kept() {
+            0 => unknown,
+            first => format!("{unknown}; this peer lacks the hashes of the blocks before {first}"),
+        })
+    })?;
     block(channel, number).map_err(failed)
 }
 

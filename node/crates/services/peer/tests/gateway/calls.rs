@@ -311,6 +311,27 @@ async fn the_error_of_a_second_peer_does_not_overtake_a_slow_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn what_a_peer_lacks_is_asked_of_its_organization_alone() {
+    let (world, a, b, c) = network(ANY).await;
+    b.sees(3).await;
+    let ask = async || evaluate(&b, proposal(&world).signed, &[]).await;
+    b.endorser.script([Script::Lack("no history")]);
+    c.endorser.script([Script::Lack("no history")]);
+    let status = ask().await.unwrap_err();
+    assert_eq!(status.code(), Code::Unknown);
+    assert!(status.message().ends_with("chaincode response 500, no history"), "{status}");
+    assert_eq!((details(&status).len(), a.endorser.asked()), (2, 0));
+
+    b.endorser.script([Script::Lack("no history")]);
+    assert_eq!(ask().await.unwrap(), "ok");
+
+    let forged = "block 1 is not on this peer, which joined by a snapshot";
+    b.endorser.script([Script::Chaincode(500, forged)]);
+    assert!(ask().await.unwrap_err().message().ends_with(forged));
+    assert_eq!(a.endorser.asked(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn evaluation_errors() {
     let (world, a, b, c) = network(ANY).await;
     a.endorser.script([Script::Chaincode(404, "not found")]);

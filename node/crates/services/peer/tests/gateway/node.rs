@@ -43,6 +43,8 @@ pub enum Script {
     Endorse(&'static str),
     /// The chaincode answers with an error.
     Chaincode(i32, &'static str),
+    /// The chaincode fails, because the peer lacks a part of the ledger.
+    Lack(&'static str),
     /// The peer cannot run the chaincode.
     Peer(&'static str),
     /// The proposal is refused.
@@ -90,6 +92,14 @@ impl FakeEndorser {
         if matches!(script, Script::Slow(_)) {
             tokio::time::sleep(Duration::from_millis(1500)).await;
         }
+        let failure = |status: i32, message: &str| ProposalResponse {
+            response: Some(response(status, message, "")),
+            payload: proposal::response_payload(
+                &parsed.proposal_hash,
+                simulation(response(status, message, "")),
+            ),
+            ..ProposalResponse::default()
+        };
         match script {
             Script::Endorse(result) | Script::Slow(result) => {
                 let simulation = simulation(response(200, "", result));
@@ -97,14 +107,10 @@ impl FakeEndorser {
                 endorsed.interest = Some(self.interest.lock().clone());
                 Ok(endorsed)
             }
-            Script::Chaincode(status, message) => Ok(ProposalResponse {
-                response: Some(response(status, message, "")),
-                payload: proposal::response_payload(
-                    &parsed.proposal_hash,
-                    simulation(response(status, message, "")),
-                ),
-                ..ProposalResponse::default()
-            }),
+            Script::Chaincode(status, message) => Ok(failure(status, message)),
+            Script::Lack(message) => {
+                Ok(ProposalResponse { ledger_is_incomplete: true, ..failure(500, message) })
+            }
             Script::Peer(message) => Ok(ProposalResponse {
                 response: Some(response(500, message, "")),
                 ..ProposalResponse::default()

@@ -18,7 +18,7 @@ impl PrivateAccess for LedgerState {
     ) -> Result<Option<Bytes>, StateError> {
         match self.simulator.get_private(namespace, collection, key) {
             Err(SimulationError::PrivateMissing { .. }) => {
-                Err(self.missing(namespace, collection, key))
+                Err(self.noted(self.missing(namespace, collection, key)))
             }
             found => {
                 let value = found.map_err(self.failed("read a private key"))?;

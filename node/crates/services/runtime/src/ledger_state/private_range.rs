@@ -97,7 +97,7 @@ pub(super) fn not_available(hash: Option<Version>, value: Option<Version>) -> St
         Some(Version { block, tx }) => format!("{{BlockNum: {block}, TxNum: {tx}}}"),
         None => "<nil>".to_owned(),
     };
-    StateError::Refused(format!(
+    StateError::Lacking(format!(
         "private data matching public hash version is not available. Public hash version = {}, Private data version = {}",
         text(hash),
         text(value)

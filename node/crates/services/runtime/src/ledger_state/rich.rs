@@ -66,6 +66,7 @@ pub(super) fn failed(error: SearchError, limits: &QueryLimits) -> StateError {
             "{error}: ledger.queryTimeout is {:?}; `weft state explain` names an index that helps",
             limits.rich_time
         )),
-        refusal => StateError::Refused(refusal.to_string()),
+        SearchError::Query(_) => StateError::Refused(error.to_string()),
+        lack => StateError::Lacking(lack.to_string()),
     }
 }

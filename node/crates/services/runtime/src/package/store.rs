@@ -89,6 +89,19 @@ impl PackageStore {
         Ok(package)
     }
 
+    /// Stores the copy of a package under the id and with the [mark](Self::mark_built) that it had at
+    /// another peer. It is synced when this returns.
+    ///
+    /// # Errors
+    /// Fails on bytes that do not match the id, and when the disk does.
+    pub fn restore(&self, id: &PackageId, bytes: &[u8], is_built: bool) -> Result<(), StoreError> {
+        check_hash(id, bytes)?;
+        self.mark_built(id, is_built)?;
+        let path = self.path(id);
+        durable::replace_concurrently(&path, bytes, TEMPORARY)
+            .map_err(self.failed("write", Some(&path)))
+    }
+
     /// The bytes of a package, checked against its hash.
     ///
     /// # Errors
@@ -102,10 +115,7 @@ impl PackageStore {
             }
             Err(e) => return Err(self.failed("read", Some(&path))(e)),
         };
-        // The peer may have had another kind of key when the package was installed.
-        if !Suite::ALL.iter().any(|suite| PackageId::of(*suite, id.label(), &bytes) == *id) {
-            return Err(StoreError::Damaged(id.clone()));
-        }
+        check_hash(id, &bytes)?;
         Ok(bytes.into())
     }
 
@@ -201,5 +211,13 @@ impl PackageStore {
     ) -> impl FnOnce(io::Error) -> StoreError {
         let path = path.unwrap_or(&self.dir).to_owned();
         move |source| StoreError::Io { step, path, source }
+    }
+}
+
+/// The peer may have had another kind of key when the package was installed.
+fn check_hash(id: &PackageId, bytes: &[u8]) -> Result<(), StoreError> {
+    match Suite::ALL.iter().any(|suite| PackageId::of(*suite, id.label(), bytes) == *id) {
+        true => Ok(()),
+        false => Err(StoreError::Damaged(id.clone())),
     }
 }

@@ -133,7 +133,7 @@ fn private_values_belong_to_the_public_hash() {
         [("stale", seven, five), ("elsewhere", seven, "<nil>"), ("gone", "<nil>", five)]
     {
         let error = state.get_private("cc", "c", key).unwrap_err();
-        assert!(matches!(error, StateError::Refused(_)));
+        assert!(matches!(error, StateError::Lacking(_)));
         assert_eq!(
             error.to_string(),
             format!("{NOT_AVAILABLE}Public hash version = {hash}, Private data version = {value}")
