@@ -55,6 +55,7 @@ async fn a_peer_gets_its_stores_back_from_its_administrator_alone() {
         loaded(&network).await,
         nodes(&network).into_iter().find(|one| one.organization == "org1").unwrap(),
     );
+    let installed = network.peer(0, 0).unwrap().installed().await.unwrap();
     network.kill(&node.name).await.unwrap();
     let (mut process, address) = with_port(&node, false).await;
     let admin = copies(&network, &node, &address, ("org1", "admin"));
@@ -65,12 +66,16 @@ async fn a_peer_gets_its_stores_back_from_its_administrator_alone() {
     })
     .await;
     let records: Vec<Record> = exported.take();
+    let [id] = &installed[..] else { panic!("{installed:?}") };
+    let package = admin.export_package(id).await.unwrap();
+    let mut package: Vec<Record> = package.try_collect().await.unwrap();
+    package.push(Record { kind: Some(Kind::End(End {})) });
     for stranger in [("org1", "user1"), ("org2", "admin")] {
-        assert!(
-            copies(&network, &node, &address, stranger).export().await.is_err(),
-            "{stranger:?}"
-        );
+        let port = copies(&network, &node, &address, stranger);
+        assert!(port.export().await.is_err(), "{stranger:?}");
+        assert!(port.export_package(id).await.is_err(), "{stranger:?}");
     }
+    assert!(!admin.import_packages(stream::iter(package.clone())).await.unwrap(), "it serves");
     assert!(!admin.import(stream::iter(records.clone())).await.unwrap(), "it serves");
 
     process.kill().await.unwrap();
@@ -80,6 +85,7 @@ async fn a_peer_gets_its_stores_back_from_its_administrator_alone() {
         admin.import(stream::iter(records[..records.len() - 1].to_vec())).await.is_err(),
         "it has no end"
     );
+    assert!(admin.import_packages(stream::iter(package)).await.unwrap());
     assert!(admin.import(stream::iter(records)).await.unwrap());
     // Nobody has joined it to the channel.
     let channel = network.channel().unwrap();
@@ -87,6 +93,7 @@ async fn a_peer_gets_its_stores_back_from_its_administrator_alone() {
         network.peer(0, 0).unwrap().chain_info(&channel).await.is_ok()
     })
     .await;
+    assert_eq!(network.peer(0, 0).unwrap().installed().await.unwrap(), installed);
     process.kill().await.unwrap();
     network.up().await.unwrap();
     load.progress(10).await.unwrap();

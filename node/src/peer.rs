@@ -7,7 +7,7 @@ use weft_channels::Stores as _;
 use weft_ledger::kv::column::PEER_COLUMNS;
 use weft_ops::health::Health;
 use weft_ops::{metrics, open_files};
-use weft_peer::peer::{Peer, PeerOptions, contract_tls};
+use weft_peer::peer::{Peer, PeerOptions, contract_tls, package_store};
 use weft_settings::PeerSettings;
 
 use crate::args::NodeArgs;
@@ -43,6 +43,8 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let pruning = Pruning::load(&settings.storage, &settings.external_address)?;
     let stores =
         RocksStores::new(&settings.data_dir, PEER_COLUMNS, &settings.storage).pruned(&pruning);
+    let packages = package_store(&settings, &identity).context("failed to open the packages")?;
+    stores.shelf().packages.get_or_init(|| packages);
     let own = (&tls, Vec::new());
     let mut copies = Port::start(&settings.backup, &settings.limits, own, stores.shelf()).await?;
     if !copies.is_filled(&mut signals).await {

@@ -1,25 +1,29 @@
 //! The port at which administrators copy a node's stores: out of one that serves ([`export`]), and into
-//! one that awaits a copy before it starts ([`import`]).
+//! one that awaits a copy before it starts ([`import`]). A peer's [`packages`] travel apart from them.
 
 mod export;
 mod import;
+mod packages;
 mod shelf;
 
 use std::sync::Arc;
 
 use anyhow::Context;
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::task::spawn_blocking;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 use tracing::{info, warn};
 use weft_crypto::Certificate;
+use weft_package::PackageId;
 use weft_protos::backup::backup_server::{Backup, BackupServer};
-use weft_protos::backup::{ExportRequest, ImportResponse, Record};
+use weft_protos::backup::record::Kind;
+use weft_protos::backup::{ExportPackageRequest, ExportRequest, ImportResponse, Record};
 use weft_rpc::listen::{PeerInfo, Security};
 use weft_rpc::server::GrpcServer;
 use weft_rpc::tls::ReloadingTls;
+use weft_runtime::package::PackageStore;
 use weft_settings::{ClientAuth, Limits};
 
 pub use shelf::{Content, Shelf, UNFINISHED, is_store};
@@ -124,11 +128,32 @@ impl Service {
         warn!(target: "audit", client = name, "refused to copy the stores");
         Err(Status::permission_denied("only the organization's administrators copy stores"))
     }
+
+    fn packages(&self) -> Result<PackageStore, Status> {
+        let packages = self.shelf.packages.get().cloned();
+        packages.ok_or_else(|| Status::failed_precondition("only a peer has packages"))
+    }
+
+    fn export_permit(&self) -> Result<OwnedSemaphorePermit, Status> {
+        let permit = self.exports.clone().try_acquire_owned();
+        permit.map_err(|_| Status::resource_exhausted("other copies are being made"))
+    }
+
+    /// The right to write, for a node that awaits a copy.
+    fn import_permit(&self) -> Result<OwnedSemaphorePermit, Status> {
+        let permit = self.import.clone().try_acquire_owned();
+        let permit = permit.map_err(|_| Status::resource_exhausted("a copy is being written"))?;
+        match *self.awaiting.borrow() {
+            true => Ok(permit),
+            false => Err(Status::failed_precondition("the node awaits no copy")),
+        }
+    }
 }
 
 #[tonic::async_trait]
 impl Backup for Service {
     type ExportStream = ReceiverStream<Result<Record, Status>>;
+    type ExportPackageStream = ReceiverStream<Result<Record, Status>>;
 
     async fn export(
         &self,
@@ -138,9 +163,7 @@ impl Backup for Service {
         if self.shelf.content == Content::Blocks || *self.awaiting.borrow() {
             return Err(Status::failed_precondition("the node has no stores to export"));
         }
-        let permit = self.exports.clone().try_acquire_owned();
-        let permit =
-            permit.map_err(|_| Status::resource_exhausted("other copies are being made"))?;
+        let permit = self.export_permit()?;
         info!(target: "audit", client, "exports its stores");
         let (shelf, (sender, records)) = (self.shelf.clone(), mpsc::channel(AHEAD));
         spawn_blocking(move || {
@@ -159,33 +182,77 @@ impl Backup for Service {
         request: Request<Streaming<Record>>,
     ) -> Result<Response<ImportResponse>, Status> {
         let client = self.admin(&request)?;
-        let permit = self.import.clone().try_acquire_owned();
-        let permit = permit.map_err(|_| Status::resource_exhausted("a copy is being written"))?;
-        if !*self.awaiting.borrow() {
-            return Err(Status::failed_precondition("the node awaits no copy"));
-        }
+        let permit = self.import_permit()?;
         info!(target: "audit", client, "imports its stores");
-        let (shelf, awaiting) = (self.shelf.clone(), self.awaiting.clone());
-        let (sender, mut received) = mpsc::channel(AHEAD);
-        // It comes to its end also when the call is given up.
-        let writer = spawn_blocking(move || {
+        let shelf = self.shelf.clone();
+        let awaiting = self.awaiting.clone();
+        receive(request.into_inner(), move |mut received| {
             let _permit = permit;
             import::import(&shelf, std::iter::from_fn(|| received.blocking_recv()))?;
             awaiting.send_replace(false);
-            anyhow::Ok(())
-        });
-        let mut records = request.into_inner();
-        while let Some(Record { kind }) = records.message().await? {
-            let kind = kind.ok_or_else(|| Status::invalid_argument("a record is unknown"))?;
-            if sender.send(kind).await.is_err() {
-                break;
+            Ok(())
+        })
+        .await
+    }
+
+    async fn export_package(
+        &self,
+        request: Request<ExportPackageRequest>,
+    ) -> Result<Response<Self::ExportPackageStream>, Status> {
+        let client = self.admin(&request)?;
+        let id = request.get_ref().package_id.parse::<PackageId>();
+        let id = id.map_err(|error| Status::invalid_argument(error.to_string()))?;
+        let store = self.packages()?;
+        let permit = self.export_permit()?;
+        info!(target: "audit", client, package = %id, "exports a package");
+        let read = spawn_blocking(move || packages::export(&store, &id)).await;
+        let read = read.map_err(|error| Status::internal(error.to_string()))?;
+        let kinds = read.map_err(|error| Status::aborted(weft_base::report(&error)))?;
+        let (sender, records) = mpsc::channel(AHEAD);
+        tokio::spawn(async move {
+            let _permit = permit;
+            for kind in kinds {
+                if sender.send(Ok(Record { kind: Some(kind) })).await.is_err() {
+                    break;
+                }
             }
+        });
+        Ok(Response::new(ReceiverStream::new(records)))
+    }
+
+    async fn import_packages(
+        &self,
+        request: Request<Streaming<Record>>,
+    ) -> Result<Response<ImportResponse>, Status> {
+        let client = self.admin(&request)?;
+        let store = self.packages()?;
+        let permit = self.import_permit()?;
+        info!(target: "audit", client, "imports packages");
+        receive(request.into_inner(), move |mut received| {
+            let _permit = permit;
+            packages::import(&store, std::iter::from_fn(|| received.blocking_recv()))
+        })
+        .await
+    }
+}
+
+/// Hands a call's records to `write`, which blocks. It comes to its end also when the call is given up.
+async fn receive(
+    mut records: Streaming<Record>,
+    write: impl FnOnce(mpsc::Receiver<Kind>) -> anyhow::Result<()> + Send + 'static,
+) -> Result<Response<ImportResponse>, Status> {
+    let (sender, received) = mpsc::channel(AHEAD);
+    let writer = spawn_blocking(move || write(received));
+    while let Some(Record { kind }) = records.message().await? {
+        let kind = kind.ok_or_else(|| Status::invalid_argument("a record is unknown"))?;
+        if sender.send(kind).await.is_err() {
+            break;
         }
-        drop(sender);
-        match writer.await {
-            Ok(Ok(())) => Ok(Response::new(ImportResponse {})),
-            Ok(Err(error)) => Err(Status::aborted(format!("{error:#}"))),
-            Err(error) => Err(Status::internal(error.to_string())),
-        }
+    }
+    drop(sender);
+    match writer.await {
+        Ok(Ok(())) => Ok(Response::new(ImportResponse {})),
+        Ok(Err(error)) => Err(Status::aborted(format!("{error:#}"))),
+        Err(error) => Err(Status::internal(error.to_string())),
     }
 }

@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use parking_lot::Mutex;
 use weft_ledger::kv::Column;
 use weft_ledger_rocks::{RocksKv, RocksOptions};
+use weft_runtime::package::PackageStore;
 
 use crate::pruning::Pruning;
 
@@ -30,6 +31,8 @@ pub struct Shelf {
     pub content: Content,
     /// How the stores are pruned, if they are ledgers.
     pub pruning: OnceLock<Pruning>,
+    /// The installed packages, if the node is a peer.
+    pub packages: OnceLock<PackageStore>,
     open: Mutex<BTreeMap<String, Weak<RocksKv>>>,
 }
 
@@ -46,6 +49,7 @@ impl Shelf {
             options,
             content,
             pruning: OnceLock::new(),
+            packages: OnceLock::new(),
             open: Mutex::default(),
         })
     }

@@ -3,7 +3,7 @@
 use tokio_stream::{Stream, StreamExt};
 use tonic::transport::Channel;
 use weft_protos::backup::backup_client::BackupClient;
-use weft_protos::backup::{ExportRequest, Record};
+use weft_protos::backup::{ExportPackageRequest, ExportRequest, Record};
 
 use crate::connection::Connection;
 use crate::error::ClientError;
@@ -38,6 +38,38 @@ impl Copies {
             Ok(_) => Ok(true),
             Err(status) if status.code() == tonic::Code::FailedPrecondition => Ok(false),
             Err(status) => Err(ClientError::rpc(self.0.address(), "import", status)),
+        }
+    }
+
+    /// The records of a peer's package. Those of several packages and an end are a copy of packages.
+    ///
+    /// # Errors
+    /// [`ClientError::Rpc`], also in the stream.
+    pub async fn export_package(
+        &self,
+        package_id: &str,
+    ) -> Result<impl Stream<Item = Result<Record, ClientError>> + use<>, ClientError> {
+        let node = self.0.address().to_owned();
+        let failed = move |status| ClientError::rpc(&node, "export a package", status);
+        let request = ExportPackageRequest { package_id: package_id.to_owned() };
+        let records = self.rpc().export_package(request).await.map_err(&failed)?.into_inner();
+        Ok(records.map(move |record| record.map_err(&failed)))
+    }
+
+    /// Gives a copy of packages to a peer that awaits a copy; `false` if it awaits none, or its
+    /// release takes no packages.
+    ///
+    /// # Errors
+    /// [`ClientError::Rpc`]; the peer has then kept whole packages only.
+    pub async fn import_packages(
+        &self,
+        records: impl Stream<Item = Record> + Send + 'static,
+    ) -> Result<bool, ClientError> {
+        use tonic::Code::{FailedPrecondition, Unimplemented};
+        match self.rpc().import_packages(records).await {
+            Ok(_) => Ok(true),
+            Err(status) if matches!(status.code(), FailedPrecondition | Unimplemented) => Ok(false),
+            Err(status) => Err(ClientError::rpc(self.0.address(), "import packages", status)),
         }
     }
 
