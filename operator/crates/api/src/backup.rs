@@ -65,6 +65,10 @@ pub struct LedgerBackupStatus {
     /// Number of blocks that it has of each channel.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub heights: BTreeMap<String, u64>,
+    /// What its copies of peers lack: early blocks, private data, archive segments or packages. The
+    /// first 20.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lacks: Vec<String>,
     /// Failures in a row to write or discard it. Each doubles the pause before the next attempt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failures: Option<u32>,

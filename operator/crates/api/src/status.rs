@@ -146,6 +146,10 @@ pub struct ChannelStatus {
     /// Ledger height by orderer.
     #[serde(default)]
     pub orderer_heights: BTreeMap<String, u64>,
+    /// What a node lacks of the channel, by node: early blocks, private data, archive segments,
+    /// indexes or packages.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub lacks: BTreeMap<String, String>,
     /// The consenters of the config on the ledger, each with the hash of the TLS certificate
     /// that the config pins, hexadecimal.
     #[serde(default)]

@@ -14,6 +14,7 @@ use weft_config::Endpoint;
 use weft_crypto::{Certificate, Digest};
 use weft_model::NodeKind;
 use weft_msp::SigningIdentity;
+use weft_plan::exposition::Sample;
 use weft_rpc::tls::TlsIdentity;
 use weft_settings::AddressOverride;
 use weft_types::MspId;
@@ -62,7 +63,13 @@ type Key = (String, String, Vec<Digest>, Option<Digest>);
 
 /// Connections that are kept. A clone shares them; one is enough for a process.
 #[derive(Clone, Default)]
-pub struct Connections(Kept<Connection>, Kept<Participation>);
+pub struct Connections(Kept<Connection>, Kept<Participation>, Samples);
+
+/// How long a node's samples count as recent.
+const RECENT: Duration = Duration::from_secs(10);
+
+/// The recent samples of each operations port, with their time.
+type Samples = Arc<Mutex<BTreeMap<String, (Arc<[Sample]>, Instant)>>>;
 
 /// Clients, each with the time of its last use.
 type Kept<T> = Arc<Mutex<BTreeMap<Key, (T, Instant)>>>;
@@ -79,6 +86,7 @@ impl Connections {
     pub fn prune(&self, unused: Duration) {
         self.0.lock().retain(|_, (_, used)| used.elapsed() < unused);
         self.1.lock().retain(|_, (_, used)| used.elapsed() < unused);
+        self.2.lock().retain(|_, (_, read)| read.elapsed() < RECENT);
     }
 
     /// Number of connections kept.
@@ -274,6 +282,19 @@ impl Access {
     /// A node's operations, if it serves them in the clear.
     pub fn operations(&self, node: &NodeRef) -> Option<Operations> {
         node.operations.as_deref().map(|address| Operations::new(address, CALL))
+    }
+
+    /// The samples of a node that were remembered in the last seconds.
+    pub(crate) fn recent_samples(&self, node: &NodeRef) -> Option<Arc<[Sample]>> {
+        let remembered = self.connections.2.lock();
+        let (samples, read) = remembered.get(node.operations.as_ref()?)?;
+        (read.elapsed() < RECENT).then(|| Arc::clone(samples))
+    }
+
+    pub(crate) fn remember_samples(&self, node: &NodeRef, samples: Arc<[Sample]>) {
+        if let Some(address) = &node.operations {
+            self.connections.2.lock().insert(address.clone(), (samples, Instant::now()));
+        }
     }
 
     /// Hash of the TLS certificate that a node serves with now.

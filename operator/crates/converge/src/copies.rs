@@ -93,6 +93,16 @@ pub fn stores(access: &Access, node: &NodeRef) -> Records {
     unless_silent(node, async move { copies?.export().await }.try_flatten_stream().boxed())
 }
 
+/// The records of a peer's package, without an end. `address` is that of its port for copies.
+///
+/// # Errors
+/// When the peer does not give the package; it has then sent nothing.
+pub async fn package(access: &Access, node: &NodeRef, id: &str) -> Result<Records, ClientError> {
+    let copies = access.copies(node)?;
+    let records = access.limited(SILENCE, node, "its package", copies.export_package(id)).await?;
+    Ok(unless_silent(node, records.boxed()))
+}
+
 /// The record with which a channel's blocks begin.
 pub fn heading(channel: &ChannelId) -> Record {
     Record { kind: Some(Kind::Store(Store { name: channel.to_string(), ..Store::default() })) }

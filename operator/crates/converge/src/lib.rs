@@ -11,6 +11,7 @@
 //! | --- | --- |
 //! | [`access`] | connections, one a node and identity, kept between calls |
 //! | [`observe`] | the reported state of nodes: health, channels, heights, leader, certificate |
+//! | [`holdings`] | what nodes hold of their channels |
 //! | [`channel`] | a channel's genesis, joins and config |
 //! | [`chaincode`] | a chaincode's package, approvals and definition |
 //! | [`indexes`] | the indexes of a chaincode at its peers |
@@ -30,6 +31,7 @@ pub mod copies;
 mod endorsers;
 mod error;
 pub mod indexes;
+pub mod holdings;
 pub mod init;
 pub mod observe;
 pub mod packages;

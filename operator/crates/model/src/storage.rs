@@ -68,6 +68,12 @@ fn name_of(spec: &ArchiveSpec) -> String {
     }
 }
 
+/// Whether a node deletes its old blocks for good.
+pub fn discards_blocks(node: &NodeSpec) -> bool {
+    let keep = node.storage.as_ref().and_then(|storage| storage.keep.as_ref());
+    keep.is_some_and(|keep| keep.without_archive)
+}
+
 /// A limit that cannot be read is 0, which validation refuses.
 pub fn keep(spec: &KeepSpec) -> Keep {
     let bytes = spec.size.as_deref().and_then(quantity::bytes);

@@ -5,7 +5,7 @@
 //! its install, so that its build is finished, or its failure visible, before the commit.
 
 use weft_package::Language;
-use weft_protos::packages::StoredPackage;
+use weft_protos::packages::{Definition, StoredPackage};
 use weft_types::Timestamp;
 
 /// How long a package that nothing uses runs after its install.
@@ -98,6 +98,20 @@ pub enum Step<'a> {
     Remove,
 }
 
+/// Whether a contract needs a package that the operator cannot create again. `is_stopped` says that
+/// its Deployment is scaled to zero.
+pub fn is_irreplaceable(package: &StoredPackage, claims: &[Claim], is_stopped: bool) -> bool {
+    let is_named = claims.iter().any(|claim| claim.package.as_ref() == Some(&package.package_id));
+    let is_generated = |definition: &Definition| {
+        claims.iter().any(|claim| {
+            claim.package.is_none()
+                && claim.channel == definition.channel
+                && claim.name == definition.name
+        })
+    };
+    is_named || (!is_stopped && !package.definitions.iter().all(is_generated))
+}
+
 /// The step for `package`, one of the peer's `installed` packages.
 pub fn step<'a>(
     package: &StoredPackage,
@@ -153,8 +167,6 @@ fn contract(package: &StoredPackage) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use weft_protos::packages::Definition;
-
     use super::*;
 
     const NOW: i64 = 1_000_000;
@@ -199,6 +211,18 @@ mod tests {
         check(&[fresh.clone(), package("asset_1.0:b", 5)], &[], None, Step::Remove);
         check(&[fresh, package("asset_1.1:b", 5)], &[], None, Step::Remove);
         check(&[package("asset_1.0:a", TRIAL_SECONDS)], &[], None, Step::Remove);
+    }
+
+    #[test]
+    fn a_package_is_irreplaceable_while_it_is_needed_and_not_the_operators_own() {
+        let unused = package("asset_1.0:a", 60);
+        assert!(!is_irreplaceable(&unused, &[], false));
+        assert!(is_irreplaceable(&unused, &[claim("asset_1.0:a")], false));
+        let defined = used("asset_1.0:a");
+        assert!(is_irreplaceable(&defined, &[], false));
+        assert!(!is_irreplaceable(&defined, &[], true), "its Chaincode was deleted");
+        let of_image = Claim { package: None, ..claim("") };
+        assert!(!is_irreplaceable(&defined, &[of_image], false));
     }
 
     #[test]

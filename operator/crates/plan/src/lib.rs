@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | [`facts`] | what nodes report, and what follows for a channel |
 //! | [`exposition`] | reading Prometheus' text format |
+//! | [`holdings`] | what nodes hold of a channel: which one to copy, and whether a ledger may be deleted |
 //! | [`joining`] | which orderers join a channel with which block |
 //! | [`snapshots`] | which snapshot a new peer joins by |
 //! | [`consenters`] | which change of a channel's consenters comes next |
@@ -24,6 +25,7 @@ mod error;
 pub mod exposition;
 pub mod facts;
 pub mod indexes;
+pub mod holdings;
 pub mod joining;
 pub mod preview;
 pub mod revision;
