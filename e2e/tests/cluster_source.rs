@@ -3,7 +3,8 @@
 
 use serde_json::{Value, json};
 use weft_e2e::cluster::fixture::{READY, SMALL};
-use weft_e2e::cluster::{Fixture, Namespace, Shell};
+use weft_e2e::cluster::stores::SECRETS;
+use weft_e2e::cluster::{Fixture, Namespace, Shell, operator};
 
 /// [`SMALL`] with two peers, and without its contract.
 fn manifest() -> String {
@@ -66,7 +67,17 @@ async fn wait_for_pods(namespace: &Namespace, expected: &[&str]) {
 #[ignore = "needs a cluster: make e2e"]
 async fn a_directory_is_built_and_run_and_a_failed_build_is_reported() {
     let Fixture { operator, namespace } = Fixture::empty("source").await.unwrap();
-    operator.set(&["toolchainImages.node=toolchain:e2e"]).await.unwrap();
+    let claim = json!({
+        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "sources"},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
+    });
+    let with_claim = |verb| {
+        let arguments = ["-n", operator::NAMESPACE, verb, "-f", "-"];
+        namespace.cluster().kubectl(&arguments, &claim.to_string()).unwrap()
+    };
+    with_claim("apply");
+    let values = ["toolchainImages.node=toolchain:e2e", "backups.existingClaim=sources"];
+    operator.set(&values).await.unwrap();
     namespace.apply(&manifest()).await.unwrap();
     namespace.wait_all_ready(READY).await.unwrap();
     let shell = namespace.shell().unwrap();
@@ -108,6 +119,22 @@ async fn a_directory_is_built_and_run_and_a_failed_build_is_reported() {
     shell.run("kubectl delete pod org1-peer-0-0 org1-peer-1-0").unwrap();
     wait_for_greeting(&namespace, &shell, "hi ada").await;
 
+    // With all peers' volumes lost, the package comes from the backup.
+    namespace.apply(SECRETS).await.unwrap();
+    let destination =
+        json!({"keySecretRef": {"name": "backup-keys"}, "volume": {"folder": "small"}});
+    let backup = json!({
+        "apiVersion": "weft.dev/v1alpha1", "kind": "LedgerBackup", "metadata": {"name": "first"},
+        "spec": {"networkRef": "small", "destination": destination},
+    });
+    namespace.apply_one(&backup).await.unwrap();
+    namespace.wait_ready("LedgerBackup", "first", READY).await.unwrap();
+    let status = namespace.get("LedgerBackup", "first").await.unwrap()["status"].take();
+    assert!(status["lacks"].is_null(), "{status}");
+    shell.run("kubectl weft restore first --replace org1-peer-0 --replace org1-peer-1").unwrap();
+    namespace.wait_all_ready(READY).await.unwrap();
+    wait_for_greeting(&namespace, &shell, "hi ada").await;
+
     shell.run("kubectl delete chaincode greeter").unwrap();
     wait_for_pods(&namespace, &[]).await;
 
@@ -120,4 +147,5 @@ async fn a_directory_is_built_and_run_and_a_failed_build_is_reported() {
     shell.run("kubectl weft status || true").unwrap();
 
     operator.set(&[]).await.unwrap();
+    with_claim("delete");
 }

@@ -13,7 +13,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::{Resource, ResourceExt};
 use weft_api::{Chaincode, Organization};
 use weft_client::ClientError;
-use weft_converge::NodeRef;
+use weft_converge::{Access, NodeRef};
 use weft_model::text;
 use weft_objects::group::NodeError;
 use weft_objects::names::{annotation, component, label};
@@ -104,7 +104,7 @@ pub async fn apply(
     listings: &[Listing],
 ) -> Result<Duration, ReconcileError> {
     let existing = deployments(context, organization);
-    let chaincodes = chaincodes_of(context, organization, snapshot);
+    let chaincodes = chaincodes_of(context, &organization.name_any(), snapshot);
     let claims: Vec<Claim> = chaincodes.iter().map(|one| claim(context, snapshot, one)).collect();
     let writer = Writer { context, organization, snapshot, chaincodes: &chaincodes };
     let mut wanted = BTreeSet::new();
@@ -216,17 +216,58 @@ fn pause(claims: &[Claim], chaincodes: &[Arc<Chaincode>], listings: &[Listing]) 
     if claims.iter().zip(chaincodes).any(is_copied) { POLL_COPYING } else { POLL }
 }
 
+/// The packages of a peer that contracts need, and that the operator cannot create again.
+///
+/// # Errors
+/// [`ClientError`] of a peer that does not list its packages.
+pub async fn irreplaceable(
+    context: &Context,
+    snapshot: &Snapshot,
+    access: &Access,
+    peer: &NodeRef,
+) -> Result<Vec<StoredPackage>, ClientError> {
+    let mut answers = weft_converge::packages::stored(access, std::slice::from_ref(peer)).await;
+    let mut installed = match answers.pop().transpose() {
+        // Peers of a version without source packages refuse the question.
+        Err(ClientError::Proposal { message, .. }) if !message.contains(UNLISTED) => Vec::new(),
+        answer => answer?.unwrap_or_default(),
+    };
+    let chaincodes = chaincodes_of(context, organization_of(snapshot, peer), snapshot);
+    let claims: Vec<Claim> =
+        chaincodes.iter().map(|chaincode| claim(context, snapshot, chaincode)).collect();
+    installed.retain(|package| {
+        let deployment = package.package_id.parse::<PackageId>().ok().and_then(|id| {
+            find(&context.stores.deployments, &snapshot.namespace, &build::name(&id, &peer.name))
+        });
+        packages::is_irreplaceable(package, &claims, deployment.as_deref().is_some_and(is_stopped))
+    });
+    Ok(installed)
+}
+
+/// The packages that the chaincodes on a peer's channels name.
+pub fn named(context: &Context, snapshot: &Snapshot, peer: &NodeRef) -> Vec<String> {
+    let mut chaincodes = chaincodes_of(context, organization_of(snapshot, peer), snapshot);
+    chaincodes.retain(|chaincode| snapshot.chaincode(chaincode).is_some());
+    chaincodes.iter().filter_map(|chaincode| chaincode.spec.package.clone()).collect()
+}
+
+/// The name of a peer's `Organization`. It may have dots, which the peer's own field lacks.
+fn organization_of<'a>(snapshot: &'a Snapshot, peer: &'a NodeRef) -> &'a str {
+    let mut members = snapshot.network.iter().flat_map(|network| &network.organizations);
+    let member = members.find(|member| member.msp_id == peer.msp_id);
+    member.map_or(peer.organization.as_str(), |member| member.name.as_str())
+}
+
 /// The chaincodes on an organization's channels, and those whose channel is missing for now.
 fn chaincodes_of(
     context: &Context,
-    organization: &Organization,
+    organization: &str,
     snapshot: &Snapshot,
 ) -> Vec<Arc<Chaincode>> {
     let stores = &context.stores;
-    let name = organization.name_any();
     select(&stores.chaincodes, &snapshot.namespace, |one: &Chaincode| {
         let channel = find(&stores.channels, &snapshot.namespace, &one.spec.channel_ref);
-        channel.is_none_or(|channel| channel.is_served_by(&name))
+        channel.is_none_or(|channel| channel.is_served_by(organization))
     })
 }
 

@@ -44,6 +44,24 @@ async fn a_new_class_with_a_new_size_begins_the_move() {
 }
 
 #[tokio::test]
+async fn a_surplus_peer_that_does_not_answer_keeps_a_volume_that_may_have_data() {
+    let peers = |replicas: u32| {
+        let spec = format!("deletionPolicy: Delete, peers: {{replicas: {replicas}}}");
+        SMALL.replace("peers: {replicas: 1}", &spec)
+    };
+    let server = ApiServer::new();
+    bring_about(&server, &peers(3), None).await;
+    server.edit(CLAIM, NAMESPACE, "org1-peer-1", |claim| claim["spec"]["volumeName"] = "a".into());
+    apply_manifest(&server, &peers(1));
+    settled(&server).await;
+    let left = |kind: &str| {
+        ["org1-peer-1", "org1-peer-2"].map(|name| server.object(kind, NAMESPACE, name).is_some())
+    };
+    assert_eq!(left("StatefulSet"), [false, false]);
+    assert_eq!(left(CLAIM), [true, false]);
+}
+
+#[tokio::test]
 async fn a_refused_resize_is_reported_in_a_sentence_and_blocks_nothing() {
     let server = fixed_volumes().await;
     apply_manifest(&server, &with_node("storage: {className: fixed, size: 20Gi}, image: next"));

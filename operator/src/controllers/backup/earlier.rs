@@ -1,20 +1,10 @@
 //! The backup that a scheduled one builds on.
 
-use std::time::Duration;
-
-use tokio::time::{Instant, sleep};
 use weft_archive::{Backup, CopyWriter, Index};
-use weft_converge::observe::observe;
 use weft_converge::{Access, NodeRef, copies};
-use weft_plan::facts::Observation;
 use weft_types::ChannelId;
 
 use super::contents::Contents;
-use super::holders::Holder;
-
-/// How long the earlier source may take to get the blocks that another peer has.
-const CATCH_UP: Duration = Duration::from_secs(5);
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Its id and index. Without one, everything is uploaded.
 #[derive(Default)]
@@ -36,36 +26,10 @@ impl Earlier {
         }
     }
 
-    /// The peer to copy. Peers store different bytes, so it is the earlier one if that keeps up with `best`.
-    pub(super) async fn source<'a>(
-        &self,
-        access: &Access,
-        holders: &'a [Holder],
-        best: &'a Holder,
-        seen: &Observation,
-    ) -> &'a Holder {
-        let name = self.0.as_ref().and_then(|(_, index)| index.contents.sources.get(&best.copy));
-        let earlier = holders
-            .iter()
-            .find(|holder| Some(&holder.node.name) == name && holder.copy == best.copy);
-        let Some(earlier) = earlier.filter(|earlier| earlier.node != best.node) else {
-            return best;
-        };
-        let wanted = copies::highest(seen, std::slice::from_ref(&best.node));
-        let nodes = [earlier.node.clone()];
-        let deadline = Instant::now() + CATCH_UP;
-        while Instant::now() < deadline {
-            let seen = observe(access, &nodes).await;
-            let found = copies::highest(&seen, &nodes);
-            let keeps_up = wanted.iter().all(|(channel, (_, height))| {
-                found.get(channel).is_some_and(|(_, own)| own >= height)
-            });
-            if keeps_up && seen.peers.values().all(|facts| facts.failures.is_empty()) {
-                return earlier;
-            }
-            sleep(POLL_INTERVAL).await;
-        }
-        best
+    /// The peer that the copy of this name is of.
+    pub(super) fn source(&self, copy: &str) -> Option<&str> {
+        let (_, index) = self.0.as_ref()?;
+        index.contents.sources.get(copy).map(String::as_str)
     }
 
     /// Whether an orderer's chain of this height continues the backup's. After a restore it may not.

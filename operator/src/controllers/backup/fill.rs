@@ -7,9 +7,11 @@ use futures::stream::{self, BoxStream};
 use futures::{StreamExt, TryStreamExt};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use weft_api::{LedgerNetwork, Organization, RestoreFrom};
 use weft_archive::{Backup, Index};
+use weft_client::ClientError;
 use weft_converge::copies::{self, Highest};
 use weft_converge::observe::observe;
 use weft_converge::{Access, NodeRef};
@@ -24,6 +26,7 @@ use super::contents::Contents;
 use super::destination::Secrets;
 use super::error::BackupError;
 use super::holders::{self, Holder};
+use super::packages;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
 use crate::controllers::pods::is_ready;
@@ -115,7 +118,9 @@ pub(super) async fn advance(restore: Restore<'_>, record: &mut Record) -> Result
             records =
                 continued(records, tails(&access, &index.contents.heights, &heights, &later)?);
         }
-        transfers.push(fill(context, &access, holder, records));
+        let packages = index.copies.get(&packages::copy_name(&holder.copy));
+        let packages = packages.map(|segments| backup.read(segments.clone()).err_into().boxed());
+        transfers.push(fill(context, &access, holder, packages, records));
     }
     let filled = join_all(transfers).await;
     for (holder, _) in waiting.iter().zip(&filled).filter(|(_, result)| result.is_ok()) {
@@ -248,15 +253,31 @@ fn continued(records: Records, mut tails: BTreeMap<String, Records>) -> Records 
     parts.try_flatten().boxed()
 }
 
-/// A node that has its copy already says so before much is read.
+/// A node that has its copy already says so before much is read. The packages come first, because a
+/// peer starts as soon as it has its ledgers.
 async fn fill(
     context: &Context,
     access: &Access,
     holder: &Holder,
-    mut records: Records,
+    packages: Option<Records>,
+    records: Records,
 ) -> Result<(), BackupError> {
     let _permit = context.transfers.acquire().await;
-    let (sender, sent) = tokio::sync::mpsc::channel(1);
+    let copies = access.copies(&holder.for_copies())?;
+    if let Some(packages) = packages {
+        let (sender, sent) = mpsc::channel(1);
+        feed(packages, sender, copies.import_packages(ReceiverStream::new(sent))).await?;
+    }
+    let (sender, sent) = mpsc::channel(1);
+    feed(records, sender, copies.import(ReceiverStream::new(sent))).await
+}
+
+/// Sends records until the `import` that receives them has ended.
+async fn feed(
+    mut records: Records,
+    sender: mpsc::Sender<backup::Record>,
+    import: impl Future<Output = Result<bool, ClientError>>,
+) -> Result<(), BackupError> {
     let send = async move {
         while let Some(record) = records.try_next().await? {
             if sender.send(record).await.is_err() {
@@ -266,10 +287,9 @@ async fn fill(
         drop(sender);
         std::future::pending().await
     };
-    let copies = access.copies(&holder.for_copies())?;
     tokio::select! {
         failed = send => failed,
-        imported = copies.import(ReceiverStream::new(sent)) => Ok(imported.map(drop)?),
+        imported = import => Ok(imported.map(drop)?),
     }
 }
 

@@ -10,6 +10,7 @@ mod earlier;
 mod error;
 mod fill;
 mod holders;
+mod packages;
 pub mod restore;
 pub mod schedule;
 mod take;
@@ -29,6 +30,7 @@ use super::context::Context;
 use super::error::ReconcileError;
 use super::report::{self, Managed, Report, status_of};
 use super::snapshot::Snapshot;
+use crate::events::Note;
 use destination::Secrets;
 use error::BackupError;
 
@@ -47,6 +49,10 @@ const LONGEST_RETRY: Duration = Duration::from_secs(1800);
 
 /// Ids of failed attempts that a status holds.
 const MOST_UNDELETED: usize = 100;
+
+/// Lacks that a status lists, and the characters of each.
+const MOST_LACKS: usize = 20;
+const LACK_CHARS: usize = 600;
 
 /// When one that needs nothing is reconciled again.
 const LATE: Duration = Duration::from_secs(3600);
@@ -116,15 +122,21 @@ async fn keep(
     }
     // First, as the destination may need the room.
     let left = delete(context, object, &mut status.undeleted).await.err();
+    let is_new = status.id.is_none();
     let taken = match status.id {
         Some(_) => Ok(()),
         None => attempt(context, object, &mut status).await,
     };
+    let mut notes = Vec::new();
     let (ready, again) = match taken {
         Ok(()) => {
             status.failures = None;
             let mebibytes = status.bytes.unwrap_or(0).div_ceil(1 << 20);
-            let text = format!("{mebibytes} MiB were written, read back and checked");
+            let remark = incompleteness(&status);
+            let text = format!("{mebibytes} MiB were written, read back and checked{remark}");
+            if is_new && !status.lacks.is_empty() {
+                notes.push(Note { warning: true, reason: "BackupIncomplete", text: text.clone() });
+            }
             (Finding::yes(kind::READY, "Ready", text), LATE)
         }
         // Nothing was moved, so asking again is cheap.
@@ -134,7 +146,18 @@ async fn keep(
             (not_ready(&error), pause(&status))
         }
     };
-    Report { others: left.iter().map(not_deleted).collect(), ..Report::plain(status, ready, again) }
+    let others = left.iter().map(not_deleted).collect();
+    Report { others, notes, ..Report::plain(status, ready, again) }
+}
+
+/// What follows the message of a backup that lacks something; otherwise nothing.
+fn incompleteness(status: &LedgerBackupStatus) -> String {
+    let more = report::and_more(status.lacks.len());
+    status
+        .lacks
+        .first()
+        .map(|first| format!("; it is incomplete: {first}{more}"))
+        .unwrap_or_default()
 }
 
 /// Moves the id of a backup that is not whole to those that are to be deleted.
@@ -154,6 +177,7 @@ async fn forget_unless_whole(
     (status.id, status.taken_at, status.bytes) = (None, None, None);
     status.uploaded_bytes = None;
     status.heights.clear();
+    status.lacks.clear();
     status.undeleted.push(id);
     if status.undeleted.len() > MOST_UNDELETED {
         let id = status.undeleted.remove(0);
@@ -206,7 +230,9 @@ async fn attempt(
     };
     let snapshot = Snapshot::of_network(&context.stores, &namespace, &object.spec.network_ref);
     let is_scheduled = label_of(object, label::SCHEDULE).is_some();
-    let index = take::take(context, &snapshot, &backup, is_scheduled, record_id).await?;
+    let (index, lacks) = take::take(context, &snapshot, &backup, is_scheduled, record_id).await?;
+    let lacks = lacks.iter().take(MOST_LACKS);
+    status.lacks = lacks.map(|lack| lack.chars().take(LACK_CHARS).collect()).collect();
     let uploaded = index.copies.values().flatten().filter(|segment| segment.is_uploaded());
     status.uploaded_bytes = Some(uploaded.map(|segment| segment.bytes).sum());
     status.bytes = Some(index.copies.values().flatten().map(|segment| segment.bytes).sum());

@@ -23,6 +23,7 @@ use super::contents::Contents;
 use super::error::BackupError;
 use super::fill::{self, Restore};
 use super::holders::{self, Holder};
+use super::packages;
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
@@ -137,9 +138,11 @@ impl Restore<'_> {
             backup: &summary,
         };
         let selection = request.select()?;
-        for (_, segments) in index.copies.iter().filter(|(name, _)| selection.needs(name)) {
-            let _permit = context.transfers.acquire().await;
-            backup.verify(segments).await?;
+        for (name, segments) in &index.copies {
+            if selection.needs(packages::restored_with(name)) {
+                let _permit = context.transfers.acquire().await;
+                backup.verify(segments).await?;
+            }
         }
 
         let witnesses = holders.iter().filter(|one| selection.is_witness(&one.member()));

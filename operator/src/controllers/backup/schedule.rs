@@ -14,7 +14,7 @@ use weft_objects::conditions::{Finding, UNKNOWN_VALUE, kind};
 use weft_objects::names::{MANAGER, annotation, label};
 use weft_objects::resources::labels::{is_set, label_of};
 
-use super::{DELETE_FAILED, DISCARDED, LATE, RUNNING};
+use super::{DELETE_FAILED, DISCARDED, LATE, RUNNING, incompleteness};
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
 use crate::controllers::error::ReconcileError;
@@ -94,7 +94,10 @@ fn readiness(backups: &[Arc<LedgerBackup>], status: &ScheduledLedgerBackupStatus
         (Some(text), ..) => Finding::no(kind::READY, BACKUP_FAILED, text),
         (_, Some(text), _) => Finding::no(kind::READY, DELETE_FAILED, text),
         (.., Some(name)) => {
-            Finding::yes(kind::READY, "Ready", format!("the last good backup is {name}"))
+            let good = backups.iter().find(|backup| backup.name_any() == *name);
+            let remark = good.and_then(|good| good.status.as_ref()).map(incompleteness);
+            let text = format!("the last good backup is {name}{}", remark.unwrap_or_default());
+            Finding::yes(kind::READY, "Ready", text)
         }
         (.., None) => Finding::no(kind::READY, "Waiting", "has no good backup yet"),
     }

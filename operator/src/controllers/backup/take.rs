@@ -1,7 +1,7 @@
 //! Takes a backup from nodes that serve.
 //!
-//! Each organization's copy is that of one of its peers. The orderers' is taken last, and has every block
-//! that a peer's has: a peer that came back ahead of its orderers would be on another chain.
+//! Each organization's copy is that of the peer that lacks least. The orderers' is taken last, and has
+//! every block that a peer's has: a peer that came back ahead of its orderers would be on another chain.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,11 @@ use futures::{TryStreamExt, stream};
 use kube::ResourceExt;
 use weft_archive::{Backup, CopyWriter, Index, Segment};
 use weft_converge::observe::observe;
-use weft_converge::{Access, copies};
-use weft_model::{Network, NodeKind};
+use weft_converge::{Access, NodeRef, copies, holdings};
+use weft_model::storage::discards_blocks;
+use weft_model::{Network, NodeKind, Organization};
 use weft_objects::names::Group;
-use weft_plan::facts::Observation;
+use weft_plan::holdings::Needs;
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record};
 
@@ -20,19 +21,20 @@ use super::contents::Contents;
 use super::earlier::Earlier;
 use super::error::BackupError;
 use super::holders::{self, Holder};
+use super::packages;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
 use crate::controllers::snapshot::Snapshot;
 
-/// Writes everything, reads it back, and returns the index. `before_writing` is awaited once the
-/// network is found ready.
+/// Writes everything, reads it back, and returns the index with what the copies lack.
+/// `before_writing` is awaited once the network is found ready.
 pub(super) async fn take(
     context: &Context,
     snapshot: &Snapshot,
     backup: &Backup,
     is_incremental: bool,
     before_writing: impl Future<Output = Result<(), BackupError>>,
-) -> Result<Index<Contents>, BackupError> {
+) -> Result<(Index<Contents>, Vec<String>), BackupError> {
     let (Some(object), Some(network)) = (&snapshot.object, &snapshot.network) else {
         return Err(BackupError::Waiting("its LedgerNetwork is missing, or not valid".to_owned()));
     };
@@ -53,20 +55,24 @@ pub(super) async fn take(
     };
     let (access, holders) =
         (endpoints::access(context, snapshot, network), holders::of(context, snapshot, network));
-    let (peers, orderers) =
-        (holders::nodes(&holders, NodeKind::Peer), holders::nodes(&holders, NodeKind::Orderer));
-    let seen = observe(&access, &[peers, orderers.clone()].concat()).await;
+    let orderers = holders::nodes(&holders, NodeKind::Orderer);
+    let begun = copies::highest(&observe(&access, &orderers).await, &orderers);
     // Before any ledger is moved in vain.
-    ordered(network, &copies::highest(&seen, &orderers), &BTreeMap::new())?;
-    let mut sources = sources(network, &holders, &seen)?;
+    ordered(network, &begun, &BTreeMap::new())?;
     let earlier = if is_incremental {
         Earlier::find(backup, &network.name).await
     } else {
         Earlier::default()
     };
-    for source in &mut sources {
-        *source = earlier.source(&access, &holders, source, &seen).await;
-        index.contents.sources.insert(source.copy.clone(), source.node.name.clone());
+    let mut sources = Vec::new();
+    let mut lacks = Vec::new();
+    for organization in &network.organizations {
+        if organization.peers > 0 {
+            let source = source(&access, network, organization, &holders, &earlier, &mut lacks);
+            let source = source.await?;
+            index.contents.sources.insert(source.copy.clone(), source.node.name.clone());
+            sources.push(source);
+        }
     }
     before_writing.await?;
     let servers = holders.iter().filter(|one| one.kind.is_none());
@@ -75,6 +81,20 @@ pub(super) async fn take(
         let mut writer = earlier.under(&source.copy, backup.writer(&index));
         writer.extend(records).await?;
         index.copies.insert(source.copy.clone(), writer.finish().await?);
+    }
+    // After the ledgers, so that no definition in them is newer than the packages.
+    for source in &sources {
+        let peers = peers_of(&holders, &source.copy);
+        let wanted =
+            packages::wanted(context, snapshot, &access, &peers, &source.node, &mut lacks).await;
+        if !wanted.is_empty() {
+            let copy = packages::copy_name(&source.copy);
+            let writer = earlier.under(&copy, backup.writer(&index));
+            let organization = &source.node.organization;
+            let segments =
+                packages::write(&access, organization, &wanted, writer, &mut lacks).await?;
+            index.copies.insert(copy, segments);
+        }
     }
 
     // What the peers have now is at least what their copies have.
@@ -91,7 +111,7 @@ pub(super) async fn take(
     if orderers.is_empty() {
         index.contents.heights = committed;
     } else {
-        let highest = copies::highest(&observe(&access, &orderers).await, &orderers);
+        let highest = chain_sources(&access, &orderers, &begun, &committed).await;
         ordered(network, &highest, &committed)?;
         let copy = Group::Ordering(object.name_any()).service();
         let writer = earlier.under(&copy, backup.writer(&index));
@@ -120,7 +140,7 @@ pub(super) async fn take(
             .insert(channel.to_string(), copies::tip(&access, node, channel, *height).await?);
     }
     backup.finish(&index).await?;
-    Ok(index)
+    Ok((index, lacks))
 }
 
 /// The orderers' copy has all blocks, archived ones too.
@@ -144,33 +164,58 @@ async fn write_chains(
     Ok(writer.finish().await?)
 }
 
-/// For each organization, of the peers that serve all its channels the one with most blocks.
-fn sources<'a>(
+/// The peer of an organization to copy. What it lacks is added to `lacks`.
+async fn source<'a>(
+    access: &Access,
     network: &Network,
+    organization: &Organization,
     holders: &'a [Holder],
-    seen: &Observation,
-) -> Result<Vec<&'a Holder>, BackupError> {
-    let of = |name: &String| {
-        let copy = Group::Organization(name.clone()).service();
-        let blocks = |peer: &'a Holder| {
-            let facts =
-                seen.peers.get(&peer.node.name).filter(|facts| facts.failures.is_empty())?;
-            let heights = facts.heights.as_ref()?;
-            let channels = network.channels.iter().filter(|one| one.organizations.contains(name));
-            let heights =
-                channels.map(|one| heights.get(one.id.as_str()).filter(|height| **height > 0));
-            Some((heights.sum::<Option<u64>>()?, peer))
-        };
-        let best = holders
-            .iter()
-            .filter(|one| one.copy == copy)
-            .filter_map(blocks)
-            .max_by_key(|(blocks, _)| *blocks);
-        best.map(|(_, peer)| peer).ok_or_else(|| {
-            BackupError::Waiting(format!("no peer of {name} serves all its channels"))
-        })
-    };
-    network.organizations.iter().filter(|one| one.peers > 0).map(|one| of(&one.name)).collect()
+    earlier: &Earlier,
+    lacks: &mut Vec<String>,
+) -> Result<&'a Holder, BackupError> {
+    let name = &organization.name;
+    let copy = Group::Organization(name.clone()).service();
+    let peers = peers_of(holders, &copy);
+    let nodes: Vec<NodeRef> = peers.iter().map(|peer| peer.node.clone()).collect();
+    let channels: Vec<String> = (network.channels.iter())
+        .filter(|channel| channel.organizations.contains(name))
+        .map(|channel| channel.id.to_string())
+        .collect();
+    let discards = discards_blocks(&organization.node);
+    let found = holdings::source(access, &nodes, &channels, discards, earlier.source(&copy)).await;
+    let none = || BackupError::Waiting(format!("no peer of {name} serves all its channels"));
+    let found = found.ok_or_else(none)?;
+    lacks.extend(found.shortfalls.iter().map(ToString::to_string));
+    peers.into_iter().find(|peer| peer.node.name == found.node).ok_or_else(none)
+}
+
+fn peers_of<'a>(holders: &'a [Holder], copy: &str) -> Vec<&'a Holder> {
+    holders.iter().filter(|holder| holder.copy == copy).collect()
+}
+
+/// For each channel, the orderer to copy. Of those that have the blocks from when the backup was
+/// `begun` and those that peers have `committed`, it is one whose archive is intact.
+async fn chain_sources(
+    access: &Access,
+    orderers: &[NodeRef],
+    begun: &copies::Highest,
+    committed: &BTreeMap<String, u64>,
+) -> copies::Highest {
+    let seen = observe(access, orderers).await;
+    let account = holdings::account(access, orderers, &seen).await;
+    let mut sources = copies::highest(&seen, orderers);
+    for (id, source) in &mut sources {
+        let channel = id.as_str();
+        let least = committed.get(channel).max(begun.get(id).map(|(_, height)| height));
+        let heights = [(channel.to_owned(), least.copied().unwrap_or(1))].into();
+        let best = account.best(&Needs { heights, discards_blocks: false }, None);
+        if let Some(orderer) = orderers.iter().find(|orderer| Some(orderer.name.as_str()) == best)
+            && let Some(holdings) = account.of(&orderer.name, channel)
+        {
+            *source = (orderer.clone(), holdings.height);
+        }
+    }
+    sources
 }
 
 /// Checks that the orderers here, if there are any, have every channel, with the blocks that peers have.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use weft_api::{Channel, LedgerMember};
 use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome};
+use weft_converge::holdings;
 use weft_model::Network;
 use weft_model::pki::fingerprint;
 use weft_model::text::report;
@@ -22,6 +23,8 @@ use crate::events::Note;
 pub(super) struct Applied {
     /// The state of the channel.
     pub outcome: ChannelOutcome,
+    /// What each node lacks of it, if anything.
+    pub lacks: BTreeMap<String, String>,
     /// Hash of the genesis block's header, hexadecimal.
     pub genesis_hash: String,
     /// Fingerprint of the TLS certificate of each orderer: what the config pins once it is in sync.
@@ -70,10 +73,14 @@ pub(super) async fn apply(
     };
     let mut all_refusals = Refusals::default();
     all_refusals.pass(signatures::publish(context, object, &mut outcome.config).await)?;
+    let nodes = [input.orderers, input.peers].concat();
+    let channel = planned.desired.id.as_str();
+    let lacks = holdings::summaries(&found.access, &nodes, &outcome.observation, channel).await;
     let certificates = found.orderers.iter();
     Ok(Ok(Applied {
         organizations: leavers::record(context, object, network, &planned.duty, &outcome.members),
         outcome,
+        lacks,
         genesis_hash: genesis.hash,
         certificates: certificates
             .map(|orderer| (orderer.node.name.clone(), fingerprint(&orderer.tls)))

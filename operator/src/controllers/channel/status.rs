@@ -50,6 +50,7 @@ pub(super) fn report(
             config_sequence: outcome.sequence,
             orderer_heights,
             peer_heights,
+            lacks: done.lacks.clone(),
             ..status_of(object)
         },
         parts,

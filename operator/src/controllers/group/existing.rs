@@ -54,7 +54,7 @@ pub fn nodes(stores: &Stores, namespace: &str, network: &str, group: &Group) -> 
 }
 
 /// The index in a node's name; `None` for a name that is not of this group.
-fn index_of(group: &Group, node: &str) -> Option<u32> {
+pub(super) fn index_of(group: &Group, node: &str) -> Option<u32> {
     let digits = node.strip_prefix(&group.service())?.strip_prefix('-')?;
     digits.parse().ok().filter(|index| group.node(*index) == node)
 }

@@ -14,10 +14,12 @@ use weft_objects::names::{Group, component, label};
 use weft_objects::resources::labels::{in_group, label_of};
 
 use super::error::GroupError;
+use super::existing::index_of;
 use crate::controllers::context::Context;
 
 /// Deletes the objects of nodes, users and contracts that the spec no longer has, and returns the
-/// names of the nodes. A node's volume stays, unless the deletion policy is `Delete`.
+/// names of the nodes. A node's volume stays, unless the deletion policy is `Delete`. A peer's may have
+/// a last copy, so the organization's controller has decided on it before.
 ///
 /// # Errors
 /// [`GroupError::Apply`] naming the object.
@@ -38,6 +40,9 @@ pub async fn orphans(context: &Context, spec: &GroupSpec) -> Result<Vec<String>,
     nodes.extend(services.iter().filter(names_node).map(|service| service.name_any()));
     if spec.deletion == DeletionPolicy::Delete {
         for node in &nodes {
+            if spec.quorum.is_none() && index_of(&spec.group, node).is_some() {
+                continue;
+            }
             context.applier.delete::<PersistentVolumeClaim>(namespace, node).await?;
         }
     }

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use kube::ResourceExt;
 use weft_client::ClientError;
-use weft_converge::{Access, NodeRef};
+use weft_converge::{Access, NodeRef, holdings};
 use weft_model::Network;
 use weft_model::text::report;
 use weft_objects::topology::Node;
 
 use super::retained::Retained;
 use crate::controllers::context::Context;
-use crate::controllers::endpoints;
+use crate::controllers::endpoints::{self, Orderers};
 use crate::controllers::snapshot::Snapshot;
 use crate::controllers::stores::find;
 
@@ -30,15 +30,17 @@ pub(super) async fn leave(
     context: &Context,
     snapshot: &Snapshot,
     network: &Network,
-    surplus: &[Node],
+    orderers: &Orderers,
     retained: &Retained,
 ) -> Leaving {
     let mut leaving = Leaving::default();
-    if surplus.is_empty() {
+    if orderers.surplus.is_empty() {
         return leaving;
     }
     let access = endpoints::access(context, snapshot, network);
-    for node in surplus.iter().rev() {
+    let staying: Vec<NodeRef> =
+        orderers.wanted.iter().map(|node| endpoints::node_ref(context, node)).collect();
+    for node in orderers.surplus.iter().rev() {
         if let Some(why) = needed(context, snapshot, network, node) {
             leaving.waiting = Some(why);
             continue;
@@ -46,7 +48,10 @@ pub(super) async fn leave(
         // One without a StatefulSet has left before: its removal was interrupted.
         let runs = find(&context.stores.stateful_sets, &node.namespace, &node.name).is_some();
         let left = match runs {
-            true => leave_channels(&access, &endpoints::node_ref(context, node), retained).await,
+            true => {
+                leave_channels(&access, &endpoints::node_ref(context, node), &staying, retained)
+                    .await
+            }
             false => Ok(()),
         };
         match left {
@@ -78,10 +83,11 @@ fn needed(
 }
 
 /// Has an orderer leave its channels, which deletes its ledgers. It stays while it reports to be a
-/// consenter.
+/// consenter, and until one of those `staying` has all its blocks.
 async fn leave_channels(
     access: &Access,
     node: &NodeRef,
+    staying: &[NodeRef],
     retained: &Retained,
 ) -> Result<(), String> {
     let failed = |error: ClientError| {
@@ -89,6 +95,8 @@ async fn leave_channels(
     };
     let participation = access.participation(node).map_err(failed)?;
     let channels = participation.channels().await.map_err(failed)?;
+    let mut ids = Vec::new();
+    let mut kept = Vec::new();
     for name in channels {
         let Ok(id) = weft_types::ChannelId::new(&name) else { continue };
         let info = participation.channel(&id).await.map_err(failed)?;
@@ -97,6 +105,17 @@ async fn leave_channels(
             let why = retained.why(&name).map(|why| format!(": {why}")).unwrap_or_default();
             return Err(format!("{} is still a consenter of channel {name}{why}", node.name));
         }
+        if !retained.is_deleted(&name) {
+            kept.push(name);
+        }
+        ids.push(id);
+    }
+    // Without orderers here, the channels were handed over to another ordering service.
+    if !kept.is_empty() && !staying.is_empty() {
+        let checked = holdings::check_deletion(access, node, staying, &kept, false).await;
+        checked.map_err(|shortfall| format!("{} keeps its ledgers: {shortfall}", node.name))?;
+    }
+    for id in ids {
         participation.remove(&id).await.map_err(failed)?;
     }
     Ok(())

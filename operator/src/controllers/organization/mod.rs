@@ -2,6 +2,7 @@
 
 mod console;
 mod contracts;
+mod leaving;
 mod status;
 mod validate;
 
@@ -53,7 +54,7 @@ pub async fn reconcile(
         Err(finding) => Report::held(organization.as_ref(), finding, QUIET),
         Ok(Member::External(member)) => external(context, organization, member).await?,
         Ok(Member::Managed(spec)) => {
-            let objects = managed(context, *spec).await?;
+            let objects = managed(context, organization, &snapshot, *spec).await?;
             let rollover = super::rollover::advance(context, &snapshot, &objects).await?;
             let volumes = volumes::advance(context, &snapshot, &objects).await?;
             let packages = contracts::condition(context, organization).await;
@@ -66,8 +67,16 @@ pub async fn reconcile(
 }
 
 /// Nothing is issued, and no node is touched, unless the CAs are the recorded ones.
-async fn managed(context: &Context, spec: GroupSpec) -> Result<Objects<Applied>, GroupError> {
+async fn managed(
+    context: &Context,
+    organization: &Organization,
+    snapshot: &Snapshot,
+    spec: GroupSpec,
+) -> Result<Objects<Applied>, GroupError> {
     let cas = cas::ensure(context, &spec).await?;
+    for warning in leaving::delete_volumes(context, snapshot, &spec).await? {
+        context.events.publish(organization, &warning).await;
+    }
     let existing = existing::of(context, &spec).await?;
     let objects = Objects::plan(spec, cas, &existing, &context.node_image);
     apply(context, objects, async || OrdererState::default()).await
