@@ -70,6 +70,7 @@ test('kills under load lose and repeat nothing', async (context) => {
 });
 
 test('after a join by a snapshot it begins with the first block that the peer has', async () => {
+    await put('before');
     const before = await height();
     await workplace.up([...smallNetwork({ replicas: 2, join: { from: 'Snapshot' } }), asset()]);
     const api = await atPeer('peer1.org1', 'snapshot.db');
@@ -79,6 +80,20 @@ test('after a join by a snapshot it begins with the first block that the peer ha
     assert.ok(gap.firstBlock === 0 && gap.lastBlock >= before - 1, JSON.stringify(gap));
     assert.equal((await api.get(`/blocks/${block}`)).signaturesVerified, true);
     assert.equal((await api.get('/config')).members[0].mspId, 'Org1MSP');
+    const chaincode = 'asset';
+    assert.equal((await api.get('/key', { chaincode, key: 'after' })).block, block);
+    for (const [route, query] of [
+        ['/key', { chaincode, key: 'before' }],
+        ['/keys', { chaincode }],
+        ['/history', { chaincode, key: 'after' }],
+    ]) {
+        assert.equal((await api.request(route, query)).body.type, 'urn:weft:problem:incomplete');
+    }
+    assert.equal((await api.get('/keys', { chaincode, partial: true })).items[0].key, 'after');
+    assert.match(
+        await (await api.fetch('/channels/supply/key?chaincode=asset&key=after')).text(),
+        /The state is incomplete/,
+    );
     await api.stop();
 });
 

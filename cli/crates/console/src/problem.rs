@@ -26,6 +26,7 @@ pub(crate) enum Kind {
     TooMany,
     Internal,
     Unavailable,
+    Incomplete,
     Pending,
 }
 
@@ -48,6 +49,7 @@ impl Kind {
             Self::TooMany => (429, "too-many", "Too many requests"),
             Self::Internal => (500, "internal", "The console failed"),
             Self::Unavailable => (503, "unavailable", "A service does not answer"),
+            Self::Incomplete => (503, "incomplete", "The state is incomplete"),
             Self::Pending => (504, "pending", "The transaction is not committed yet"),
         }
     }

@@ -157,6 +157,7 @@ mod tests {
             TooMany,
             Internal,
             Unavailable,
+            Incomplete,
             Pending,
         ];
         TEMPLATES

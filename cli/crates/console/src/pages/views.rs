@@ -116,6 +116,9 @@ pub(super) async fn state(mut scope: Scope) -> Answer<Value> {
     if wanted.r#type.is_none() && wanted.simple.is_none() && namespace.has_simple_keys {
         scope.set("simple", true);
     }
+    if !checkpoint.gaps.is_empty() {
+        scope.set("partial", true);
+    }
     let list = attempt(run(&scope, state::keys).await);
     let shown: serde_json::Map<String, Value> =
         scope.parameters.into_iter().map(|(name, value)| (name, value.into())).collect();
@@ -132,6 +135,7 @@ pub(super) async fn key(mut scope: Scope) -> Answer<Value> {
         return Ok(json!({ "redirect": format!("/channels/{}/key?{query}", scope.channel.id) }));
     }
     scope.set("limit", CHANGES_OF_A_PAGE);
+    scope.set("partial", true);
     let wanted: state::History = scope.parse()?;
     let history = run(&scope, state::history).await?;
     let space = Space { chaincode: wanted.chaincode, collection: wanted.collection };
@@ -149,7 +153,8 @@ pub(super) async fn key(mut scope: Scope) -> Answer<Value> {
         let value = current.as_ref().map(|entry| display::listing(&entry.value));
         let key = current.map_or_else(|| Key::new(&space.chaincode, space.collection.as_deref(), &wanted.key), |entry| entry.key);
         let last = last.map(|change| Change { value: None, ..change });
-        Ok(json!({"key": key, "value": value, "last": last, "changes": changes, "list": {"next": history.next}}))
+        let gaps = reader.checkpoint()?.gaps;
+        Ok(json!({"key": key, "value": value, "last": last, "changes": changes, "gaps": gaps, "list": {"next": history.next}}))
     });
     let content = content.await?;
     if content["last"].is_null() {
