@@ -22,6 +22,7 @@ use weft_local::state::{State, split_organization};
 use weft_local::{LocalError, copies, material, read_manifest};
 use weft_model::text::report;
 use weft_model::{Network, NodeKind};
+use weft_plan::holdings::{self, Holdings};
 use weft_types::{ChannelId, Timestamp};
 
 use self::indexes::IndexWarning;
@@ -88,6 +89,9 @@ pub struct NodeStatus {
     pub resident_bytes: Option<u64>,
     /// Ledger height by channel.
     pub heights: Vec<(String, u64)>,
+    /// What it lacks of a channel, such as early blocks or private data.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub lacks: BTreeMap<String, String>,
     /// What it said when it was asked and did not answer well.
     pub problem: Option<String>,
     /// The channels that it does not serve although it runs, each with the reason.
@@ -204,6 +208,7 @@ async fn node_status(node: &Node, network: &Network, state: &State, access: &Acc
         chaincode_address: (node.kind == NodeKind::Peer).then(|| node.contracts()),
         resident_bytes: process.and_then(ProcessId::usage).map(|usage: Usage| usage.resident_bytes),
         heights: Vec::new(),
+        lacks: BTreeMap::new(),
         problem: None,
         failed_channels: BTreeMap::new(),
     };
@@ -212,7 +217,9 @@ async fn node_status(node: &Node, network: &Network, state: &State, access: &Acc
     }
     // A node that does not answer shows as a problem below.
     let operations = Operations::new(node.operations_address(), HEALTH_TIMEOUT);
-    status.failed_channels = operations.healthy().await.unwrap_or_default();
+    let (health, metrics) = futures::future::join(operations.healthy(), operations.metrics()).await;
+    status.failed_channels = health.unwrap_or_default();
+    let samples = holdings::samples(&metrics.unwrap_or_default());
     for channel in &network.channels {
         if node.kind == NodeKind::Peer && !channel.organizations.contains(&node.organization) {
             continue;
@@ -221,6 +228,10 @@ async fn node_status(node: &Node, network: &Network, state: &State, access: &Acc
             Ok(height) => status.heights.push((channel.id.to_string(), height)),
             Err(error) => status.problem = Some(report(&error)),
         }
+    }
+    for (channel, height) in &status.heights {
+        let lacks = Holdings::read(node.kind, channel, *height, Some(&samples)).summary();
+        status.lacks.extend(lacks.map(|lacks| (channel.clone(), lacks)));
     }
     status
 }
@@ -304,6 +315,8 @@ fn text(status: &NetworkStatus) -> String {
         let state = if node.failed_channels.is_empty() { node.state } else { "degraded" };
         lines.push(format!("{name:<18}{state:<9}{memory:>9}  {address:<18}{}", heights.join(", ")));
         lines.extend(problem_lines(&node.failed_channels, node.problem.as_deref()));
+        let lacks = node.lacks.iter();
+        lines.extend(lacks.map(|(id, lacks)| format!("{:<18}channel {id} lacks {lacks}", "")));
     }
     for chaincode in &status.chaincodes {
         let of = chaincode.organization.iter().map(|one| format!("/{one}"));

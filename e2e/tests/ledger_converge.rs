@@ -45,7 +45,7 @@ struct Case {
 }
 
 /// Known organizations: the TLS roots of all, the administrators of those named.
-fn access(network: &LocalNetwork, nodes: &[Node], admins: &[&str]) -> Access {
+pub fn access(network: &LocalNetwork, nodes: &[Node], admins: &[&str]) -> Access {
     let layout = network.layout();
     let organizations: BTreeMap<&str, &MspId> =
         nodes.iter().map(|node| (node.organization.as_str(), &node.msp_id)).collect();
@@ -64,7 +64,7 @@ fn endpoint(node: &Node) -> Endpoint {
     Endpoint::new(HOST, node.grpc)
 }
 
-fn node_ref(node: &Node) -> NodeRef {
+pub fn node_ref(node: &Node) -> NodeRef {
     let orderer = node.kind == NodeKind::Orderer;
     NodeRef {
         name: node.name.clone(),

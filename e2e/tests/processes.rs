@@ -37,6 +37,7 @@ mod fixed_ports;
 mod flood;
 mod gm_network;
 mod hung_contracts;
+mod holdings;
 mod identities;
 mod idle_channels;
 mod init;

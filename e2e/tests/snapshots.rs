@@ -15,7 +15,7 @@ const BY_SNAPSHOT: &str =
     "{replicas: 2, join: {from: Snapshot}, node: {config: {privateData.reconcileInterval: 1h}}}";
 
 /// A network with one organization for each `spec.peers`.
-fn manifest(peers: &[&str]) -> String {
+pub fn manifest(peers: &[&str]) -> String {
     let object = |kind: &str, name: &str, spec: &str| {
         format!(
             "---\napiVersion: weft.dev/v1alpha1\nkind: {kind}\nmetadata: {{name: {name}}}\nspec: {{{spec}}}\n"

@@ -9,6 +9,7 @@ use weft_cli::call::{Reached, Wanted};
 use weft_cli::{CommandError, patiently};
 use weft_client::{Connection, ConnectionSpec};
 use weft_objects::names::{self, label, port};
+use weft_plan::facts::OrdererChannel;
 use weft_types::ChannelId;
 
 use super::context::Context;
@@ -79,7 +80,8 @@ fn explain(text: &str, forward: &Forward) -> String {
     }
 }
 
-/// The organization's ready peer with the greatest height on the channel.
+/// The organization's ready peer with the greatest height on the channel. One that keeps up and lacks
+/// nothing goes before the others.
 pub(super) fn ready_peer<'a>(
     pods: &'a [Pod],
     choice: &Choice,
@@ -92,13 +94,18 @@ pub(super) fn ready_peer<'a>(
             && pod.labels().get(label::ORGANIZATION) == Some(&organization)
     };
     let own: Vec<&Pod> = pods.iter().filter(is_own).collect();
-    let heights = choice.channel.status.as_ref().map(|status| &status.peer_heights);
+    let status = choice.channel.status.as_ref();
     let height = |pod: &Pod| {
         let node = pods::node(pod)?;
-        heights?.get(node).copied()
+        status?.peer_heights.get(node).copied()
     };
     let ready = own.iter().copied().filter(|pod| pods::is_ready(pod)).rev();
-    ready.max_by_key(|pod| height(pod)).ok_or_else(|| ClusterError::NoReadyPeer {
+    let highest = ready.clone().filter_map(height).max().unwrap_or(0);
+    let is_whole = |pod: &Pod| {
+        let lacks = pods::node(pod).and_then(|node| status?.lacks.get(node));
+        lacks.is_none() && height(pod).is_some_and(|own| highest - own <= OrdererChannel::LAG)
+    };
+    ready.max_by_key(|pod| (is_whole(pod), height(pod))).ok_or_else(|| ClusterError::NoReadyPeer {
         organization,
         namespace: namespace.to_owned(),
         pods: own.iter().map(|pod| format!("{} {}", pod.name_any(), pods::state(pod))).collect(),
@@ -135,6 +142,12 @@ mod tests {
         let heights = [("org1-peer-0".to_owned(), 4), ("org1-peer-1".to_owned(), 9)];
         choice.channel.status =
             Some(weft_api::ChannelStatus { peer_heights: heights.into(), ..Default::default() });
+        assert_eq!(taken(&choice), "org1-peer-1-0");
+        let status = choice.channel.status.as_mut().unwrap();
+        status.lacks.insert("org1-peer-1".to_owned(), "blocks 0 to 2".to_owned());
+        assert_eq!(taken(&choice), "org1-peer-0-0");
+        let status = choice.channel.status.as_mut().unwrap();
+        status.peer_heights.insert("org1-peer-1".to_owned(), 900);
         assert_eq!(taken(&choice), "org1-peer-1-0");
     }
 

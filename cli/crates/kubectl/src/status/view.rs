@@ -85,6 +85,9 @@ pub(super) struct LedgerView {
     pub lag: Option<u64>,
     /// Whether the height is known to be an earlier one: the node is down, or the operator does not ask it.
     pub stale: bool,
+    /// What the node lacks, such as early blocks or private data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lacks: Option<String>,
 }
 
 /// A member.
@@ -272,7 +275,7 @@ fn ledgers(node: &str, organization: &str, channels: &[&Channel]) -> Vec<LedgerV
         channel.spec.organizations.iter().any(|member| member == organization)
     };
     let own = |channel: &&Channel| {
-        ledger(channel, heights(channel, |status| &status.peer_heights).get(node).copied())
+        ledger(channel, node, heights(channel, |status| &status.peer_heights).get(node).copied())
     };
     channels.iter().filter(is_member).map(own).collect()
 }
@@ -281,7 +284,7 @@ fn ledgers(node: &str, organization: &str, channels: &[&Channel]) -> Vec<LedgerV
 fn orderer_ledgers(node: &str, channels: &[&Channel]) -> Vec<LedgerView> {
     let own = |channel: &&Channel| {
         let heights = heights(channel, |status| &status.orderer_heights);
-        (!heights.is_empty()).then(|| ledger(channel, heights.get(node).copied()))
+        (!heights.is_empty()).then(|| ledger(channel, node, heights.get(node).copied()))
     };
     channels.iter().filter_map(own).collect()
 }
@@ -293,7 +296,7 @@ fn heights(
     channel.status.as_ref().map(|status| of(status).clone()).unwrap_or_default()
 }
 
-fn ledger(channel: &Channel, height: Option<u64>) -> LedgerView {
+fn ledger(channel: &Channel, node: &str, height: Option<u64>) -> LedgerView {
     let peers = heights(channel, |status| &status.peer_heights);
     let orderers = heights(channel, |status| &status.orderer_heights);
     let highest = peers.values().chain(orderers.values()).max().copied();
@@ -302,6 +305,7 @@ fn ledger(channel: &Channel, height: Option<u64>) -> LedgerView {
         height,
         lag: height.zip(highest).map(|(height, highest)| highest - height),
         stale: height.is_some() && is_held(channel),
+        lacks: channel.status.as_ref().and_then(|status| status.lacks.get(node).cloned()),
     }
 }
 
@@ -478,11 +482,15 @@ fn node_table(nodes: &[NodeView]) -> String {
 
 fn ledger_text(ledger: &LedgerView) -> String {
     let channel = &ledger.channel;
-    match (ledger.height, ledger.lag) {
+    let text = match (ledger.height, ledger.lag) {
         (Some(height), _) if ledger.stale => format!("{channel} {height} (stale)"),
         (Some(height), None | Some(0)) => format!("{channel} {height}"),
         (Some(height), Some(lag)) => format!("{channel} {height} ({lag} behind)"),
         (None, _) => format!("{channel} ?"),
+    };
+    match &ledger.lacks {
+        Some(lacks) => format!("{text} (lacks {lacks})"),
+        None => text,
     }
 }
 

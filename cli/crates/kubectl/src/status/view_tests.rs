@@ -86,6 +86,18 @@ fn json_names_what_text_shows() {
 }
 
 #[test]
+fn what_a_node_lacks_follows_its_height() {
+    let mut objects = objects();
+    let status = objects.channels[1].status.as_mut().unwrap();
+    let peer = status.peer_heights.keys().next().unwrap().clone();
+    status.lacks.insert(peer.clone(), "blocks 0 to 39".to_owned());
+    let text = render(&networks(&objects, &pods(), now()), now());
+    let rows: Vec<&str> =
+        text.lines().filter(|row| row.contains("(lacks blocks 0 to 39)")).collect();
+    assert!(rows.len() == 1 && rows[0].starts_with(&peer), "{text}");
+}
+
+#[test]
 fn the_heights_of_a_paused_channel_are_marked_and_dated() {
     let mut objects = objects();
     let supply = &mut objects.channels[1];
