@@ -98,17 +98,26 @@ pub(crate) async fn key(
     let found = scope.read(move |reader| {
         let entry = reader.key(&space, &key)?;
         let last_change = match &entry {
-            Some(entry) => Some(entry.at),
-            None => {
-                let changes = reader.history(&space, &key, Period::default(), &Paging::first(1))?;
-                changes.items.first().map(|change| change.at)
-            }
+            Some(_) => None,
+            None => reader.history(&space, &key, Period::default(), &Paging::first(1))?.items.pop(),
         };
         Ok((entry, last_change, reader.checkpoint()?.gaps))
     });
     let (entry, last_change, gaps) = found.await?;
-    check_gaps(&gaps, last_change.map(|at| at.block), partial)?;
-    entry.ok_or_else(|| Problem::not_found("key"))
+    let changed_at = last_change.as_ref().map(|change| change.at);
+    let written_at = entry.as_ref().map(|entry| entry.at).or(changed_at);
+    check_gaps(&gaps, written_at.map(|at| at.block), partial)?;
+    match (entry, last_change.and_then(|change| change.value_hash)) {
+        (Some(entry), _) => Ok(entry),
+        (None, Some(hash)) => {
+            let detail = format!(
+                "this key's last write is a private value with the hash {hash}, which has expired, \
+                 is not in the index, or is not shown to you"
+            );
+            Err(Problem::new(Kind::NotFound, detail))
+        }
+        (None, None) => Err(Problem::not_found("key")),
+    }
 }
 
 pub(crate) async fn history(scope: Scope, wanted: History) -> Answer<Page<Change>> {
