@@ -10,6 +10,7 @@ mod ca;
 mod contract;
 mod encryption;
 mod identity;
+mod memory;
 mod orderer;
 mod peer;
 mod pruning;

@@ -28,6 +28,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let build = setup::build_info("orderer");
     let registry = metrics::registry(&build)?;
     weft_ops::volume::register(&registry, &settings.data_dir)?;
+    crate::memory::watch(&settings.limits, &registry)?;
     let health = Health::new();
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;

@@ -3,6 +3,7 @@
 #![allow(dead_code)]
 
 pub mod brokers;
+pub mod cgroup;
 pub mod faults;
 pub mod links;
 

@@ -95,6 +95,12 @@ pub trait Engine: Send {
         let _ = (envelopes, bytes);
     }
 
+    /// Sets how many bytes of delivered entries the engine may keep in memory, where that is less
+    /// than its options say. Engines that keep none ignore it.
+    fn limit_log(&mut self, bytes: usize) {
+        let _ = bytes;
+    }
+
     /// The latest time for the next [`Event::Tick`]; `None` if the engine needs no timer.
     fn wakeup(&self) -> Option<Millis>;
 

@@ -37,6 +37,10 @@ impl Engine for PaxosEngine {
         if self.end.is_some() { Vec::new() } else { self.actions() }
     }
 
+    fn limit_log(&mut self, bytes: usize) {
+        self.options.snapshot_interval_bytes = self.options.snapshot_interval_bytes.min(bytes);
+    }
+
     fn limit_entries(&mut self, bytes: usize) {
         self.options.max_entry_bytes = bytes;
     }

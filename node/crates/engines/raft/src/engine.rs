@@ -32,6 +32,8 @@ const LEAP: Range<u64> = ELECTIONS..1 << 31;
 pub struct RaftEngine {
     pub(super) node: NodeId,
     pub(super) options: Options,
+    /// The memory that the orderer has for this log.
+    pub(super) log_bytes: usize,
     pub(super) read_kind: ReadKind,
     pub(super) raw: RawNode<Log>,
     pub(super) actions: Vec<Action>,
@@ -411,6 +413,10 @@ impl Engine for RaftEngine {
             self.note_leader();
         }
         std::mem::take(&mut self.actions)
+    }
+
+    fn limit_log(&mut self, bytes: usize) {
+        self.log_bytes = bytes;
     }
 
     fn limit_entries(&mut self, bytes: usize) {

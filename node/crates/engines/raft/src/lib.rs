@@ -65,11 +65,11 @@
 //! the leader stays as long as anything is committed. The first consenter may campaign right after
 //! its start ([`Options::early_campaign_ms`]).
 //!
-//! **Compaction.** When the log in memory exceeds `snapshot_interval_size`, the older half of the
-//! applied entries is dropped. A node that needs dropped entries gets a snapshot, which consists of
-//! index, term, consenter set and the height of the ledger there. The node adopts them as the new
-//! base of its log and requests the blocks ([`Action::CatchUp`](weft_engine::Action::CatchUp)). It
-//! delivers nothing until it has them.
+//! **Compaction.** When the log in memory exceeds `snapshot_interval_size`, or the memory that the
+//! orderer has for it, the older half of the applied entries is dropped. A node that needs dropped
+//! entries gets a snapshot, which consists of index, term, consenter set and the height of the ledger
+//! there. The node adopts them as the new base of its log and requests the blocks
+//! ([`Action::CatchUp`](weft_engine::Action::CatchUp)). It delivers nothing until it has them.
 //!
 //! **Starting.** The log of a new channel begins with one entry for each voter, in term 1, the same on
 //! every node. An empty store means a new node only if the orderer says so

@@ -271,7 +271,7 @@ impl RaftEngine {
         let limit = match self.raw.raft.store().missing_start() {
             Some(end) if applied > end => 0,
             Some(_) => return,
-            None => self.options.snapshot_interval_bytes,
+            None => self.options.snapshot_interval_bytes.min(self.log_bytes),
         };
         if let Some(dropped) = self.raw.mut_store().compact(limit, applied) {
             let mut writer = Writer::default();

@@ -86,6 +86,7 @@ impl RaftEngine {
         let raw = start_raft(node, &options, apply_from, log)?;
         let mut engine = Self {
             node,
+            log_bytes: usize::MAX,
             read_kind,
             raw,
             actions: Vec::new(),

@@ -278,6 +278,7 @@ impl Door {
         ready: &mpsc::Sender<ServerIo>,
     ) -> Option<Stream> {
         let _ = tcp.set_nodelay(true);
+        let _ = weft_socket::limit_unsent(&tcp);
         let Some(acceptor) = &self.acceptor else { return Some(Stream::Plain(tcp)) };
         if self.accepts_plain && !self.begins_tls(&tcp).await {
             return Some(Stream::Plain(tcp));

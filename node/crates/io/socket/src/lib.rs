@@ -7,7 +7,7 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use socket2::SockRef;
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 /// Connections that wait to be accepted. The kernel lowers it to `net.core.somaxconn`.
 const BACKLOG: u32 = 1024;
@@ -38,6 +38,19 @@ pub async fn listen(address: &str) -> io::Result<(TcpListener, SocketAddr)> {
 pub fn canonical(mut remote: SocketAddr) -> SocketAddr {
     remote.set_ip(remote.ip().to_canonical());
     remote
+}
+
+/// Keeps the kernel from queueing megabytes for a client that does not read; they would count
+/// against the container's memory. Bytes that are on their way are not limited.
+///
+/// # Errors
+/// The system's.
+pub fn limit_unsent(connection: &TcpStream) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    SockRef::from(connection).set_tcp_notsent_lowat(64 * 1024)?;
+    #[cfg(not(target_os = "linux"))]
+    let _ = connection;
+    Ok(())
 }
 
 fn listen_on_both(port: u16) -> io::Result<TcpListener> {

@@ -8,6 +8,7 @@ mod backoff;
 pub mod duration;
 mod error;
 pub mod format;
+pub mod memory;
 pub mod shares;
 
 pub use backoff::{Backoff, Restarts};

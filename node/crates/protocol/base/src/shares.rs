@@ -16,6 +16,8 @@ use std::task::{Context, Poll, Waker};
 
 use parking_lot::Mutex;
 
+use crate::memory::Size;
+
 /// A holder's units are at most this many times the free ones.
 pub const FACTOR: usize = 4;
 
@@ -36,8 +38,8 @@ pub struct Shares<K>(Arc<Mutex<Pool<K>>>);
 
 #[derive(Debug)]
 struct Pool<K> {
-    total: usize,
-    free: usize,
+    size: Size,
+    used: usize,
     held: HashMap<K, usize>,
     /// Waiters for free units.
     waiting: Vec<Waker>,
@@ -53,12 +55,21 @@ impl<K: Clone + Eq + Hash> Shares<K> {
     /// A pool of `total` units.
     #[must_use]
     pub fn new(total: usize) -> Self {
-        Self(Arc::new(Mutex::new(Pool {
-            total,
-            free: total,
-            held: HashMap::new(),
-            waiting: Vec::new(),
-        })))
+        Self::sized(Size::fixed(total))
+    }
+
+    /// A pool whose size may change.
+    #[must_use]
+    pub fn sized(size: Size) -> Self {
+        let pool = Pool { size, used: 0, held: HashMap::new(), waiting: Vec::new() };
+        Self(Arc::new(Mutex::new(pool)))
+    }
+
+    /// Reduces a request to half of the pool. So a message of any size finds room beside a few
+    /// others, but never beside a second one of its kind.
+    #[must_use]
+    pub fn fitted(&self, units: usize) -> usize {
+        units.min((self.total() / 2).max(1))
     }
 
     /// Takes units for a holder, until the [`Share`] is dropped.
@@ -70,11 +81,15 @@ impl<K: Clone + Eq + Hash> Shares<K> {
         Ok(Share { pool: self.clone(), holder: holder.clone(), units })
     }
 
-    /// As [`try_take`](Self::try_take), but waits for the units. A request above a single holder's
-    /// maximum is reduced to it.
+    /// As [`try_take`](Self::try_take), but waits for the [`fitted`](Self::fitted) units.
+    pub async fn take(&self, holder: &K, units: usize) -> Share<K> {
+        std::future::poll_fn(|cx| self.poll_take(holder, units, cx)).await
+    }
+
+    /// Polls [`take`](Self::take).
     pub fn poll_take(&self, holder: &K, units: usize, cx: &mut Context<'_>) -> Poll<Share<K>> {
+        let units = self.fitted(units);
         let mut pool = self.0.lock();
-        let units = units.min(pool.total / (FACTOR + 1) * FACTOR);
         match pool.take(holder, units) {
             Ok(()) => Poll::Ready(Share { pool: self.clone(), holder: holder.clone(), units }),
             Err(_) => {
@@ -89,13 +104,25 @@ impl<K: Clone + Eq + Hash> Shares<K> {
     /// Units in all.
     #[must_use]
     pub fn total(&self) -> usize {
-        self.0.lock().total
+        self.0.lock().size.total()
     }
 
     /// Free units.
     #[must_use]
     pub fn free(&self) -> usize {
-        self.0.lock().free
+        self.0.lock().free()
+    }
+
+    /// Units that all holders have.
+    #[must_use]
+    pub fn used(&self) -> usize {
+        self.0.lock().used
+    }
+
+    /// Whether somebody has waited for units since the last release.
+    #[must_use]
+    pub fn is_wanted(&self) -> bool {
+        !self.0.lock().waiting.is_empty()
     }
 
     /// Units of one holder.
@@ -106,13 +133,18 @@ impl<K: Clone + Eq + Hash> Shares<K> {
 }
 
 impl<K: Clone + Eq + Hash> Pool<K> {
+    fn free(&self) -> usize {
+        self.size.total().saturating_sub(self.used)
+    }
+
     fn take(&mut self, holder: &K, units: usize) -> Result<(), Exhausted> {
-        let free = self.free.checked_sub(units).ok_or(Exhausted::Pool)?;
-        let held = self.held.get(holder).copied().unwrap_or(0).saturating_add(units);
-        if held > free.saturating_mul(FACTOR) {
+        let free = self.free().checked_sub(units).ok_or(Exhausted::Pool)?;
+        let before = self.held.get(holder).copied().unwrap_or(0);
+        let held = before.saturating_add(units);
+        if held > free.saturating_mul(FACTOR) || before >= self.size.enough_for_one() {
             return Err(Exhausted::Holder);
         }
-        self.free = free;
+        self.used += units;
         self.held.insert(holder.clone(), held);
         Ok(())
     }
@@ -120,7 +152,7 @@ impl<K: Clone + Eq + Hash> Pool<K> {
     /// Returns the waiters, to be woken without the lock.
     #[must_use]
     fn release(&mut self, holder: &K, units: usize) -> Vec<Waker> {
-        self.free += units;
+        self.used -= units;
         if let Some(held) = self.held.get_mut(holder) {
             *held = held.saturating_sub(units);
             if *held == 0 {
@@ -181,6 +213,7 @@ impl<K: Clone + Eq + Hash> Drop for Share<K> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::memory::Memory;
 
     /// Counts its wake-ups.
     #[derive(Default)]
@@ -247,9 +280,26 @@ mod tests {
         assert_eq!((woken.count(), share.units(), pool.free()), (1, 2, 8));
         let Poll::Ready(more) = pool.poll_take(&"a", 4, &mut cx) else { panic!("it waits on") };
         drop((share, more));
-        // A request above the total is reduced to one holder's maximum.
+        // A request above the total is reduced to half of it.
         let Poll::Ready(all) = pool.poll_take(&"a", 1000, &mut cx) else { panic!("it waits") };
-        assert_eq!(all.units(), 8);
+        assert_eq!(all.units(), 5);
+    }
+
+    #[test]
+    fn a_pool_follows_its_memory_and_only_large_holders_notice_that_it_fills() {
+        static MEMORY: Memory = Memory::unlimited();
+        MEMORY.set_limit(64_000);
+        let pool = Shares::sized(MEMORY.part(1).yielding());
+        MEMORY.set_used(60_000);
+        let large = fill(&pool, "large");
+        assert_eq!(large.len(), 62);
+        assert!(pool.try_take(&"small", 10).is_ok());
+        MEMORY.set_used(0);
+        assert_eq!(fill(&pool, "large").len(), 800 - 62);
+        MEMORY.set_limit(640);
+        assert_eq!((pool.total(), pool.free(), pool.used()), (10, 0, 62));
+        drop(large);
+        assert_eq!(pool.free(), 10);
     }
 
     #[test]

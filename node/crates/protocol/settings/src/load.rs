@@ -13,8 +13,8 @@ use serde::de::DeserializeOwned;
 use serde_yaml::{Mapping, Value};
 use weft_yaml::{Document, YamlError};
 
+use crate::SettingsError;
 use crate::deprecated::DEPRECATED;
-use crate::{Limits, SettingsError};
 
 const PREFIX: &str = "WEFT_";
 
@@ -33,9 +33,6 @@ pub trait Settings: Default + Serialize + DeserializeOwned {
     /// Resolves relative paths against `base`, the directory of the settings file.
     fn resolve_paths(&mut self, base: &Path);
 
-    /// The limits that every kind of node has.
-    fn limits_mut(&mut self) -> &mut Limits;
-
     /// Reads settings from YAML, applies overrides from the environment and validates.
     ///
     /// # Errors
@@ -44,8 +41,7 @@ pub trait Settings: Default + Serialize + DeserializeOwned {
         yaml: &str,
         env: impl Iterator<Item = (String, String)>,
     ) -> Result<Self, SettingsError> {
-        let mut settings: Self = read(yaml, env)?;
-        settings.limits_mut().grow_default_memory();
+        let settings: Self = read(yaml, env)?;
         settings.validate()?;
         Ok(settings)
     }

@@ -139,9 +139,10 @@ impl Default for Keepalive {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Limits {
-    /// Largest gRPC message received or sent, bytes. Default 100 MiB, as Fabric. `receiveBytes`,
-    /// `strangerReceiveBytes` and `sendBytes` must be at least five fourths of it; at their default
-    /// values they grow to that.
+    /// Memory that an orderer or a peer may use, bytes. Its default budgets are parts of it. Default
+    /// 0: the limit of its container (cgroup), or else the machine's memory.
+    pub memory_bytes: usize,
+    /// Largest gRPC message received or sent, bytes. Default 100 MiB, as Fabric.
     pub max_message_bytes: usize,
     /// Largest query (Discovery, Deliver, CommitStatus, ChaincodeEvents) and largest first message
     /// between nodes, bytes. Default 256 KiB.
@@ -161,20 +162,21 @@ pub struct Limits {
     /// Open calls of unauthenticated clients, shared by address. Default 2048.
     pub stranger_calls: usize,
     /// Memory for messages in receipt or processing, bytes, shared by organizations. The first 16
-    /// KiB of each call do not count. Default 512 MiB.
+    /// KiB of each call do not count. Default 512 MiB, or less with little `memoryBytes`.
     pub receive_bytes: usize,
     /// The same for unauthenticated clients, shared by address. Clients without a TLS certificate
-    /// send their transactions within it. Default 128 MiB.
+    /// send their transactions within it. Default 128 MiB, or less with little `memoryBytes`.
     pub stranger_receive_bytes: usize,
     /// Memory for responses in the send queue, bytes, shared by organizations; further responses
-    /// wait. Default 512 MiB.
+    /// wait. Default 512 MiB, or less with little `memoryBytes`.
     pub send_bytes: usize,
-    /// The same for unauthenticated clients, shared by address. Default 32 MiB.
+    /// The same for unauthenticated clients, shared by address. Default 32 MiB, or less with little
+    /// `memoryBytes`.
     pub stranger_send_bytes: usize,
     /// Open Deliver streams of the node, shared by organizations. Default 3125, of which one
     /// organization alone gets 2500, as Fabric.
     pub deliver_streams: usize,
-    /// Blocks read ahead for one Deliver stream. Default 8.
+    /// Blocks read ahead for one Deliver stream, while they are less than 256 KiB. Default 8.
     pub deliver_buffer: usize,
     /// Public keys that have a table of 32 KiB at one time, with which their signatures are verified
     /// in less than half the time; those in use get one, and one in 32 of them another of 1 MiB.
@@ -208,27 +210,10 @@ pub struct Limits {
     pub keepalive: Keepalive,
 }
 
-impl Limits {
-    /// Makes room for the largest message, so that raising `maxMessageBytes` needs no other setting.
-    /// The value decides whether a limit is the default: `weft up` and `--print-config` write them all.
-    pub(crate) fn grow_default_memory(&mut self) {
-        let defaults = Limits::default();
-        let needed = self.max_message_bytes.div_ceil(4).saturating_mul(5);
-        for (bytes, default) in [
-            (&mut self.receive_bytes, defaults.receive_bytes),
-            (&mut self.stranger_receive_bytes, defaults.stranger_receive_bytes),
-            (&mut self.send_bytes, defaults.send_bytes),
-        ] {
-            if *bytes == default {
-                *bytes = default.max(needed);
-            }
-        }
-    }
-}
-
 impl Default for Limits {
     fn default() -> Self {
         Self {
+            memory_bytes: 0,
             max_message_bytes: 100 * 1024 * 1024,
             max_query_bytes: 256 * 1024,
             max_connections: 4096,

@@ -56,10 +56,6 @@ impl Settings for OrdererSettings {
         check.finish()
     }
 
-    fn limits_mut(&mut self) -> &mut Limits {
-        &mut self.limits
-    }
-
     fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
@@ -126,10 +122,6 @@ impl Settings for PeerSettings {
         check.finish()
     }
 
-    fn limits_mut(&mut self) -> &mut Limits {
-        &mut self.limits
-    }
-
     fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve(base, &mut self.chaincode.client_root_cas);
@@ -175,10 +167,6 @@ impl Settings for CaSettings {
         check.finish()
     }
 
-    fn limits_mut(&mut self) -> &mut Limits {
-        &mut self.limits
-    }
-
     fn resolve_paths(&mut self, base: &Path) {
         resolve(base, [&mut self.data_dir, &mut self.logging.file.path]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
@@ -203,10 +191,6 @@ impl Settings for SignerSettings {
             check.filled(&format!("keys[{index}].clients"), &key.clients);
         }
         check.finish()
-    }
-
-    fn limits_mut(&mut self) -> &mut Limits {
-        &mut self.limits
     }
 
     fn resolve_paths(&mut self, base: &Path) {
@@ -399,14 +383,12 @@ impl Check {
         self.positive("limits.maxCalls", limits.max_calls);
         self.positive("limits.strangerCalls", limits.stranger_calls);
         self.positive("limits.strangerSendBytes", limits.stranger_send_bytes);
-        self.share(
-            limits,
-            &[
-                ("limits.receiveBytes", limits.receive_bytes),
-                ("limits.strangerReceiveBytes", limits.stranger_receive_bytes),
-                ("limits.sendBytes", limits.send_bytes),
-            ],
-        );
+        self.positive("limits.receiveBytes", limits.receive_bytes);
+        self.positive("limits.strangerReceiveBytes", limits.stranger_receive_bytes);
+        self.positive("limits.sendBytes", limits.send_bytes);
+        if (1..64 << 20).contains(&limits.memory_bytes) {
+            self.problem("limits.memoryBytes", "must be 0, or at least 67108864 (64 MiB)");
+        }
         if limits.max_concurrent_streams == 0 {
             self.problem("limits.maxConcurrentStreams", "must be greater than 0");
         }
@@ -420,15 +402,6 @@ impl Check {
         self.duration("limits.timeWindow", limits.time_window);
         if !limits.keepalive.interval.is_zero() {
             self.duration("limits.keepalive.timeout", limits.keepalive.timeout);
-        }
-    }
-
-    /// A single caller gets four fifths of a memory limit, which must hold the largest message.
-    fn share(&mut self, limits: &Limits, memory: &[(&str, usize)]) {
-        for (path, bytes) in memory {
-            if bytes / 5 * 4 < limits.max_message_bytes {
-                self.problem(path, "must be at least five fourths of limits.maxMessageBytes");
-            }
         }
     }
 

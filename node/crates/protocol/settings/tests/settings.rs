@@ -300,21 +300,12 @@ fn require_client_cert_never_weakens_the_port_of_contracts() {
 }
 
 #[test]
-fn a_larger_message_limit_needs_no_other_setting() {
-    const MIB: usize = 1024 * 1024;
-    let memory = |bytes: usize| {
-        let limits =
-            orderer(&format!("limits: {{ maxMessageBytes: {bytes} }}"), &[]).unwrap().limits;
-        [limits.stranger_receive_bytes, limits.receive_bytes, limits.send_bytes]
-            .map(|all| all / MIB)
-    };
-    assert_eq!(memory(100 * MIB), [128, 512, 512]);
-    assert_eq!(memory(200 * MIB + 1), [250, 512, 512]);
-    assert_eq!(memory(1024 * MIB), [1280, 1280, 1280]);
-    let chosen = peer("limits: { maxMessageBytes: 209715200, sendBytes: 209715200 }", &[]);
+fn budgets_and_the_message_limit_do_not_depend_on_each_other() {
+    orderer("limits: { maxMessageBytes: 1073741824 }", &[]).unwrap();
+    peer("limits: { receiveBytes: 33554432, sendBytes: 33554432 }", &[]).unwrap();
     assert_eq!(
-        chosen.unwrap_err().to_string(),
-        "invalid settings: limits.sendBytes: must be at least five fourths of limits.maxMessageBytes"
+        peer("limits: { memoryBytes: 512 }", &[]).unwrap_err().to_string(),
+        "invalid settings: limits.memoryBytes: must be 0, or at least 67108864 (64 MiB)"
     );
 }
 

@@ -23,12 +23,13 @@ use weft_ordering::msgprocessor::{self, Rejection};
 use weft_protos::common::{Envelope, HeaderType, Status};
 use weft_protos::orderer::atomic_broadcast_server::AtomicBroadcast;
 use weft_protos::orderer::{BroadcastResponse, DeliverResponse};
-use weft_rpc::budget::{Call, Holder, Slot, Slots};
+use weft_rpc::budget::{Call, Holder, RequestStream, Slot, Slots};
 use weft_rpc::deliver::{DeliverService, DeliverStream, OrdererReply};
 use weft_types::{EnvelopeError, ParsedEnvelope};
 
 use crate::answer::{Pending, in_order};
-use crate::chain::{Channel, Checked};
+use crate::budgets::{Claim, Room};
+use crate::chain::{Channel, Checked, NO_ROOM};
 use crate::metrics::Metrics;
 use crate::registrar::Registrar;
 
@@ -64,7 +65,7 @@ impl AtomicBroadcast for BroadcastService {
     ) -> Result<Response<Self::BroadcastStream>, RpcStatus> {
         let call = Call::of(&request).cloned();
         let (sender, answers) = mpsc::channel(TOGETHER);
-        let (service, requests) = (self.clone(), request.into_inner());
+        let (service, requests) = (self.clone(), RequestStream::new(request));
         tokio::spawn(async move {
             tokio::select! {
                 () = service.read(requests, call, &sender) => {}
@@ -105,7 +106,7 @@ fn refuses(answer: &BroadcastResponse) -> bool {
 impl BroadcastService {
     async fn read(
         &self,
-        mut requests: Streaming<Envelope>,
+        mut requests: RequestStream<Envelope>,
         call: Option<Call>,
         answers: &mpsc::Sender<Answer>,
     ) {
@@ -116,7 +117,7 @@ impl BroadcastService {
                 () = answers.closed() => return,
             };
             let (envelopes, end) = arrived(first, &mut requests);
-            let processed = self.process(envelopes, call.as_ref(), &mut slot);
+            let processed = self.process(envelopes, call.as_ref(), &mut slot).await;
             let refused = processed.last().is_some_and(is_last);
             for answer in processed {
                 if answers.send(answer).await.is_err() {
@@ -140,13 +141,14 @@ impl BroadcastService {
     }
 
     /// Validates envelopes and then passes them on, up to the first that is refused.
-    fn process(
+    async fn process(
         &self,
         envelopes: Vec<Envelope>,
         call: Option<&Call>,
         slot: &mut Option<Slot>,
     ) -> Vec<Answer> {
         let started = Instant::now();
+        let bytes = envelopes.iter().map(|envelope| envelope.payload.len()).sum();
         let parsed = Vec::from_iter(envelopes.into_iter().map(ParsedEnvelope::from_envelope));
         if parsed.len() >= MIN_BATCH {
             let signed = parsed.iter().map_while(|one| self.signed_by(one.as_ref().ok()?));
@@ -164,7 +166,7 @@ impl BroadcastService {
         }
         let mut answers = Vec::with_capacity(validated.len());
         for one in validated {
-            let answer = self.pass_on(one, call, slot);
+            let answer = self.pass_on(one, bytes, call, slot).await;
             let last = is_last(&answer);
             answers.push(answer);
             if last {
@@ -199,8 +201,14 @@ impl BroadcastService {
     }
 
     /// Passes a valid envelope on. The stream takes its slot with the first one: a slot of the
-    /// connection's organization, or else of the signer's.
-    fn pass_on(&self, one: Validated, call: Option<&Call>, slot: &mut Option<Slot>) -> Answer {
+    /// connection's organization, or else of the signer's. `bytes` have arrived with the envelope.
+    async fn pass_on(
+        &self,
+        one: Validated,
+        bytes: usize,
+        call: Option<&Call>,
+        slot: &mut Option<Slot>,
+    ) -> Answer {
         let Validated { checked, mut record } = one;
         record.submitted = Instant::now();
         let outcome = match checked {
@@ -210,7 +218,11 @@ impl BroadcastService {
                     let holder = call.map_or(Ok(signer.clone()), |call| call.own(&signer))?;
                     *slot = Some(self.slots.enter(&holder)?);
                 }
-                channel.submit(checked)
+                let claim = channel.claim(&checked);
+                match room_for(claim, bytes, call).await {
+                    Some(room) => channel.submit(checked, room),
+                    None => Pending::Ready((Status::ServiceUnavailable, NO_ROOM.to_owned())),
+                }
             }
             Err(rejection) => {
                 debug!(channel = record.channel, %rejection, "rejected an envelope");
@@ -247,11 +259,22 @@ impl BroadcastService {
     }
 }
 
+/// An envelope's share of the queues. A stream that waits for it is not read, which slows its client
+/// down; a refusal would only make it send the same bytes again.
+async fn room_for(claim: Claim, bytes: usize, call: Option<&Call>) -> Option<Room> {
+    if let Some(room) = claim.now() {
+        return Some(room);
+    }
+    // The call counts only the envelopes that it has read last.
+    let _waiting = call.map(|call| call.reserve(bytes.min(TOGETHER_BYTES))).transpose().ok()?;
+    claim.soon().await
+}
+
 /// The first envelope with those behind it that have arrived already; and how the stream ended, if it
 /// did.
 fn arrived(
     first: Result<Option<Envelope>, RpcStatus>,
-    requests: &mut Streaming<Envelope>,
+    requests: &mut RequestStream<Envelope>,
 ) -> (Vec<Envelope>, Option<Result<(), RpcStatus>>) {
     let (mut envelopes, mut bytes) = (Vec::new(), 0);
     let mut next = Some(first);

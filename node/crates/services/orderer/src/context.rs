@@ -1,5 +1,7 @@
 //! What all channels of an orderer share.
 
+use std::sync::Arc;
+
 use weft_msp::CurrentIdentity;
 use weft_ordering::protocol::NodeIdentity;
 use weft_rpc::connect::ChannelPool;
@@ -7,6 +9,7 @@ use weft_rpc::tls::ReloadingTls;
 use weft_settings::OrdererSettings;
 use weft_types::{Nonce, SignError, Signer as _};
 
+use crate::budgets::Budgets;
 use crate::metrics::Metrics;
 
 /// What all channels of an orderer share.
@@ -19,6 +22,8 @@ pub struct Context {
     pub tls: ReloadingTls,
     /// Connections to other orderers.
     pub pool: ChannelPool,
+    /// The memory that the channels share.
+    pub budgets: Arc<Budgets>,
     /// The metrics.
     pub metrics: Metrics,
     /// The runtime for tasks that use the network. Channels have threads of their own.

@@ -9,7 +9,7 @@
 //! | [`registrar`] | all channels: join, open, reopen, remove, as `weft_channels` decides |
 //! | [`broadcast`], [`deliver`], [`cluster`], [`participation`] | the services |
 //! | [`reconfigure`] | config updates from administrators of this orderer |
-//! | [`context`], [`metrics`], [`answer`] | what these share |
+//! | [`context`], [`budgets`], [`metrics`], [`answer`] | what these share |
 //! | [`node`] | all of it on sockets |
 //!
 //! Deviation from Fabric: a follower streams blocks instead of polling for them. [`weft_ordering`]
@@ -18,6 +18,7 @@
 pub mod answer;
 pub mod auth;
 pub mod broadcast;
+pub mod budgets;
 pub mod chain;
 pub mod cluster;
 pub mod context;

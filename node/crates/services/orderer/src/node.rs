@@ -27,6 +27,7 @@ use weft_rpc::tls::{ClientAuth, ReloadingTls, RootSet, TlsError, TlsFiles};
 use weft_settings::OrdererSettings;
 
 use crate::broadcast::BroadcastService;
+use crate::budgets::{Budgets, RECEIVED};
 use crate::cluster::keyed::ClusterService;
 use crate::cluster::signed::NodeService;
 use crate::context::Context;
@@ -119,7 +120,10 @@ impl Orderer {
         let settings = &parts.settings;
         let options = ConnectOptions::new(settings.cluster.dial_timeout, &settings.limits);
         let connector = Connector::new(parts.tls.clone(), options);
+        let budgets = Arc::new(Budgets::new(settings));
+        budgets.register(&parts.registry).map_err(StartError::Metrics)?;
         let context = Arc::new(Context {
+            budgets,
             pool: ChannelPool::new(connector.overriding(&settings.address_overrides), CONNECTIONS),
             settings: settings.clone(),
             identity: parts.identity.clone(),
@@ -131,7 +135,7 @@ impl Orderer {
         let states = states.map_err(StartError::Metrics)?;
         let registrar = Arc::new(Registrar::new(context, parts.stores.clone(), states));
         let shutdown = CancellationToken::new();
-        let budget = Budget::new((&settings.limits).into(), grpc_metrics.refusals().clone());
+        let budget = Budget::of_node(&settings.limits, RECEIVED, grpc_metrics.refusals().clone());
         let server = bind_grpc(&parts, grpc_metrics).await?.with_budget(&budget);
         let admin = bind_participation(&parts).await?;
         registrar.open_all().await.map_err(StartError::List)?;

@@ -6,6 +6,7 @@ use weft_ordering::msgprocessor::{self, Class, Rejection};
 use weft_protos::common::{Envelope, Status};
 use weft_types::{EnvelopeError, ParsedEnvelope};
 
+use crate::chain::NO_ROOM;
 use crate::registrar::{ChannelInfo, Registrar};
 
 /// Why an update is not accepted.
@@ -67,7 +68,9 @@ pub async fn update(registrar: &Registrar, envelope: Envelope) -> Result<Channel
     let checked = channel.check(parsed, Class::ConfigUpdate).map_err(|source| {
         UpdateError::Rejected { channel: name.clone(), source: Box::new(source) }
     })?;
-    match channel.submit(checked).get().await {
+    let claim = channel.claim(&checked);
+    let room = claim.soon().await.ok_or(UpdateError::Unavailable { reason: NO_ROOM.into() })?;
+    match channel.submit(checked, room).get().await {
         (Status::Success, _) => Ok(info),
         (Status::ServiceUnavailable, reason) => Err(UpdateError::Unavailable { reason }),
         (_, reason) => Err(UpdateError::Refused { channel: name, reason }),

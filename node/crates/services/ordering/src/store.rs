@@ -183,9 +183,10 @@ impl ChainStore {
     pub fn append(&self, block: Block, durability: Durability) -> Result<Tip, StoreError> {
         let encoded: Bytes = block.encode_to_vec().into();
         let size = encoded.len();
-        let append = BlockAppend::new(&block).encoded(encoded).durability(durability);
+        let append = BlockAppend::new(&block).encoded(encoded.clone()).durability(durability);
         let tip = self.blocks.append(append).map_err(StoreError::Blocks)?;
-        self.remember(tip.height - 1, size, block);
+        // The block may share its envelopes with the queue, where they count while they exist.
+        self.remember(tip.height - 1, size, Block::decode(encoded).unwrap_or(block));
         Ok(tip)
     }
 

@@ -75,6 +75,15 @@ pub trait Host: Send + Sync {
         proposal: Option<&peer::SignedProposal>,
     ) -> Result<(), HostError>;
 
+    /// Counts bytes that a contract writes or returns.
+    ///
+    /// # Errors
+    /// Fails where the peer has no memory for them. It then endorses no result of the proposal.
+    fn hold(&self, bytes: usize) -> Result<(), HostError> {
+        let _ = bytes;
+        Ok(())
+    }
+
     /// Whether `chaincode` is a system chaincode.
     fn is_system(&self, chaincode: &str) -> bool;
 

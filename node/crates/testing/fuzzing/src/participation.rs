@@ -65,6 +65,7 @@ static ORDERER: LazyLock<Orderer> = LazyLock::new(|| {
     let registry = prometheus::Registry::new();
     let context = Context {
         settings: OrdererSettings::default(),
+        budgets: Arc::new(weft_orderer::budgets::Budgets::new(&OrdererSettings::default())),
         identity: msp.identity().clone(),
         tls: no_tls(),
         pool: ChannelPool::new(connector(), 1),

@@ -11,10 +11,10 @@ use tonic::Status;
 use weft_base::shares::Share;
 use weft_protos::methods::Requests;
 
-use super::Call;
 use super::framing::Framing;
 use super::method::Method;
 use super::refusals::reason;
+use super::{ALLOWANCE, Call, counted};
 use crate::holder::Holder;
 
 /// What a call waits for until its deadline.
@@ -45,6 +45,11 @@ impl CountedBody {
         let first = call.budget().options.first_message;
         let timer = Some((Box::pin(sleep(first)), Awaited::FirstMessage));
         Self { inner, call, method, framing: Framing::default(), held: 0, timer, failed: false }
+    }
+
+    /// Whether all bytes so far belong to complete messages.
+    pub(super) fn is_between_messages(&self) -> bool {
+        self.framing.unfinished() == 0
     }
 
     fn limit(&self) -> usize {
@@ -190,17 +195,12 @@ impl Body for CountedBody {
     }
 }
 
-/// Bytes of a response with their share, which is released when they are dropped: after they were
-/// written to the connection, or when the call is aborted.
-struct Leaving {
+/// Bytes of a response that wait for a share of the sent bytes.
+#[derive(Debug)]
+struct Waiting {
     data: Bytes,
-    _share: Share<Holder>,
-}
-
-impl AsRef<[u8]> for Leaving {
-    fn as_ref(&self) -> &[u8] {
-        &self.data
-    }
+    /// Meanwhile they count as bytes in processing.
+    share: Option<Share<Holder>>,
 }
 
 pin_project_lite::pin_project! {
@@ -210,8 +210,7 @@ pin_project_lite::pin_project! {
         #[pin]
         inner: B,
         call: Option<Call>,
-        // Bytes that wait for a share.
-        waiting: Option<Bytes>,
+        waiting: Option<Waiting>,
     }
 }
 
@@ -231,20 +230,39 @@ impl<B: Body<Data = Bytes>> Body for HeldBody<B> {
     ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
         let mut this = self.project();
         let Some(call) = this.call else { return this.inner.poll_frame(cx) };
-        if this.waiting.is_none() {
-            match ready!(this.inner.as_mut().poll_frame(cx)) {
-                Some(Ok(frame)) => match frame.into_data() {
-                    Ok(data) => *this.waiting = Some(data),
+        let mut waiting = match this.waiting.take() {
+            Some(waiting) => waiting,
+            None => match this.inner.as_mut().poll_frame(cx) {
+                Poll::Ready(Some(Ok(frame))) => match frame.into_data() {
+                    Ok(data) => Waiting { data, share: None },
                     Err(trailers) => return Poll::Ready(Some(Ok(trailers))),
                 },
-                ended => return Poll::Ready(ended),
+                Poll::Ready(ended) => return Poll::Ready(ended),
+                Poll::Pending => {
+                    let Some(encoded) = call.0.encoded.lock().take() else { return Poll::Pending };
+                    return Poll::Ready(Some(Ok(Frame::data(encoded))));
+                }
+            },
+        };
+        let holder = call.holder();
+        let bytes = waiting.data.len();
+        if let Poll::Ready(share) = call.budget().sent.of(&holder).poll_take(&holder, bytes, cx) {
+            return Poll::Ready(Some(Ok(Frame::data(counted(waiting.data, share)))));
+        }
+        if waiting.share.is_none() && bytes > ALLOWANCE {
+            match call.reserve(call.budget().received_units(&holder, bytes)) {
+                Ok(share) => waiting.share = Some(share),
+                Err(exhausted) => {
+                    let refusal = call.0.budget.refuse(reason::SENT, &holder, exhausted);
+                    let mut trailers = http::HeaderMap::new();
+                    // Its text is plain, and so a valid header.
+                    let _ = refusal.add_header(&mut trailers);
+                    return Poll::Ready(Some(Ok(Frame::trailers(trailers))));
+                }
             }
         }
-        let Some(data) = this.waiting else { return Poll::Ready(None) };
-        let holder = call.holder();
-        let share = ready!(call.budget().sent.of(&holder).poll_take(&holder, data.len(), cx));
-        let data = this.waiting.take().unwrap_or_default();
-        Poll::Ready(Some(Ok(Frame::data(Bytes::from_owner(Leaving { data, _share: share })))))
+        *this.waiting = Some(waiting);
+        Poll::Pending
     }
 
     fn is_end_stream(&self) -> bool {

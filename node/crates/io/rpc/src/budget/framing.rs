@@ -1,7 +1,7 @@
 //! Finds the limits of messages in the bytes of a call (gRPC over HTTP/2, Length-Prefixed-Message).
 
 /// Bytes before each message: a flag and the length.
-const HEADER: usize = 5;
+pub(super) const HEADER: usize = 5;
 
 /// The position in a stream of messages.
 #[derive(Debug, Default)]

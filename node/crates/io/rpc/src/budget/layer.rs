@@ -9,9 +9,11 @@ use http::{Request, Response};
 use tonic::Status;
 use tonic::body::Body;
 use tower::{Layer, Service};
+use weft_protos::methods::Requests;
 
 use super::body::{CountedBody, HeldBody};
 use super::method::Method;
+use super::requests::SharedBody;
 use super::{Budget, Call};
 use crate::caller::PeerInfo;
 use crate::holder::Holder;
@@ -58,7 +60,15 @@ where
         let method = Method::of(request.uri().path(), &self.budget.0.options);
         let (mut parts, body) = request.into_parts();
         parts.extensions.insert(call.clone());
-        let body = Body::new(CountedBody::new(body, call.clone(), method));
+        let body = CountedBody::new(body, call.clone(), method);
+        let body = match method.requests {
+            Requests::One => Body::new(body),
+            Requests::Many => {
+                let shared = SharedBody::new(body);
+                parts.extensions.insert(shared.clone());
+                Body::new(shared)
+            }
+        };
         let inner = self.inner.call(Request::from_parts(parts, body));
         BudgetedFuture::Entered { inner, call: Some(call) }
     }

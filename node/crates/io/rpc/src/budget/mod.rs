@@ -9,7 +9,7 @@
 //! | --- | --- | --- |
 //! | calls | from the head of the request to the end of the response | RESOURCE_EXHAUSTED |
 //! | bytes received | from their arrival until the message is processed; the first [`ALLOWANCE`] bytes of each call are free | RESOURCE_EXHAUSTED |
-//! | bytes sent | from the encoding until they are sent | the response waits |
+//! | bytes sent | from the encoding until they are sent | the response waits and counts as received; see also [`Responder`] |
 //! | early streams | from the deadline of a first message until that message begins | DEADLINE_EXCEEDED |
 //! | slots of a service | by the service, once the caller is authenticated | RESOURCE_EXHAUSTED |
 //!
@@ -21,22 +21,32 @@ mod body;
 mod framing;
 mod layer;
 mod method;
+mod pools;
 mod refusals;
+mod requests;
+mod responses;
 mod slots;
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use tonic::Status;
 use weft_settings::Limits;
 
 pub use crate::holder::Holder;
-use weft_base::shares::{Exhausted, Share, Shares};
+use weft_base::memory::{PROCESS, Size};
+use weft_base::shares::{Exhausted, Share};
 
 pub use layer::BudgetLayer;
+pub(crate) use pools::Pools;
+pub use pools::{Quota, counted};
 pub use refusals::Refusals;
 pub(crate) use refusals::reason;
+pub use requests::RequestStream;
+pub use responses::{Gone, Responder, Responses};
 pub use slots::{Full, Slot, Slots};
 
 /// Bytes that a call may receive without a share, enough for a transaction: callers with short
@@ -52,13 +62,17 @@ const EARLY_STREAM_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// the first deadline.
 const CALLS_PER_EARLY_STREAM: usize = 4;
 
-/// Units for organizations and for unauthenticated callers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Quota {
+/// The parts of a node's memory for responses.
+const SENT: Size = PROCESS.part(4);
+const SENT_TO_STRANGERS: Size = PROCESS.part(1);
+
+/// The parts of a node's memory for messages in receipt or processing.
+#[derive(Debug, Clone, Copy)]
+pub struct ReceivedParts {
     /// For organizations.
-    pub organizations: usize,
+    pub organizations: Size,
     /// For unauthenticated callers.
-    pub strangers: usize,
+    pub strangers: Size,
 }
 
 /// Limits of a budget.
@@ -99,29 +113,6 @@ impl From<&Limits> for BudgetOptions {
     }
 }
 
-/// Pools of one resource.
-#[derive(Debug, Clone)]
-pub(crate) struct Pools {
-    organizations: Shares<Holder>,
-    strangers: Shares<Holder>,
-}
-
-impl Pools {
-    pub(crate) fn new(quota: Quota) -> Self {
-        let organizations = Shares::new(quota.organizations);
-        Self { organizations, strangers: Shares::new(quota.strangers) }
-    }
-
-    /// The pool of a holder.
-    pub(crate) fn of(&self, holder: &Holder) -> &Shares<Holder> {
-        if holder.is_stranger() { &self.strangers } else { &self.organizations }
-    }
-
-    pub(crate) fn take(&self, holder: &Holder, units: usize) -> Result<Share<Holder>, Exhausted> {
-        self.of(holder).try_take(holder, units)
-    }
-}
-
 /// The budget of a process. Clones share it; use one for all listeners.
 #[derive(Debug, Clone)]
 pub struct Budget(Arc<Inner>);
@@ -133,13 +124,63 @@ struct Inner {
     early_streams: Pools,
     received: Pools,
     sent: Pools,
+    /// The streams of a holder wait for `sent` in line, so that a release wakes only the first.
+    lines: Mutex<HashMap<Holder, Arc<tokio::sync::Mutex<()>>>>,
     refusals: Refusals,
+}
+
+impl Inner {
+    async fn wait_to_send(&self, holder: &Holder, bytes: usize) -> Slot {
+        // Only authenticated callers get responses that wait here, so the holders are few.
+        let line = Arc::clone(self.lines.lock().entry(holder.clone()).or_default());
+        let _first = line.lock().await;
+        self.sent.of(holder).take(holder, bytes).await
+    }
+
+    /// The units for `bytes` that a call has received. A pool that is too small for the largest
+    /// message admits one at a time.
+    fn received_units(&self, holder: &Holder, bytes: usize) -> usize {
+        let units = bytes.saturating_sub(ALLOWANCE);
+        let pool = self.received.of(holder);
+        if units == 0 || pool.total() / 5 * 4 >= self.options.max_message {
+            return units;
+        }
+        pool.fitted(units)
+    }
 }
 
 impl Budget {
     /// An unused budget.
     #[must_use]
     pub fn new(options: BudgetOptions, refusals: Refusals) -> Self {
+        Self::with_bytes(options, Pools::new(options.received), Pools::new(options.sent), refusals)
+    }
+
+    /// The budget of a node. Settings that have their default value give way to these parts of its
+    /// memory.
+    #[must_use]
+    pub fn of_node(limits: &Limits, parts: ReceivedParts, refusals: Refusals) -> Self {
+        let defaults = Limits::default();
+        let size = |part: Size, setting: fn(&Limits) -> usize| {
+            part.unless_chosen(setting(limits), setting(&defaults))
+        };
+        let received = Pools::sized(
+            size(parts.organizations, |limits| limits.receive_bytes),
+            size(parts.strangers, |limits| limits.stranger_receive_bytes),
+        );
+        let sent = Pools::sized(
+            size(SENT, |limits| limits.send_bytes),
+            size(SENT_TO_STRANGERS, |limits| limits.stranger_send_bytes),
+        );
+        Self::with_bytes(limits.into(), received, sent, refusals)
+    }
+
+    fn with_bytes(
+        options: BudgetOptions,
+        received: Pools,
+        sent: Pools,
+        refusals: Refusals,
+    ) -> Self {
         let early_streams = Quota {
             organizations: options.calls.organizations / CALLS_PER_EARLY_STREAM,
             strangers: options.calls.strangers / CALLS_PER_EARLY_STREAM,
@@ -148,8 +189,9 @@ impl Budget {
             options,
             calls: Pools::new(options.calls),
             early_streams: Pools::new(early_streams),
-            received: Pools::new(options.received),
-            sent: Pools::new(options.sent),
+            received,
+            sent,
+            lines: Mutex::default(),
             refusals,
         }))
     }
@@ -169,8 +211,8 @@ impl Budget {
     fn enter(&self, holder: Holder) -> Result<Call, Status> {
         let call = self.0.calls.take(&holder, 1);
         let call = call.map_err(|exhausted| self.refuse(reason::CALLS, &holder, exhausted))?;
-        let held = Held { holder, _call: call, received: None };
-        Ok(Call(Arc::new(CallInner { budget: self.clone(), held: Mutex::new(held) })))
+        let held = Mutex::new(Held { holder, _call: call, received: None, received_bytes: 0 });
+        Ok(Call(Arc::new(CallInner { budget: self.clone(), held, encoded: Mutex::default() })))
     }
 
     fn refuse(&self, reason: &'static str, holder: &Holder, exhausted: Exhausted) -> Status {
@@ -191,6 +233,8 @@ pub struct Call(Arc<CallInner>);
 struct CallInner {
     budget: Budget,
     held: Mutex<Held>,
+    /// The next bytes of the response, if the service has encoded them itself.
+    encoded: Mutex<Option<Bytes>>,
 }
 
 #[derive(Debug)]
@@ -198,6 +242,7 @@ struct Held {
     holder: Holder,
     _call: Share<Holder>,
     received: Option<Share<Holder>>,
+    received_bytes: usize,
 }
 
 impl Call {
@@ -225,10 +270,11 @@ impl Call {
         let inner = &self.0.budget.0;
         let refused = |reason| move |e| self.0.budget.refuse(reason, holder, e);
         let call = inner.calls.take(holder, 1).map_err(refused(reason::CALLS))?;
-        let bytes = held.received.as_ref().map(Share::units);
-        let received = bytes.map(|bytes| inner.received.take(holder, bytes)).transpose();
+        let received_bytes = held.received_bytes;
+        let units = held.received.as_ref().map(|_| inner.received_units(holder, received_bytes));
+        let received = units.map(|units| inner.received.take(holder, units)).transpose();
         let received = received.map_err(refused(reason::RECEIVED))?;
-        *held = Held { holder: holder.clone(), _call: call, received };
+        *held = Held { holder: holder.clone(), _call: call, received, received_bytes };
         Ok(holder.clone())
     }
 
@@ -242,9 +288,10 @@ impl Call {
 
     /// Takes a share for `bytes` in receipt or processing, above the allowance.
     fn receive(&self, bytes: usize) -> Result<(), Status> {
-        let units = bytes.saturating_sub(ALLOWANCE);
         let mut held = self.0.held.lock();
         let held = &mut *held;
+        let units = self.budget().received_units(&held.holder, bytes);
+        held.received_bytes = bytes;
         let more = units.saturating_sub(held.received.as_ref().map_or(0, Share::units));
         if more == 0 {
             match &mut held.received {

@@ -34,6 +34,7 @@ pub(crate) mod reason {
     pub(crate) const CONNECTIONS: &str = "connections";
     pub(crate) const CALLS: &str = "calls";
     pub(crate) const RECEIVED: &str = "received_bytes";
+    pub(crate) const SENT: &str = "sent_bytes";
     pub(crate) const MESSAGE_SIZE: &str = "message_size";
     pub(crate) const FIRST_MESSAGE: &str = "first_message_timeout";
     pub(crate) const MESSAGE: &str = "message_timeout";

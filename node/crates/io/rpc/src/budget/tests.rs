@@ -273,6 +273,38 @@ async fn an_answer_waits_until_others_have_left() {
     assert_eq!(second.len(), 60 * KIB);
 }
 
+#[tokio::test]
+async fn answers_that_wait_count_and_are_refused_beyond_the_budget() {
+    let budget = budget();
+    let mut leaving = Vec::new();
+    let mut waiting = Vec::new();
+    let refusal = loop {
+        let data = Bytes::from(vec![1; 1000 * KIB]);
+        let call = budget.enter(org("Org1MSP")).unwrap();
+        let mut answer = HeldBody::new(http_body_util::Full::new(data), call);
+        match futures::poll!(std::pin::pin!(answer.frame())) {
+            std::task::Poll::Pending => waiting.push(answer),
+            std::task::Poll::Ready(frame) => match frame.unwrap().unwrap().into_trailers() {
+                Ok(trailers) => break Status::from_header_map(&trailers).unwrap(),
+                Err(data) => leaving.push(data),
+            },
+        }
+    };
+    assert_eq!((leaving.len(), waiting.len(), refusal.code()), (1, 3, Code::ResourceExhausted));
+}
+
+#[test]
+fn a_budget_below_the_largest_message_admits_one_at_a_time() {
+    let limits = Limits { receive_bytes: 1000 * KIB, ..Limits::default() };
+    let budget = Budget::new((&limits).into(), Refusals::default());
+    let [first, second, small] = [0; 3].map(|_| budget.enter(org("Org1MSP")).unwrap());
+    first.receive(5000 * KIB).unwrap();
+    assert_eq!(second.receive(5000 * KIB).unwrap_err().code(), Code::ResourceExhausted);
+    small.receive(100 * KIB).unwrap();
+    drop(first);
+    second.receive(5000 * KIB).unwrap();
+}
+
 #[test]
 fn an_ipv6_host_is_one_holder_whatever_addresses_it_uses() {
     let at = |text: &str| Holder::address(text.parse().unwrap());

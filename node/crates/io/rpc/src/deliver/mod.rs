@@ -27,7 +27,6 @@ mod reply;
 mod request;
 mod service;
 mod session;
-mod stream;
 
 use std::error::Error;
 
@@ -40,7 +39,9 @@ pub use options::{Clock, DeliverMetrics, DeliverOptions, system_clock};
 pub use reply::{BlockReply, FilteredReply, OrdererReply, Reply, filtered_block};
 pub use request::{RequestError, SeekRequest, TlsBinding};
 pub use service::DeliverService;
-pub use stream::DeliverStream;
+
+/// The responses of a Deliver call.
+pub type DeliverStream<M> = crate::budget::Responses<M>;
 
 /// Any error, boxed.
 pub type BoxError = Box<dyn Error + Send + Sync>;

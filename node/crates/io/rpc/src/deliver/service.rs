@@ -8,9 +8,8 @@ use weft_protos::common::Envelope;
 
 use super::options::DeliverOptions;
 use super::session::{Client, Session};
-use super::stream::{DeliverStream, queue};
-use super::{DeliverSource, Reply};
-use crate::budget::{Call, Refusals, Slots};
+use super::{DeliverSource, DeliverStream, Reply};
+use crate::budget::{Call, Refusals, Responder, Slots};
 use crate::listen::PeerInfo;
 
 /// Serves Deliver calls. Clones share the source and the limits.
@@ -86,7 +85,7 @@ impl<S: DeliverSource> DeliverService<S> {
         I: Stream<Item = Result<Envelope, Status>> + Send + 'static,
         R: Reply<S::Channel>,
     {
-        let (sender, responses) = queue(self.options.buffer);
+        let (sender, responses) = Responder::new(client.call.clone(), self.options.buffer);
         let session = Session {
             source: self.source.clone(),
             options: self.options.clone(),

@@ -12,9 +12,8 @@ use weft_types::{BlockNumber, ChannelId, SuiteError, Timestamp, block};
 
 use super::options::{Clock, DeliverOptions};
 use super::request::{Range, best_effort, resolve};
-use super::stream::{Gone, Sender};
 use super::{DataType, DeliverChannel, DeliverSource, Reply, SeekRequest};
-use crate::budget::{Call, Holder, Slot, Slots};
+use crate::budget::{Call, Gone, Holder, Responder, Slot, Slots};
 use crate::listen::PeerInfo;
 
 /// Longest sleep until a certificate's expiry is checked again, as the clock may be set.
@@ -41,7 +40,7 @@ pub(super) struct Session<S: DeliverSource, R: Reply<S::Channel>> {
     pub options: DeliverOptions,
     pub client: Client,
     pub reply: R,
-    pub sender: Sender<R::Message>,
+    pub sender: Responder<R::Message>,
 }
 
 impl<S: DeliverSource, R: Reply<S::Channel>> Session<S, R> {
@@ -81,7 +80,8 @@ impl<S: DeliverSource, R: Reply<S::Channel>> Session<S, R> {
                 }
             };
             let Ok(status) = self.deliver(envelope, &mut slot).await else { return };
-            let sent = self.sender.send(self.reply.status(status)).await;
+            let again = || async { Some(self.reply.status(status)) };
+            let sent = self.sender.send(self.reply.status(status), again).await;
             if sent.is_err() || status != Status::Success {
                 return;
             }
@@ -152,11 +152,16 @@ impl<S: DeliverSource, R: Reply<S::Channel>> Session<S, R> {
         let range = resolve(&seek, channel.first_block(), height)?;
         let mut number = range.start;
         loop {
+            self.sender.ready().await;
             watched.wait_for(channel, number, range, &mut access).await?;
             let block = self.fetch(channel, number, range.headers_only).await?;
             access.check(channel, &mut watched.sequence)?;
             let message = self.reply.block(channel, request, block).await?;
-            self.sender.send(message).await?;
+            let again = || async {
+                let block = self.fetch(channel, number, range.headers_only).await.ok()?;
+                self.reply.block(channel, request, block).await.ok()
+            };
+            self.sender.send(message, again).await?;
             if let Some(metrics) = &self.options.metrics {
                 let labels = [request.channel(), access.data.as_str()];
                 metrics.blocks.with_label_values(&labels).inc();

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use tokio::sync::OwnedSemaphorePermit;
+use weft_base::shares::Share;
 use weft_config::Bundle;
+use weft_types::ChannelId;
 use weft_validation::transaction::Checked;
 use weft_validation::{ValidatedBlock, VerifiedBlock};
 
@@ -18,8 +20,9 @@ pub(crate) trait ConfigListener: Send + Sync + 'static {
 /// A block that continues the chain, as the pipeline takes it.
 pub(crate) struct Received {
     pub(crate) block: VerifiedBlock,
-    /// The block's share of the receive buffer, released when it is written.
-    pub(crate) share: OwnedSemaphorePermit,
+    /// The block's shares of its channel's receive buffer and of the peer's, released when it is
+    /// written.
+    pub(crate) share: (OwnedSemaphorePermit, Option<Share<ChannelId>>),
 }
 
 /// A block after the first stage.

@@ -28,7 +28,7 @@ use super::shared::{Ends, SharedConnections};
 use super::source::{BlockSource, BlockStream, ServerEndpoint, SourceError};
 
 /// Blocks that are decoded while the one before is verified.
-const AHEAD: usize = 2;
+const AHEAD: usize = 1;
 
 /// Headers that nobody reads would fill the window of a shared connection, so their stream ends.
 const MAX_UNREAD: Duration = Duration::from_secs(1);

@@ -1,7 +1,7 @@
 //! The task that keeps a channel supplied with blocks.
 
 use std::future::pending;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -9,8 +9,11 @@ use prost::Message as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
+use weft_base::memory::PROCESS;
+use weft_base::shares::{Share, Shares};
 use weft_base::{Backoff, report};
 use weft_protos::common::Block;
+use weft_types::ChannelId;
 use weft_types::seek::{Position, Seek};
 use weft_validation::{BlockRefused, ConfigVerdict, Progress, VerifiedBlock};
 
@@ -27,6 +30,9 @@ const LOUD_FAILURES: u32 = 3;
 const IDLE: Duration = Duration::from_millis(100);
 /// The longest that an endpoint may be behind others, unless the setting is longer.
 const MAX_PATIENCE: Duration = Duration::from_secs(30);
+
+/// The blocks of all channels that are received and not yet written, as a part of the peer's memory.
+static BUFFERED: LazyLock<Shares<ChannelId>> = LazyLock::new(|| Shares::sized(PROCESS.part(3)));
 
 /// Receives one channel's blocks, verifies them and queues them for commit.
 pub(crate) struct BlockReceiver {
@@ -294,14 +300,24 @@ impl BlockReceiver {
         Ok(())
     }
 
-    /// A block's share of the receive buffer.
+    /// A block's shares of its channel's receive buffer and, unless the operator has chosen the size of
+    /// that, of the peer's.
     fn share(
         &self,
         block: &Block,
-    ) -> impl Future<Output = Result<OwnedSemaphorePermit, Leave>> + use<> {
-        let size = kib(block.encoded_len()).min(self.budget_kib);
-        let share = Arc::clone(&self.budget).acquire_many_owned(size);
-        async { share.await.map_err(|_| Leave::Closed) }
+    ) -> impl Future<Output = Result<(OwnedSemaphorePermit, Option<Share<ChannelId>>), Leave>> + use<>
+    {
+        let bytes = block.encoded_len();
+        let of_channel =
+            Arc::clone(&self.budget).acquire_many_owned(kib(bytes).min(self.budget_kib));
+        let default_bytes = weft_settings::DeliverClient::default().buffer_bytes;
+        let is_chosen = self.settings.buffer_bytes != default_bytes;
+        let channel = self.channel.id().clone();
+        async move {
+            let of_channel = of_channel.await.map_err(|_| Leave::Closed)?;
+            let of_peer = if is_chosen { None } else { Some(BUFFERED.take(&channel, bytes).await) };
+            Ok((of_channel, of_peer))
+        }
     }
 
     async fn verify(&mut self, block: Block) -> Result<VerifiedBlock, Leave> {

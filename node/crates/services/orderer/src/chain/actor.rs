@@ -24,6 +24,7 @@ use super::partition::Partition;
 use super::published::{Cluster, Published};
 use super::queue::{Inbox, Queued, Received};
 use super::tasks::Tasks;
+use crate::budgets::LogPart;
 use crate::context::nonce;
 use crate::links::{LinkOptions, Links};
 
@@ -88,6 +89,7 @@ pub(super) struct Actor {
     partition: Partition,
     waiters: Waiters,
     links: LinkOptions,
+    log_part: LogPart,
     /// The height and the state that were published last.
     shown: Option<(u64, View)>,
 }
@@ -112,6 +114,7 @@ impl Actor {
             tasks: Tasks::new(channel.context.clone(), channel.id.clone()),
             partition: Partition::new(channel.clone()),
             links: LinkOptions::new(&channel.context, channel.silent.clone(), unreachable),
+            log_part: channel.context.budgets.log_part(),
             channel,
             core: core.on(all_cores),
             clock,
@@ -198,14 +201,15 @@ impl Actor {
     }
 
     fn give_submit(&mut self, queued: Queued) -> Result<(), ChainError> {
-        let Queued { envelope, config, sequence, reply, share } = queued;
+        let Queued { envelope, config, sequence, reply } = queued;
         let reply = reply.map(|waiter| self.waiters.add(waiter));
-        let submit = Submit { envelope, config, sequence, reply, share: Some(Box::new(share)) };
+        let submit = Submit { envelope, config, sequence, reply };
         self.give(Input::Submit(submit))
     }
 
     /// Processes inputs and executes effects. Whether there is more to do at once.
     fn work(&mut self) -> Result<bool, ChainError> {
+        self.core.limit_log(self.log_part.bytes());
         while let Some(block) = self.tasks.next_block() {
             self.give(block)?;
         }

@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::warn;
+use weft_blocking::blocking;
 use weft_config::Bundle;
 use weft_engine::NodeId;
 use weft_ordering::chain::ChainError;
@@ -17,11 +18,13 @@ use weft_ordering::consenters::Relation;
 use weft_ordering::outcome::Loss;
 use weft_ordering::store::{ChainStore, StoreError};
 use weft_protos::common::Block;
+use weft_rpc::budget::counted;
 use weft_types::{BlockNumber, ChannelId};
 
 use super::actor::{Actor, Clock};
 use super::published::Published;
 use super::queue::Queue;
+use crate::budgets::SMALL_MESSAGE_BYTES;
 use crate::context::Context;
 
 /// Time for the actor to end after a request to stop.
@@ -143,9 +146,19 @@ impl Channel {
 
     /// Queues a message of another consenter; drops it if the queue is full.
     pub(crate) fn message(&self, from: NodeId, message: Bytes) {
-        if !self.queue.message(from, message) {
+        if !self.counted(from, message).is_some_and(|message| self.queue.message(from, message)) {
             self.published.context.metrics.messages_dropped.inc();
         }
+    }
+
+    /// A message that counts in the orderer's budget; `None` if that is used up.
+    fn counted(&self, from: NodeId, message: Bytes) -> Option<Bytes> {
+        if message.len() <= SMALL_MESSAGE_BYTES {
+            return Some(message);
+        }
+        let budget = &self.published.context.budgets.incoming;
+        let share = budget.try_take(&(self.id().clone(), from), budget.fitted(message.len()));
+        Some(counted(message, share.ok()?))
     }
 
     /// Stops the actor, after it has written the ordered blocks and handed leadership over if
@@ -167,7 +180,7 @@ impl Channel {
         Published::retract(context, id);
     }
 
-    /// A block for readers of the chain. Blocks on the disk are read on another thread.
+    /// A block for readers of the chain. Only a few are read from the disk at a time.
     ///
     /// # Errors
     /// [`StoreError`].
@@ -175,7 +188,6 @@ impl Channel {
         if let Some(block) = self.published.store.cached(number) {
             return Ok(Some(block));
         }
-        let store = self.published.store.clone();
-        tokio::task::spawn_blocking(move || store.block(number)).await.unwrap_or(Ok(None))
+        blocking(|| self.published.store.block(number)).await
     }
 }

@@ -21,6 +21,7 @@ use weft_protos::orderer::{SubmitRequest, SubmitResponse};
 use super::channel::Channel;
 use super::queue::unavailable;
 use crate::answer::Pending;
+use crate::budgets::Room;
 use crate::links::Submitted;
 
 const IN_DOUBT: &str =
@@ -32,6 +33,7 @@ struct Forwarded {
     channel: Weak<Channel>,
     status: watch::Receiver<ChannelStatus>,
     envelope: Envelope,
+    room: Room,
     sequence: u64,
     config: bool,
 }
@@ -50,6 +52,7 @@ impl Channel {
     pub(super) fn forward(
         self: &Arc<Self>,
         envelope: Envelope,
+        room: Room,
         sequence: u64,
         config: bool,
         leader: NodeId,
@@ -58,7 +61,7 @@ impl Channel {
             return Pending::Ready(unavailable("the leader cannot be reached"));
         };
         let (channel, status) = (Arc::downgrade(self), self.watch_status());
-        let forwarded = Forwarded { channel, status, envelope, sequence, config };
+        let forwarded = Forwarded { channel, status, envelope, room, sequence, config };
         let limit = self.published.context.settings.cluster.rpc_timeout;
         Pending::Later(Box::pin(async move {
             let answered = timeout(limit, forwarded.follow(leader, answer)).await;
@@ -98,9 +101,10 @@ impl Forwarded {
         }
     }
 
-    fn enqueue(&self) -> Pending<Outcome> {
+    fn enqueue(self) -> Pending<Outcome> {
+        let Self { envelope, room, config, sequence, .. } = self;
         match self.channel.upgrade() {
-            Some(channel) => channel.queue.submit(&self.envelope, self.config, self.sequence, true),
+            Some(channel) => channel.queue.submit(&envelope, room, config, sequence, true),
             None => Pending::Ready(unavailable("the channel has stopped")),
         }
     }

@@ -29,4 +29,5 @@ mod submit;
 mod tasks;
 
 pub use channel::Channel;
+pub(crate) use queue::NO_ROOM;
 pub use submit::Checked;

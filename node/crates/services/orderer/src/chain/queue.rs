@@ -4,14 +4,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message as _;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 use weft_base::shares::{Share, Shares};
 use weft_engine::NodeId;
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, Status};
+use weft_rpc::budget::counted;
 use weft_settings::OrdererLimits;
 
 use crate::answer::Pending;
+use crate::budgets::Room;
 
 /// Bytes of other consenters' messages that may wait for the actor; more are dropped, as by a network.
 /// Each consenter has a fair share, so that none can silence the others.
@@ -21,12 +23,14 @@ const MESSAGE_BYTES: usize = 256 << 20;
 const MESSAGE_SIZE: (usize, usize) = (16 << 10, 32 << 20);
 /// Other requests to the actor that may wait.
 const CONTROLS: usize = 64;
+/// The refusal of an envelope that finds no room.
+pub const NO_ROOM: &str = "too many bytes wait to be ordered";
 /// Bytes per permit of the queue's budget.
 const SHARE: usize = 1024;
 
 /// An envelope for the actor.
 pub(super) struct Queued {
-    /// The encoded envelope.
+    /// The encoded envelope, which counts in the budgets for as long as it exists.
     pub envelope: Bytes,
     /// Whether it is a CONFIG envelope.
     pub config: bool,
@@ -34,8 +38,6 @@ pub(super) struct Queued {
     pub sequence: u64,
     /// The receiver of the outcome, for config envelopes.
     pub reply: Option<oneshot::Sender<Outcome>>,
-    /// Its share of the queue's bytes.
-    pub share: OwnedSemaphorePermit,
 }
 
 /// A message of another consenter.
@@ -105,6 +107,7 @@ impl Queue {
     pub fn submit(
         &self,
         envelope: &Envelope,
+        room: Room,
         config: bool,
         sequence: u64,
         waits: bool,
@@ -112,13 +115,14 @@ impl Queue {
         let envelope: Bytes = envelope.encode_to_vec().into();
         let permits = u32::try_from(envelope.len() / SHARE + 1).unwrap_or(u32::MAX);
         let Ok(share) = self.budget.clone().try_acquire_many_owned(permits) else {
-            return Pending::Ready(unavailable("too many bytes wait to be ordered"));
+            return Pending::Ready(unavailable(NO_ROOM));
         };
         let (reply, replied) = match config && waits {
             true => Some(oneshot::channel()).unzip(),
             false => (None, None),
         };
-        let queued = Queued { envelope, config, sequence, reply, share };
+        let envelope = counted(envelope, (share, room));
+        let queued = Queued { envelope, config, sequence, reply };
         if self.submits.try_send(queued).is_err() {
             return Pending::Ready(unavailable("too many envelopes wait to be ordered"));
         }
@@ -139,9 +143,19 @@ pub(super) fn unavailable(reason: &str) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::budgets::Submitter;
 
     fn envelope(size: usize) -> Envelope {
         Envelope { payload: vec![1; size].into(), signature: Bytes::from_static(b"s") }
+    }
+
+    fn room() -> Room {
+        let submitter = Submitter {
+            channel: weft_types::ChannelId::new("supply").unwrap(),
+            signer: weft_rpc::budget::Holder::signer(&[]),
+            is_forwarded: false,
+        };
+        Shares::new(100).try_take(&submitter, 1).unwrap()
     }
 
     async fn status(outcome: Pending<Outcome>) -> Status {
@@ -153,19 +167,25 @@ mod tests {
         let limits = OrdererLimits { queue_length: 2, queue_bytes: 4096, ..Default::default() };
         let (queue, mut inbox, _) = Queue::new(&limits);
         assert_eq!(
-            status(queue.submit(&envelope(10_000), false, 1, true)).await,
+            status(queue.submit(&envelope(10_000), room(), false, 1, true)).await,
             Status::ServiceUnavailable
         );
         for _ in 0..2 {
-            assert_eq!(status(queue.submit(&envelope(10), false, 1, true)).await, Status::Success);
+            assert_eq!(
+                status(queue.submit(&envelope(10), room(), false, 1, true)).await,
+                Status::Success
+            );
         }
         assert_eq!(
-            status(queue.submit(&envelope(10), false, 1, true)).await,
+            status(queue.submit(&envelope(10), room(), false, 1, true)).await,
             Status::ServiceUnavailable
         );
         // A processed envelope returns its share of both.
         drop(inbox.submits.recv().await);
-        assert_eq!(status(queue.submit(&envelope(10), false, 1, true)).await, Status::Success);
+        assert_eq!(
+            status(queue.submit(&envelope(10), room(), false, 1, true)).await,
+            Status::Success
+        );
     }
 
     #[test]
@@ -184,13 +204,13 @@ mod tests {
     #[tokio::test]
     async fn a_config_envelope_waits_for_its_outcome() {
         let (queue, mut inbox, _) = Queue::new(&OrdererLimits::default());
-        let outcome = queue.submit(&envelope(10), true, 7, true);
+        let outcome = queue.submit(&envelope(10), room(), true, 7, true);
         let queued = inbox.submits.recv().await.unwrap();
         assert_eq!((queued.config, queued.sequence), (true, 7));
         queued.reply.unwrap().send((Status::Forbidden, String::new())).unwrap();
         assert_eq!(status(outcome).await, Status::Forbidden);
         // Without an answer, leadership was lost.
-        let outcome = queue.submit(&envelope(10), true, 7, true);
+        let outcome = queue.submit(&envelope(10), room(), true, 7, true);
         drop(inbox.submits.recv().await);
         assert_eq!(status(outcome).await, Status::ServiceUnavailable);
     }

@@ -4,17 +4,20 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use prost::Message as _;
 use weft_ordering::capacity::Capacity;
 use weft_ordering::msgprocessor::{self, Class, Processor, Rejection};
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, HeaderType, Status};
+use weft_rpc::budget::Holder;
 use weft_rpc::clock::now;
 use weft_types::ParsedEnvelope;
 
 use super::channel::Channel;
 use super::partition;
-use super::queue::unavailable;
+use super::queue::{NO_ROOM, unavailable};
 use crate::answer::Pending;
+use crate::budgets::{Claim, Room, Submitter};
 use crate::context::nonce;
 
 /// A validated envelope.
@@ -56,23 +59,33 @@ impl Channel {
         Ok(Checked { creator, envelope, class, sequence, brokers })
     }
 
+    /// A validated envelope's claim on the queues of all channels.
+    pub(crate) fn claim(&self, checked: &Checked) -> Claim {
+        let budgets = &self.published.context.budgets;
+        budgets.claim(self.submitter(&checked.creator, false), checked.envelope.encoded_len())
+    }
+
+    fn submitter(&self, creator: &[u8], is_forwarded: bool) -> Submitter {
+        Submitter { channel: self.id().clone(), signer: Holder::signer(creator), is_forwarded }
+    }
+
     /// Passes a validated envelope to this node's core, or to the leader if only that one takes
     /// envelopes.
-    pub fn submit(self: &Arc<Self>, mut checked: Checked) -> Pending<Outcome> {
-        let Some(brokers) = checked.brokers.take() else { return self.pass_on(checked) };
+    pub fn submit(self: &Arc<Self>, mut checked: Checked, room: Room) -> Pending<Outcome> {
+        let Some(brokers) = checked.brokers.take() else { return self.pass_on(checked, room) };
         // Not the channel itself: its store must close when it stops.
         let channel = Arc::downgrade(self);
         Pending::Later(Box::pin(async move {
             let pending = match (brokers.await, channel.upgrade()) {
                 (Err(reason), _) => return (Status::BadRequest, reason),
                 (Ok(()), None) => return unavailable("the channel has stopped"),
-                (Ok(()), Some(channel)) => channel.pass_on(checked),
+                (Ok(()), Some(channel)) => channel.pass_on(checked, room),
             };
             pending.get().await
         }))
     }
 
-    fn pass_on(self: &Arc<Self>, checked: Checked) -> Pending<Outcome> {
+    fn pass_on(self: &Arc<Self>, checked: Checked, room: Room) -> Pending<Outcome> {
         let Checked { envelope, class, sequence, .. } = checked;
         let config = class == Class::ConfigUpdate;
         let (accepts, leader) = {
@@ -80,8 +93,8 @@ impl Channel {
             (status.accepts, status.leader.filter(|leader| Some(*leader) != status.node))
         };
         match (accepts, leader) {
-            (true, _) => self.queue.submit(&envelope, config, sequence, true),
-            (false, Some(leader)) => self.forward(envelope, sequence, config, leader),
+            (true, _) => self.queue.submit(&envelope, room, config, sequence, true),
+            (false, Some(leader)) => self.forward(envelope, room, sequence, config, leader),
             (false, None) => {
                 let trouble = self.published.status.borrow().trouble.clone();
                 let reason = trouble.as_deref().unwrap_or("no leader of the channel is known");
@@ -114,9 +127,16 @@ impl Channel {
             return refused("the forwarded envelope has no signature".to_owned());
         }
         let config = parsed.header().header_type() == Some(HeaderType::Config);
-        match validated.map_or_else(|| self.validate(&parsed, config), Ok) {
-            Ok(sequence) => self.queue.submit(&parsed.to_envelope(), config, sequence, waits),
-            Err(rejection) => refused(rejection.to_string()),
+        let sequence = match validated.map_or_else(|| self.validate(&parsed, config), Ok) {
+            Ok(sequence) => sequence,
+            Err(rejection) => return refused(rejection.to_string()),
+        };
+        // A wait here would fill the window of the connection, which consensus needs too.
+        let submitter = self.submitter(parsed.header().creator(), true);
+        let envelope = parsed.to_envelope();
+        match self.published.context.budgets.claim(submitter, envelope.encoded_len()).now() {
+            Some(room) => self.queue.submit(&envelope, room, config, sequence, waits),
+            None => Pending::Ready(unavailable(NO_ROOM)),
         }
     }
 

@@ -19,6 +19,7 @@ use weft_protos::orderer::step_request::Payload;
 use weft_protos::orderer::{
     ConsensusRequest, StepRequest, StepResponse, SubmitRequest, SubmitResponse, step_response,
 };
+use weft_rpc::budget::RequestStream;
 use weft_rpc::listen::PeerInfo;
 
 use super::{Session, log_refusal};
@@ -57,7 +58,7 @@ impl Cluster for ClusterService {
     ) -> Result<Response<Self::StepStream>, Status> {
         let key = tls_key(&request)?;
         let answers_submits = request.metadata().contains_key(ANSWERS);
-        let requests = request.into_inner();
+        let requests = RequestStream::new(request);
         let (sender, answers) = mpsc::channel(TOGETHER);
         let session = KeyedSession {
             registrar: self.registrar.clone(),

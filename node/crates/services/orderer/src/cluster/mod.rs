@@ -11,19 +11,21 @@
 pub mod keyed;
 pub mod signed;
 
+use prost::{Message, Name};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
-use tonic::{Status, Streaming};
+use tonic::Status;
 use tracing::debug;
 use weft_ordering::outcome::Outcome;
 use weft_protos::common;
+use weft_rpc::budget::RequestStream;
 
 use crate::answer::Pending;
 use crate::chain::Channel;
 
 /// The server's side of a stream.
 trait Session: Send + 'static {
-    type Request: Send + 'static;
+    type Request: Message + Name + Default + 'static;
     type Answer: Send + 'static;
 
     /// Processes a request; an error ends the stream.
@@ -33,7 +35,7 @@ trait Session: Send + 'static {
 /// Serves a stream in a task of its own until it ends or `shutdown`.
 fn spawn<S: Session>(
     session: S,
-    requests: Streaming<S::Request>,
+    requests: RequestStream<S::Request>,
     answers: mpsc::Sender<Result<S::Answer, Status>>,
     shutdown: CancellationToken,
 ) {
@@ -48,7 +50,7 @@ fn spawn<S: Session>(
 /// Passes requests to the session. The last answer is the reason for a refusal.
 async fn serve<S: Session>(
     mut session: S,
-    mut requests: Streaming<S::Request>,
+    mut requests: RequestStream<S::Request>,
     answers: mpsc::Sender<Result<S::Answer, Status>>,
 ) {
     let failure = loop {

@@ -20,7 +20,7 @@ use weft_protos::orderer::cluster_node_service_step_request::Payload;
 use weft_protos::orderer::{
     ClusterNodeServiceStepRequest, ClusterNodeServiceStepResponse, NodeAuthRequest,
 };
-use weft_rpc::budget::{Call, Holder};
+use weft_rpc::budget::{Call, Holder, RequestStream};
 use weft_rpc::listen::PeerInfo;
 use weft_rpc::tls::TlsSession;
 
@@ -56,7 +56,7 @@ impl ClusterNodeService for NodeService {
         let call = Call::of(&request).cloned();
         let session = SignedSession { registrar: self.registrar.clone(), tls, call, sender: None };
         let (answers, refusal) = mpsc::channel(1);
-        super::spawn(session, request.into_inner(), answers, self.shutdown.clone());
+        super::spawn(session, RequestStream::new(request), answers, self.shutdown.clone());
         Ok(Response::new(ReceiverStream::new(refusal)))
     }
 }

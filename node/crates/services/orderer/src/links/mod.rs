@@ -23,15 +23,19 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::debug;
 use weft_base::Backoff;
+use weft_base::shares::Shares;
 use weft_engine::NodeId;
 use weft_ordering::consenters::{ClusterView, Node};
 use weft_protos::orderer::{SubmitRequest, SubmitResponse};
+use weft_rpc::budget::counted;
 use weft_rpc::connect::{ClientIdentity, Endpoint, EndpointTls, Roots};
 use weft_rpc::tls::certificates_from_pem;
 use weft_types::ChannelId;
 
 pub(crate) use target::{LinkOptions, SilentNodes};
 use target::{Lost, Outgoing, Target};
+
+use crate::budgets::SMALL_MESSAGE_BYTES;
 
 /// Envelopes that may wait to be forwarded to one node.
 const SUBMIT_QUEUE: usize = 1024;
@@ -43,6 +47,20 @@ struct Link {
     ends: (NodeId, Node),
     messages: mpsc::Sender<Outgoing>,
     submits: mpsc::Sender<Outgoing>,
+    channel: ChannelId,
+    /// The large messages of all channels that wait for the other node.
+    unsent: Shares<ChannelId>,
+}
+
+impl Link {
+    fn send(&self, mut message: Bytes) -> bool {
+        if message.len() > SMALL_MESSAGE_BYTES {
+            let bytes = self.unsent.fitted(message.len());
+            let Ok(share) = self.unsent.try_take(&self.channel, bytes) else { return false };
+            message = counted(message, share);
+        }
+        self.messages.try_send(Outgoing::Message(message)).is_ok()
+    }
 }
 
 /// The future answer to a forwarded envelope. An error means that there is none: the connection was
@@ -76,8 +94,7 @@ impl Links {
 
     /// Queues a message of the engine; `false` if the node is unknown or its queue is full.
     pub(crate) fn send(&self, to: NodeId, message: Bytes) -> bool {
-        let link = self.links.get(&to);
-        link.is_some_and(|link| link.messages.try_send(Outgoing::Message(message)).is_ok())
+        self.links.get(&to).is_some_and(|link| link.send(message))
     }
 
     /// Queues an envelope for the leader; `None` if the node is unknown or its queue is full.
@@ -105,7 +122,8 @@ fn open(channel: &ChannelId, id: NodeId, ends: (NodeId, Node), options: &LinkOpt
         sender
     };
     let (messages, submits) = (start(options.send_buffer), start(SUBMIT_QUEUE));
-    Link { ends, messages, submits }
+    let unsent = options.budgets.outgoing(&node.endpoint.to_string());
+    Link { ends, messages, submits, channel: channel.clone(), unsent }
 }
 
 /// The node in the configuration: its address, and its pinned certificate.

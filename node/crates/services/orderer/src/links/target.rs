@@ -17,6 +17,7 @@ use weft_protos::orderer::{SubmitRequest, SubmitResponse};
 use weft_rpc::connect::{ChannelPool, Endpoint};
 use weft_types::ChannelId;
 
+use crate::budgets::Budgets;
 use crate::context::Context;
 
 /// Messages handed to the transport ahead of it.
@@ -48,6 +49,7 @@ impl SilentNodes {
 pub(crate) struct LinkOptions {
     pub(super) pool: ChannelPool,
     pub(super) identity: CurrentIdentity,
+    pub(super) budgets: Arc<Budgets>,
     pub(super) send_buffer: usize,
     pub(super) rpc_timeout: Duration,
     pub(super) max_message: usize,
@@ -66,6 +68,7 @@ impl LinkOptions {
         Self {
             pool: context.pool.clone(),
             identity: context.identity.clone(),
+            budgets: Arc::clone(&context.budgets),
             send_buffer: settings.cluster.send_buffer,
             rpc_timeout: settings.cluster.rpc_timeout,
             max_message: settings.limits.max_message_bytes,

@@ -199,7 +199,7 @@ impl Custody {
     fn superseded(&mut self, lost: Proposed, now: Millis) {
         for envelope in lost.envelopes {
             let (config, sequence) = (lost.config, lost.sequence);
-            let submit = Submit { envelope, config, sequence, reply: None, share: None };
+            let submit = Submit { envelope, config, sequence, reply: None };
             self.keep(submit, now);
         }
     }
@@ -226,7 +226,7 @@ impl Custody {
     pub fn recall(&mut self, envelopes: Vec<Bytes>, now: Millis) {
         for envelope in envelopes {
             if let Some(config) = self.entrusted.remove(&envelope) {
-                self.keep(Submit { envelope, config, sequence: 0, reply: None, share: None }, now);
+                self.keep(Submit { envelope, config, sequence: 0, reply: None }, now);
             }
         }
     }
@@ -269,7 +269,7 @@ mod tests {
 
     fn submit(envelope: &'static str) -> Submit {
         let envelope = Bytes::from_static(envelope.as_bytes());
-        Submit { envelope, config: false, sequence: 3, reply: None, share: None }
+        Submit { envelope, config: false, sequence: 3, reply: None }
     }
 
     fn waiting(custody: &mut Custody) -> Vec<Bytes> {

@@ -41,8 +41,6 @@ pub struct Submit {
     /// The ticket for [`Effect::Reply`]. Only config envelopes have one, since the core validates
     /// them last. The others were answered with SUCCESS when they entered the queue.
     pub reply: Option<Ticket>,
-    /// Its share of the queue's bytes: dropped once the envelope has left the core.
-    pub share: Option<Box<dyn Send + Sync>>,
 }
 
 /// The stored part of consensus, and this node's identity.

@@ -213,14 +213,14 @@ impl Core {
         let sequence = self.sequence();
         let taken = self.batcher.take_all();
         for envelope in taken.envelopes {
-            let submit = Submit { envelope, config: false, sequence, reply: None, share: None };
+            let submit = Submit { envelope, config: false, sequence, reply: None };
             self.custody.keep(submit, self.now.at);
         }
         for Config { envelope, sequence, reply, .. } in taken.configs {
             if reply.is_some() && !leads {
                 self.reply(reply, leadership_lost());
             } else {
-                let submit = Submit { envelope, config: true, sequence, reply, share: None };
+                let submit = Submit { envelope, config: true, sequence, reply };
                 self.custody.keep(submit, self.now.at);
             }
         }
@@ -250,7 +250,7 @@ impl Core {
             Proposal::Config(Config { envelope, sequence, .. }) if sequence < present => {
                 // Another configuration was ordered meanwhile.
                 let Proposal::Config(Config { reply, .. }) = proposal else { return Ok(false) };
-                let submit = Submit { envelope, config: true, sequence, reply, share: None };
+                let submit = Submit { envelope, config: true, sequence, reply };
                 self.effects.push(Effect::Reprocess(submit));
                 return Ok(true);
             }

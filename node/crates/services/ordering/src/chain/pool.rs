@@ -227,7 +227,7 @@ mod tests {
 
     fn add(pool: &mut Pool, name: &'static str, now: Millis) {
         let envelope = Bytes::from_static(name.as_bytes());
-        let submit = Submit { envelope, config: false, sequence: 3, reply: None, share: None };
+        let submit = Submit { envelope, config: false, sequence: 3, reply: None };
         pool.add(id(name), submit, now);
     }
 

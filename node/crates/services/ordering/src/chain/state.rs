@@ -303,6 +303,13 @@ impl Core {
         }
     }
 
+    /// Sets how many bytes of delivered entries the engine may keep in memory.
+    pub fn limit_log(&mut self, bytes: usize) {
+        if let Some(running) = &mut self.engine {
+            running.engine.limit_log(bytes);
+        }
+    }
+
     /// Whether the channel has ended after [`Input::Stop`]. `queued`: whether the queue contains
     /// accepted envelopes.
     pub fn is_done(&self, queued: bool) -> bool {

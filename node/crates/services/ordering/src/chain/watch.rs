@@ -78,7 +78,7 @@ impl Core {
             tls_cert_hash: Bytes::new(),
         };
         let (envelope, sequence) = (msgprocessor::encode(&spec.unsigned()), self.sequence());
-        let submit = Submit { envelope, config: true, sequence, reply: None, share: None };
+        let submit = Submit { envelope, config: true, sequence, reply: None };
         self.effects.push(Effect::Reprocess(submit));
         self.next_expulsion = self.now.at.plus(AGAIN);
     }

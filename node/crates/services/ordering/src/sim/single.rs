@@ -87,7 +87,7 @@ impl Single {
 
     fn submit(&mut self, envelope: Bytes, reply: Option<u64>) -> Vec<Effect> {
         let config = reply.is_some();
-        let submit = Submit { envelope, config, sequence: 0, reply, share: None };
+        let submit = Submit { envelope, config, sequence: 0, reply };
         self.give(Input::Submit(submit)).unwrap()
     }
 

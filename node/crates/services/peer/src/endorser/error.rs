@@ -26,6 +26,10 @@ pub enum EndorserError {
         /// The limit.
         limit: usize,
     },
+    /// The results of the creator's organization take all the memory that it may use. A retry can
+    /// succeed, here or at another peer.
+    #[error("too many bytes of results are being endorsed at this peer: {0}")]
+    NoMemory(#[source] weft_base::shares::Exhausted),
     /// Its simulation was discarded, as it collides with another transaction. Only gateways see this.
     #[error("the transaction has to wait for its keys")]
     Collision,
@@ -92,7 +96,9 @@ impl From<EndorserError> for Status {
     /// Fabric answers all but overload with UNKNOWN.
     fn from(error: EndorserError) -> Self {
         match error {
-            EndorserError::Busy { .. } => Self::resource_exhausted(error.to_string()),
+            EndorserError::Busy { .. } | EndorserError::NoMemory(_) => {
+                Self::resource_exhausted(error.to_string())
+            }
             EndorserError::Collision => wire::collision(),
             EndorserError::Suite(error) => {
                 let mut status = Self::unknown(error.to_string());
@@ -123,6 +129,9 @@ pub enum RunError {
     /// The chaincode gave no response.
     #[error("error in simulation: {0}")]
     Simulation(#[source] ChaincodeError),
+    /// The peer has no memory for the result.
+    #[error("failed to hold the result: {0}")]
+    NoMemory(#[source] weft_base::shares::Exhausted),
     /// The required endorsements cannot be determined.
     #[error("failed to determine the required endorsements: {0}")]
     Interest(#[source] InterestError),

@@ -20,8 +20,10 @@ use weft_validation::lifecycle::{Definition, DefinitionError, NAMESPACE};
 use weft_validation::{Collection, collection};
 
 use super::admission::Admitted;
+use super::error::EndorserError;
 use super::error::ResolveError;
 use super::parts::EndorserParts;
+use super::results::ResultMemory;
 use crate::syscc::SystemCall;
 
 /// The key in a chaincode's namespace with the version for which it has been initialized.
@@ -32,13 +34,18 @@ pub(crate) const INITIALIZED: &str = "\u{0}\u{10ffff}initialized";
 pub(super) struct ProposalHost<'a> {
     parts: &'a EndorserParts,
     admitted: &'a Admitted,
+    memory: &'a ResultMemory<'a>,
     /// The proposal's own chaincode.
     first: Option<Arc<Endorsable>>,
 }
 
 impl<'a> ProposalHost<'a> {
-    pub(super) fn new(parts: &'a EndorserParts, admitted: &'a Admitted) -> Self {
-        Self { parts, admitted, first: None }
+    pub(super) fn new(
+        parts: &'a EndorserParts,
+        admitted: &'a Admitted,
+        memory: &'a ResultMemory<'a>,
+    ) -> Self {
+        Self { parts, admitted, memory, first: None }
     }
 
     /// Resolves the proposal's own chaincode, and keeps the result for the call itself.
@@ -213,6 +220,11 @@ impl Host for ProposalHost<'_> {
         let (acl, creator, now) = (&self.parts.acl, &self.admitted.creator, self.admitted.now);
         let allowed = acl.check_authenticated(&bundle, PEER_CHAINCODE_TO_CHAINCODE, creator, now);
         allowed.map_err(|e| HostError::new(e.to_string()))
+    }
+
+    fn hold(&self, bytes: usize) -> Result<(), HostError> {
+        let held = self.memory.add(bytes);
+        held.map_err(|exhausted| HostError::new(EndorserError::NoMemory(exhausted).to_string()))
     }
 
     fn is_system(&self, chaincode: &str) -> bool {

@@ -83,7 +83,7 @@ impl EndorserMetrics {
 
     pub(super) fn refused(&self, error: &EndorserError) {
         match error {
-            EndorserError::Busy { .. } => self.busy.inc(),
+            EndorserError::Busy { .. } | EndorserError::NoMemory(_) => self.busy.inc(),
             EndorserError::Access(_) => self.denied.inc(),
             EndorserError::Duplicate { .. } => self.duplicates.inc(),
             _ => self.invalid.inc(),

@@ -33,6 +33,7 @@ mod error;
 mod host;
 mod metrics;
 mod parts;
+mod results;
 pub(crate) mod seen;
 mod service;
 mod simulation;
@@ -41,13 +42,16 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use self::results::ResultMemory;
 use bytes::Bytes;
 use prost::Message;
+use weft_base::shares::Shares;
 use weft_blocking::{blocking, reading};
 use weft_committer::Channel;
 use weft_committer::private::{Push, transient};
 use weft_protos::peer::{ChaincodeId, ProposalResponse, Response, SignedProposal};
 use weft_protos::rwset::TxPvtReadWriteSet;
+use weft_rpc::budget::counted;
 use weft_rpc::budget::{self, Holder, Refusals, Slot, Slots};
 use weft_rpc::clock;
 use weft_types::Timestamp;
@@ -75,6 +79,7 @@ const LARGE: usize = 64 * 1024;
 pub struct Endorser {
     parts: Arc<EndorserParts>,
     slots: Slots,
+    results: Shares<Holder>,
     metrics: Option<EndorserMetrics>,
     scheduler: Option<Arc<Scheduler>>,
 }
@@ -96,7 +101,8 @@ impl Endorser {
     #[must_use]
     pub fn new(parts: EndorserParts) -> Self {
         let slots = Slots::new("endorsements", parts.max_concurrent);
-        Self { parts: Arc::new(parts), slots, metrics: None, scheduler: None }
+        let results = Shares::sized(results::SIZE);
+        Self { parts: Arc::new(parts), slots, results, metrics: None, scheduler: None }
     }
 
     /// Counts and times proposals.
@@ -174,8 +180,17 @@ impl Endorser {
                     seen::reach(channel, caller.height).await;
                 }
                 let foreign = self.foreign_turn(&admitted, &caller);
-                let answer = self.answer(&admitted, caller.turn.or(foreign.as_ref())).await;
-                let answer = answer.ok_or(EndorserError::Collision)?;
+                let creator = Holder::organization(admitted.creator.claimed_msp_id());
+                let memory = ResultMemory::new(&self.results, creator);
+                let turn = caller.turn.or(foreign.as_ref());
+                let answer = self.answer(&admitted, turn, &memory).await;
+                let share =
+                    memory.finish().map_err(|full| refused(EndorserError::NoMemory(full)))?;
+                let mut answer = answer.ok_or(EndorserError::Collision)?;
+                if let Some(share) = share {
+                    // A gateway keeps the answer while it waits for the other endorsers.
+                    answer.payload = counted(answer.payload, share);
+                }
                 if let Some(turn) = foreign.filter(|_| answer.endorsement.is_some()) {
                     turn.on_answered();
                 }
@@ -207,9 +222,14 @@ impl Endorser {
     }
 
     /// Answers an admitted proposal; failures become responses. `None` if the turn discards it.
-    async fn answer(&self, admitted: &Admitted, turn: Option<&Turn>) -> Option<ProposalResponse> {
+    async fn answer(
+        &self,
+        admitted: &Admitted,
+        turn: Option<&Turn>,
+        memory: &ResultMemory<'_>,
+    ) -> Option<ProposalResponse> {
         let started = Instant::now();
-        let answer = match self.run_in_turn(admitted, turn).await.transpose()? {
+        let answer = match self.run_in_turn(admitted, turn, memory).await.transpose()? {
             Ok(run) => self.endorse(admitted, run).await.map(|answer| marked(admitted, answer)),
             Err(failed) => Err(failed),
         };
@@ -233,9 +253,12 @@ impl Endorser {
         &self,
         admitted: &Admitted,
         turn: Option<&Turn>,
+        memory: &ResultMemory<'_>,
     ) -> Result<Option<Run>, RunError> {
         let height = admitted.channel.as_ref().map_or(0, |channel| channel.height());
-        let mut run = self.parts.simulate(admitted).await?;
+        let mut run = self.parts.simulate(admitted, memory).await?;
+        // This also fails after a refused write, before anything is claimed, stored or signed.
+        memory.add(run.response.payload.len()).map_err(RunError::NoMemory)?;
         let turn = turn.filter(|_| run.response.status < ERROR_THRESHOLD);
         let (Some(turn), Some(channel)) = (turn, &admitted.channel) else { return Ok(Some(run)) };
         let simulated = Simulated {

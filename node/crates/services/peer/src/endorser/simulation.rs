@@ -16,6 +16,7 @@ use super::distribution;
 use super::error::{ResolveError, RunError};
 use super::host::ProposalHost;
 use super::parts::EndorserParts;
+use super::results::ResultMemory;
 use crate::syscc::SystemCall;
 
 /// From this status on a chaincode's response is an error, and is not endorsed.
@@ -37,12 +38,16 @@ pub(super) struct Run {
 }
 
 impl EndorserParts {
-    pub(super) async fn simulate(&self, admitted: &Admitted) -> Result<Run, RunError> {
+    pub(super) async fn simulate(
+        &self,
+        admitted: &Admitted,
+        memory: &ResultMemory<'_>,
+    ) -> Result<Run, RunError> {
         if syscc::is_system(&admitted.proposal.chaincode) {
             // Boxed, or its size would be allocated and copied for every proposal.
             return Box::pin(self.run_system(admitted)).await;
         }
-        self.run_contract(admitted).await
+        self.run_contract(admitted, memory).await
     }
 
     async fn run_system(&self, admitted: &Admitted) -> Result<Run, RunError> {
@@ -88,7 +93,11 @@ impl EndorserParts {
         })
     }
 
-    async fn run_contract(&self, admitted: &Admitted) -> Result<Run, RunError> {
+    async fn run_contract(
+        &self,
+        admitted: &Admitted,
+        memory: &ResultMemory<'_>,
+    ) -> Result<Run, RunError> {
         let chaincode = admitted.proposal.chaincode.clone();
         let undefined = |source| RunError::Undefined {
             chaincode: chaincode.clone(),
@@ -98,7 +107,7 @@ impl EndorserParts {
         let state = reading(|| self.state(admitted)).await;
         let state = state.ok_or_else(|| undefined(ResolveError::NoChannel))?;
         let mut state = Blocking::new(state);
-        let mut host = ProposalHost::new(self, admitted);
+        let mut host = ProposalHost::new(self, admitted, memory);
         let endorsable = state.run_mut(|state| host.look_up_first(state)).await;
         let mut endorsable = endorsable.map_err(undefined)?;
         if self.prepares_indexes(admitted, &endorsable.package_id).await {

@@ -31,6 +31,10 @@ impl<'a> Admission<'a> {
         Self { slots, method, call: Call::of(request).cloned() }
     }
 
+    pub(super) fn call(&self) -> Option<Call> {
+        self.call.clone()
+    }
+
     /// Takes a slot for the call, whose verified signer is `signer`.
     pub(super) fn slot(&self, signer: Option<&Bytes>) -> Result<Slot, Status> {
         let holder = caller::of(self.call.as_ref(), signer)?;

@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 use tonic::Streaming;
 use weft_committer::receive::ServerEndpoint;
@@ -39,6 +39,11 @@ const WINDOW: usize = 128;
 const QUEUE: usize = 128;
 /// Transactions in a row that take one lane, and so share its frames and wake-ups.
 const RUN: usize = 32;
+/// Bytes of large transactions in the lanes of one orderer, at most. In BFT they stay there after a
+/// quorum has answered their callers, and so after the callers' budgets have stopped counting them.
+const LARGE_BYTES: u32 = 16 << 20;
+/// Smaller transactions are limited by their number, and pass those that wait.
+const SMALL_BYTES: u32 = 32 << 10;
 /// Orderers with streams, at most.
 const MAX_ORDERERS: usize = 256;
 
@@ -67,6 +72,7 @@ struct Orderer {
     endpoint: ServerEndpoint,
     lanes: Vec<mpsc::Sender<Job>>,
     next: AtomicUsize,
+    large_bytes: Arc<Semaphore>,
 }
 
 /// A transaction with the sender of its answer.
@@ -78,6 +84,7 @@ struct Job {
     deadline: Instant,
     /// Whether it was sent on a stream that broke.
     sent_again: bool,
+    _bytes: Option<OwnedSemaphorePermit>,
 }
 
 impl Broadcasters {
@@ -107,22 +114,23 @@ impl Broadcasters {
         let (answer, answered) = oneshot::channel();
         let deadline = Instant::now() + self.settings.timeout;
         let call = self.settings.health.ask(&orderer.address);
-        let job = Job { envelope, call, answer, deadline, sent_again: false };
         let late =
             |_| BroadcastError(format!("no answer in {} s", self.settings.timeout.as_secs()));
         let gone = || BroadcastError("the stream was closed".to_owned());
-        let lane = self.lane(orderer);
+        let orderer = self.orderer(orderer);
         let answered = async move {
-            lane.send(job).await.map_err(|_| gone())?;
+            let _bytes = orderer.room(envelope.payload.len()).await;
+            let job = Job { envelope, call, answer, deadline, sent_again: false, _bytes };
+            orderer.lane().send(job).await.map_err(|_| gone())?;
             answered.await.map_err(|_| gone())?
         };
         timeout(self.settings.timeout, answered).await.map_err(late)?
     }
 
-    fn lane(&self, endpoint: &ServerEndpoint) -> mpsc::Sender<Job> {
+    fn orderer(&self, endpoint: &ServerEndpoint) -> Arc<Orderer> {
         let mut orderers = self.orderers.lock();
         let known = orderers.get(&endpoint.address).filter(|known| known.endpoint == *endpoint);
-        let orderer = match known {
+        match known {
             Some(known) => Arc::clone(known),
             None => {
                 if orderers.len() >= MAX_ORDERERS {
@@ -132,18 +140,29 @@ impl Broadcasters {
                 orderers.insert(endpoint.address.clone(), Arc::clone(&orderer));
                 orderer
             }
-        };
-        drop(orderers);
-        // The shortest queue keeps one slow stream from holding others up.
-        let turn = orderer.next.fetch_add(1, Ordering::Relaxed);
-        let lanes = orderer.lanes.iter().cycle().skip(turn / RUN % LANES).take(LANES);
-        let lane = lanes.max_by_key(|lane| lane.capacity().div_ceil(RUN));
-        // There is always a lane; sending to a closed one fails.
-        lane.cloned().unwrap_or_else(|| mpsc::channel(1).0)
+        }
     }
 }
 
 impl Orderer {
+    async fn room(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(LARGE_BYTES);
+        if bytes <= SMALL_BYTES {
+            return None;
+        }
+        // The semaphore is never closed.
+        Arc::clone(&self.large_bytes).acquire_many_owned(bytes).await.ok()
+    }
+
+    fn lane(&self) -> mpsc::Sender<Job> {
+        // The shortest queue keeps one slow stream from holding others up.
+        let turn = self.next.fetch_add(1, Ordering::Relaxed);
+        let lanes = self.lanes.iter().cycle().skip(turn / RUN % LANES).take(LANES);
+        let lane = lanes.max_by_key(|lane| lane.capacity().div_ceil(RUN));
+        // There is always a lane; sending to a closed one fails.
+        lane.cloned().unwrap_or_else(|| mpsc::channel(1).0)
+    }
+
     fn new(endpoint: ServerEndpoint, settings: &LaneSettings) -> Self {
         let lane = || {
             let (jobs, queue) = mpsc::channel(QUEUE);
@@ -158,7 +177,8 @@ impl Orderer {
             jobs
         };
         let lanes = std::iter::repeat_with(lane).take(LANES).collect();
-        Self { endpoint, lanes, next: AtomicUsize::new(0) }
+        let large_bytes = Arc::new(Semaphore::new(LARGE_BYTES as usize));
+        Self { endpoint, lanes, next: AtomicUsize::new(0), large_bytes }
     }
 }
 

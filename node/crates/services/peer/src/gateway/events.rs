@@ -1,17 +1,14 @@
 //! `ChaincodeEvents`: the events of a chaincode, block by block, from a position on (Fabric:
 //! internal/pkg/gateway/chaincodeevents.go).
 //!
-//! Blocks are read when the client is ready for more, so nothing is buffered here. Access is checked
+//! Blocks are read when the client is ready for more, so little is buffered here. Access is checked
 //! again after every change of the channel's configuration, which Fabric's gateway does not do. The
 //! events of blocks that this peer lacks come from another one ([`super::relay`]).
 
-use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::{Stream, stream};
 use tokio::sync::watch;
-use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use weft_base::report;
 use weft_blocking::blocking;
@@ -26,7 +23,7 @@ use weft_protos::gateway::{
 };
 use weft_protos::orderer::seek_position;
 use weft_protos::peer::ChaincodeEvent;
-use weft_rpc::budget::Slot;
+use weft_rpc::budget::{Responder, Responses, Slot};
 use weft_types::block::transactions;
 use weft_types::{BlockNumber, ParsedEnvelope};
 
@@ -35,7 +32,7 @@ use super::inner::Inner;
 use super::relay::{Relay, Relayed};
 
 /// The stream of responses.
-pub type EventStream = Pin<Box<dyn Stream<Item = Result<ChaincodeEventsResponse, Status>> + Send>>;
+pub type EventStream = Responses<ChaincodeEventsResponse>;
 
 /// Reads a channel's blocks one after the other.
 struct Reader {
@@ -54,11 +51,11 @@ struct Reader {
     /// The relay of the next blocks, with this peer's own error for them.
     relay: Option<(Relay, Status)>,
     filter: Filter,
-    shutdown: CancellationToken,
     _slot: Slot,
 }
 
 /// Selects the events of a stream.
+#[derive(Clone)]
 struct Filter {
     chaincode: String,
     /// Transactions up to this one are skipped; empty once it was reached.
@@ -100,7 +97,6 @@ impl Inner {
         let reader = Reader {
             gateway: Arc::clone(self),
             height: channel.height_watch(),
-            shutdown: self.deps.shutdown.clone(),
             channel,
             signed,
             config,
@@ -112,13 +108,19 @@ impl Inner {
             filter,
             _slot: slot,
         };
-        Ok(Box::pin(stream::unfold(Some(reader), |reader| async move {
-            let mut reader = reader?;
-            match reader.response().await {
-                Ok(response) => Some((Ok(response?), Some(reader))),
-                Err(status) => Some((Err(status), None)),
+        let (responder, responses) = Responder::new(admission.call(), 1);
+        let shutdown = self.deps.shutdown.clone();
+        tokio::spawn(async move {
+            let end = tokio::select! {
+                end = reader.run(&responder) => end,
+                () = responder.closed() => Ok(()),
+                () = shutdown.cancelled() => Err(Status::unavailable("the peer is shutting down")),
+            };
+            if let Err(status) = end {
+                responder.fail(status).await;
             }
-        })))
+        });
+        Ok(responses)
     }
 }
 
@@ -154,11 +156,24 @@ fn unsupported(position: &str) -> Status {
 }
 
 impl Reader {
+    /// Sends the events of block after block, until `until` or the client is gone.
+    async fn run(mut self, responder: &Responder<ChaincodeEventsResponse>) -> Result<(), Status> {
+        loop {
+            responder.ready().await;
+            let Some((response, origin)) = self.response().await? else { return Ok(()) };
+            let block_number = response.block_number;
+            let again = || origin.read_again(&self.channel, block_number);
+            if responder.send(response, again).await.is_err() {
+                return Ok(());
+            }
+        }
+    }
+
     /// The next block that has such events; `None` at `until`.
-    async fn response(&mut self) -> Result<Option<ChaincodeEventsResponse>, Status> {
+    async fn response(&mut self) -> Result<Option<(ChaincodeEventsResponse, Origin)>, Status> {
         loop {
             if let Some(response) = self.relayed().await? {
-                return Ok(Some(response));
+                return Ok(Some((response.clone(), Origin::Relayed(response))));
             }
             if self.until.is_some_and(|until| self.next >= until) {
                 return Ok(None);
@@ -179,9 +194,13 @@ impl Reader {
             let block =
                 block.ok_or_else(|| Status::aborted(format!("block {number} is missing")))?;
             self.next += 1;
+            let origin = Origin::Stored(self.filter.clone());
             let events = self.filter.events(self.channel.ledger().suite(), &block)?;
             if !events.is_empty() {
-                return Ok(Some(ChaincodeEventsResponse { events, block_number: number }));
+                return Ok(Some((
+                    ChaincodeEventsResponse { events, block_number: number },
+                    origin,
+                )));
             }
             // A long search must not starve other tasks.
             tokio::task::yield_now().await;
@@ -210,8 +229,7 @@ impl Reader {
         let Some((relay, failure)) = &mut self.relay else { return Ok(None) };
         // Boxed, or every stream would have its size.
         let asked = Box::pin(relay.next(&self.gateway, &self.channel, self.next));
-        let relayed = self.shutdown.run_until_cancelled(asked).await;
-        match relayed.ok_or_else(|| Status::unavailable("the peer is shutting down"))? {
+        match asked.await {
             Relayed::Events(response) => {
                 self.next = response.block_number + 1;
                 Ok(Some(response))
@@ -231,14 +249,32 @@ impl Reader {
     /// Waits until the next block is committed.
     async fn wait(&mut self) -> Result<(), Status> {
         let next = self.next;
-        tokio::select! {
-            committed = self.height.wait_for(|height| *height > next) => {
-                committed.map(|_| ()).map_err(|_| Status::unavailable("the channel is closed"))
-            }
-            () = self.shutdown.cancelled() => {
-                Err(Status::unavailable("the peer is shutting down"))
-            }
-        }
+        let committed = self.height.wait_for(|height| *height > next).await;
+        committed.map(drop).map_err(|_| Status::unavailable("the channel is closed"))
+    }
+}
+
+/// The source of a response, which may have to be made again for a client that paused.
+enum Origin {
+    /// This peer's block, with the filter as it was before that block.
+    Stored(Filter),
+    /// Another peer. Few streams are relayed, so they keep their response.
+    Relayed(ChaincodeEventsResponse),
+}
+
+impl Origin {
+    async fn read_again(
+        &self,
+        channel: &Channel,
+        block_number: BlockNumber,
+    ) -> Option<ChaincodeEventsResponse> {
+        let mut filter = match self {
+            Self::Stored(filter) => filter.clone(),
+            Self::Relayed(response) => return Some(response.clone()),
+        };
+        let block = channel.read_block(block_number).await.ok()??;
+        let events = filter.events(channel.ledger().suite(), &block).ok()?;
+        Some(ChaincodeEventsResponse { events, block_number })
     }
 }
 

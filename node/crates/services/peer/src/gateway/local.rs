@@ -36,7 +36,10 @@ impl LocalEndorser for Endorser {
         turn: Option<&Turn>,
     ) -> Result<ProposalResponse, LocalRefusal> {
         self.process_in_turn(proposal, turn).await.map_err(|error| LocalRefusal {
-            retry: matches!(error, EndorserError::Busy { .. } | EndorserError::Ledger(_)),
+            retry: matches!(
+                error,
+                EndorserError::Busy { .. } | EndorserError::NoMemory(_) | EndorserError::Ledger(_)
+            ),
             message: error.to_string(),
         })
     }

@@ -9,6 +9,7 @@ use prometheus::Registry;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
+use weft_base::memory::PROCESS;
 use weft_channels::Stores;
 use weft_committer::private::LateBound;
 use weft_committer::receive::Routed;
@@ -25,6 +26,7 @@ use weft_protos::peer::deliver_server::DeliverServer;
 use weft_protos::peer::endorser_server::EndorserServer;
 use weft_protos::peer::snapshot_server::SnapshotServer;
 use weft_query::Dialect;
+use weft_rpc::budget::ReceivedParts;
 use weft_rpc::budget::{Budget, Refusals};
 use weft_rpc::connect::{ChannelPool, ConnectOptions, Connector};
 use weft_rpc::deliver::{DeliverMetrics, DeliverOptions, DeliverService};
@@ -78,13 +80,19 @@ pub(super) struct Listeners {
     refusals: Refusals,
 }
 
+/// The parts of a peer's memory for requests. A proposal or a transaction counts until it is answered.
+const RECEIVED: ReceivedParts = ReceivedParts {
+    organizations: PROCESS.part(24).yielding(),
+    strangers: PROCESS.part(8).yielding(),
+};
+
 /// Binds the listeners.
 pub(super) async fn bind(options: &PeerOptions) -> Result<Listeners, StartError> {
     let settings = &options.settings;
     let grpc = GrpcOptions::from(&settings.limits);
     let metrics = GrpcMetrics::register(&options.registry).map_err(StartError::Metrics)?;
     let refusals = metrics.refusals().clone();
-    let budget = Budget::new((&settings.limits).into(), refusals.clone());
+    let budget = Budget::of_node(&settings.limits, RECEIVED, refusals.clone());
     let listen = |what| move |error| StartError::Listen { what, source: Box::new(error) };
     let security = Security::tls(&options.tls, settings.tls.client_auth);
     let main = GrpcServer::bind(&settings.listen, grpc, security, Some(metrics.clone()))

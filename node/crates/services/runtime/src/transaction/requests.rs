@@ -69,6 +69,9 @@ pub(super) struct Requests<'s> {
 impl Requests<'_> {
     /// Serves one request.
     pub(super) fn serve(&mut self, kind: Type, payload: Bytes) -> Answer {
+        if matches!(kind, Type::PutState | Type::WriteBatchState | Type::PutStateMetadata) {
+            self.host.hold(payload.len()).map_err(RequestError::Host)?;
+        }
         match kind {
             Type::GetState => self.get_state(&request(payload)?),
             Type::GetStateMultiple => self.get_states(&request(payload)?),

@@ -100,7 +100,7 @@ impl World {
             self.host(host).holds.insert(envelope.clone());
         }
         if let Some(running) = &mut self.host(host).running {
-            running.queue.push_back(Submit { envelope, config, sequence, reply, share: None });
+            running.queue.push_back(Submit { envelope, config, sequence, reply });
             self.work(host);
         }
     }

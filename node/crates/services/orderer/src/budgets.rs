@@ -1,0 +1,125 @@
+//! The memory that all channels of an orderer share, as parts of the node's limit. Limits for each
+//! channel alone would add up to any amount.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use prometheus::{PullingGauge, Registry};
+use tokio::time::timeout;
+use weft_base::memory::{PROCESS, Size};
+use weft_base::shares::{Share, Shares};
+use weft_engine::NodeId;
+use weft_rpc::budget::{Holder, ReceivedParts};
+use weft_settings::OrdererSettings;
+use weft_types::ChannelId;
+
+/// Messages of clients and other orderers while they arrive.
+pub(crate) const RECEIVED: ReceivedParts =
+    ReceivedParts { organizations: PROCESS.part(12), strangers: PROCESS.part(4) };
+/// Envelopes from their admission until a block has them. Consensus makes a few copies of each.
+const ENVELOPES: Size = PROCESS.part(3);
+/// The longest wait for a share of that.
+const ROOM_TIMEOUT: Duration = Duration::from_secs(5);
+/// Large messages of consensus that wait for their channels; as much again may wait for the
+/// connection to each other orderer. A leader stays well below this unless a node falls behind.
+const MESSAGES: Size = PROCESS.part(6);
+/// Delivered entries that engines keep for followers that fall behind.
+const LOGS: Size = PROCESS.part(6);
+/// A shorter log would send a follower to the ledger after every hiccup.
+const LEAST_LOG_BYTES: usize = 4 << 20;
+/// Smaller messages, such as heartbeats and votes, are limited by their number alone.
+pub(crate) const SMALL_MESSAGE_BYTES: usize = 16 << 10;
+
+/// Whose envelopes share a part of the queues. So neither a busy organization nor a channel without a
+/// quorum stops another.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Submitter {
+    pub(crate) channel: ChannelId,
+    pub(crate) signer: Holder,
+    /// An envelope from another consenter cannot wait, so it does not compete with those that can.
+    pub(crate) is_forwarded: bool,
+}
+
+/// An envelope's share of the queues.
+pub type Room = Share<Submitter>;
+
+/// An envelope's request for [`Room`].
+pub(crate) struct Claim {
+    budget: Shares<Submitter>,
+    submitter: Submitter,
+    bytes: usize,
+}
+
+impl Claim {
+    pub(crate) fn now(&self) -> Option<Room> {
+        self.budget.try_take(&self.submitter, self.budget.fitted(self.bytes)).ok()
+    }
+
+    /// Waits for the room, but not for long.
+    pub(crate) async fn soon(&self) -> Option<Room> {
+        timeout(ROOM_TIMEOUT, self.budget.take(&self.submitter, self.bytes)).await.ok()
+    }
+}
+
+/// The budgets of an orderer.
+#[derive(Debug)]
+pub struct Budgets {
+    envelopes: Shares<Submitter>,
+    pub(crate) incoming: Shares<(ChannelId, NodeId)>,
+    /// By the address of the other orderer.
+    outgoing: Mutex<HashMap<String, Shares<ChannelId>>>,
+    /// Each running channel has a clone.
+    logs: Arc<Size>,
+}
+
+/// A running channel's part of the memory for logs.
+pub(crate) struct LogPart(Arc<Size>);
+
+impl Budgets {
+    /// Unused budgets. They leave room for what the operator has chosen for a channel.
+    #[must_use]
+    pub fn new(settings: &OrdererSettings) -> Self {
+        let queue_bytes = settings.orderer_limits.queue_bytes;
+        let is_chosen = queue_bytes != OrdererSettings::default().orderer_limits.queue_bytes;
+        let chosen_bytes = if is_chosen { queue_bytes.saturating_mul(2) } else { 0 };
+        let logs = settings.raft.snapshot_interval_bytes.map_or(LOGS, |_| Size::fixed(usize::MAX));
+        Self {
+            envelopes: Shares::sized(ENVELOPES.at_least(chosen_bytes)),
+            incoming: Shares::sized(MESSAGES),
+            outgoing: Mutex::default(),
+            logs: Arc::new(logs),
+        }
+    }
+
+    /// Registers the gauge of the queues.
+    pub(crate) fn register(&self, registry: &Registry) -> Result<(), prometheus::Error> {
+        let help = "Bytes of envelopes that this orderer has admitted and no block has yet.";
+        let envelopes = self.envelopes.clone();
+        let read = Box::new(move || envelopes.used() as f64);
+        registry.register(Box::new(PullingGauge::new("broadcast_queued_bytes", help, read)?))
+    }
+
+    pub(crate) fn claim(&self, submitter: Submitter, bytes: usize) -> Claim {
+        Claim { budget: self.envelopes.clone(), submitter, bytes }
+    }
+
+    /// The budget of large messages to the orderer at this address.
+    pub(crate) fn outgoing(&self, address: &str) -> Shares<ChannelId> {
+        let mut all = self.outgoing.lock();
+        all.entry(address.to_owned()).or_insert_with(|| Shares::sized(MESSAGES)).clone()
+    }
+
+    pub(crate) fn log_part(&self) -> LogPart {
+        LogPart(Arc::clone(&self.logs))
+    }
+}
+
+impl LogPart {
+    /// Its bytes, with the channels that run at present.
+    pub(crate) fn bytes(&self) -> usize {
+        let channels = Arc::strong_count(&self.0).saturating_sub(1).max(1);
+        (self.0.total() / channels).max(LEAST_LOG_BYTES)
+    }
+}
