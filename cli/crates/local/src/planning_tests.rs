@@ -82,7 +82,7 @@ async fn an_older_manifest_says_whom_it_removes_from_a_stopped_network() {
     let directory = tempfile::tempdir().unwrap();
     stopped(directory.path());
     let older = options(directory.path(), &["org1"], "/bin/sh");
-    let plan = Runner::dry_run(&older).await.unwrap().to_string();
+    let plan = Runner::dry_run(&older, &Silent).await.unwrap().to_string();
     let lines = Arc::new(Lines::default());
     drop(Runner::planned(&older, lines.clone()).await.unwrap());
     let reported = lines.0.lock().unwrap().join("\n");

@@ -12,6 +12,7 @@ use super::groups::{Group, groups};
 use super::network_facts::{Config, Definition, NetworkFacts, NodeFacts, NodeState};
 use super::objects::ObjectChanges;
 use crate::error::PlanError;
+use crate::indexes::left_out_between;
 use crate::preview::{Effect, Plan};
 use crate::revision::{Revision, revision};
 use crate::signatures::Signatories;
@@ -181,6 +182,12 @@ impl Steps<'_> {
                         plan.change(&subject, text);
                     }
                 }
+            }
+        }
+        // On a machine the package's files and the peers' indexes tell more.
+        if let (Some(earlier), Place::Cluster) = (earlier, self.place) {
+            for line in left_out_between(earlier, chaincode) {
+                plan.change(&subject, line);
             }
         }
         if matches!(chaincode.program, Program::Image(_) | Program::Package(_)) {

@@ -188,6 +188,20 @@ fn lost_volumes_blocks_and_certificates_are_named() {
 }
 
 #[test]
+fn a_cluster_is_warned_of_a_left_out_index_and_a_removed_archive() {
+    let indexed = with("asset", "indexes: [{name: bySize, fields: [size]}]");
+    let storage = "storage: {keep: {blocks: 5}, archive: {volume: {claimName: old}}}";
+    let pruned = with("org1", &format!("peers: {{node: {{{storage}}}}}"));
+    for (before, start) in [
+        (indexed, "chaincode supply.asset: warning: the new package leaves out index"),
+        (pruned, "organization org1: refused if a node has pruned: storage.archive"),
+    ] {
+        let plan = planned(&before, &with("", ""), Place::Cluster);
+        assert!(plan.iter().any(|line| line.starts_with(start)), "{start}: {plan:#?}");
+    }
+}
+
+#[test]
 fn without_a_ledger_the_earlier_manifest_tells() {
     let before = with("asset", "collections: [{name: own, organizations: [org1]}]");
     let mut after = before.clone();

@@ -1,6 +1,6 @@
 //! What a change does to stored data, as far as the two validated networks show it.
 
-use weft_api::{ArchiveSpec, NodeSpec, StorageSpec};
+use weft_api::{NodeSpec, StorageSpec};
 use weft_model::{Network, storage};
 
 use super::groups::groups;
@@ -28,17 +28,8 @@ fn pruning(plan: &mut Plan, before: &Network, after: &Network) {
             };
             plan.change(&subject, text);
         }
-        if let Some(archive) = &was.archive
-            && !wanted.archive.as_ref().is_some_and(|next| is_same_place(archive, next))
-        {
-            let text = "leave the archive; nodes that have pruned need its segments";
-            plan.change(&subject, text);
+        if let Some(lost) = was.archive.and_then(|was| storage::lost_access(&was, group.node)) {
+            plan.change(&subject, format!("refused if a node has pruned: {lost}"));
         }
     }
-}
-
-fn is_same_place(first: &ArchiveSpec, second: &ArchiveSpec) -> bool {
-    let bucket_of =
-        |archive: &ArchiveSpec| archive.s3.clone().map(|s3| (s3.endpoint, s3.bucket, s3.prefix));
-    first.volume == second.volume && bucket_of(first) == bucket_of(second)
 }
