@@ -14,13 +14,15 @@ use crate::exposition::{self, Sample};
 const FIRST_BLOCK: &str = "ledger_first_block";
 const FIRST_KEPT: &str = "ledger_first_kept_block";
 const PRIVATE_WRITES: &str = "private_data_lacking";
+const SEARCHING: &str = "private_data_searching";
 const INDEXES: &str = "ledger_indexes_incomplete";
 const PACKAGES: &str = "chaincode_packages_lacking";
 const DAMAGED_SEGMENTS: &str = "ledger_archive_damaged_segments";
 
 /// The samples of a node's metrics that [`Holdings::read`] needs.
 pub fn samples(metrics: &str) -> Vec<Sample> {
-    let names = [FIRST_BLOCK, FIRST_KEPT, PRIVATE_WRITES, INDEXES, PACKAGES, DAMAGED_SEGMENTS];
+    let names =
+        [FIRST_BLOCK, FIRST_KEPT, PRIVATE_WRITES, SEARCHING, INDEXES, PACKAGES, DAMAGED_SEGMENTS];
     let lines = metrics.lines().filter(|line| names.iter().any(|name| line.starts_with(name)));
     lines.flat_map(exposition::read).collect()
 }
@@ -48,11 +50,14 @@ impl Holdings {
         let gauge = |name: &str| exposition::of_channel(samples?, name, channel);
         // Releases without this gauge also miss some of the private writes that they lack.
         let is_exact = gauge(FIRST_BLOCK).is_some();
+        // The count leaves out overwritten values and approvals, which others may still have.
+        let is_complete = is_exact && gauge(SEARCHING).unwrap_or(0) == 0;
         let (first_block, private_writes) = match kind {
             NodeKind::Orderer => (Some(0), Some(0)),
-            NodeKind::Peer => {
-                (gauge(FIRST_BLOCK), gauge(PRIVATE_WRITES).filter(|count| is_exact || *count > 0))
-            }
+            NodeKind::Peer => (
+                gauge(FIRST_BLOCK),
+                gauge(PRIVATE_WRITES).filter(|count| is_complete || *count > 0),
+            ),
         };
         // A node without an archive has no gauge of it, and neither has an earlier release.
         let has_no_archive = is_exact || (samples.is_some() && gauge(FIRST_KEPT).unwrap_or(0) == 0);

@@ -175,3 +175,12 @@ fn the_peer_with_the_history_is_emptied_last() {
         assert_eq!(shortfall.to_string(), format!("a lacks {expected} of supply"));
     }
 }
+
+#[test]
+fn a_peer_that_has_not_asked_for_all_its_missing_writes_is_no_whole_copy() {
+    let with = |searching| {
+        read(NodeKind::Peer, &[(FIRST_BLOCK, 0), (PRIVATE_WRITES, 0), (SEARCHING, searching)])
+    };
+    assert_eq!([with(0), with(1)], [WHOLE, UNSURE]);
+    assert_eq!(with(1).summary(), None);
+}
