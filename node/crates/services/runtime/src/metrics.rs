@@ -144,6 +144,8 @@ impl RuntimeMetrics {
     /// Removes the series of a contract that no longer runs.
     pub(super) fn forget(&self, chaincode: &str) {
         remove_series(&self.connected, chaincode);
+        remove_series(&self.unresponsive, chaincode);
+        remove_series(&self.last_hang, chaincode);
         for histogram in [&self.build_duration, &self.launch_duration, &self.execute_duration] {
             remove_series(histogram, chaincode);
         }

@@ -72,7 +72,7 @@ async fn a_pod_fetches_its_own_package_and_no_other() {
 
 #[tokio::test]
 async fn a_second_pod_stands_by_until_the_first_is_gone() {
-    let mut peer = Peer::new(config());
+    let peer = Peer::new(config());
     let (id, _) = install_source(&peer);
     let address = peer.listen().await;
     let mut client =
