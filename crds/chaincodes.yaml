@@ -157,6 +157,12 @@ spec:
                 minItems: 1
                 nullable: true
                 type: array
+              dropLeftoverIndexes:
+                description: |-
+                  Whether the peers drop every index that the contract's current package lacks, so that old
+                  and new peers have the same indexes. When absent, a peer keeps the indexes of earlier
+                  packages, as in Fabric. A `sort` that needs a dropped index fails.
+                type: boolean
               endorsementPolicy:
                 description: |-
                   Who must endorse the contract's transactions, as policy text such as

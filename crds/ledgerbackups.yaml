@@ -246,6 +246,13 @@ spec:
                 description: Its name at the destination, for `restoreFrom.backup`.
                 nullable: true
                 type: string
+              lacks:
+                description: |-
+                  What its copies of peers lack: early blocks, private data, archive segments or packages. The
+                  first 20.
+                items:
+                  type: string
+                type: array
               message:
                 description: A summary in one sentence.
                 nullable: true

@@ -1022,6 +1022,13 @@ spec:
                             nullable: true
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
+                          formerArchive:
+                            description: |-
+                              An archive that the nodes may leave although they have pruned into it, such as
+                              `volume:old-archive` or `s3:BUCKET/PREFIX`. Without this, such a change of `archive` is refused.
+                            maxLength: 300
+                            nullable: true
+                            type: string
                           keep:
                             description: The blocks that stay on the node; all when absent or empty.
                             nullable: true

@@ -174,7 +174,9 @@ spec:
                   rule: '[has(self.s3), has(self.oci), has(self.volume)].filter(x, x).size() == 1'
               keep:
                 default: 7
-                description: Number of good backups that are kept. Older ones are deleted, also at the destination.
+                description: |-
+                  Number of good backups that are kept. Older ones are deleted, also at the destination,
+                  except the newest that lacks nothing.
                 format: int64
                 maximum: 1000.0
                 minimum: 1.0

@@ -230,6 +230,13 @@ spec:
                 minimum: 0.0
                 nullable: true
                 type: integer
+              lacks:
+                additionalProperties:
+                  type: string
+                description: |-
+                  What a node lacks of the channel, by node: early blocks, private data, archive segments,
+                  indexes or packages.
+                type: object
               leader:
                 description: The consenter that leads; absent with Kafka and ProofOfWork, where none does.
                 nullable: true

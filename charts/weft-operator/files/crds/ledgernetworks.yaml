@@ -510,6 +510,13 @@ spec:
                         nullable: true
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
+                      formerArchive:
+                        description: |-
+                          An archive that the nodes may leave although they have pruned into it, such as
+                          `volume:old-archive` or `s3:BUCKET/PREFIX`. Without this, such a change of `archive` is refused.
+                        maxLength: 300
+                        nullable: true
+                        type: string
                       keep:
                         description: The blocks that stay on the node; all when absent or empty.
                         nullable: true
@@ -1257,6 +1264,13 @@ spec:
                             nullable: true
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
+                          formerArchive:
+                            description: |-
+                              An archive that the nodes may leave although they have pruned into it, such as
+                              `volume:old-archive` or `s3:BUCKET/PREFIX`. Without this, such a change of `archive` is refused.
+                            maxLength: 300
+                            nullable: true
+                            type: string
                           keep:
                             description: The blocks that stay on the node; all when absent or empty.
                             nullable: true
@@ -1622,7 +1636,9 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   requestedAt:
-                    description: Any text, such as the time. A restore is made once; every change of a field here asks for another.
+                    description: |-
+                      Any text, such as the time. A restore is made once; another text, another backup or other names
+                      in `replace` ask for another.
                     maxLength: 100
                     nullable: true
                     type: string
