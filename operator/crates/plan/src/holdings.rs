@@ -18,11 +18,20 @@ const SEARCHING: &str = "private_data_searching";
 const INDEXES: &str = "ledger_indexes_incomplete";
 const PACKAGES: &str = "chaincode_packages_lacking";
 const DAMAGED_SEGMENTS: &str = "ledger_archive_damaged_segments";
+const ARCHIVE_FAILING: &str = "ledger_archive_failing";
 
 /// The samples of a node's metrics that [`Holdings::read`] needs.
 pub fn samples(metrics: &str) -> Vec<Sample> {
-    let names =
-        [FIRST_BLOCK, FIRST_KEPT, PRIVATE_WRITES, SEARCHING, INDEXES, PACKAGES, DAMAGED_SEGMENTS];
+    let names = [
+        FIRST_BLOCK,
+        FIRST_KEPT,
+        PRIVATE_WRITES,
+        SEARCHING,
+        INDEXES,
+        PACKAGES,
+        DAMAGED_SEGMENTS,
+        ARCHIVE_FAILING,
+    ];
     let lines = metrics.lines().filter(|line| names.iter().any(|name| line.starts_with(name)));
     lines.flat_map(exposition::read).collect()
 }
@@ -38,6 +47,8 @@ pub struct Holdings {
     pub private_writes: Option<u64>,
     /// Segments of its archive that are lost or altered.
     pub damaged_segments: Option<u64>,
+    /// Whether its archive is down or refuses it.
+    pub is_archive_failing: bool,
     /// Indexes that it is still building.
     pub indexes: u64,
     /// Committed definitions whose approved package is not installed.
@@ -66,6 +77,7 @@ impl Holdings {
             first_block,
             private_writes,
             damaged_segments: gauge(DAMAGED_SEGMENTS).or(has_no_archive.then_some(0)),
+            is_archive_failing: gauge(ARCHIVE_FAILING) > Some(0),
             indexes: gauge(INDEXES).unwrap_or(0),
             packages: gauge(PACKAGES).unwrap_or(0),
         }
@@ -77,6 +89,7 @@ impl Holdings {
             (self.first_block, Lack::History(self.first_block)),
             (self.private_writes, Lack::PrivateWrites(self.private_writes)),
             (self.damaged_segments, Lack::Segments(self.damaged_segments)),
+            (Some(u64::from(self.is_archive_failing)), Lack::Archive),
             (Some(self.indexes), Lack::Indexes(self.indexes)),
             (Some(self.packages), Lack::Packages(self.packages)),
         ];
@@ -92,6 +105,7 @@ impl Holdings {
         let lacks = [
             (begins_later, Lack::History(self.first_block)),
             (self.damaged_segments != Some(0), Lack::Segments(self.damaged_segments)),
+            (self.is_archive_failing, Lack::Archive),
             (self.private_writes != Some(0), Lack::PrivateWrites(self.private_writes)),
             (self.height < height, Lack::Newest(height.saturating_sub(self.height))),
         ];
@@ -110,6 +124,8 @@ pub enum Lack {
     PrivateWrites(Option<u64>),
     /// So many segments of its archive.
     Segments(Option<u64>),
+    /// Its whole archive, for as long as that fails.
+    Archive,
     /// So many indexes.
     Indexes(u64),
     /// So many packages.
@@ -122,6 +138,7 @@ impl fmt::Display for Lack {
             Self::History(Some(first)) if first > 1 => {
                 return write!(f, "blocks 0 to {}", first - 1);
             }
+            Self::Archive => return f.write_str("a readable archive"),
             Self::History(count) => (count, "early block", "early blocks"),
             Self::Newest(count) => (Some(count), "recent block", "recent blocks"),
             Self::PrivateWrites(count) => (count, "private write", "private writes"),
@@ -353,6 +370,7 @@ impl Account {
             add(&mut rank.history, history);
             rank.is_unsure |= holdings.private_writes.is_none();
             add(&mut rank.damaged_segments, holdings.damaged_segments.unwrap_or(0));
+            add(&mut rank.damaged_segments, u64::from(holdings.is_archive_failing));
             add(&mut rank.first_blocks, first_block);
             add(&mut rank.heights.0, holdings.height);
         }

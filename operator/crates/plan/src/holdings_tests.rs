@@ -7,6 +7,7 @@ const WHOLE: Holdings = Holdings {
     first_block: Some(0),
     private_writes: Some(0),
     damaged_segments: Some(0),
+    is_archive_failing: false,
     indexes: 0,
     packages: 0,
 };
@@ -56,6 +57,15 @@ fn each_gauge_is_read_and_shown() {
     assert_eq!(read(NodeKind::Peer, &[(FIRST_BLOCK, 0), (PRIVATE_WRITES, 0)]), WHOLE);
     assert_eq!(read(NodeKind::Orderer, &[]), WHOLE);
     assert_eq!(WHOLE.summary(), None);
+}
+
+#[test]
+fn an_archive_that_fails_is_a_lack() {
+    let failing = read(NodeKind::Orderer, &[(ARCHIVE_FAILING, 1)]);
+    assert_eq!(failing.summary().unwrap(), "a readable archive");
+    assert_eq!(loss(&[WHOLE, failing], &needs()), "b lacks a readable archive of supply");
+    assert_eq!(account(&[failing, WHOLE]).best(&needs(), Some("a")), Some("b"));
+    assert_eq!(read(NodeKind::Orderer, &[(ARCHIVE_FAILING, 0)]), WHOLE);
 }
 
 #[test]
