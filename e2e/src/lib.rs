@@ -6,6 +6,8 @@
 //!
 //! [`proxy`] stands in front of a node and makes its links slow, silent or cut.
 //!
+//! [`script`] is the language of a contract for tests, `weft-scripted-contract`.
+//!
 //! [`cluster`] is the same for pods: namespaces of a Kubernetes cluster and the operator in it.
 //!
 //! With `WEFT_SUITE=GM` both start GM networks ([`in_suite`]).
@@ -19,6 +21,7 @@ mod network;
 pub mod page;
 mod plain_http;
 pub mod proxy;
+pub mod script;
 mod suite;
 
 pub use network::{LocalNetwork, connection, programs};
