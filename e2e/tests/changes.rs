@@ -9,7 +9,7 @@ use weft_e2e::load::{Load, Pace, assert_all_there};
 use weft_e2e::{LocalNetwork, in_suite};
 use weft_local::process::ProcessId;
 
-use crate::support::Random;
+use crate::support::{Random, seeds};
 
 /// Seeds that share a network, and with it a consensus type.
 const SEEDS_PER_NETWORK: u64 = 10;
@@ -356,10 +356,7 @@ async fn a_program_with_a_fixed_port_is_still_replaced() {
 /// `WEFT_CHANGE_SEEDS` says how many seeds run, and `WEFT_E2E_SEED` which is the first.
 #[tokio::test(flavor = "multi_thread")]
 async fn random_changes_under_load() {
-    let number = |name| std::env::var(name).ok().map(|text: String| text.parse::<u64>().unwrap());
-    let first = number("WEFT_E2E_SEED").unwrap_or(0);
-    let seeds: Vec<u64> =
-        (first..).take(number("WEFT_CHANGE_SEEDS").unwrap_or(2) as usize).collect();
+    let seeds: Vec<u64> = seeds("WEFT_CHANGE_SEEDS", 2).collect();
     for seeds in seeds.chunk_by(|one, next| one / SEEDS_PER_NETWORK == next / SEEDS_PER_NETWORK) {
         let is_bft = seeds[0] / SEEDS_PER_NETWORK % 4 == 3;
         let bft = Setup { consensus: "BFT", orderers: 4, ..Setup::small() };

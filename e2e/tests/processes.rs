@@ -46,6 +46,7 @@ mod keys;
 mod leaders;
 mod learn;
 mod ledger_converge;
+mod life;
 mod listen_hosts;
 mod local;
 mod machine;

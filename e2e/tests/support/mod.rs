@@ -8,6 +8,7 @@ pub mod faults;
 pub mod links;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
@@ -378,6 +379,13 @@ impl<'a> Watch<'a> {
         gateway.submit(weft_client::Call::new("asset", "Put", ["k", "v"])).await.unwrap();
         self.network.settled().await.unwrap();
     }
+}
+
+/// The seeds of a campaign: as many as a variable says, from `WEFT_E2E_SEED` on.
+pub fn seeds(count_variable: &str, default_count: u64) -> Range<u64> {
+    let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
+    let first = number("WEFT_E2E_SEED").unwrap_or(0);
+    first..first + number(count_variable).unwrap_or(default_count)
 }
 
 /// Random numbers from a seed that is printed (SplitMix64); `WEFT_E2E_SEED` sets it.
