@@ -21,7 +21,9 @@ impl Place {
     fn new() -> Place {
         let directory = tempfile::tempdir().unwrap();
         let manifest = directory.path().join("network.yaml");
-        fs::write(&manifest, include_str!("../../../../examples/basic.yaml")).unwrap();
+        // The contract's program must exist, though it never runs.
+        let basic = include_str!("../../../../examples/basic.yaml");
+        fs::write(&manifest, basic.replace("asset-contract", "/bin/sh")).unwrap();
         let options = UpOptions {
             manifest: vec![manifest],
             manifest_folder: None,

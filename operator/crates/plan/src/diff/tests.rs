@@ -190,7 +190,7 @@ fn lost_volumes_blocks_and_certificates_are_named() {
 #[test]
 fn a_cluster_is_warned_of_a_left_out_index_and_a_removed_archive() {
     let indexed = with("asset", "indexes: [{name: bySize, fields: [size]}]");
-    let storage = "storage: {keep: {blocks: 5}, archive: {volume: {claimName: old}}}";
+    let storage = "storage: {keep: {blocks: 5}, archive: {volume: {claimName: archive}}}";
     let pruned = with("org1", &format!("peers: {{node: {{{storage}}}}}"));
     for (before, start) in [
         (indexed, "chaincode supply.asset: warning: the new package leaves out index"),
