@@ -144,6 +144,11 @@ async fn paused_readers_take_little_memory_and_get_every_block() {
         metric(&network, "orderer0", "weft_memory_limit_bytes").await,
         Some(ORDERER_BYTES as f64)
     );
+    let environment = std::fs::read(format!(
+        "/proc/{}/environ",
+        network.pid("orderer0").unwrap().as_raw_nonzero()
+    ));
+    assert!(String::from_utf8_lossy(&environment.unwrap()).contains("glibc.malloc.mmap_threshold"));
     let value = Random::of(1).bytes(VALUE_BYTES).into();
     let first = fill(&network, &channel_id(0), &value).await;
     let watch = Watch::new(&network);

@@ -78,6 +78,11 @@ impl NodeArgs {
 }
 
 impl<T: Settings> Loaded<T> {
+    /// The settings, unless they are only to be printed.
+    pub fn to_run(&self) -> Option<&T> {
+        (!self.print).then_some(&self.settings)
+    }
+
     /// Sets logging up and reports what is ignored; `None` if the settings were only to be printed.
     pub fn begin(
         self,

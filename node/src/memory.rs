@@ -18,8 +18,7 @@ const BURST_BYTES: usize = 2 << 30;
 /// Reports the limit now, and follows limit and use on a thread.
 pub fn watch(limits: &Limits, registry: &Registry) -> anyhow::Result<()> {
     let chosen = limits.memory_bytes;
-    let limit = move || if chosen > 0 { chosen } else { limit_under(Path::new("/")) };
-    PROCESS.set_limit(limit());
+    PROCESS.set_limit(limit(chosen));
     let help = "The memory from which the node's default budgets follow, in bytes.";
     let read = Box::new(|| PROCESS.limit() as f64);
     registry.register(Box::new(PullingGauge::new("weft_memory_limit_bytes", help, read)?))?;
@@ -31,10 +30,15 @@ pub fn watch(limits: &Limits, registry: &Registry) -> anyhow::Result<()> {
                 std::thread::sleep(LIMIT_INTERVAL / measurements);
                 measure();
             }
-            PROCESS.set_limit(limit());
+            PROCESS.set_limit(limit(chosen));
         }
     })?;
     Ok(())
+}
+
+/// The node's limit in bytes: the chosen one, or with 0 the system's.
+pub fn limit(chosen: usize) -> usize {
+    if chosen > 0 { chosen } else { limit_under(Path::new("/")) }
 }
 
 /// Reports and returns the resident bytes that no file backs (proc_pid_statm(5)).

@@ -21,6 +21,9 @@ use crate::stores::{self, RocksStores};
 /// Runs an orderer until it is asked to end.
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let loaded = args.load_or_fabrics::<OrdererSettings>()?;
+    if let Some(settings) = loaded.to_run() {
+        crate::allocator::tune(&settings.limits, &args.file::<OrdererSettings>());
+    }
     let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
     setup::tighten(&settings.data_dir);

@@ -22,6 +22,9 @@ use crate::stores::{self, RocksStores};
 /// Runs a peer until it is asked to end.
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let loaded = args.load_or_fabrics::<PeerSettings>()?;
+    if let Some(settings) = loaded.to_run() {
+        crate::allocator::tune(&settings.limits, &args.file::<PeerSettings>());
+    }
     let Some((mut settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     settings.chaincode.source.hidden_paths.push(args.file::<PeerSettings>());
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;

@@ -517,7 +517,8 @@ async fn a_slow_reader_holds_few_blocks() {
         tokio::task::yield_now().await;
     }
     let read = call.node.0.read.load(Ordering::SeqCst);
-    assert!((1..=6).contains(&read), "{read} blocks of 1 MiB were read for a budget of 4 MiB");
+    // A caller in this process has no budget of bytes, only the limit on messages.
+    assert!((1..=9).contains(&read), "{read} blocks were read for a buffer of 8");
     for number in 0..64 {
         assert_eq!(call.number().await, number);
     }

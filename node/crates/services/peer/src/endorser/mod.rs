@@ -45,10 +45,12 @@ use std::time::{Duration, Instant};
 use self::results::ResultMemory;
 use bytes::Bytes;
 use prost::Message;
+use weft_base::memory::{PROCESS, Size};
 use weft_base::shares::Shares;
 use weft_blocking::{blocking, reading};
 use weft_committer::Channel;
 use weft_committer::private::{Push, transient};
+use weft_endorsing::syscc;
 use weft_protos::peer::{ChaincodeId, ProposalResponse, Response, SignedProposal};
 use weft_protos::rwset::TxPvtReadWriteSet;
 use weft_rpc::budget::counted;
@@ -73,12 +75,16 @@ pub const ERROR: i32 = 500;
 pub const TIME_WINDOW: Duration = Duration::from_secs(15 * 60);
 /// Bytes of a proposal from which on hashing it would hold a worker up.
 const LARGE: usize = 64 * 1024;
+/// The part of the peer's memory for such proposals while contracts execute them. Further ones wait,
+/// so that a contract's stream stays short for the others.
+const EXECUTING: Size = PROCESS.part(1);
 
 /// The endorser. Clones share everything.
 #[derive(Clone)]
 pub struct Endorser {
     parts: Arc<EndorserParts>,
     slots: Slots,
+    executing: Shares<Holder>,
     results: Shares<Holder>,
     metrics: Option<EndorserMetrics>,
     scheduler: Option<Arc<Scheduler>>,
@@ -101,8 +107,9 @@ impl Endorser {
     #[must_use]
     pub fn new(parts: EndorserParts) -> Self {
         let slots = Slots::new("endorsements", parts.max_concurrent);
+        let executing = Shares::sized(EXECUTING);
         let results = Shares::sized(results::SIZE);
-        Self { parts: Arc::new(parts), slots, results, metrics: None, scheduler: None }
+        Self { parts: Arc::new(parts), slots, executing, results, metrics: None, scheduler: None }
     }
 
     /// Counts and times proposals.
@@ -249,14 +256,26 @@ impl Endorser {
         }))
     }
 
+    async fn wait_if_large(&self, admitted: &Admitted) -> Option<Slot> {
+        let bytes = admitted.signed.proposal_bytes.len();
+        // An installation takes as long as its build.
+        if bytes <= LARGE || syscc::is_system(&admitted.proposal.chaincode) {
+            return None;
+        }
+        let creator = Holder::organization(admitted.creator.claimed_msp_id());
+        Some(self.executing.take(&creator, bytes).await)
+    }
+
     async fn run_in_turn(
         &self,
         admitted: &Admitted,
         turn: Option<&Turn>,
         memory: &ResultMemory<'_>,
     ) -> Result<Option<Run>, RunError> {
+        let executing = self.wait_if_large(admitted).await;
         let height = admitted.channel.as_ref().map_or(0, |channel| channel.height());
         let mut run = self.parts.simulate(admitted, memory).await?;
+        drop(executing);
         // This also fails after a refused write, before anything is claimed, stored or signed.
         memory.add(run.response.payload.len()).map_err(RunError::NoMemory)?;
         let turn = turn.filter(|_| run.response.status < ERROR_THRESHOLD);
