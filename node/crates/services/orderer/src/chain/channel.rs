@@ -18,7 +18,6 @@ use weft_ordering::consenters::Relation;
 use weft_ordering::outcome::Loss;
 use weft_ordering::store::{ChainStore, StoreError};
 use weft_protos::common::Block;
-use weft_rpc::budget::counted;
 use weft_types::{BlockNumber, ChannelId};
 
 use super::actor::{Actor, Clock};
@@ -146,19 +145,19 @@ impl Channel {
 
     /// Queues a message of another consenter; drops it if the queue is full.
     pub(crate) fn message(&self, from: NodeId, message: Bytes) {
-        if !self.counted(from, message).is_some_and(|message| self.queue.message(from, message)) {
+        if !self.queue_message(from, message) {
             self.published.context.metrics.messages_dropped.inc();
         }
     }
 
-    /// A message that counts in the orderer's budget; `None` if that is used up.
-    fn counted(&self, from: NodeId, message: Bytes) -> Option<Bytes> {
+    /// Queues a message within the orderer's budget; `false` if it finds no room.
+    fn queue_message(&self, from: NodeId, message: Bytes) -> bool {
         if message.len() <= SMALL_MESSAGE_BYTES {
-            return Some(message);
+            return self.queue.message(from, message, None);
         }
         let budget = &self.published.context.budgets.incoming;
         let share = budget.try_take(&(self.id().clone(), from), budget.fitted(message.len()));
-        Some(counted(message, share.ok()?))
+        share.is_ok_and(|share| self.queue.message(from, message, Some(share)))
     }
 
     /// Stops the actor, after it has written the ordered blocks and handed leadership over if

@@ -11,6 +11,7 @@ use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, Status};
 use weft_rpc::budget::counted;
 use weft_settings::OrdererLimits;
+use weft_types::ChannelId;
 
 use crate::answer::Pending;
 use crate::budgets::Room;
@@ -40,11 +41,16 @@ pub(super) struct Queued {
     pub reply: Option<oneshot::Sender<Outcome>>,
 }
 
-/// A message of another consenter.
+/// A large message's share of the budget of all channels.
+type MessageRoom = Share<(ChannelId, NodeId)>;
+
+/// A message of another consenter. It counts only while it waits: an engine may keep its bytes until the
+/// next large message arrives, which would then find no room.
 pub(super) struct Received {
     pub from: NodeId,
     pub message: Bytes,
     _share: Share<NodeId>,
+    _room: Option<MessageRoom>,
 }
 
 /// The receiving ends of the queues.
@@ -85,11 +91,11 @@ impl Queue {
     }
 
     /// Queues a message of another consenter; `false` if its share of the queue is used up.
-    pub fn message(&self, from: NodeId, message: Bytes) -> bool {
+    pub fn message(&self, from: NodeId, message: Bytes, room: Option<MessageRoom>) -> bool {
         let (least, most) = MESSAGE_SIZE;
         let share = self.message_shares.try_take(&from, message.len().clamp(least, most));
         share.is_ok_and(|share| {
-            self.messages.try_send(Received { from, message, _share: share }).is_ok()
+            self.messages.try_send(Received { from, message, _share: share, _room: room }).is_ok()
         })
     }
 
@@ -151,7 +157,7 @@ mod tests {
 
     fn room() -> Room {
         let submitter = Submitter {
-            channel: weft_types::ChannelId::new("supply").unwrap(),
+            channel: ChannelId::new("supply").unwrap(),
             signer: weft_rpc::budget::Holder::signer(&[]),
             is_forwarded: false,
         };
@@ -191,14 +197,26 @@ mod tests {
     #[test]
     fn a_consenter_that_floods_the_queue_silences_no_other() {
         let (queue, mut inbox, _) = Queue::new(&OrdererLimits::default());
-        let floods = |from| (0..).take_while(|_| queue.message(from, Bytes::new())).count();
+        let floods = |from| (0..).take_while(|_| queue.message(from, Bytes::new(), None)).count();
         let most = MESSAGE_BYTES / MESSAGE_SIZE.0;
         assert_eq!(floods(1), most * 4 / 5);
         for other in 2..10 {
-            assert!(queue.message(other, Bytes::from_static(&[0; 100])), "consenter {other}");
+            assert!(queue.message(other, Bytes::from_static(&[0; 100]), None), "consenter {other}");
         }
         while inbox.messages.try_recv().is_ok() {}
         assert_eq!(floods(3), most * 4 / 5);
+    }
+
+    #[test]
+    fn a_message_that_an_engine_keeps_leaves_room_for_the_next() {
+        let (queue, mut inbox, _) = Queue::new(&OrdererLimits::default());
+        let budget = Shares::new(100);
+        let sender = (ChannelId::new("supply").unwrap(), 1);
+        let room = budget.try_take(&sender, 50).unwrap();
+        assert!(queue.message(1, Bytes::from_static(b"proposal"), Some(room)));
+        assert_eq!(budget.used(), 50);
+        let kept = inbox.messages.try_recv().unwrap().message;
+        assert_eq!((kept.len(), budget.used()), (8, 0));
     }
 
     #[tokio::test]
