@@ -225,7 +225,7 @@ impl Custody {
     /// them validated again.
     pub fn recall(&mut self, envelopes: Vec<Bytes>, now: Millis) {
         for envelope in envelopes {
-            if let Some(config) = self.entrusted.remove(&envelope) {
+            if let Some((envelope, config)) = self.entrusted.remove_entry(&envelope) {
                 self.keep(Submit { envelope, config, sequence: 0, reply: None }, now);
             }
         }

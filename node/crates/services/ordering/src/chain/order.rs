@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use tracing::{debug, info, warn};
 use weft_config::Bundle;
-use weft_engine::{Change, Entry, Event, Hashes, Severity};
+use weft_engine::{Change, Engine, Entry, Event, Hashes, Severity};
 use weft_protos::common::Status;
 use weft_types::block;
 
@@ -21,6 +21,17 @@ use crate::protocol;
 
 fn leadership_lost() -> Outcome {
     (Status::ServiceUnavailable, "leadership was lost".to_owned())
+}
+
+/// An entry that shares no bytes with the queue. Those count in the orderer's budget for as long as they
+/// exist, and the newest block stays in memory until the next one. An engine with a log of blocks makes
+/// its own copy, and one that refuses the entry keeps nothing.
+fn detached(entry: Entry, engine: &dyn Engine) -> Entry {
+    if engine.properties().durable_log || !engine.status().accepts_proposals {
+        return entry;
+    }
+    let copies = entry.envelopes.iter().map(|envelope| Bytes::copy_from_slice(envelope)).collect();
+    Entry { envelopes: copies, ..entry }
 }
 
 impl Core {
@@ -262,7 +273,8 @@ impl Core {
         let (hashes, header_hash) = self.hashes(&envelopes);
         let data_hash = Some(hashes.data.clone()).filter(|hash| !hash.is_empty());
         let Some(running) = &mut self.engine else { return Ok(false) };
-        match running.engine.receive(now, Event::Propose(Entry { hashes, ..entry })) {
+        let entry = detached(Entry { hashes, ..entry }, &*running.engine);
+        match running.engine.receive(now, Event::Propose(entry)) {
             Ok(()) => {
                 self.proposed_hash = header_hash;
                 let index = running.engine.status().last_index;

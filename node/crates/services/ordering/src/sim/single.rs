@@ -180,7 +180,8 @@ fn an_engine_that_signs_gets_its_signature_before_the_block_is_final() {
     let mut single = Single::new(Kind::Bft, 1);
     single.pass(1);
     let envelope = encode(&fixture::envelope(1, 10, &mut single.rng));
-    let effects = single.submit(envelope, None);
+    let effects = single.submit(envelope.clone(), None);
+    assert!(!envelope.is_unique(), "it counts in the queue until a block has it");
     assert_eq!(single.store.height(), 1, "not final without a signature");
     let Some(Effect::Sign { ticket, node, statement }) =
         effects.into_iter().find(|effect| matches!(effect, Effect::Sign { .. }))
@@ -191,6 +192,7 @@ fn an_engine_that_signs_gets_its_signature_before_the_block_is_final() {
     let signature = carry::sign(&statement, node, signer, Ok(nonce)).unwrap();
     single.give(Input::Signed(ticket, signature)).unwrap();
     assert_eq!(single.store.height(), 2);
+    assert!(envelope.is_unique(), "the newest block keeps no bytes of the queue");
     let bundle = fixture::bundle(&single.store.block(0).unwrap().unwrap());
     let newest = single.store.newest().unwrap().unwrap();
     weft_config::block::verify(&bundle, &newest, weft_msp::ValidAt::Issuance).unwrap();
