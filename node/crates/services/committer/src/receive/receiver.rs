@@ -308,14 +308,19 @@ impl BlockReceiver {
     ) -> impl Future<Output = Result<(OwnedSemaphorePermit, Option<Share<ChannelId>>), Leave>> + use<>
     {
         let bytes = block.encoded_len();
-        let of_channel =
-            Arc::clone(&self.budget).acquire_many_owned(kib(bytes).min(self.budget_kib));
+        let buffer = Arc::clone(&self.budget);
+        let own_kib = kib(bytes).min(self.budget_kib);
+        let rest_kib = self.budget_kib - own_kib;
         let default_bytes = weft_settings::DeliverClient::default().buffer_bytes;
         let is_chosen = self.settings.buffer_bytes != default_bytes;
         let channel = self.channel.id().clone();
         async move {
-            let of_channel = of_channel.await.map_err(|_| Leave::Closed)?;
-            let of_peer = if is_chosen { None } else { Some(BUFFERED.take(&channel, bytes).await) };
+            let of_channel = Arc::clone(&buffer).acquire_many_owned(own_kib).await;
+            let of_channel = of_channel.map_err(|_| Leave::Closed)?;
+            let of_peer = match is_chosen {
+                true => None,
+                false => share_of_peer(&BUFFERED, &channel, bytes, &buffer, rest_kib).await,
+            };
             Ok((of_channel, of_peer))
         }
     }
@@ -348,6 +353,23 @@ impl BlockReceiver {
     }
 }
 
+/// A block's share of the peer's `budget`; `None` if the rest of its channel's `buffer` is free first.
+/// A channel with nothing to commit does not wait: one that catches up can keep the budget too full for
+/// a large block for hours.
+async fn share_of_peer(
+    budget: &Shares<ChannelId>,
+    channel: &ChannelId,
+    bytes: usize,
+    buffer: &Semaphore,
+    rest_kib: u32,
+) -> Option<Share<ChannelId>> {
+    tokio::select! {
+        biased;
+        share = budget.take(channel, bytes) => Some(share),
+        _ = buffer.acquire_many(rest_kib) => None,
+    }
+}
+
 /// Resolves when the followed peer is another one than was last seen.
 async fn rerouted(mut followed: Followed) {
     if followed.changed().await.is_err() {
@@ -358,4 +380,28 @@ async fn rerouted(mut followed: Followed) {
 /// Size in KiB, at least one: the unit of the buffer's budget.
 fn kib(bytes: usize) -> u32 {
     u32::try_from(bytes / 1024 + 1).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_block_waits_for_its_own_channel_but_not_for_another() {
+        let [busy, quiet] = ["busy", "quiet"].map(|name| ChannelId::new(name).unwrap());
+        let budget = Shares::new(100);
+        let backlog = budget.try_take(&busy, 80).unwrap();
+        let buffer = Semaphore::new(5);
+        let earlier_block = buffer.try_acquire().unwrap();
+        let mut waiting = Box::pin(share_of_peer(&budget, &quiet, 30, &buffer, 5));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        drop(earlier_block);
+        assert!(matches!(waiting.now_or_never(), Some(None)));
+
+        drop(backlog);
+        let counted = share_of_peer(&budget, &quiet, 30, &buffer, 5).now_or_never();
+        assert_eq!(counted.flatten().map(|share| share.units()), Some(30));
+    }
 }
