@@ -161,8 +161,27 @@ fn pages_do_without(awaited: &IndexDefinition, other: Option<&IndexDefinition>) 
     !awaited.is_partial() && other.is_none_or(|other| other.fields().count() != fields)
 }
 
+/// Refuses a range of a collection that could leave out a key. An outdated value keeps its key in the
+/// range, where the reader sees that its version is not the hash's.
+pub(crate) fn check_all_keys_known(
+    state: &KvState,
+    namespace: &str,
+    collection: &str,
+    limits: &QueryLimits,
+) -> Result<(), SearchError> {
+    let incomplete = match check_complete(state, namespace, collection, limits) {
+        Err(SearchError::Incomplete(incomplete)) => incomplete,
+        checked => return checked,
+    };
+    match incomplete.are_only_outdated(state.reader().as_ref()) {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(SearchError::Incomplete(incomplete)),
+        Err(error) => Err(SearchError::Query(QueryError::Source(error.into()))),
+    }
+}
+
 /// Refuses a query of a collection of which this peer lacks values.
-pub(crate) fn check_complete(
+fn check_complete(
     state: &KvState,
     namespace: &str,
     collection: &str,

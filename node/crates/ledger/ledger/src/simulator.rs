@@ -16,7 +16,7 @@ use weft_query::{Page, Row};
 use crate::cursor::{Cursor, CursorId};
 use crate::indexes::Keyspace;
 use crate::rwset::{BuiltRwSet, RwSetBuilder};
-use crate::search::{SearchError, StateSearch, check_complete};
+use crate::search::{SearchError, StateSearch, check_all_keys_known};
 use crate::state::metadata::{self, Metadata};
 use crate::state::{KvState, StateEntry, StateError, StateReader};
 
@@ -377,11 +377,12 @@ impl Simulator {
         parse_metadata(namespace, key, &found.map(|found| found.metadata).unwrap_or_default())
     }
 
-    /// Up to `limit` private keys from `start` up to `end` (excluded). Not recorded.
+    /// Up to `limit` private keys from `start` up to `end` (excluded). Not recorded. A value is
+    /// outdated unless it has the version of its hash.
     ///
     /// # Errors
-    /// Fails after a write, when the state cannot be read, and while this peer lacks a value of the
-    /// collection.
+    /// Fails after a write, when the state cannot be read, and while the collection may have a key
+    /// that this peer does not know.
     pub fn private_range(
         &mut self,
         namespace: &str,
@@ -390,7 +391,7 @@ impl Simulator {
         limit: usize,
     ) -> Result<Vec<StateEntry>, SimulationError> {
         self.before_read_only(PRIVATE_QUERY)?;
-        check_complete(&self.state, namespace, collection, &self.limits)
+        check_all_keys_known(&self.state, namespace, collection, &self.limits)
             .map_err(SimulationError::Search)?;
         let found = self.state.private_range(namespace, collection, range, limit);
         found.map_err(SimulationError::State)

@@ -188,6 +188,24 @@ fn a_collection_is_listed_and_searched_only_when_it_is_whole() {
 }
 
 #[test]
+fn an_outdated_value_refuses_searches_but_not_the_ranges_beside_it() {
+    let ledger = memory_ledger();
+    commit(&ledger, |tx| ["a", "b"].iter().for_each(|key| put(tx, key, "{}")));
+    commit_without_values(&ledger, |tx| put(tx, "b", "[]"));
+    let list = |end: &str| {
+        let found = ledger.simulator().private_range(CC, COLL, ("", end), 9).ok()?;
+        Some(found.into_iter().map(|(key, _)| key).collect::<Vec<String>>())
+    };
+    assert_eq!(list("b").unwrap(), ["a"]);
+    assert_eq!(list("").unwrap(), ["a", "b"], "the reader meets the outdated version");
+    let keyspace = Keyspace::new(CC, Some(COLL));
+    assert!(ledger.simulator().open_search(keyspace, r#"{"selector":{}}"#, None).is_err());
+
+    commit_without_values(&ledger, |tx| put(tx, "c", "{}"));
+    assert_eq!(list("b"), None);
+}
+
+#[test]
 fn a_restored_ledger_builds_its_inventory_across_kills() {
     let store = Arc::new(MemoryKv::new());
     let ledger = Ledger::open(store.clone(), channel()).unwrap();

@@ -21,9 +21,13 @@ use weft_protos::kvrwset::KvWrite;
 pub(crate) use self::build::build_step;
 pub(crate) use self::update::add_entries;
 use crate::kv::column::{
-    ABSENT_COUNTS, ABSENT_VALUES, AbsentKey, CountKey, HashKey, STATE_HASHES, WritesKey,
+    ABSENT_COUNTS, ABSENT_VALUES, AbsentKey, CountKey, HashKey, NameKey, PRIVATE_NAMES,
+    STATE_HASHES, WritesKey,
 };
 use crate::kv::{Direction, Key as _, KeyRange, KvError, KvRead};
+
+/// Most absent values whose keys are looked up. A range does that for each part that it reads.
+const MAX_LOOKED_UP: u64 = 256;
 
 /// A collection of which this peer lacks current values. As an error, it refuses a query of the
 /// collection: a hash does not show whether its key would be among the results. The text begins as
@@ -66,6 +70,24 @@ impl Incomplete {
             all.push(Self::new(CountKey::decode(&stored).map_err(update::corrupt)?, absent));
         }
         Ok(all)
+    }
+
+    /// Whether this peer is known to have an outdated value of each of these keys, and so its name.
+    pub(crate) fn are_only_outdated(&self, store: &dyn KvRead) -> Result<bool, KvError> {
+        if self.absent > MAX_LOOKED_UP {
+            return Ok(false);
+        }
+        let namespace = self.namespace.as_str();
+        let collection = self.collection.as_str();
+        let range = KeyRange::prefix(AbsentKey::prefix(namespace, collection));
+        for (stored, _) in ABSENT_VALUES.scan(store, &range, Direction::Forward, usize::MAX)? {
+            let key_hash = AbsentKey::decode(&stored).map_err(update::corrupt)?.key_hash;
+            let key = HashKey { namespace, collection, key_hash };
+            if PRIVATE_NAMES.get(store, NameKey(key))?.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     fn new(key: CountKey<'_>, absent: u64) -> Self {
