@@ -154,7 +154,9 @@ impl Inspection<'_> {
         self.check_readable(&state, &keyspace)?;
         let limits = self.ledger.query_limits();
         let started = Instant::now();
-        let page = Page { size: 0, bookmark: query.bookmark.clone() };
+        // The caller ends the page. Without a size, each page would read all matches while their
+        // index is being built.
+        let page = Page { size: usize::MAX, bookmark: query.bookmark.clone() };
         let search = StateSearch::open(state.clone(), keyspace, &query.query, &page, limits);
         let search = search.map_err(|error| report(&error))?;
         Ok(Results { search, state, started, time: limits.rich_time })
