@@ -66,3 +66,18 @@ async fn after_a_gap_signatures_are_verified_only_under_a_known_config() {
         assert_eq!(found, [(2, is_known)]);
     }
 }
+
+#[tokio::test]
+async fn a_gap_does_not_concern_a_contract_that_was_first_defined_after_it() {
+    let mut ledger = Ledger::new().await;
+    ledger.append([(ledger.write("a", "1"), Valid)]);
+    let mut draft = ledger.draft();
+    draft.set.write("_lifecycle", "namespaces/metadata/later", "definition");
+    draft.set.write("_lifecycle", "namespaces/fields/asset/Sequence", "2");
+    ledger.append([(draft.envelope(), Valid)]);
+    ledger.index.commit(Batch::gap(CHANNEL, &Chain::default(), 2, None)).await.unwrap();
+    ledger.catch_up().await;
+    assert!(ledger.read(|reader| reader.gaps_of("later")).await.is_empty());
+    let of_earlier = ledger.read(|reader| reader.gaps_of("asset")).await;
+    assert_eq!(of_earlier, [Gap { first_block: 0, last_block: 1 }]);
+}

@@ -83,7 +83,7 @@ pub(crate) async fn keys(scope: Scope, wanted: Keys) -> Answer<Page<Entry>> {
             Some(selector) => reader.select(&space, &filter, selector, &paging)?,
             None => reader.keys(&space, &filter, &paging)?,
         };
-        Ok((page, reader.checkpoint()?.gaps))
+        Ok((page, reader.gaps_of(&space.chaincode)?))
     });
     let (page, gaps) = found.await?;
     check_gaps(&gaps, None, wanted.partial)?;
@@ -101,7 +101,7 @@ pub(crate) async fn key(
             Some(_) => None,
             None => reader.history(&space, &key, Period::default(), &Paging::first(1))?.items.pop(),
         };
-        Ok((entry, last_change, reader.checkpoint()?.gaps))
+        Ok((entry, last_change, reader.gaps_of(&space.chaincode)?))
     });
     let (entry, last_change, gaps) = found.await?;
     let changed_at = last_change.as_ref().map(|change| change.at);
@@ -125,7 +125,8 @@ pub(crate) async fn history(scope: Scope, wanted: History) -> Answer<Page<Change
     let space = Space { chaincode: wanted.chaincode, collection: wanted.collection };
     let paging = paging(wanted.limit, wanted.cursor);
     let found = scope.read(move |reader| {
-        Ok((reader.history(&space, &wanted.key, period, &paging)?, reader.checkpoint()?.gaps))
+        let page = reader.history(&space, &wanted.key, period, &paging)?;
+        Ok((page, reader.gaps_of(&space.chaincode)?))
     });
     let (page, gaps) = found.await?;
     // The last page also says that nothing came before it.

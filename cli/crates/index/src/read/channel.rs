@@ -6,10 +6,12 @@ use serde::Serialize;
 use weft_config::Bundle;
 use weft_protos::common::Config;
 use weft_protos::lifecycle::ApproveChaincodeDefinitionForMyOrgArgs;
+use weft_protos::names::LIFECYCLE;
 use weft_types::ChannelId;
 
 use super::identities::Signer;
 use super::reader::{Page, Paging, Reader};
+use super::state::Space;
 use crate::chain::Chain;
 use crate::data::{Position, Time};
 use crate::error::IndexError;
@@ -101,6 +103,20 @@ impl Reader<'_> {
             invalid: row.number(),
             gaps,
         })
+    }
+
+    /// The gaps in which keys of a contract may have been written: those after its first definition.
+    pub fn gaps_of(&mut self, chaincode: &str) -> Result<Vec<Gap>, IndexError> {
+        let mut gaps = self.checkpoint()?.gaps;
+        if gaps.is_empty() {
+            return Ok(gaps);
+        }
+        let lifecycle = Space { chaincode: LIFECYCLE.to_owned(), collection: None };
+        // Later definitions do not write this key again.
+        if let Some(defined) = self.key(&lifecycle, &format!("namespaces/metadata/{chaincode}"))? {
+            gaps.retain(|gap| gap.last_block > defined.at.block);
+        }
+        Ok(gaps)
     }
 
     /// The end of the indexed chain, which the next block must continue.
