@@ -129,6 +129,9 @@ pub async fn apply(
                 is_stopped: is_stopped(one),
             });
             let step = packages::step(package, installed, &claims, live, context.now());
+            if matches!((&code, &step), (Code::Image { .. }, Step::Run(_))) {
+                refused = refused.or(writer.replace_hung(package, &name).await.err());
+            }
             if step != Step::Remove {
                 wanted.insert(name);
             }
@@ -179,6 +182,22 @@ impl Writer<'_> {
         let deployment = build::deployment(&pod, &owner).map_err(unbuildable)?;
         self.context.write(&build::policy(&pod, &owner)).await?;
         Ok(self.context.write(&deployment).await?)
+    }
+
+    /// Nothing in the pod of an image restarts a process that has hung.
+    async fn replace_hung(
+        &self,
+        package: &StoredPackage,
+        program: &str,
+    ) -> Result<(), ReconcileError> {
+        let namespace = &self.snapshot.namespace;
+        let pods = chaincode::replace_lost_pods(self.context, namespace, program, package).await?;
+        for pod in pods {
+            let text = format!("deleted pod {pod}, whose contract had stopped answering");
+            let note = Note { warning: true, reason: "ContractRestarted", text };
+            self.context.events.publish(self.organization, &note).await;
+        }
+        Ok(())
     }
 }
 

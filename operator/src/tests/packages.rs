@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use weft_apiserver::ApiServer;
 use weft_objects::resources::package::name;
 use weft_package::PackageId;
-use weft_protos::packages::{Definition, StoredPackage};
+use weft_protos::packages::{Definition, Hang, StoredPackage};
 
 use super::operator::{NAMESPACE, Operator};
 use super::runs::{SMALL, bring_about, condition};
@@ -113,6 +113,33 @@ async fn a_failed_build_without_a_chaincode_is_reported_by_the_organization() {
     let status = server.object("Organization", NAMESPACE, "org1").unwrap()["status"].to_string();
     assert!(status.contains("index.js:3: SyntaxError"), "{status}");
     assert_eq!(condition(&server, "Organization", "org1", "Ready").0, "True");
+}
+
+#[tokio::test]
+async fn the_pod_of_an_image_is_deleted_while_its_hung_process_has_no_successor() {
+    let server = network().await;
+    let image = StoredPackage {
+        pod_type: "k8s".to_owned(),
+        image: "greeter@sha256:00".to_owned(),
+        ..used()
+    };
+    list(&server, Some(vec![image.clone()])).await;
+    let template = deployment(&server).unwrap()["spec"]["template"].clone();
+    let metadata = json!({"name": "greeter-x", "labels": template["metadata"]["labels"]});
+    let pod =
+        json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]});
+    server.put(&pod, NAMESPACE);
+    server.set_status("Pod", NAMESPACE, "greeter-x", json!({"podIPs": [{"ip": "10.0.0.7"}]}));
+
+    // As a listener for both address families sees the pod.
+    let hang = Hang { address: "[::ffff:10.0.0.7]:40000".to_owned(), at_ms: i64::MAX };
+    let restarted = StoredPackage { connected: true, hangs: vec![hang], ..image };
+    list(&server, Some(vec![restarted.clone()])).await;
+    assert!(server.object("Pod", NAMESPACE, "greeter-x").is_some());
+
+    let lost = StoredPackage { connected: false, unresponsive: true, ..restarted };
+    list(&server, Some(vec![lost])).await;
+    assert_eq!(server.object("Pod", NAMESPACE, "greeter-x"), None);
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use weft_converge::{NodeRef, packages};
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::names::label;
 use weft_objects::resources::labels::label_of;
-use weft_protos::packages::Hang;
+use weft_protos::packages::{Hang, StoredPackage};
 
 use super::validate::Subject;
 use crate::apply::ApplyError;
@@ -92,9 +92,26 @@ impl Reports {
         self.hangs.iter().any(|hang| {
             let address = hang.address.parse::<SocketAddr>();
             created.0.as_second() < hang.at_ms / 1000
-                && address.is_ok_and(|address| addresses.contains(&address.ip()))
+                && address.is_ok_and(|address| addresses.contains(&address.ip().to_canonical()))
         })
     }
+}
+
+/// Deletes the pod of a package whose process has hung and has no successor, and returns the names.
+///
+/// # Errors
+/// [`ApplyError`].
+pub async fn replace_lost_pods(
+    context: &Context,
+    namespace: &str,
+    program: &str,
+    package: &StoredPackage,
+) -> Result<Vec<String>, ApplyError> {
+    if package.connected || !package.unresponsive {
+        return Ok(Vec::new());
+    }
+    let reports = Reports { unanswered: Vec::new(), hangs: package.hangs.clone() };
+    reports.replace_pods(context, namespace, program).await
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ use super::error::ReconcileError;
 use super::report::{self, Report};
 use super::snapshot::Snapshot;
 use super::stores::find;
+pub use hangs::replace_lost_pods;
 pub use plan::unfit_for_pods;
 pub use stored::lacks_package;
 
