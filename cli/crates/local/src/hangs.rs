@@ -81,22 +81,36 @@ impl Restartable {
         let program = state.programs.get(&key)?.program.clone();
         let process = state.processes.get(&key).copied().filter(|process| process.is_running())?;
         let is_shared = split_organization(package).1.is_none();
-        let is_debugged = is_shared || names_debugger(&program) || is_traced(process);
+        let values = program.env.iter().map(|(_, value)| value);
+        let is_debugged = is_shared
+            || names_debugger(&program.command, values)
+            || process.group().any(|pid| is_traced(pid) || runs_debugger(pid));
         (!is_debugged).then_some(Restartable { program, process })
     }
 }
 
-fn names_debugger(program: &Program) -> bool {
+fn names_debugger<'a>(command: &'a [String], settings: impl Iterator<Item = &'a String>) -> bool {
     let is_delve = |word: &String| word.rsplit('/').next() == Some("dlv");
-    let values = program.env.iter().map(|(_, value)| value);
-    let mut texts = program.command.iter().chain(values);
-    program.command.iter().any(is_delve)
+    let mut texts = command.iter().chain(settings);
+    command.iter().any(is_delve)
         || texts.any(|text| DEBUGGER_WORDS.iter().any(|word| text.contains(*word)))
 }
 
+/// The manifest does not show a debugger that a script starts, or one in an inherited variable.
+fn runs_debugger(pid: u32) -> bool {
+    let entries = |file: &str| -> Vec<String> {
+        let bytes = fs::read(format!("/proc/{pid}/{file}")).unwrap_or_default();
+        String::from_utf8_lossy(&bytes).split('\0').map(str::to_owned).collect()
+    };
+    let command = entries("cmdline");
+    let variables = entries("environ");
+    // Only those like NODE_OPTIONS: editors put their debuggers' paths into every terminal.
+    names_debugger(&command, variables.iter().filter(|variable| variable.contains("_OPTIONS=")))
+}
+
 /// Whether a debugger such as gdb is attached (proc(5), `/proc/PID/status`).
-fn is_traced(process: ProcessId) -> bool {
-    let status = fs::read_to_string(format!("/proc/{}/status", process.pid)).unwrap_or_default();
+fn is_traced(pid: u32) -> bool {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
     let tracer = status.lines().find_map(|line| line.strip_prefix("TracerPid:"));
     tracer.is_some_and(|pid| pid.trim() != "0")
 }
@@ -142,10 +156,23 @@ fn recorded_nodes(layout: &Layout, mut state: State) -> Option<Vec<Node>> {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Read;
+    use std::os::unix::process::CommandExt;
+    use std::process::{Command, Stdio};
+
     use super::super::state::Started;
     use super::*;
 
     fn is_restartable(package: &str, command: &[&str], node_options: &str) -> bool {
+        is_restartable_as(ProcessId::current().unwrap(), package, command, node_options)
+    }
+
+    fn is_restartable_as(
+        process: ProcessId,
+        package: &str,
+        command: &[&str],
+        node_options: &str,
+    ) -> bool {
         let program = Program {
             name: "chaincode asset".to_owned(),
             command: command.iter().map(ToString::to_string).collect(),
@@ -155,7 +182,7 @@ mod tests {
         };
         let mut state = State::default();
         state.programs.insert(program_key(package), Started { program, build: None, log_from: 0 });
-        state.processes.insert(program_key(package), ProcessId::current().unwrap());
+        state.processes.insert(program_key(package), process);
         Restartable::of(&state, package).is_some()
     }
 
@@ -167,6 +194,34 @@ mod tests {
         assert!(!is_restartable(own, &["node", "--inspect", "index.js"], ""));
         assert!(!is_restartable(own, &["node", "index.js"], "--inspect=9230"));
         assert!(!is_restartable(own, &["/usr/bin/dlv", "exec", "contract"], ""));
+    }
+
+    #[test]
+    fn a_debugger_that_the_manifest_does_not_name_counts_too() {
+        let cases = [
+            ("contract", "NODE_OPTIONS", "", true),
+            ("contract", "BUNDLED_DEBUGPY_PATH", "/editor/debugpy", true),
+            ("--inspect", "NODE_OPTIONS", "", false),
+            ("contract", "JAVA_TOOL_OPTIONS", "-agentlib:jdwp=address=5005", false),
+        ];
+        for (argument, variable, value, expected) in cases {
+            let mut script = Command::new("/bin/sh")
+                .args(["-c", "echo; read line", argument])
+                .env_clear()
+                .env(variable, value)
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .process_group(0)
+                .spawn()
+                .unwrap();
+            // Its arguments are in /proc by the time that it prints.
+            script.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+            let process = ProcessId::of(script.id()).unwrap();
+            let found = is_restartable_as(process, "supply.asset/org1", &["npm", "start"], "");
+            // This closes its input, which ends it.
+            script.wait().unwrap();
+            assert_eq!(found, expected, "{argument} {variable}");
+        }
     }
 
     #[test]
