@@ -406,10 +406,11 @@ fn is_last(kind: Type) -> bool {
 fn sign_of(message: &ChaincodeMessage) -> Sign {
     match message.r#type() {
         kind if !is_last(kind) => Sign::Request,
-        // A probe says nothing about the contract's own code.
-        Type::Completed if message.txid != shim::PROBE_ID => Sign::Completed,
         _ if shim::is_overload(message) => Sign::Overloaded,
-        _ => Sign::Failed,
+        // A probe says nothing about the contract's own code.
+        _ if message.txid == shim::PROBE_ID => Sign::Failed,
+        // Older shims for Node and Java report the contract's own errors as ERROR.
+        _ => Sign::Completed,
     }
 }
 
@@ -440,5 +441,24 @@ async fn tick(beat: &mut Option<Interval>) {
             interval.tick().await;
         }
         None => std::future::pending().await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sign_of_error(tx_id: &str, text: &'static str) -> Sign {
+        let txid = tx_id.to_owned();
+        sign_of(&ChaincodeMessage { txid, payload: text.into(), ..message_of(Type::Error) })
+    }
+
+    #[test]
+    fn a_call_that_ends_with_an_error_shows_that_the_contract_runs() {
+        assert_eq!(sign_of_error("tx", "no ledger context"), Sign::Completed);
+        assert_eq!(sign_of_error(shim::PROBE_ID, "failed to unmarshal input"), Sign::Failed);
+        for tx_id in ["tx", shim::PROBE_ID] {
+            assert_eq!(sign_of_error(tx_id, "the contract is busy"), Sign::Overloaded);
+        }
     }
 }

@@ -47,8 +47,9 @@ pub(crate) type Inbox = mpsc::Sender<Box<ChaincodeMessage>>;
 pub(crate) enum Sign {
     /// The run continues.
     Request,
+    /// The run has ended, with a result or an error.
     Completed,
-    /// The shim has ended the run with an error.
+    /// The shim has refused a probe.
     Failed,
     /// The shim had no room to begin the run.
     Overloaded,
