@@ -115,7 +115,8 @@ pub struct RestoreFrom {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(max = 63)), transform = set)]
     pub replace: Vec<String>,
-    /// Any text, such as the time. A restore is made once; every change of a field here asks for another.
+    /// Any text, such as the time. A restore is made once; another text, another backup or other names
+    /// in `replace` ask for another.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 100))]
     pub requested_at: Option<String>,

@@ -1,6 +1,6 @@
 //! The record of a network's restore. Pure.
 //!
-//! A restore is made once for each value of `restoreFrom`: an orderer that began again from an old copy
+//! A restore is made once for each request in `restoreFrom`: an orderer that began again from an old copy
 //! beside others that went on would have forgotten its votes. While the backup is read, nothing else in
 //! the network is reconciled, so that no CA is made in place of one that it has. Then new volumes get the
 //! restore's mark, and their nodes wait for a copy.
@@ -34,6 +34,10 @@ use crate::resources::{hash, labels};
 pub struct Record {
     /// Hash of `restoreFrom`; empty when that is not set.
     pub asked: String,
+    /// Hash of what that [asks for](weft_plan::restore::request). Releases before 0.2.0 record and
+    /// compare only `asked`.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub request: String,
     /// How far it has come.
     pub phase: Phase,
     /// Why it does not get further.
@@ -132,9 +136,15 @@ impl Member {
     }
 }
 
-/// What tells one request from another.
+/// The hash of a request as it is written.
 pub fn asked(from: Option<&RestoreFrom>) -> String {
     from.and_then(|from| hash::canonical(from).ok()).unwrap_or_default()
+}
+
+/// What tells one request from another.
+fn request(from: Option<&RestoreFrom>) -> Option<String> {
+    let written = serde_json::to_value(from?).ok()?;
+    hash::canonical(&weft_plan::restore::request(&written)).ok()
 }
 
 impl Record {
@@ -184,7 +194,20 @@ impl Record {
     /// Whether this is the record of what a spec asks for. A new request waits while volumes are filled:
     /// nodes that began empty would count as having their ledgers.
     pub fn holds(&self, from: Option<&RestoreFrom>) -> bool {
-        self.asked == asked(from) || from.is_some() && self.phase == Phase::Filling
+        self.is_of(from) || from.is_some() && self.phase == Phase::Filling
+    }
+
+    /// Records both hashes of its own request, so that neither an edit that asks for nothing new nor
+    /// an earlier release makes the restore again.
+    pub fn note_request(&mut self, from: Option<&RestoreFrom>) {
+        if self.is_of(from) {
+            self.asked = asked(from);
+            self.request = request(from).unwrap_or_default();
+        }
+    }
+
+    fn is_of(&self, from: Option<&RestoreFrom>) -> bool {
+        self.asked == asked(from) || request(from).is_some_and(|hash| hash == self.request)
     }
 
     /// Notes that a node has its copy.
@@ -289,6 +312,36 @@ mod tests {
         assert_eq!(phases, [None, Some(Phase::Done), Some(Phase::Reading)]);
         let filling = Record { phase: Phase::Filling, ..record };
         assert_eq!(filling.phase_of(Some(&second)), Some(Phase::Filling), "it waits for its turn");
+    }
+
+    #[test]
+    fn an_edit_that_asks_for_nothing_new_is_no_other_restore() {
+        let from = |keys: &str, folder: &str, backup: Option<&str>, replace: &[&str]| {
+            let destination = json!({"keySecretRef": {"name": keys}, "volume": {"folder": folder}});
+            let from = json!({"destination": destination, "backup": backup, "replace": replace});
+            serde_json::from_value::<RestoreFrom>(from).unwrap()
+        };
+        for backup in [None, Some("n_1")] {
+            let first = from("k", "f", backup, &["a", "b"]);
+            // As an earlier release left it.
+            let mut record =
+                Record { asked: asked(Some(&first)), phase: Phase::Done, ..Record::default() };
+            record.note_request(Some(&first));
+            let mut record = Record::read(&record.config_map("a", "n")).unwrap();
+            let same = from("other", "f", backup, &["b", "a"]);
+            assert!(record.holds(Some(&first)) && record.holds(Some(&same)));
+            assert_eq!(record.holds(Some(&from("k", "g", backup, &["a", "b"]))), backup.is_some());
+            assert!(!record.holds(Some(&from("k", "f", Some("n_2"), &["a", "b"]))));
+            assert!(!record.holds(None));
+
+            record.note_request(Some(&same));
+            assert_eq!(record.asked, asked(Some(&same)), "an earlier release compares this");
+            let next = from("k", "f", backup, &["a"]);
+            record.phase = Phase::Filling;
+            record.note_request(Some(&next));
+            record.phase = Phase::Done;
+            assert!(!record.holds(Some(&next)), "a request that had to wait is still to be made");
+        }
     }
 
     #[test]

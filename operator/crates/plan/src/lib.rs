@@ -13,6 +13,7 @@
 //! | [`collections`] | the collections of a definition, and which changes of them a channel allows |
 //! | [`indexes`] | how the peers' indexes differ from each other, and from a package's |
 //! | [`revision`] | the definition that follows the committed one |
+//! | [`restore`] | what tells one request for a restore from another |
 //! | [`preview`] | a plan's lines, and those of config updates and definitions |
 //! | [`diff`] | the plan of a change from one manifest to another |
 
@@ -28,6 +29,7 @@ pub mod holdings;
 pub mod indexes;
 pub mod joining;
 pub mod preview;
+pub mod restore;
 pub mod revision;
 pub mod signatures;
 pub mod snapshots;

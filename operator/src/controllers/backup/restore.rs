@@ -74,6 +74,7 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
         give_up(context, &namespace, &record).await?;
         record = Record { asked: asked(from), formerly: record.formerly, ..Record::default() };
     }
+    record.note_request(from);
     let stepped = match (from, &snapshot.network, record.phase) {
         (.., Phase::Declined) => return Ok(LATE),
         (None, ..) | (.., Phase::Done) => Ok(()),

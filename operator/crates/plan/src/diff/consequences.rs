@@ -7,6 +7,7 @@ use weft_model::Place;
 
 use super::fields::FieldEdit::{Add, Exclude, Include, Remove, Set};
 use super::fields::{FieldChange, shown};
+use crate::restore::request;
 
 /// The beginnings of the fields that a machine accepts and does not follow.
 const OF_CLUSTERS: [&str; 4] =
@@ -155,11 +156,10 @@ pub(super) fn of_mark(change: &FieldChange) -> Option<&'static str> {
     })
 }
 
-/// The restore that a new spec asks for. The operator makes one after every edit of `restoreFrom`, even
-/// after another order of `replace`, so this compares the values as they are written.
+/// The restore that a new spec asks for.
 pub(super) fn of_restore(was: &Value, spec: &Value) -> Option<String> {
     let from = &spec["restoreFrom"];
-    if from.is_null() || *from == was["restoreFrom"] {
+    if from.is_null() || request(from) == request(&was["restoreFrom"]) {
         return None;
     }
     let backup = match &from["backup"] {

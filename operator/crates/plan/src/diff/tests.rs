@@ -79,7 +79,7 @@ fn switches_say_what_they_do_where_they_count() {
 }
 
 #[test]
-fn every_edit_of_a_restore_names_the_volumes_that_it_deletes() {
+fn every_new_restore_names_the_volumes_that_it_deletes() {
     let from = |fields: &str| format!("restoreFrom: {{{RESTORE}, {fields}}}");
     let deletes = "network net: delete the volumes of [\"ordering\", \"org1-peer-0\"], and fill new \
                    ones from the newest backup";
@@ -87,11 +87,11 @@ fn every_edit_of_a_restore_names_the_volumes_that_it_deletes() {
     for was in [
         String::new(),
         from("replace: [ordering, org1-peer-0], requestedAt: earlier"),
-        from("replace: [org1-peer-0, ordering]"),
+        from("replace: [ordering]"),
     ] {
         assert_eq!(changed("net", &was, &wanted)[0], deletes, "{was}");
     }
-    assert!(changed("net", &wanted, &wanted).is_empty());
+    assert!(changed("net", &from("replace: [org1-peer-0, ordering]"), &wanted).is_empty());
 }
 
 #[test]

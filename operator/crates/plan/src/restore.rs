@@ -1,0 +1,29 @@
+//! What tells one request for a restore from another.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+/// The fields of a `restoreFrom` that say where backups are, as JSON pointers.
+const PLACE: [&str; 5] = [
+    "/destination/oci/repository",
+    "/destination/s3/bucket",
+    "/destination/s3/endpoint",
+    "/destination/s3/prefix",
+    "/destination/volume/folder",
+];
+
+/// What a `restoreFrom` asks for: which backup, which volumes, and when. Another order of `replace`
+/// or other Secrets must not have the volumes deleted again.
+pub fn request(from: &Value) -> Value {
+    let names = from["replace"].as_array().into_iter().flatten();
+    let replace: BTreeSet<&str> = names.filter_map(Value::as_str).collect();
+    // An id names the same backup wherever that is moved.
+    let place = from["backup"].is_null().then(|| PLACE.map(|field| from.pointer(field)));
+    json!({
+        "backup": from["backup"],
+        "place": place,
+        "replace": replace,
+        "requestedAt": from["requestedAt"],
+    })
+}
