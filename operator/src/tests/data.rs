@@ -100,17 +100,18 @@ async fn a_node_that_may_have_segments_leaves_its_archive_only_on_purpose() {
     assert_eq!(has_archive(), [false, false]);
 }
 
-#[tokio::test]
-async fn a_schedule_discards_no_backup_at_an_earlier_destination() {
+/// Which of these good backups a schedule with `keep: 1` discards. Each has a name, a folder and
+/// what it lacks.
+async fn discarded(backups: &[(&str, &str, Option<&str>)]) -> Vec<String> {
     let server = ApiServer::new();
-    let backups = [("a", "earlier"), ("b", "here"), ("c", "here")];
-    for (name, folder) in backups {
+    for &(name, folder, lack) in backups {
         let metadata = json!({"name": name, "labels": {label::SCHEDULE: "nightly"}});
         let spec = json!({"networkRef": "basic", "destination": destination(folder)});
         server.put(&object("LedgerBackup", metadata, spec), NAMESPACE);
         let good = json!({"type": "Ready", "status": "True", "reason": "Ready", "message": "",
             "lastTransitionTime": "2027-01-01T03:00:00Z"});
-        server.set_status("LedgerBackup", NAMESPACE, name, json!({"conditions": [good]}));
+        let status = json!({"conditions": [good], "lacks": lack.as_slice()});
+        server.set_status("LedgerBackup", NAMESPACE, name, status);
     }
     let spec = json!({"networkRef": "basic", "destination": destination("here"), "schedule": "@daily",
         "keep": 1, "suspend": true});
@@ -118,11 +119,25 @@ async fn a_schedule_discards_no_backup_at_an_earlier_destination() {
     let operator = Operator::start(&server).await;
     let nightly = operator.context.stores.schedules.state().remove(0);
     schedule::reconcile(&operator.context, &nightly).await.unwrap();
-    let is_discarded = |(name, _)| {
+    let is_discarded = |name: &String| {
         let backup = server.object("LedgerBackup", NAMESPACE, name).unwrap();
         backup["metadata"]["annotations"][annotation::DISCARD] == "true"
     };
-    assert_eq!(backups.map(is_discarded), [false, true, false]);
+    backups.iter().map(|&(name, ..)| name.to_owned()).filter(is_discarded).collect()
+}
+
+#[tokio::test]
+async fn a_schedule_discards_no_backup_at_an_earlier_destination() {
+    let backups = [("a", "earlier", None), ("b", "here", None), ("c", "here", None)];
+    assert_eq!(discarded(&backups).await, ["b"]);
+}
+
+#[tokio::test]
+async fn a_schedule_keeps_its_last_whole_backup_beside_incomplete_ones() {
+    let lack = Some("org1-peer-1 lacks blocks 0 to 39 of supply");
+    let backups =
+        [("a", "here", None), ("b", "here", None), ("c", "here", lack), ("d", "here", lack)];
+    assert_eq!(discarded(&backups).await, ["a", "c"]);
 }
 
 #[tokio::test]

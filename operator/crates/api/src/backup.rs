@@ -119,7 +119,8 @@ pub struct ScheduledLedgerBackupSpec {
     /// creation of this object.
     #[schemars(length(min = 1, max = 100))]
     pub schedule: String,
-    /// Number of good backups that are kept. Older ones are deleted, also at the destination.
+    /// Number of good backups that are kept. Older ones are deleted, also at the destination,
+    /// except the newest that lacks nothing.
     #[serde(default = "default_keep")]
     #[schemars(range(min = 1, max = 1000))]
     pub keep: u32,

@@ -145,12 +145,14 @@ fn backup(schedule: &Stored<ScheduledLedgerBackup>, due: i64) -> Stored<LedgerBa
     backup
 }
 
-/// Of `backups`, the newest first, keeps `keep` good ones, and the newest while it is tried.
+/// Of `backups`, the newest first, keeps `keep` good ones, the newest that lacks nothing, and the
+/// newest while it is tried.
 async fn prune(
     context: &Context,
     backups: &[Arc<LedgerBackup>],
     keep: usize,
 ) -> Result<(), ApplyError> {
+    let last_whole = backups.iter().position(|backup| is_whole(backup));
     let mut good = 0;
     for (age, backup) in backups.iter().enumerate() {
         good += usize::from(is_good(backup));
@@ -160,6 +162,7 @@ async fn prune(
                 .delete::<LedgerBackup>(&backup.namespace().unwrap_or_default(), &backup.name_any())
                 .await?;
         } else if !is_set(backup.as_ref(), annotation::DISCARD)
+            && Some(age) != last_whole
             && if is_good(backup) { good > keep } else { age > 0 && has_failed(backup) }
         {
             context.applier.annotate(backup.as_ref(), annotation::DISCARD, "true").await?;
@@ -174,6 +177,10 @@ fn ready(backup: &LedgerBackup) -> Option<&Condition> {
 
 fn is_good(backup: &LedgerBackup) -> bool {
     ready(backup).is_some_and(|one| one.status == "True") && !is_set(backup, annotation::DISCARD)
+}
+
+fn is_whole(backup: &LedgerBackup) -> bool {
+    is_good(backup) && backup.status.as_ref().is_some_and(|status| status.lacks.is_empty())
 }
 
 /// A backup with an unknown value may be a good one of a newer operator, and one that was whole may
