@@ -181,7 +181,10 @@ impl Channels {
     pub async fn join(self: &Arc<Self>, genesis: Block) -> Result<Arc<Channel>, JoinError> {
         let bundle = check_genesis(&genesis, &self.deps.identity.current())?;
         let run = self.begin_join(bundle.channel_id().clone())?;
-        self.work(run, Origin::Genesis(genesis)).await.map_err(JoinError::Open)
+        let channel = self.work(run, Origin::Genesis(genesis)).await.map_err(JoinError::Open)?;
+        // Until its first search, the channel counts as one that may lack private writes.
+        self.missing.notify_one();
+        Ok(channel)
     }
 
     /// Joins a channel after the last block of a snapshot, which comes from `source`. Otherwise as
@@ -242,7 +245,8 @@ impl Channels {
         futures::future::join_all(opening).await;
     }
 
-    /// Resolves when a block has been committed with missing private data since the last call.
+    /// Resolves when a block has been committed with missing private data, or a channel has been
+    /// joined from block 0, since the last call.
     pub(crate) fn went_missing(&self) -> impl Future<Output = ()> + '_ {
         self.missing.notified()
     }

@@ -1,6 +1,12 @@
 //! The gauge of the current values that a peer lacks.
 
-use crate::world::{BOTH, ONE, SHORT, World};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
+use weft_committer::reconcile;
+
+use crate::world::{BOTH, ONE, SHORT, SOON, World};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_gauge_follows_commits_and_restarts_without_a_search() {
@@ -71,6 +77,30 @@ async fn a_peer_with_all_blocks_takes_current_values_from_a_part_of_the_writes()
     world.reconcile_until(&peer, || !peer.is_missing(BOTH, 2, 0)).await;
     assert_eq!(peer.writes(BOTH, 2, 0), Some(first.bytes));
     peer.channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_search_of_a_joined_channel_does_not_wait_for_the_interval() {
+    let world = World::new().await;
+    let channels = world.channels(1);
+    let stop = CancellationToken::new();
+    let running = tokio::spawn(reconcile::run(
+        Arc::clone(&channels),
+        world.script.clone(),
+        world.network.org(1).peer.clone().into(),
+        Duration::from_secs(3600),
+        stop.clone(),
+    ));
+    channels.join(world.chain[0].clone()).await.unwrap();
+    let searched = tokio::time::timeout(SOON, async {
+        while world.gauge("searching") != Some(0) {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    });
+    searched.await.expect("the search ends");
+    stop.cancel();
+    running.await.unwrap();
+    channels.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
