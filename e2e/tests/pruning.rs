@@ -176,6 +176,26 @@ async fn an_archive_with_segments_is_removed_only_on_purpose_and_then_missed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_failed_change_does_not_take_its_new_archive_back() {
+    let pruning = manifest("replicas: 1", "");
+    let whole = pruning.replace("keep: {blocks: 2}, archive: {volume: {claimName: archive}}", "");
+    let network = LocalNetwork::start(&whole).await.unwrap();
+    write(&network, "key").await;
+    let broken = pruning
+        .replace("[asset-contract]", "[sh, -c, 'echo no module; exit 3']")
+        .replace(r#"version: "1.0""#, r#"version: "2.0""#);
+    let failure = network.apply(&broken).await.unwrap_err().to_string();
+    assert!(failure.contains("chaincode asset"), "{failure}");
+    for name in [ORDERER, PEER] {
+        let settings =
+            fs::read_to_string(node_named(&network, name).folder.join("node.yaml")).unwrap();
+        assert!(settings.contains("archives/archive"), "{settings}");
+    }
+    let height = until_pruned(&network).await;
+    assert_orderers_whole(&network, height);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_peer_without_an_archive_names_its_first_block_and_still_proves() {
     let peers = "node: {storage: {keep: {blocks: 2, withoutArchive: true}}}";
     let network = LocalNetwork::start(&manifest("replicas: 1", peers)).await.unwrap();

@@ -31,6 +31,20 @@ pub(super) fn check_archives(layout: &Layout, network: &Network) -> Result<(), L
     Ok(())
 }
 
+/// Whether an organization's nodes cannot read their archive of `before` when they run as `after`.
+pub(super) fn would_lose_archive(organization: &str, before: &Network, after: &Network) -> bool {
+    let archive = spec_of(before, organization).and_then(archive_of);
+    let both = archive.zip(spec_of(after, organization));
+    both.is_some_and(|(archive, spec)| lost_access(archive, spec).is_some())
+}
+
+fn spec_of<'a>(network: &'a Network, organization: &str) -> Option<&'a NodeSpec> {
+    if organization == ORDERING {
+        return Some(&network.ordering.node);
+    }
+    network.organization(organization).map(|member| &member.node)
+}
+
 fn check_group(
     layout: &Layout,
     organization: &str,

@@ -266,6 +266,7 @@ impl Runner {
         };
         if let Some(earlier) = self.earlier.take()
             && !done.as_ref().is_ok_and(|unready| earlier.explains(unready))
+            && self.can_undo(&earlier)
         {
             let still = self.undo(earlier).await?;
             (cas, _) = self.start_ca_servers().await?;

@@ -5,13 +5,37 @@
 
 use std::sync::Arc;
 
+use super::archives::would_lose_archive;
 use super::earlier::Earlier;
 use super::error::{LocalError, Unready};
-use super::nodes;
+use super::files;
+use super::nodes::{self, Node};
 use super::progress::Silent;
 use super::runner::{Deploy, Runner};
 
 impl Runner {
+    /// A node prunes as soon as it runs, so the earlier manifest may lack the archive with its blocks.
+    /// The user is told then.
+    pub(super) fn can_undo(&self, earlier: &Earlier) -> bool {
+        let pruning = self.nodes.iter().find(|node| {
+            node.storage.keep.has_limit()
+                && would_lose_archive(&node.organization, &self.network, &earlier.read.network)
+                && self.runs_with_new_settings(node)
+        });
+        let Some(node) = pruning else { return true };
+        self.note(&format!(
+            "the change failed, and the network keeps the new manifest: {} already prunes into \
+             its new archive",
+            node.name
+        ));
+        false
+    }
+
+    fn runs_with_new_settings(&self, node: &Node) -> bool {
+        let written = files::read_text(&node.settings_file()).ok().flatten();
+        self.is_running(&node.name) && written == node.settings().ok()
+    }
+
     /// Returns to the earlier manifest. The result has what is not ready even then.
     pub(super) async fn undo(&mut self, earlier: Earlier) -> Result<Vec<Unready>, LocalError> {
         self.note("the change failed: the network returns to its earlier manifest");
