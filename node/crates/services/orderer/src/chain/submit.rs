@@ -134,7 +134,11 @@ impl Channel {
         // A wait here would fill the window of the connection, which consensus needs too.
         let submitter = self.submitter(parsed.header().creator(), true);
         let envelope = parsed.to_envelope();
-        match self.published.context.budgets.claim(submitter, envelope.encoded_len()).now() {
+        // Fabric's follower has answered SUCCESS and never sends an envelope again, so only the
+        // channel's own limit may refuse it.
+        let is_acknowledged = validated.is_some() && !waits;
+        let bytes = if is_acknowledged { 0 } else { envelope.encoded_len() };
+        match self.published.context.budgets.claim(submitter, bytes).now() {
             Some(room) => self.queue.submit(&envelope, room, config, sequence, waits),
             None => Pending::Ready(unavailable(NO_ROOM)),
         }
