@@ -10,6 +10,7 @@ use weft_protos::peer::JoinBySnapshotStatus;
 use weft_protos::snapshots::{Completed, JoinRequest, ReadRequest};
 
 use crate::support::eventually;
+use crate::support::faults::metric;
 
 const BY_SNAPSHOT: &str =
     "{replicas: 2, join: {from: Snapshot}, node: {config: {privateData.reconcileInterval: 1h}}}";
@@ -118,7 +119,9 @@ async fn a_new_peer_joins_by_a_snapshot_of_its_organization() {
     let gateway = network.gateway_at(0, 1).unwrap();
     let price =
         async || gateway.evaluate(Call::new("asset", "GetPrivate", ["prices", "oil"])).await;
-    eventually("the private value", || async { price().await.is_ok() }).await;
+    // Until the peer has the value, its gateway gets the answer from the other one.
+    let lacking = || metric(&network, "peer1.org1", "private_data_lacking{");
+    eventually("the private value", async || lacking().await == Some(0.0)).await;
     network.kill("peer0.org1").await.unwrap();
     assert_eq!(price().await.unwrap(), "80");
     // A sort needs the index.

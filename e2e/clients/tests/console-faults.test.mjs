@@ -81,15 +81,16 @@ test('after a join by a snapshot it begins with the first block that the peer ha
     assert.equal((await api.get(`/blocks/${block}`)).signaturesVerified, true);
     assert.equal((await api.get('/config')).members[0].mspId, 'Org1MSP');
     const chaincode = 'asset';
-    assert.equal((await api.get('/key', { chaincode, key: 'after' })).block, block);
+    const [earlier, later] = ['before', 'after'].map((name) => `\0blob\0${name}\0`);
+    assert.equal((await api.get('/key', { chaincode, key: later })).block, block);
     for (const [route, query] of [
-        ['/key', { chaincode, key: 'before' }],
+        ['/key', { chaincode, key: earlier }],
         ['/keys', { chaincode }],
-        ['/history', { chaincode, key: 'after' }],
+        ['/history', { chaincode, key: later }],
     ]) {
         assert.equal((await api.request(route, query)).body.type, 'urn:weft:problem:incomplete');
     }
-    assert.equal((await api.get('/keys', { chaincode, partial: true })).items[0].key, 'after');
+    assert.equal((await api.get('/keys', { chaincode, partial: true })).items[0].key, later);
     assert.match(
         await (await api.fetch('/channels/supply/key?chaincode=asset&key=after')).text(),
         /The state is incomplete/,
