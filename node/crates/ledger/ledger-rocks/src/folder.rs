@@ -50,6 +50,22 @@ pub(crate) fn make(path: &Path, fill: impl FnOnce(&Path) -> io::Result<()>) -> R
     durable::publish_directory(&beside, path).map_err(|error| error::folder(path, error))
 }
 
+/// Removes a database whose creation was cut off before its first log. RocksDB names a database in
+/// `CURRENT` earlier than that, and would refuse it for good as one that has lost its logs.
+pub(crate) fn discard_if_never_begun(path: &Path) -> Result<(), KvError> {
+    if !path.join(CREATING).exists() || !path.join("CURRENT").exists() {
+        return Ok(());
+    }
+    for entry in fs::read_dir(path).map_err(|error| error::folder(path, error))? {
+        let file = entry.map_err(|error| error::folder(path, error))?.path();
+        if file.extension().is_some_and(|end| end == "log" || end == "sst" || end == "blob") {
+            return Ok(());
+        }
+    }
+    // It takes the database's lock, and leaves the files that are not RocksDB's.
+    Db::destroy(&Options::default(), path).map_err(|source| error::open(path, source))
+}
+
 /// Whether [`make`] made the directory, and RocksDB has not completed a database in it.
 pub(crate) fn awaits_database(path: &Path) -> Result<bool, KvError> {
     let has = |name: &str| path.join(name).try_exists().map_err(|error| error::folder(path, error));

@@ -72,6 +72,7 @@ impl RocksKv {
         options: RocksOptions,
     ) -> Result<Arc<Self>, KvError> {
         Self::check_format(path)?;
+        folder::discard_if_never_begun(path)?;
         let (absent, stored) = match folder::awaits_database(path)? {
             true => (Absent::Make, Vec::new()),
             false => (Absent::Refuse, folder::stored_columns(path)?),

@@ -348,6 +348,22 @@ fn a_creation_that_was_cut_off_is_completed_once() {
     }
 }
 
+#[test]
+fn a_creation_that_was_cut_off_before_the_first_log_begins_again() {
+    let dir = TempDir::new().unwrap();
+    drop(open(dir.path()).unwrap());
+    for name in names(dir.path()).iter().filter(|name| name.ends_with(".log") || *name == "SYNCED")
+    {
+        fs::remove_file(dir.path().join(name)).unwrap();
+    }
+    assert!(open(dir.path()).is_err(), "without the mark, the log was lost");
+    for name in ["CREATING", "UNFINISHED"] {
+        fs::write(dir.path().join(name), "").unwrap();
+    }
+    write(&*open(dir.path()).unwrap(), 1, Durability::Synced).unwrap();
+    assert!(dir.path().join("UNFINISHED").exists());
+}
+
 /// A changed bit in a stored table or blob is an error, never another value or none.
 #[test]
 fn damaged_tables_are_not_read() {
