@@ -1,6 +1,8 @@
 //! Source packages in a cluster: built and run in pods, from a toolchain image.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 use weft_e2e::cluster::fixture::{READY, SMALL};
 use weft_e2e::cluster::stores::SECRETS;
@@ -21,6 +23,7 @@ fn write_contract(shell: &Shell, directory: &str, greeting: &str) {
     });
     let source = format!(
         "const {{ Contract }} = require('fabric-contract-api');
+if (process.env.MODE === 'crash') throw new Error('a bad mode');
 class Greeter extends Contract {{
     async greet(ctx, name) {{
         await ctx.stub.putState(name, Buffer.from({greeting}));
@@ -46,6 +49,16 @@ fn greeting(shell: &Shell) -> anyhow::Result<String> {
 async fn wait_for_greeting(namespace: &Namespace, shell: &Shell, expected: &str) {
     let greets = async || Ok((greeting(shell)? == expected).then_some(()));
     namespace.until(expected, greets).await.unwrap();
+}
+
+/// The names of the pods of packages that are not being deleted.
+async fn package_pods(namespace: &Namespace) -> anyhow::Result<BTreeSet<String>> {
+    let mut pods = namespace.list("Pod").await?;
+    pods.retain(|pod| {
+        pod["metadata"]["deletionTimestamp"].is_null()
+            && pod["spec"].to_string().contains("CORE_CHAINCODE_ID_NAME")
+    });
+    Ok(pods.iter().map(|pod| pod["metadata"]["name"].to_string()).collect())
 }
 
 /// Waits until the namespace's pods of packages have these package ids.
@@ -114,6 +127,24 @@ async fn a_directory_is_built_and_run_and_a_failed_build_is_reported() {
     let second = deploy("./greeter --version 1.1").unwrap();
     wait_for_greeting(&namespace, &shell, "hi ada").await;
     wait_for_pods(&namespace, &[&second, &second]).await;
+
+    // A variable that crashes the contract leaves the old pods serving, and another one replaces them.
+    let set_mode = |mode: &str| {
+        let patch = json!({"spec": {"env": [{"name": "MODE", "value": mode}]}});
+        shell.run(&format!("kubectl patch chaincode greeter --type merge -p '{patch}'")).unwrap()
+    };
+    let old_pods = package_pods(&namespace).await.unwrap();
+    set_mode("crash");
+    let message = namespace.wait_reason("Chaincode", "greeter", "Ready", "PodsNotRunning").await;
+    println!("{}", message.unwrap());
+    assert!(package_pods(&namespace).await.unwrap().is_superset(&old_pods));
+    assert_eq!(greeting(&shell).unwrap(), "hi ada");
+    set_mode("serve");
+    let replaced =
+        async || Ok(package_pods(&namespace).await?.is_disjoint(&old_pods).then_some(()));
+    namespace.until("the end of the old pods", replaced).await.unwrap();
+    wait_for_pods(&namespace, &[&second, &second]).await;
+    wait_for_greeting(&namespace, &shell, "hi ada").await;
 
     // The contracts register again with peers that were restarted.
     shell.run("kubectl delete pod org1-peer-0-0 org1-peer-1-0").unwrap();
