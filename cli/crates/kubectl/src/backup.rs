@@ -8,6 +8,7 @@ use serde_json::json;
 use weft_api::{LedgerBackup, LedgerNetwork, RestoreFrom, ScheduledLedgerBackup, Stored};
 use weft_cli::CommandError;
 use weft_cli::verbs::RestoreArgs;
+use weft_client::inspect::printable;
 use weft_objects::conditions::kind;
 
 use super::context::{Context, MANAGER};
@@ -70,6 +71,9 @@ async fn backup_to_restore(
 pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), CommandError> {
     let backup = backup_to_restore(context, &args.backup).await?;
     let LedgerBackup { spec, status, .. } = backup.object;
+    for lack in status.iter().flat_map(|status| &status.lacks) {
+        eprintln!("warning: the backup is incomplete: {}", printable(lack));
+    }
     let id = status.filter(|status| status.taken_at.is_some()).and_then(|status| status.id);
     let from = RestoreFrom {
         backup: Some(id.ok_or_else(|| format!("backup {} is not whole", args.backup))?),
