@@ -22,6 +22,7 @@ use weft_local::state::{State, split_organization};
 use weft_local::{LocalError, copies, material, read_manifest};
 use weft_model::text::report;
 use weft_model::{Network, NodeKind};
+use weft_plan::history::{Gap, LedgerStart, gaps};
 use weft_plan::holdings::{self, Holdings};
 use weft_types::{ChannelId, Timestamp};
 
@@ -48,6 +49,9 @@ pub struct NetworkStatus {
     /// Indexes that differ between peers, are being built, or are left over.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub index_warnings: Vec<IndexWarning>,
+    /// The early blocks that no running peer of an organization has. In JSON, `lacks` shows them.
+    #[serde(skip)]
+    pub gaps: Vec<Gap>,
     /// When the first certificate expires, RFC 3339.
     pub soonest_expiry: Option<String>,
     /// Whose certificate that is.
@@ -92,6 +96,9 @@ pub struct NodeStatus {
     /// What it lacks of a channel, such as early blocks or private data.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub lacks: BTreeMap<String, String>,
+    /// Where its ledgers begin.
+    #[serde(skip)]
+    pub ledger_starts: Vec<LedgerStart>,
     /// What it said when it was asked and did not answer well.
     pub problem: Option<String>,
     /// The channels that it does not serve although it runs, each with the reason.
@@ -149,7 +156,10 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let supervisor = state
         .running_supervisor()
         .map(|found| SupervisorStatus { pid: found.process.pid, detached: found.detached });
+    let starts: Vec<LedgerStart> =
+        nodes.iter().flat_map(|node| node.ledger_starts.clone()).collect();
     Ok(NetworkStatus {
+        gaps: gaps(&network, &starts),
         crypto: (&network).into(),
         expiring_cas: expiring_cas(&layout, &network, weft_rpc::clock::now()),
         runs_from: copies::running_twin(&layout, &state),
@@ -209,6 +219,7 @@ async fn node_status(node: &Node, network: &Network, state: &State, access: &Acc
         resident_bytes: process.and_then(ProcessId::usage).map(|usage: Usage| usage.resident_bytes),
         heights: Vec::new(),
         lacks: BTreeMap::new(),
+        ledger_starts: Vec::new(),
         problem: None,
         failed_channels: BTreeMap::new(),
     };
@@ -218,20 +229,36 @@ async fn node_status(node: &Node, network: &Network, state: &State, access: &Acc
     // A node that does not answer shows as a problem below.
     let operations = Operations::new(node.operations_address(), HEALTH_TIMEOUT);
     let (health, metrics) = futures::future::join(operations.healthy(), operations.metrics()).await;
+    let is_healthy = health.is_ok();
     status.failed_channels = health.unwrap_or_default();
     let samples = holdings::samples(&metrics.unwrap_or_default());
     for channel in &network.channels {
         if node.kind == NodeKind::Peer && !channel.organizations.contains(&node.organization) {
             continue;
         }
-        match height(node, &channel.id, access).await {
-            Ok(height) => status.heights.push((channel.id.to_string(), height)),
+        let id = channel.id.to_string();
+        let found = height(node, &channel.id, access).await;
+        let has_blocks = found.as_ref().is_ok_and(|height| *height > 0);
+        match found {
+            Ok(height) => status.heights.push((id.clone(), height)),
             Err(error) => status.problem = Some(report(&error)),
+        }
+        if is_healthy && !has_blocks {
+            let joined = access.joined_channels(node).await;
+            if joined.is_some_and(|joined| !joined.contains(&id)) {
+                status.problem = Some(format!("it has not joined channel {id}: run `weft up`"));
+            }
         }
     }
     for (channel, height) in &status.heights {
-        let lacks = Holdings::read(node.kind, channel, *height, Some(&samples)).summary();
-        status.lacks.extend(lacks.map(|lacks| (channel.clone(), lacks)));
+        let held = Holdings::read(node.kind, channel, *height, Some(&samples));
+        status.lacks.extend(held.summary().map(|lacks| (channel.clone(), lacks)));
+        status.ledger_starts.push(LedgerStart {
+            peer: node.name.clone(),
+            organization: node.organization.clone(),
+            channel: channel.clone(),
+            first_block: held.first_block.unwrap_or(0),
+        });
     }
     status
 }
@@ -326,6 +353,7 @@ fn text(status: &NetworkStatus) -> String {
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
     }
+    lines.extend(status.gaps.iter().map(|gap| format!("! {gap}")));
     lines.extend(status.index_warnings.iter().map(IndexWarning::line));
     if let (Some(end), Some(subject)) = (&status.soonest_expiry, &status.soonest_expiry_of) {
         lines.push(format!("\nfirst certificate to expire: {subject}, {end}"));

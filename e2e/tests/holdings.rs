@@ -1,6 +1,7 @@
 //! An organization with one peer that has the whole chain and one that joined by a snapshot: what the
 //! second lacks is reported, is never the only copy, and does not reach clients.
 
+use std::net::SocketAddr;
 use std::pin::pin;
 
 use futures::TryStreamExt;
@@ -57,6 +58,38 @@ async fn the_whole_peer_is_copied_and_not_deleted() {
         check_deletion(&access, &peers[1], &peers[..1], &channels, false).await.is_ok()
     })
     .await;
+}
+
+/// What a command prints, on both streams.
+fn printed(network: &LocalNetwork, args: &[&str]) -> String {
+    let output = network.weft(args).unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8([output.stderr, output.stdout].concat()).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_loss_of_the_whole_peers_data_is_told_before_and_after_it_rejoins() {
+    let (network, _) = with_late_peer().await;
+    let transfer = Call::new("asset", "TransferAsset", ["asset7", "bob"]);
+    network.gateway(0).unwrap().submit(transfer).await.unwrap();
+    let file = network.dir().with_file_name("manifest.yaml").display().to_string();
+    let gap = "no running peer of org1 has blocks 0 to ";
+    assert!(!printed(&network, &["status"]).contains(gap));
+
+    let whole = network.nodes().unwrap().into_iter().find(|node| node.name == WHOLE).unwrap();
+    network.kill(WHOLE).await.unwrap();
+    std::fs::remove_dir_all(whole.data_dir()).unwrap();
+    network.start_at(WHOLE, SocketAddr::from(([127, 0, 0, 1], whole.grpc))).unwrap();
+    eventually("the hint and the gap", || async {
+        let status = printed(&network, &["status"]);
+        status.contains("it has not joined channel supply: run `weft up`") && status.contains(gap)
+    })
+    .await;
+
+    let plan = printed(&network, &["up", "--dry-run", "-f", file.as_str()]);
+    assert!(plan.contains("peer0.org1: join channel supply\n") && plan.contains(gap), "{plan}");
+    let run = printed(&network, &["up", "--detach", "-f", file.as_str()]);
+    assert!(run.contains(&format!("note: {gap}")), "{run}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use tokio::time::timeout;
 use weft_client::{ClientError, Connection, ConnectionSpec, Gateway, Orderer, Participation, Peer};
-use weft_converge::Actor;
+use weft_converge::{Actor, CALL};
 use weft_crypto::Certificate;
-use weft_model::Network;
+use weft_model::{Network, NodeKind};
 use weft_types::{ChannelId, MspId};
 
 use super::layout::{Layout, ORDERING};
@@ -103,6 +104,18 @@ impl Access {
         let actor = self.administrator(node)?;
         let connection = self.connection(node, actor)?;
         Ok(Gateway::new(connection, channel.clone(), actor.signer.clone()))
+    }
+
+    /// The channels that a node has joined, failed ones too; `None` if it does not answer.
+    pub async fn joined_channels(&self, node: &Node) -> Option<Vec<String>> {
+        timeout(CALL, self.ask_for_channels(node)).await.ok()?.ok()
+    }
+
+    async fn ask_for_channels(&self, node: &Node) -> Result<Vec<String>, ClientError> {
+        match node.kind {
+            NodeKind::Orderer => self.participation(node)?.channels().await,
+            NodeKind::Peer => self.peer(node)?.channels().await,
+        }
     }
 
     fn administrator(&self, node: &Node) -> Result<&Actor, ClientError> {

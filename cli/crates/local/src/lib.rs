@@ -25,6 +25,7 @@ pub mod hangs;
 mod held;
 mod indexes;
 pub mod layout;
+mod ledgers;
 mod lock;
 pub mod logs;
 mod manifest;

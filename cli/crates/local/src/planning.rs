@@ -52,6 +52,7 @@ impl Runner {
             }
         }
         self.add_surplus(&mut facts);
+        self.add_ledgers(&mut facts, recorded).await;
         let empty = Manifest::default();
         let before = recorded.map_or(&empty, |recorded| &recorded.manifest);
         diff::compare(before, &self.manifest, Place::Machine, &[facts])

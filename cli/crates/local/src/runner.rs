@@ -385,6 +385,7 @@ impl Runner {
             let height = heights.into_iter().flatten().max().unwrap_or(0);
             self.state.record_height(&self.layout, &channel.id, height)?;
         }
+        self.note_gaps().await;
         Ok(unready)
     }
 

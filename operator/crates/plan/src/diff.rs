@@ -5,7 +5,7 @@
 //! | Part | Module | Comes from |
 //! | --- | --- | --- |
 //! | the steps: certificates, nodes, config updates, definitions | `steps` | [`NetworkFacts`] |
-//! | warnings about stored data | `warnings` | the two validated networks |
+//! | warnings about stored data | `warnings` | the two validated networks, and the ledgers |
 //! | a line for every changed field | `objects`, `fields` | the schemas of the kinds |
 //!
 //! The last part names no field in its code and does not depend on the others, so a new field of a
@@ -54,6 +54,7 @@ pub fn compare(
         if let Some(earlier) = &facts.before {
             warnings::add(&mut plan, earlier, &facts.after);
         }
+        warnings::early_blocks(&mut plan, facts);
     }
     objects.add_to(&mut plan, place);
     plan

@@ -5,6 +5,7 @@
 //! | [`facts`] | what nodes report, and what follows for a channel |
 //! | [`exposition`] | reading Prometheus' text format |
 //! | [`holdings`] | what nodes hold of a channel: which one to copy, and whether a ledger may be deleted |
+//! | [`history`] | the early blocks that no peer of an organization has |
 //! | [`joining`] | which orderers join a channel with which block |
 //! | [`snapshots`] | which snapshot a new peer joins by |
 //! | [`consenters`] | which change of a channel's consenters comes next |
@@ -25,6 +26,7 @@ pub mod diff;
 mod error;
 pub mod exposition;
 pub mod facts;
+pub mod history;
 pub mod holdings;
 pub mod indexes;
 pub mod joining;

@@ -11,6 +11,7 @@ use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_types::{ChannelId, Timestamp};
 
 use super::groups::groups;
+use crate::history::LedgerStart;
 use crate::preview::Plan;
 
 /// A network before and after a change, and the present state of its parts.
@@ -27,6 +28,10 @@ pub struct NetworkFacts {
     pub nodes: Vec<NodeFacts>,
     /// The names of those that run, and that the new manifest lacks.
     pub surplus_nodes: Vec<String>,
+    /// The running nodes that have no ledger of one of their channels, each with that channel.
+    pub missing_ledgers: Vec<(String, ChannelId)>,
+    /// Where the ledgers of the peers begin, also those of surplus ones.
+    pub ledger_starts: Vec<LedgerStart>,
     /// The channels that were created.
     pub ledgers: BTreeMap<ChannelId, Ledger>,
     /// What a machine does with the programs of chaincodes, which depends on their files. Each line has
@@ -51,6 +56,8 @@ impl NetworkFacts {
             issued,
             nodes: Vec::new(),
             surplus_nodes: Vec::new(),
+            missing_ledgers: Vec::new(),
+            ledger_starts: Vec::new(),
             ledgers: BTreeMap::new(),
             programs: Plan::default(),
             surplus_programs: Vec::new(),

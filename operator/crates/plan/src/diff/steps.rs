@@ -44,6 +44,7 @@ impl Steps<'_> {
         }
         for channel in &self.facts.after.channels {
             self.channel(plan, channel);
+            self.joins(plan, channel);
             channel
                 .chaincodes
                 .iter()
@@ -136,6 +137,12 @@ impl Steps<'_> {
                     plan.change(&subject, format!("config update: {edit}"));
                 }
             }
+        }
+    }
+
+    fn joins(&self, plan: &mut Plan, channel: &Channel) {
+        for (node, id) in self.facts.missing_ledgers.iter().filter(|(_, id)| *id == channel.id) {
+            plan.change(node, format!("join channel {id}"));
         }
     }
 

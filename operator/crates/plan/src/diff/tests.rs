@@ -1,6 +1,7 @@
 use weft_types::Timestamp;
 
 use super::*;
+use crate::history::LedgerStart;
 
 /// The specs of a small network. Each test replaces parts of it.
 const BASE: [(&str, &str, &str); 5] = [
@@ -199,6 +200,49 @@ fn a_cluster_is_warned_of_a_left_out_index_and_a_removed_archive() {
         let plan = planned(&before, &with("", ""), Place::Cluster);
         assert!(plan.iter().any(|line| line.starts_with(start)), "{start}: {plan:#?}");
     }
+}
+
+/// The lines about joins and early blocks, where the peer `whole` of org1 stops or has no ledger, and
+/// the peer `late` begins with that block.
+fn without_whole_peer(peers: &str, is_surplus: bool, late_start: u64) -> Vec<String> {
+    let manifest = with("org1", &format!("peers: {{{peers}}}"));
+    let network = weft_model::validate(&manifest).unwrap().remove(0);
+    let channel = network.channels[0].id.clone();
+    let mut facts = NetworkFacts::new(Some(network.clone()), network, Timestamp::from_seconds(0));
+    for (peer, organization, first_block) in
+        [("whole", "org1", 0), ("late", "org1", late_start), ("other", "org2", 0)]
+    {
+        facts.ledger_starts.push(LedgerStart {
+            peer: peer.to_owned(),
+            organization: organization.to_owned(),
+            channel: channel.to_string(),
+            first_block,
+        });
+    }
+    if is_surplus {
+        facts.surplus_nodes.push("whole".to_owned());
+    } else {
+        facts.missing_ledgers.push(("whole".to_owned(), channel));
+    }
+    let mut all = lines(&compare(&manifest, &manifest, Place::Machine, &[facts]));
+    all.retain(|line| line.contains(": join ") || line.contains(": warning: "));
+    all
+}
+
+#[test]
+fn a_join_and_the_loss_of_the_last_whole_chain_are_told() {
+    let joins = "whole: join channel supply";
+    let warning =
+        "organization org1: warning: afterwards no running peer of org1 has blocks 0 to 39";
+    assert_eq!(without_whole_peer("", false, 40), [joins]);
+    assert_eq!(without_whole_peer("join: {from: Snapshot}", false, 0), [joins]);
+    let plan = without_whole_peer("join: {from: Snapshot}", false, 40);
+    assert!(plan.len() == 2 && plan[0] == joins && plan[1].starts_with(warning), "{plan:#?}");
+
+    let plan = without_whole_peer("", true, 40);
+    assert!(plan.len() == 1 && plan[0].starts_with(warning), "{plan:#?}");
+    let discarding = "node: {storage: {keep: {blocks: 5, withoutArchive: true}}}";
+    assert_eq!(without_whole_peer(discarding, true, 40), Vec::<String>::new());
 }
 
 #[test]

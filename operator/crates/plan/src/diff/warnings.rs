@@ -1,14 +1,33 @@
-//! What a change does to stored data, as far as the two validated networks show it.
+//! What a change does to stored data.
 
 use weft_api::{NodeSpec, StorageSpec};
 use weft_model::{Network, storage};
 
 use super::groups::groups;
+use super::network_facts::NetworkFacts;
+use crate::history::{LedgerStart, gaps};
 use crate::preview::Plan;
 
 /// Adds every warning that follows from two networks. A new kind of warning is one more call here.
 pub(super) fn add(plan: &mut Plan, before: &Network, after: &Network) {
     pruning(plan, before, after);
+}
+
+/// Warns if the peers that may have a channel's early blocks stop, or join it anew by a snapshot.
+pub(super) fn early_blocks(plan: &mut Plan, facts: &NetworkFacts) {
+    let joins_by_snapshot = |start: &LedgerStart| {
+        let organization = facts.after.organization(&start.organization);
+        let mut missing = facts.missing_ledgers.iter();
+        organization.is_some_and(|organization| organization.snapshot_join.is_some())
+            && missing.any(|(node, id)| *node == start.peer && start.channel == id.as_str())
+    };
+    let mut staying = facts.ledger_starts.clone();
+    staying.retain(|start| !facts.surplus_nodes.contains(&start.peer) && !joins_by_snapshot(start));
+    let present = gaps(&facts.after, &facts.ledger_starts);
+    for gap in gaps(&facts.after, &staying).iter().filter(|gap| !present.contains(gap)) {
+        let subject = format!("organization {}", gap.organization);
+        plan.change(&subject, format!("warning: afterwards {gap}"));
+    }
 }
 
 fn pruning(plan: &mut Plan, before: &Network, after: &Network) {
