@@ -24,8 +24,9 @@ pub fn settings(
 /// A change after which nodes cannot read the segments that they have in an archive.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "storage.archive: the pruned blocks in {archive} would become unreadable; leave {} as it was, \
+    "storage.archive: the pruned blocks in {archive} would become unreadable{}; leave {} as it was, \
      or, if they were copied or may be lost, set `storage.formerArchive: {archive}`",
+    if self.is_misnamed { ", and formerArchive names another archive" } else { "" },
     if self.loses_keys { "keySecretRef" } else { "the archive" }
 )]
 pub struct LostAccess {
@@ -33,6 +34,8 @@ pub struct LostAccess {
     pub archive: String,
     /// Whether the nodes keep an archive, and lose the keys of its segments.
     pub loses_keys: bool,
+    /// Whether `formerArchive` is set to something else.
+    pub is_misnamed: bool,
 }
 
 /// The archive of a node.
@@ -43,18 +46,25 @@ pub fn archive_of(node: &NodeSpec) -> Option<&ArchiveSpec> {
 /// What nodes with segments in `before` would lose by running as `after`, unless that asks for it.
 /// Credentials, CAs and the region may change freely.
 pub fn lost_access(before: &ArchiveSpec, after: &NodeSpec) -> Option<LostAccess> {
+    let lost = access_given_up(before, after)?;
+    let is_asked_for = discards_blocks(after) || former_archive(after) == Some(&lost.archive);
+    (!is_asked_for).then_some(lost)
+}
+
+/// The same, whether or not `after` asks for it.
+pub fn access_given_up(before: &ArchiveSpec, after: &NodeSpec) -> Option<LostAccess> {
     let archive = name_of(before);
-    let storage = after.storage.clone().unwrap_or_default();
-    let discards = storage.keep.is_some_and(|keep| keep.without_archive);
-    if discards || storage.former_archive.as_ref() == Some(&archive) {
-        return None;
-    }
     let server = |spec: &ArchiveSpec| spec.s3.as_ref().and_then(|s3| s3.endpoint.clone());
-    let next = storage.archive.as_ref();
+    let next = archive_of(after);
     let stays = next.is_some_and(|next| name_of(next) == archive && server(next) == server(before));
     let loses_keys =
         before.key_secret_ref.is_some() && next.is_some_and(|next| next.key_secret_ref.is_none());
-    (loses_keys || !stays).then_some(LostAccess { archive, loses_keys })
+    let is_misnamed = former_archive(after).is_some_and(|former| *former != archive);
+    (loses_keys || !stays).then_some(LostAccess { archive, loses_keys, is_misnamed })
+}
+
+fn former_archive(node: &NodeSpec) -> Option<&String> {
+    node.storage.as_ref()?.former_archive.as_ref()
 }
 
 fn name_of(spec: &ArchiveSpec) -> String {
@@ -150,6 +160,8 @@ mod tests {
         ] {
             let message = lost(refused).unwrap().to_string();
             assert!(message.ends_with("`storage.formerArchive: s3:blocks/org1`"), "{message}");
+            let says_misnamed = message.contains("formerArchive names another archive");
+            assert_eq!(says_misnamed, refused.contains("formerArchive"), "{message}");
         }
     }
 }

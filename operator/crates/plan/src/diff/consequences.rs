@@ -56,6 +56,9 @@ fn on_ledgers(change: &FieldChange) -> Option<&'static str> {
         ("spec.policies.weftValidationV1", Set { value, .. }) if *value == true => {
             "this cannot be undone"
         }
+        ("spec.dropLeftoverIndexes", Set { value, .. }) if *value == true => {
+            "peers drop the indexes that the package lacks"
+        }
         ("spec.collections.organizations", Include(_)) => {
             "its peers get the private values, also earlier ones"
         }

@@ -172,7 +172,8 @@ impl Steps<'_> {
             earlier.chaincodes.iter().find(|earlier| earlier.name == chaincode.name)
         });
         let ledger = self.facts.ledgers.get(&channel.id);
-        match ledger.and_then(|ledger| ledger.definitions.get(&chaincode.name)) {
+        let definition = ledger.and_then(|ledger| ledger.definitions.get(&chaincode.name));
+        match definition {
             None => plan.define_chaincode(&subject, chaincode, None),
             Some(Definition::Committed(committed)) => {
                 plan.define_chaincode(&subject, chaincode, Some(&**committed));
@@ -191,8 +192,10 @@ impl Steps<'_> {
                 }
             }
         }
-        // On a machine the package's files and the peers' indexes tell more.
-        if let (Some(earlier), Place::Cluster) = (earlier, self.place) {
+        // On a machine whose peers answer, the package's files and their indexes tell more.
+        let has_only_manifests =
+            self.place == Place::Cluster || matches!(definition, Some(Definition::Unknown { .. }));
+        if let Some(earlier) = earlier.filter(|_| has_only_manifests) {
             for line in left_out_between(earlier, chaincode) {
                 plan.change(&subject, line);
             }

@@ -202,6 +202,40 @@ fn a_cluster_is_warned_of_a_left_out_index_and_a_removed_archive() {
     }
 }
 
+#[test]
+fn a_stopped_machine_is_warned_of_a_left_out_index() {
+    let indexed = with("asset", "indexes: [{name: bySize, fields: [size]}]");
+    for (fields, words) in [
+        ("", "warning: the new package leaves out index"),
+        ("dropLeftoverIndexes: true", "drop index \"bySize/bySize\""),
+        ("dropLeftoverIndexes: true", "peers drop the indexes that the package lacks"),
+    ] {
+        let plan = planned(&indexed, &with("asset", fields), Place::Machine);
+        assert!(plan.iter().any(|line| line.contains(words)), "{words}: {plan:#?}");
+    }
+}
+
+#[test]
+fn an_archive_that_is_left_on_purpose_is_said_to_become_unreadable() {
+    let stored =
+        |storage: &str| with("org1", &format!("peers: {{node: {{storage: {{{storage}}}}}}}"));
+    let before = stored("keep: {blocks: 5}, archive: {volume: {claimName: archive}}");
+    let warning =
+        "organization org1: warning: the blocks in the archive volume:archive become unreadable";
+    for (storage, end) in [
+        ("formerArchive: 'volume:archive'", ""),
+        ("keep: {blocks: 5, withoutArchive: true}", ""),
+        (
+            "formerArchive: 'volume:archive', archive: {volume: {claimName: new-archive}}",
+            ", unless they were copied to the new one",
+        ),
+    ] {
+        let plan = planned(&before, &stored(storage), Place::Machine);
+        assert!(plan.contains(&format!("{warning}{end}")), "{storage}: {plan:#?}");
+    }
+    assert_eq!(planned(&before, &before, Place::Machine), Vec::<String>::new());
+}
+
 /// The lines about joins and early blocks, where the peer `whole` of org1 stops or has no ledger, and
 /// the peer `late` begins with that block.
 fn without_whole_peer(peers: &str, is_surplus: bool, late_start: u64) -> Vec<String> {

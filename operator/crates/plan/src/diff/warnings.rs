@@ -47,8 +47,17 @@ fn pruning(plan: &mut Plan, before: &Network, after: &Network) {
             };
             plan.change(&subject, text);
         }
-        if let Some(lost) = was.archive.and_then(|was| storage::lost_access(&was, group.node)) {
+        let Some(archive) = &was.archive else { continue };
+        if let Some(lost) = storage::lost_access(archive, group.node) {
             plan.change(&subject, format!("refused if a node has pruned: {lost}"));
+        } else if let Some(lost) = storage::access_given_up(archive, group.node) {
+            let may_have_copy = wanted.archive.is_some() && !lost.loses_keys;
+            let unless =
+                if may_have_copy { ", unless they were copied to the new one" } else { "" };
+            let name = lost.archive;
+            let text =
+                format!("warning: the blocks in the archive {name} become unreadable{unless}");
+            plan.change(&subject, text);
         }
     }
 }
