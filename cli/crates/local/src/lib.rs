@@ -19,6 +19,7 @@ mod deletion;
 mod earlier;
 mod environment;
 mod error;
+mod exclusions;
 pub mod expiry;
 pub mod files;
 pub mod hangs;

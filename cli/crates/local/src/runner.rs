@@ -24,6 +24,7 @@ use super::archives::check_archives;
 use super::connection::ConnectionFile;
 use super::earlier::{Earlier, Recorded};
 use super::error::{LocalError, Unready};
+use super::exclusions::unmatched_exclusions;
 use super::files;
 use super::layout::{Layout, ORDERING};
 use super::lock::Lock;
@@ -95,6 +96,7 @@ impl Runner {
         let recorded = Recorded::load(&draft.layout);
         let mut plan = draft.plan(recorded.as_ref()).await;
         draft.plan_indexes(&mut plan, progress).await;
+        unmatched_exclusions(&read.network).iter().for_each(|note| progress.note(note));
         Ok(plan)
     }
 
@@ -228,6 +230,7 @@ impl Runner {
             unused_indexes(network, &self.manifest_folder)
                 .iter()
                 .for_each(|note| progress.note(note));
+            unmatched_exclusions(network).iter().for_each(|note| progress.note(note));
         }
         let step = Step::begin(progress.as_ref(), "certificates");
         self.now = now();
