@@ -349,7 +349,7 @@ fn text(status: &NetworkStatus) -> String {
         let of = chaincode.organization.iter().map(|one| format!("/{one}"));
         let name = format!("{}{} ", chaincode.name, of.collect::<String>());
         let (state, id) = (chaincode.state, &chaincode.package_id);
-        lines.push(format!("{name:<18}{state:<9}{:>9}  {id}", ""));
+        lines.push(format!("{name:<18}{state:<18}  {id}"));
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
     }

@@ -54,7 +54,9 @@ struct DroppedView {
 /// The command line names no index that can be dropped.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum Refusal {
-    #[error("no peer has an index {given:?}; `weft index list` shows them, with their collections")]
+    #[error(
+        "none of the chosen peers has an index {given:?}; `weft index list` shows them, with their collections"
+    )]
     Absent { given: String },
     #[error("several indexes fit {given:?}; name one as DDOC/NAME")]
     Ambiguous { given: String },

@@ -121,7 +121,7 @@ fn only_what_can_pass_keeps_a_node_from_being_ready() {
     let printed = serde_json::json!({
         "nodes": [
             node("a", 9, "blocks 0 to 3"),
-            node("b", 9, "blocks 0 to 3, 2 private writes"),
+            node("b", 9, "blocks 0 to 3, 2 private values"),
             node("c", 8, "1 early block"),
         ],
         "chaincodes": [{"state": "running"}],
@@ -129,5 +129,5 @@ fn only_what_can_pass_keeps_a_node_from_being_ready() {
     });
     let status = Status::read(printed.to_string().as_bytes(), 9);
     assert_eq!(["a", "b", "c"].map(|name| status.is_ready_at(name)), [true, false, false]);
-    assert_eq!(status.to_string(), "b lacks 2 private writes; c is running with 8 of 9 blocks");
+    assert_eq!(status.to_string(), "b lacks 2 private values; c is running with 8 of 9 blocks");
 }

@@ -65,8 +65,9 @@ impl OtherNodes {
                 Ok(rebuilt) => {
                     let verdict = rebuilt.archive(channel)?;
                     with(ledger, |blocks| verdict.apply(blocks))??;
-                    let blocks = repair.blocks();
-                    tracing::info!(%channel, ?blocks, from = address, "repaired an archived segment");
+                    let first_block = repair.blocks().start;
+                    let last_block = repair.blocks().end.saturating_sub(1);
+                    tracing::info!(%channel, first_block, last_block, from = address, "repaired an archived segment");
                     return Ok(());
                 }
                 Err(error) => refusals.push_str(&format!("; {address}: {}", report(&error))),

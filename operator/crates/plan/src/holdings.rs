@@ -141,9 +141,9 @@ impl fmt::Display for Lack {
             Self::Archive => return f.write_str("a readable archive"),
             Self::History(count) => (count, "early block", "early blocks"),
             Self::Newest(count) => (Some(count), "recent block", "recent blocks"),
-            Self::PrivateWrites(count) => (count, "private write", "private writes"),
+            Self::PrivateWrites(count) => (count, "private value", "private values"),
             Self::Segments(count) => (count, "archive segment", "archive segments"),
-            Self::Indexes(count) => (Some(count), "index", "indexes"),
+            Self::Indexes(count) => (Some(count), "index (being built)", "indexes (being built)"),
             Self::Packages(count) => (Some(count), "package", "packages"),
         };
         match count {

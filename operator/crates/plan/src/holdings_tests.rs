@@ -52,7 +52,7 @@ fn each_gauge_is_read_and_shown() {
     ];
     assert_eq!(
         read(NodeKind::Peer, &gauges).summary().unwrap(),
-        "blocks 0 to 39, 3 private writes, 1 archive segment, 2 indexes, 1 package"
+        "blocks 0 to 39, 3 private values, 1 archive segment, 2 indexes (being built), 1 package"
     );
     assert_eq!(read(NodeKind::Peer, &[(FIRST_BLOCK, 0), (PRIVATE_WRITES, 0)]), WHOLE);
     assert_eq!(read(NodeKind::Orderer, &[]), WHOLE);
@@ -131,7 +131,7 @@ fn a_copy_names_what_it_lacks() {
         texts,
         [
             "a lacks blocks 0 to 39 of supply",
-            "a lacks an unknown number of private writes of supply"
+            "a lacks an unknown number of private values of supply"
         ]
     );
     assert_eq!(nodes.shortfalls("b", &needs()), []);
@@ -150,12 +150,12 @@ fn the_last_copy_of_anything_is_not_deleted() {
         (vec![WHOLE], "no other node serves supply"),
         (vec![WHOLE, JOINED], "b lacks blocks 0 to 39 of supply"),
         (vec![unknown, JOINED], "b lacks blocks 0 to 39 of supply"),
-        (vec![WHOLE, LACKING], "b lacks 3 private writes of supply"),
-        (vec![WHOLE, UNSURE], "b lacks an unknown number of private writes of supply"),
+        (vec![WHOLE, LACKING], "b lacks 3 private values of supply"),
+        (vec![WHOLE, UNSURE], "b lacks an unknown number of private values of supply"),
         (vec![WHOLE, unknown], "b lacks an unknown number of early blocks of supply"),
         (vec![WHOLE, DAMAGED], "b lacks 1 archive segment of supply"),
         (vec![WHOLE, BEHIND], "b lacks 2 recent blocks of supply"),
-        (vec![WHOLE, JOINED, LACKING], "c lacks 3 private writes of supply"),
+        (vec![WHOLE, JOINED, LACKING], "c lacks 3 private values of supply"),
     ] {
         assert_eq!(loss(&nodes, &needs()), expected, "{nodes:?}");
     }
@@ -180,7 +180,7 @@ fn the_peer_with_the_history_is_emptied_last() {
     assert!(next(&[WHOLE, JOINED], &["a"]).unwrap_err().is_lasting());
     assert!(!next(&[LACKING, JOINED], &["a", "b"]).unwrap_err().is_lasting());
     let building = Holdings { indexes: 1, ..WHOLE };
-    for (moved, expected) in [(building, "1 index"), (LACKING, "3 private writes")] {
+    for (moved, expected) in [(building, "1 index (being built)"), (LACKING, "3 private values")] {
         let shortfall = next(&[moved, WHOLE, WHOLE], &["b", "c"]).unwrap_err();
         assert_eq!(shortfall.to_string(), format!("a lacks {expected} of supply"));
     }
