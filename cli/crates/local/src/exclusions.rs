@@ -1,24 +1,26 @@
 //! Finds entries of `gateway.hotKeyExclusions` that exclude nothing. A chaincode may be deployed
 //! without the manifest, so they are reported and not refused.
 
+use std::collections::BTreeSet;
+
 use weft_model::Network;
 
 const SETTING: &str = "gateway.hotKeyExclusions";
 
 /// A note for each entry that names no chaincode of the manifest.
 pub(super) fn unmatched_exclusions(network: &Network) -> Vec<String> {
-    let mut known = Vec::new();
+    let mut known = BTreeSet::new();
     for channel in &network.channels {
         for chaincode in &channel.chaincodes {
-            known.push(chaincode.name.clone());
-            known.push(format!("{}.{}", channel.id, chaincode.name));
+            known.insert(chaincode.name.clone());
+            known.insert(format!("{}.{}", channel.id, chaincode.name));
         }
     }
     let mut notes = Vec::new();
     for organization in &network.organizations {
         let Some(entries) = organization.node.config.get(SETTING) else { continue };
         for entry in entries.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
-            if !known.iter().any(|name| name == entry) {
+            if !known.contains(entry) {
                 notes.push(format!(
                     "organization {}: {SETTING} lists {entry:?}, which is no chaincode of the \
                      manifest; a contract that is not listed still takes turns",
