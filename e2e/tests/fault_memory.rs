@@ -14,17 +14,20 @@ use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Streaming;
-use weft_client::{Call, Gateway};
+use weft_client::{Call, Gateway, Orderer};
 use weft_e2e::LocalNetwork;
+use weft_msp::SigningIdentity;
+use weft_protos::common::HeaderType;
 use weft_protos::orderer::{DeliverResponse, deliver_response};
 use weft_types::ChannelId;
+use weft_types::envelope::EnvelopeSpec;
 use weft_types::seek::{Position, Seek};
 
 use crate::support::cgroup::Cgroup;
 use crate::support::faults::metric;
 use crate::support::{
     Node, PATIENCE, Random, Raw, Watch, channel, eventually, is_healthy, node_named, nodes, nonce,
-    now, user, user_tls,
+    now, orderer, user, user_tls,
 };
 
 const MIB: u64 = 1 << 20;
@@ -34,6 +37,8 @@ const PEER_BYTES: u64 = 1024 * MIB;
 /// A transaction has the value twice, as its argument and as its write.
 const VALUE_BYTES: usize = 1_000_000;
 const LARGE_BLOCKS: usize = 3;
+/// Of the other organization's client, in each phase.
+const LEAST_COMMITS: usize = 5;
 
 fn manifest(ordering: &str, channels: usize) -> String {
     let object = |kind: &str, name: &str, spec: &str| {
@@ -207,8 +212,9 @@ async fn confine(network: &LocalNetwork, node: Node) -> Option<Confined> {
     Some(Confined { node, process, _cgroup: cgroup })
 }
 
-/// Clients of org1 that write large values without a pause, and how many they have committed. Every
-/// fourth lets the contract make its value, so that its proposal is small.
+/// Clients that write large values without a pause, and how many they have committed. Every fourth lets
+/// the contract make its value, so that its proposal is small, and another fourth sends straight to
+/// an orderer.
 fn writers(
     network: &LocalNetwork,
     count: usize,
@@ -218,6 +224,16 @@ fn writers(
     let committed = Arc::<AtomicUsize>::default();
     let mut clients = JoinSet::new();
     for (index, (id, _)) in channels.iter().cycle().take(count).enumerate() {
+        if index % 4 == 2 {
+            let signer = user(network, "org1", "admin");
+            clients.spawn(broadcast(
+                orderer(network, "orderer0"),
+                signer,
+                id.clone(),
+                value.clone(),
+            ));
+            continue;
+        }
         let gateway = network.gateway_of(0, id).unwrap();
         let key = format!("writer{index}");
         let call = match index % 4 {
@@ -237,10 +253,28 @@ fn writers(
     (clients, committed)
 }
 
+async fn broadcast(orderer: Orderer, signer: SigningIdentity, channel: ChannelId, value: Bytes) {
+    loop {
+        let spec = EnvelopeSpec {
+            header_type: HeaderType::Message,
+            channel_id: Some(channel.clone()),
+            data: value.clone(),
+            timestamp: now(),
+            nonce: nonce(),
+            tls_cert_hash: Bytes::new(),
+        };
+        let _ = orderer.broadcast(spec.sign(&signer).unwrap()).await;
+        // Nothing else ties it to the pace of the peers.
+        sleep(Duration::from_secs(10)).await;
+    }
+}
+
 /// The times of the commits of a client that writes one small value after the other.
 async fn commit_times(gateway: Gateway, duration: Duration) -> Vec<Instant> {
     let mut times = vec![Instant::now()];
-    while times[0].elapsed() < duration {
+    while times[0].elapsed() < duration || times.len() <= LEAST_COMMITS {
+        let silence = times.last().unwrap().elapsed();
+        assert!(silence < PATIENCE, "the other organization's client does not keep committing");
         let call = Call::new("asset", "Put", ["modest", "v"]);
         match timeout(PATIENCE, gateway.submit(call)).await.expect("the client is starved") {
             Ok(_) => times.push(Instant::now()),
@@ -312,7 +346,6 @@ async fn no_node_is_killed(ordering: &str) {
              and {} small commits, longest gap {longest:.1?}, peaks in MiB {peaks:?}",
             times.len() - 1
         );
-        assert!(times.len() > 3, "the other organization's client does not keep committing");
         if let (Some(reader), 1) = (at_orderer.first_mut(), channels) {
             resume(reader, starts[0].1).await;
         }

@@ -16,8 +16,10 @@ use weft_settings::OrdererSettings;
 use weft_types::ChannelId;
 
 /// Messages of clients and other orderers while they arrive.
-pub(crate) const RECEIVED: ReceivedParts =
-    ReceivedParts { organizations: PROCESS.part(12), strangers: PROCESS.part(4) };
+pub(crate) const RECEIVED: ReceivedParts = ReceivedParts {
+    organizations: PROCESS.part(12).yielding(),
+    strangers: PROCESS.part(4).yielding(),
+};
 /// Envelopes from their admission until a block has them. Consensus makes a few copies of each.
 const ENVELOPES: Size = PROCESS.part(3);
 /// The longest wait for a share of that.
@@ -29,6 +31,10 @@ const MESSAGES: Size = PROCESS.part(6);
 const LOGS: Size = PROCESS.part(6);
 /// A shorter log would send a follower to the ledger after every hiccup.
 const LEAST_LOG_BYTES: usize = 4 << 20;
+/// Blocks while they are read from the disk for readers of the chain.
+const READS: Size = PROCESS.part(4).yielding();
+/// A block's size is known only afterwards. This is a usual one, as it is stored and decoded.
+const READ_BYTES: usize = 4 << 20;
 /// Smaller messages, such as heartbeats and votes, are limited by their number alone.
 pub(crate) const SMALL_MESSAGE_BYTES: usize = 16 << 10;
 
@@ -70,6 +76,9 @@ pub struct Budgets {
     pub(crate) incoming: Shares<(ChannelId, NodeId)>,
     /// By the address of the other orderer.
     outgoing: Mutex<HashMap<String, Shares<ChannelId>>>,
+    reads: Shares<()>,
+    /// Readers wait in line, so that the end of a read wakes only the first.
+    readers: tokio::sync::Mutex<()>,
     /// Each running channel has a clone.
     logs: Arc<Size>,
 }
@@ -89,6 +98,8 @@ impl Budgets {
             envelopes: Shares::sized(ENVELOPES.at_least(chosen_bytes)),
             incoming: Shares::sized(MESSAGES),
             outgoing: Mutex::default(),
+            reads: Shares::sized(READS),
+            readers: tokio::sync::Mutex::default(),
             logs: Arc::new(logs),
         }
     }
@@ -109,6 +120,12 @@ impl Budgets {
     pub(crate) fn outgoing(&self, address: &str) -> Shares<ChannelId> {
         let mut all = self.outgoing.lock();
         all.entry(address.to_owned()).or_insert_with(|| Shares::sized(MESSAGES)).clone()
+    }
+
+    /// Waits until a block may be read from the disk.
+    pub(crate) async fn read(&self) -> Share<()> {
+        let _first = self.readers.lock().await;
+        self.reads.take(&(), READ_BYTES).await
     }
 
     pub(crate) fn log_part(&self) -> LogPart {

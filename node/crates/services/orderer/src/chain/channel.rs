@@ -187,6 +187,10 @@ impl Channel {
         if let Some(block) = self.published.store.cached(number) {
             return Ok(Some(block));
         }
-        blocking(|| self.published.store.block(number)).await
+        let Published { store, context, .. } = &*self.published;
+        // An archive has a budget of its own, and may hang.
+        let is_local = number >= (**store).as_ref().first_kept();
+        let _share = if is_local { Some(context.budgets.read().await) } else { None };
+        blocking(|| store.block(number)).await
     }
 }
