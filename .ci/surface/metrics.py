@@ -73,6 +73,18 @@ def _scraped(exposition: str) -> Iterator[Item]:
             yield from items(name, kind, [label for label in labels if label != "le"])
 
 
+def _statements(nodes: Nodes) -> Iterator[Nodes]:
+    """A block ends a statement without a semicolon, which matters before a `let`."""
+    for part in source.split(nodes, ";"):
+        start = 0
+        for at in range(1, len(part)):
+            before = part[at - 1]
+            if part[at] == "let" and isinstance(before, Group) and before.bracket == "{":
+                yield part[start:at]
+                start = at
+        yield part[start:]
+
+
 class _Reader:
     """Follows `let`, closures and `TABLE.iter().map(...)` to the arguments of each constructor."""
 
@@ -81,7 +93,7 @@ class _Reader:
         self.file = file
 
     def read(self, nodes: Nodes, scope: Scope) -> Iterator[Item]:
-        for statement in source.split(nodes, ";"):
+        for statement in _statements(nodes):
             is_binding = statement[0] == "let" and "=" in statement
             expression = statement[statement.index("=") + 1 :] if is_binding else statement
             value = _value(expression, scope)

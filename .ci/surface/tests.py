@@ -132,6 +132,7 @@ class Source(unittest.TestCase):
         found = self.metrics("""
             const FIGURES: [Figure; 1] = [("rate", "Help, with (brackets.", |it| it.rate)];
             fn register() {
+                if is_wanted { start(); }
                 let gauge = |name: &str, help: &str| {
                     GaugeVec::new(Opts::new(name, help), &[field::CHANNEL])
                 };
