@@ -91,10 +91,15 @@ test('after a join by a snapshot it begins with the first block that the peer ha
         assert.equal((await api.request(route, query)).body.type, 'urn:weft:problem:incomplete');
     }
     assert.equal((await api.get('/keys', { chaincode, partial: true })).items[0].key, later);
-    assert.match(
-        await (await api.fetch('/channels/supply/key?chaincode=asset&key=after')).text(),
-        /The state is incomplete/,
-    );
+    for (const [key, status, notice] of [
+        [later, 200, /The state is incomplete/],
+        [earlier, 503, /no peer had blocks 0 to \d+/],
+    ]) {
+        const query = new URLSearchParams({ chaincode, key });
+        const page = await api.fetch(`/channels/supply/key?${query}`);
+        assert.equal(page.status, status);
+        assert.match(await page.text(), notice);
+    }
     await api.stop();
 });
 

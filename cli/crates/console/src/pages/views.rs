@@ -12,7 +12,7 @@ use crate::operations::parameters::{Answer, Nothing};
 use crate::operations::{
     certificates, config, contracts, ledger, overview, pending, search, state,
 };
-use crate::problem::Problem;
+use crate::problem::{Kind, Problem};
 use crate::scope::{Scope, query_of};
 
 const RECENT_TRANSACTIONS: u16 = 6;
@@ -157,11 +157,17 @@ pub(super) async fn key(mut scope: Scope) -> Answer<Value> {
         Ok(json!({"key": key, "value": value, "last": last, "changes": changes, "gaps": gaps, "list": {"next": history.next}}))
     });
     let content = content.await?;
-    if content["last"].is_null() {
-        Err(Problem::not_found("key in the index"))
-    } else {
-        Ok(content)
+    if !content["last"].is_null() {
+        return Ok(content);
     }
+    let Some(gap) = content["gaps"].get(0) else {
+        return Err(Problem::not_found("key in the index"));
+    };
+    let detail = format!(
+        "no peer had blocks {} to {}, which may have written this key: ask the contract",
+        gap["firstBlock"], gap["lastBlock"]
+    );
+    Err(Problem::new(Kind::Incomplete, detail))
 }
 
 pub(super) async fn contracts(scope: Scope) -> Answer<Value> {
