@@ -19,7 +19,12 @@ use weft_types::seek::Position;
 
 /// Starts a node that was killed again, with its port for copies open. Returns the port's address.
 pub async fn with_port(node: &Node, awaits: bool) -> (Child, String) {
-    let address = format!("127.0.0.1:{}", weft_testkit::free_port());
+    // The ports of a killed node look free.
+    let own_addresses = [&node.grpc, &node.extra, &node.operations];
+    let address = std::iter::repeat_with(|| format!(":{}", weft_testkit::free_port()))
+        .find(|port| !own_addresses.iter().any(|own| own.ends_with(port)))
+        .map(|port| format!("127.0.0.1{port}"))
+        .unwrap();
     if awaits {
         std::fs::remove_dir_all(node.folder.join("data")).unwrap();
     }
