@@ -137,7 +137,8 @@ mod tests {
         let hang = |address: &str| Hang { address: address.to_owned(), at_ms: 3_600_000 };
         let hangs = vec![hang("10.0.0.7:9999"), hang("[fd00::7]:9999")];
         let reports = Reports { unanswered: Vec::new(), hangs };
-        let (before, after) = ("1970-01-01T00:30:00Z", "1970-01-01T01:00:01Z");
+        let before = "1970-01-01T00:30:00Z";
+        let after = "1970-01-01T01:00:01Z";
         assert!(reports.is_hung(&pod(before, &["10.0.0.7"])));
         assert!(reports.is_hung(&pod(before, &["10.0.0.8", "fd00::7"])));
         assert!(!reports.is_hung(&pod(before, &["10.0.0.8"])));

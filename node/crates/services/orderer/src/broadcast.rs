@@ -65,7 +65,8 @@ impl AtomicBroadcast for BroadcastService {
     ) -> Result<Response<Self::BroadcastStream>, RpcStatus> {
         let call = Call::of(&request).cloned();
         let (sender, answers) = mpsc::channel(TOGETHER);
-        let (service, requests) = (self.clone(), RequestStream::new(request));
+        let service = self.clone();
+        let requests = RequestStream::new(request);
         tokio::spawn(async move {
             tokio::select! {
                 () = service.read(requests, call, &sender) => {}

@@ -325,7 +325,8 @@ impl Exchange {
         let Self { connection, key, unstarted, unanswered, .. } = self;
         message.channel_id.clone_from(&key.channel);
         message.txid.clone_from(&key.tx_id);
-        let (size, limit) = (message.encoded_len(), connection.max_message_bytes);
+        let size = message.encoded_len();
+        let limit = connection.max_message_bytes;
         if size > limit {
             return Err(ExecuteError::TooLarge { size, limit });
         }

@@ -152,7 +152,8 @@ pub(crate) struct Watched<'a> {
 impl Watched<'_> {
     /// The stream's standing has changed.
     pub(crate) fn on_standing(&mut self, standing: Standing) {
-        let (chaincode, address) = (self.id, self.address);
+        let chaincode = self.id;
+        let address = self.address;
         match standing {
             Standing::Answering => tracing::info!(chaincode, address, "a contract answers again"),
             Standing::Unresponsive => {
