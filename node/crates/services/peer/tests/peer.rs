@@ -27,6 +27,7 @@ use weft_ledger::kv::{Kv, KvError};
 use weft_msp::{MspManager, NodeRole, SigningIdentity};
 use weft_ops::health::Health;
 use weft_peer::peer::{Peer, PeerOptions};
+use weft_protos::codec::BoundedCodec;
 use weft_protos::common::{Block, BlockchainInfo, Status};
 use weft_protos::gateway::EvaluateRequest;
 use weft_protos::gateway::gateway_client::GatewayClient;
@@ -34,8 +35,8 @@ use weft_protos::peer::chaincode_support_client::ChaincodeSupportClient;
 use weft_protos::peer::deliver_client::DeliverClient;
 use weft_protos::peer::endorser_client::EndorserClient;
 use weft_protos::peer::{
-    ChaincodeId, ChaincodeMessage, ChannelQueryResponse, ProposalResponse, chaincode_message,
-    deliver_response,
+    ChaincodeId, ChaincodeMessage, ChannelQueryResponse, ProposalResponse, SignedProposal,
+    chaincode_message, deliver_response,
 };
 use weft_rpc::clock;
 use weft_rpc::connect::{
@@ -284,6 +285,54 @@ async fn a_peer_in_development_takes_programs_with_and_without_tls_and_says_so()
     assert_eq!(health.run().await, []);
     let degraded = health.degraded();
     assert_eq!(degraded[0].component, "chaincode/development");
+    peer.shutdown().await;
+}
+
+/// Sends a large proposal and keeps its call open. Returns the code of its refusal.
+async fn hold_proposal(transport: Transport, proposal_bytes: Bytes) -> Code {
+    let proposal = SignedProposal { proposal_bytes, ..Default::default() };
+    let request =
+        tonic::Request::new(tokio_stream::iter([proposal]).chain(tokio_stream::pending()));
+    let path = "/protos.Endorser/ProcessProposal".parse().unwrap();
+    let codec = BoundedCodec::<SignedProposal, ProposalResponse>::default();
+    let mut grpc = tonic::client::Grpc::new(transport);
+    grpc.ready().await.unwrap();
+    grpc.client_streaming(request, path, codec).await.unwrap_err().code()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn writers_that_fill_their_share_do_not_end_a_contracts_stream() {
+    let world = World::new().await;
+    // Without certificates, the writers and the contract are one holder: their address.
+    let change = |settings: &mut PeerSettings| {
+        settings.chaincode.development = true;
+        // Room for one large message at a time.
+        settings.limits.stranger_receive_bytes = 2;
+        settings.limits.shutdown_timeout = Duration::from_millis(100);
+    };
+    let peer = world.start(&[], Arc::new(MemoryStores::default()), &Health::new(), change).await;
+    let transport = world.connect(&peer).await;
+    let large = Bytes::from(vec![1; 64 << 10]);
+    let writers = [0; 2].map(|_| Box::pin(hold_proposal(transport.clone(), large.clone())));
+    let (refusal, _, _admitted) = futures::future::select_all(writers).await;
+    assert_eq!(refusal, Code::ResourceExhausted);
+
+    let message = |kind: chaincode_message::Type, payload: Bytes| ChaincodeMessage {
+        r#type: kind.into(),
+        payload,
+        ..Default::default()
+    };
+    let id = ChaincodeId { name: "asset:1.0".to_owned(), ..Default::default() };
+    let register = message(chaincode_message::Type::Register, id.encode_to_vec().into());
+    let write = message(chaincode_message::Type::PutState, large);
+    let messages = tokio_stream::iter([register, write]).chain(tokio_stream::pending());
+    let address = format!("http://{}", peer.chaincode_address().unwrap());
+    let port = Transport::from_shared(address).unwrap().connect().await.unwrap();
+    let answers = ChaincodeSupportClient::new(port).register(messages).await.unwrap();
+    // The write belongs to no transaction, which the peer tells a contract on a stream that lives.
+    let mut kinds = answers.into_inner().map(|answer| answer.unwrap().r#type());
+    let answered = kinds.any(|kind| kind == chaincode_message::Type::Error);
+    assert!(tokio::time::timeout(Duration::from_secs(5), answered).await.unwrap());
     peer.shutdown().await;
 }
 

@@ -211,12 +211,18 @@ pin_project_lite::pin_project! {
         inner: B,
         call: Option<Call>,
         waiting: Option<Waiting>,
+        // A link is never refused: its one frame waits without a share.
+        is_link: bool,
     }
 }
 
 impl<B> HeldBody<B> {
     pub(super) fn new(inner: B, call: Call) -> Self {
-        Self { inner, call: Some(call), waiting: None }
+        Self { inner, call: Some(call), waiting: None, is_link: false }
+    }
+
+    pub(super) fn of_link(inner: B, call: Call) -> Self {
+        Self { inner, call: Some(call), waiting: None, is_link: true }
     }
 }
 
@@ -249,7 +255,7 @@ impl<B: Body<Data = Bytes>> Body for HeldBody<B> {
         if let Poll::Ready(share) = call.budget().sent.of(&holder).poll_take(&holder, bytes, cx) {
             return Poll::Ready(Some(Ok(Frame::data(counted(waiting.data, share)))));
         }
-        if waiting.share.is_none() && bytes > ALLOWANCE {
+        if waiting.share.is_none() && bytes > ALLOWANCE && !*this.is_link {
             match call.reserve(call.budget().received_units(&holder, bytes)) {
                 Ok(share) => waiting.share = Some(share),
                 Err(exhausted) => {

@@ -70,7 +70,7 @@ where
             }
         };
         let inner = self.inner.call(Request::from_parts(parts, body));
-        BudgetedFuture::Entered { inner, call: Some(call) }
+        BudgetedFuture::Entered { inner, call: Some(call), is_link: method.is_link() }
     }
 }
 
@@ -84,6 +84,7 @@ pin_project_lite::pin_project! {
             #[pin]
             inner: F,
             call: Option<Call>,
+            is_link: bool,
         },
     }
 }
@@ -101,9 +102,10 @@ where
                 let status = status.take().unwrap_or_else(|| Status::resource_exhausted(""));
                 Poll::Ready(Ok(status.into_http()))
             }
-            BudgetedProjection::Entered { inner, call } => {
+            BudgetedProjection::Entered { inner, call, is_link } => {
                 let response = ready!(inner.poll(cx))?;
                 Poll::Ready(Ok(response.map(|body| match call.take() {
+                    Some(call) if *is_link => HeldBody::of_link(body, call),
                     Some(call) => HeldBody::new(body, call),
                     None => HeldBody::default(),
                 })))

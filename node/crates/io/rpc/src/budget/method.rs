@@ -17,6 +17,8 @@ const QUERIES: [&str; 7] = [
 /// Methods between nodes, which send large messages once the first one has authenticated them.
 const BETWEEN_NODES: [&str; 3] =
     ["/gossip.Gossip/GossipStream", "/orderer.Cluster/Step", "/orderer.ClusterNodeService/Step"];
+/// The stream of a contract that connects to its peer.
+const REGISTER: &str = "/protos.ChaincodeSupport/Register";
 
 /// Streams that clients open before they have a message. Fabric's `peer` command opens Broadcast
 /// first and then waits for endorsements, which may have to start a contract.
@@ -58,6 +60,13 @@ impl Method {
     pub(super) fn is_opened_early(&self) -> bool {
         OPENED_EARLY.contains(&self.path)
     }
+
+    /// Whether the stream is the link to a node or a contract. Links are few, and each carries the
+    /// work of many callers.
+    pub(super) fn is_link(&self) -> bool {
+        self.requests == Requests::Many
+            && (self.path == REGISTER || BETWEEN_NODES.contains(&self.path))
+    }
 }
 
 #[cfg(test)]
@@ -66,7 +75,7 @@ mod tests {
 
     #[test]
     fn every_method_named_here_exists() {
-        for path in QUERIES.iter().chain(&BETWEEN_NODES).chain(&OPENED_EARLY) {
+        for path in QUERIES.iter().chain(&BETWEEN_NODES).chain(&OPENED_EARLY).chain(&[REGISTER]) {
             assert!(methods::find(path).is_some(), "{path}");
         }
     }

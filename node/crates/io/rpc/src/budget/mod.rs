@@ -9,7 +9,7 @@
 //! | --- | --- | --- |
 //! | calls | from the head of the request to the end of the response | RESOURCE_EXHAUSTED |
 //! | bytes received | from their arrival until the message is processed; the first [`ALLOWANCE`] bytes of each call are free | RESOURCE_EXHAUSTED |
-//! | bytes sent | from the encoding until they are sent | the response waits and counts as received; see also [`Responder`] |
+//! | bytes sent | from the encoding until they are sent | the response waits, and counts as received unless it is for a node or a contract; see also [`Responder`] |
 //! | early streams | from the deadline of a first message until that message begins | DEADLINE_EXCEEDED |
 //! | slots of a service | by the service, once the caller is authenticated | RESOURCE_EXHAUSTED |
 //!
@@ -113,7 +113,7 @@ impl From<&Limits> for BudgetOptions {
     }
 }
 
-/// The budget of a process. Clones share it; use one for all listeners.
+/// The budget of a process. Clones share it; use one for all listeners of clients and nodes.
 #[derive(Debug, Clone)]
 pub struct Budget(Arc<Inner>);
 

@@ -5,6 +5,7 @@ use futures::StreamExt;
 use http_body::Frame;
 use http_body_util::{BodyExt, StreamBody};
 use tonic::Code;
+use tower::{Layer as _, ServiceExt as _};
 use weft_protos::methods::Requests;
 use weft_types::MspId;
 
@@ -291,6 +292,35 @@ async fn answers_that_wait_count_and_are_refused_beyond_the_budget() {
         }
     };
     assert_eq!((leaving.len(), waiting.len(), refusal.code()), (1, 3, Code::ResourceExhausted));
+}
+
+/// The body of a large response to a call without an address.
+async fn large_response(budget: &Budget, path: &str) -> HeldBody<http_body_util::Full<Bytes>> {
+    let service = tower::service_fn(|_: http::Request<tonic::body::Body>| async {
+        let body = http_body_util::Full::new(Bytes::from(vec![1; 60 * KIB]));
+        Ok::<_, Status>(http::Response::new(body))
+    });
+    let request = http::Request::post(path).body(tonic::body::Body::empty()).unwrap();
+    BudgetLayer(budget.clone()).layer(service).oneshot(request).await.unwrap().into_body()
+}
+
+#[tokio::test]
+async fn streams_of_contracts_and_nodes_wait_where_clients_are_refused() {
+    let budget = budget();
+    let caller = Holder::address(SocketAddr::from(([0, 0, 0, 0], 0)));
+    let _received = budget.0.received.take(&caller, 800 * KIB).unwrap();
+    for path in ["/protos.ChaincodeSupport/Register", "/gossip.Gossip/GossipStream"] {
+        let sent = budget.0.sent.take(&caller, 80 * KIB).unwrap();
+        let mut client = large_response(&budget, "/protos.Deliver/Deliver").await;
+        let trailers = client.frame().await.unwrap().unwrap().into_trailers().unwrap();
+        assert_eq!(Status::from_header_map(&trailers).unwrap().code(), Code::ResourceExhausted);
+
+        let mut link = large_response(&budget, path).await;
+        assert!(futures::poll!(std::pin::pin!(link.frame())).is_pending(), "{path}");
+        drop(sent);
+        let data = link.frame().await.unwrap().unwrap().into_data().unwrap();
+        assert_eq!(data.len(), 60 * KIB);
+    }
 }
 
 #[test]

@@ -104,7 +104,9 @@ pub(super) async fn bind(options: &PeerOptions) -> Result<Listeners, StartError>
     } else {
         let security = Security::tls(&options.contract_tls, contract_auth(settings));
         let bound = GrpcServer::bind(&settings.chaincode.listen, grpc, security, Some(metrics));
-        let bound = bound.await.map_err(listen("contracts"))?.with_budget(&budget);
+        // It keeps a budget of its own. A contract has the same holder as its organization's clients,
+        // and one refused message would end all its transactions.
+        let bound = bound.await.map_err(listen("contracts"))?;
         Some(if settings.chaincode.allows_anonymous() { bound.accepting_plain() } else { bound })
     };
     Ok(Listeners { main, chaincode, refusals })
