@@ -41,6 +41,8 @@ struct Pool<K> {
     size: Size,
     used: usize,
     held: HashMap<K, usize>,
+    /// Holders that have waited in vain, each until a release leaves it fewer than these units.
+    stalled: HashMap<K, usize>,
     /// Waiters for free units.
     waiting: Vec<Waker>,
 }
@@ -61,7 +63,13 @@ impl<K: Clone + Eq + Hash> Shares<K> {
     /// A pool whose size may change.
     #[must_use]
     pub fn sized(size: Size) -> Self {
-        let pool = Pool { size, used: 0, held: HashMap::new(), waiting: Vec::new() };
+        let pool = Pool {
+            size,
+            used: 0,
+            held: HashMap::new(),
+            stalled: HashMap::new(),
+            waiting: Vec::new(),
+        };
         Self(Arc::new(Mutex::new(pool)))
     }
 
@@ -128,7 +136,21 @@ impl<K: Clone + Eq + Hash> Shares<K> {
     /// Units of one holder.
     #[must_use]
     pub fn held_by(&self, holder: &K) -> usize {
-        self.0.lock().held.get(holder).copied().unwrap_or(0)
+        self.0.lock().held_by(holder)
+    }
+
+    /// Notes that a holder has waited in vain. It is stalled until it holds less than now; if it
+    /// holds nothing, until it has taken units and released them.
+    pub fn mark_stalled(&self, holder: &K) {
+        let mut pool = self.0.lock();
+        let held = pool.held_by(holder);
+        pool.stalled.insert(holder.clone(), held.max(1));
+    }
+
+    /// Whether a holder is still [stalled](Self::mark_stalled).
+    #[must_use]
+    pub fn is_stalled(&self, holder: &K) -> bool {
+        self.0.lock().stalled.contains_key(holder)
     }
 }
 
@@ -137,9 +159,13 @@ impl<K: Clone + Eq + Hash> Pool<K> {
         self.size.total().saturating_sub(self.used)
     }
 
+    fn held_by(&self, holder: &K) -> usize {
+        self.held.get(holder).copied().unwrap_or(0)
+    }
+
     fn take(&mut self, holder: &K, units: usize) -> Result<(), Exhausted> {
         let free = self.free().checked_sub(units).ok_or(Exhausted::Pool)?;
-        let before = self.held.get(holder).copied().unwrap_or(0);
+        let before = self.held_by(holder);
         let held = before.saturating_add(units);
         if held > free.saturating_mul(FACTOR) || before >= self.size.enough_for_one() {
             return Err(Exhausted::Holder);
@@ -158,6 +184,9 @@ impl<K: Clone + Eq + Hash> Pool<K> {
             if *held == 0 {
                 self.held.remove(holder);
             }
+        }
+        if self.stalled.get(holder).is_some_and(|level| self.held_by(holder) < *level) {
+            self.stalled.remove(holder);
         }
         std::mem::take(&mut self.waiting)
     }

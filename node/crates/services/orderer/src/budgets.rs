@@ -63,9 +63,17 @@ impl Claim {
         self.budget.try_take(&self.submitter, self.budget.fitted(self.bytes)).ok()
     }
 
-    /// Waits for the room, but not for long.
+    /// Waits for the room, but not for long. After a wait in vain, the submitter's envelopes do not
+    /// wait until some of its earlier ones have left: a gateway's stream has other channels too.
     pub(crate) async fn soon(&self) -> Option<Room> {
-        timeout(ROOM_TIMEOUT, self.budget.take(&self.submitter, self.bytes)).await.ok()
+        if self.budget.is_stalled(&self.submitter) {
+            return self.now();
+        }
+        let room = timeout(ROOM_TIMEOUT, self.budget.take(&self.submitter, self.bytes)).await.ok();
+        if room.is_none() {
+            self.budget.mark_stalled(&self.submitter);
+        }
+        room
     }
 }
 
@@ -138,5 +146,43 @@ impl LogPart {
     pub(crate) fn bytes(&self) -> usize {
         let channels = Arc::strong_count(&self.0).saturating_sub(1).max(1);
         (self.0.total() / channels).max(LEAST_LOG_BYTES)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+
+    async fn time_to_refuse(claim: &Claim) -> Duration {
+        let started = Instant::now();
+        assert!(claim.soon().await.is_none());
+        started.elapsed()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stuck_channel_delays_a_stream_once_until_it_moves_again() {
+        let budget = Shares::new(100);
+        let claim = |channel: &str, bytes: usize| {
+            let channel = ChannelId::new(channel).unwrap();
+            let submitter = Submitter { channel, signer: Holder::signer(&[]), is_forwarded: false };
+            Claim { budget: budget.clone(), submitter, bytes }
+        };
+        let stuck = claim("stuck", 35);
+        let first = stuck.now().unwrap();
+        let _second = stuck.now().unwrap();
+        assert!(time_to_refuse(&stuck).await >= ROOM_TIMEOUT);
+        assert_eq!(time_to_refuse(&stuck).await, Duration::ZERO);
+
+        // Envelopes that come and go beside the stuck ones are no progress.
+        drop(claim("healthy", 10).soon().await.unwrap());
+        drop(claim("stuck", 1).soon().await.unwrap());
+        assert_eq!(time_to_refuse(&stuck).await, Duration::ZERO);
+
+        // A channel that orders again slows its clients down, however soon its share is full.
+        drop(first);
+        let _third = stuck.now().unwrap();
+        assert!(time_to_refuse(&stuck).await >= ROOM_TIMEOUT);
     }
 }
