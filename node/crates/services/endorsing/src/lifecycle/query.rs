@@ -131,7 +131,12 @@ impl ChannelCall<'_> {
     ) -> Result<QueryApprovedChaincodeDefinitionsResult, FunctionError> {
         let mut all = Vec::new();
         for (name, sequence) in self.approved_names()? {
-            let Some(found) = self.approved(&name, sequence)? else { continue };
+            let found = match self.approved(&name, sequence) {
+                // This peer has the values of an approval that a later one has replaced.
+                Err(FunctionError::Layout(error)) if is_missing(&error) => None,
+                found => found?,
+            };
+            let Some(found) = found else { continue };
             let parameters = found.parameters;
             all.push(ApprovedChaincodeDefinition {
                 name,
@@ -148,13 +153,14 @@ impl ChannelCall<'_> {
         Ok(QueryApprovedChaincodeDefinitionsResult { approved_chaincode_definitions: all })
     }
 
-    fn approved_names(&mut self) -> Result<Vec<(String, i64)>, FunctionError> {
+    fn approved_names(&self) -> Result<Vec<(String, i64)>, FunctionError> {
         let collection = implicit_collection(self.msp_id().as_str());
         let prefix = layout::metadata_key(NAMESPACES, "");
         let end = format!("{prefix}\u{7f}");
         let range = (prefix.as_str(), end.as_str());
-        let found = self.simulator.private_range(NAMESPACE, &collection, range, usize::MAX);
-        let found = found.map_err(FunctionError::PrivateRange)?;
+        // The simulator's range fails while any value is lacking, and old approvals may never come.
+        let found = self.simulator.state().private_range(NAMESPACE, &collection, range, usize::MAX);
+        let found = found.map_err(FunctionError::Range)?;
         let mut names: Vec<(String, i64)> = found
             .iter()
             .filter_map(|(key, _)| {

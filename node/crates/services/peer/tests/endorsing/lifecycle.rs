@@ -200,6 +200,31 @@ async fn a_peer_that_did_not_endorse_finds_the_approved_package() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_lacks_some_approvals_lists_those_that_it_has() {
+    let world = World::new().await;
+    let asked = world.peer(1).await;
+    let other = world.peer(1).await;
+    let admin = world.admin(1);
+    for (name, version, endorser) in [
+        ("held", "1.0", &asked),
+        ("lacking", "1.0", &other),
+        ("replaced", "1.0", &asked),
+        ("replaced", "2.0", &other),
+    ] {
+        let draft = Draft { version: version.to_owned(), ..Draft::new(name) };
+        let approve = draft.approve(admin, "label:00");
+        let code = world.transact(admin, &approve, &[endorser], &[&asked, &other]).await;
+        assert_eq!(code, ValidationCode::Valid);
+    }
+    let args = QueryApprovedChaincodeDefinitionsArgs {};
+    let response = asked.lifecycle(admin, "QueryApprovedChaincodeDefinitions", &args).await;
+    assert_eq!(response.status, 200, "{}", response.message);
+    let all = QueryApprovedChaincodeDefinitionsResult::decode(response.payload).unwrap();
+    let names = all.approved_chaincode_definitions.iter().map(|approved| approved.name.as_str());
+    assert_eq!(Vec::from_iter(names), ["held"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn definitions_that_break_a_rule_are_refused() {
     let world = World::new().await;
     let (one, two) = (world.peer(1).await, world.peer(2).await);
