@@ -52,14 +52,16 @@ pub struct Submitter {
 pub type Room = Share<Submitter>;
 
 /// An envelope's request for [`Room`].
-pub(crate) struct Claim {
+pub struct Claim {
     budget: Shares<Submitter>,
     submitter: Submitter,
     bytes: usize,
 }
 
 impl Claim {
-    pub(crate) fn now(&self) -> Option<Room> {
+    /// The room, if it is free.
+    #[must_use]
+    pub fn now(&self) -> Option<Room> {
         self.budget.try_take(&self.submitter, self.budget.fitted(self.bytes)).ok()
     }
 

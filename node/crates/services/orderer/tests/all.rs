@@ -9,5 +9,6 @@ mod channels;
 mod cluster;
 mod fabric;
 mod failover;
+mod forward;
 mod services;
 mod signed;

@@ -12,6 +12,7 @@ use std::sync::{Arc, Weak};
 
 use tokio::sync::watch;
 use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
 use weft_engine::NodeId;
 use weft_ordering::chain::ChannelStatus;
 use weft_ordering::outcome::Outcome;
@@ -21,7 +22,7 @@ use weft_protos::orderer::{SubmitRequest, SubmitResponse};
 use super::channel::Channel;
 use super::queue::unavailable;
 use crate::answer::Pending;
-use crate::budgets::Room;
+use crate::budgets::{Room, SMALL_MESSAGE_BYTES};
 use crate::links::Submitted;
 
 const IN_DOUBT: &str =
@@ -61,11 +62,21 @@ impl Channel {
             return Pending::Ready(unavailable("the leader cannot be reached"));
         };
         let (channel, status) = (Arc::downgrade(self), self.watch_status());
+        let is_small = envelope.payload.len() <= SMALL_MESSAGE_BYTES;
         let forwarded = Forwarded { channel, status, envelope, room, sequence, config };
         let limit = self.published.context.settings.cluster.rpc_timeout;
-        Pending::Later(Box::pin(async move {
+        let outcome = async move {
             let answered = timeout(limit, forwarded.follow(leader, answer)).await;
             answered.unwrap_or_else(|_| unavailable("the leader did not answer in time"))
+        };
+        if is_small {
+            return Pending::Later(Box::pin(outcome));
+        }
+        // An outcome is polled only when its stream wants the answer. A task frees the room as soon
+        // as the leader has answered, which is worth its cost for a large envelope.
+        let task = AbortOnDropHandle::new(self.published.context.runtime.spawn(outcome));
+        Pending::Later(Box::pin(async move {
+            task.await.unwrap_or_else(|_| unavailable("the orderer is stopping"))
         }))
     }
 

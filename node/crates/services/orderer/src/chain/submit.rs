@@ -60,7 +60,7 @@ impl Channel {
     }
 
     /// A validated envelope's claim on the queues of all channels.
-    pub(crate) fn claim(&self, checked: &Checked) -> Claim {
+    pub fn claim(&self, checked: &Checked) -> Claim {
         let budgets = &self.published.context.budgets;
         budgets.claim(self.submitter(&checked.creator, false), checked.envelope.encoded_len())
     }

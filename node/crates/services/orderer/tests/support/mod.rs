@@ -186,6 +186,8 @@ pub struct Node {
     pub stores: Arc<DiskStores>,
     pub handle: Option<OrdererHandle>,
     pub participation: Option<String>,
+    /// The metrics of its latest start.
+    pub registry: prometheus::Registry,
     tls_root: weft_crypto::Certificate,
 }
 
@@ -205,6 +207,7 @@ impl Node {
             stores: Arc::default(),
             handle: None,
             participation: None,
+            registry: prometheus::Registry::new(),
             tls_root: network.orderer_org.tls_ca.certificate().clone(),
         }
     }
@@ -232,13 +235,14 @@ impl Node {
             roots(network),
             roots(network),
         );
+        self.registry = prometheus::Registry::new();
         let parts = OrdererParts {
             settings,
             identity: self.msp.identity().clone(),
             tls,
             admin_roots: roots(network),
             stores: self.stores.clone(),
-            registry: prometheus::Registry::new(),
+            registry: self.registry.clone(),
             health: weft_ops::health::Health::new(),
         };
         let handle = Orderer::start(parts).await.unwrap();
