@@ -38,7 +38,7 @@ pub mod snapshot;
 pub mod stores;
 pub mod triggers;
 pub mod update;
-mod volumes;
+pub mod volumes;
 pub mod watch;
 
 use std::collections::HashMap;

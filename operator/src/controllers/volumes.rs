@@ -190,17 +190,37 @@ fn under_way(node: &str, why: &str) -> Volumes {
 /// A node whose claim is missing, or not the cached one: a cache may not show the last move.
 async fn without_volume(context: &Context, spec: &GroupSpec) -> Result<Option<String>, ApplyError> {
     for node in &spec.nodes {
-        let live =
-            context.applier.get::<PersistentVolumeClaim>(&spec.namespace, &node.name).await?;
+        let live = lasting_claim(context, node).await?;
         let seen = find(&context.stores.volumes, &spec.namespace, &node.name);
-        if live.is_none_or(|live| {
-            live.metadata.deletion_timestamp.is_some()
-                || live.uid() != seen.and_then(|one| one.uid())
-        }) {
+        if live.is_none_or(|live| live.uid() != seen.and_then(|one| one.uid())) {
             return Ok(Some(node.name.clone()));
         }
     }
     Ok(None)
+}
+
+/// Those of the `nodes` whose ledgers count as copies when another node's are deleted. A pod still
+/// answers while its claim is being deleted, and the ledgers then go with the pod.
+///
+/// # Errors
+/// [`ApplyError`] if a claim cannot be read.
+pub async fn staying(context: &Context, nodes: &[Node]) -> Result<Vec<NodeRef>, ApplyError> {
+    let mut found = Vec::new();
+    for node in nodes {
+        if lasting_claim(context, node).await?.is_some() {
+            found.push(endpoints::node_ref(context, node));
+        }
+    }
+    Ok(found)
+}
+
+/// A node's claim as the API server has it now, unless it is being deleted.
+async fn lasting_claim(
+    context: &Context,
+    node: &Node,
+) -> Result<Option<PersistentVolumeClaim>, ApplyError> {
+    let live = context.applier.get::<PersistentVolumeClaim>(&node.namespace, &node.name).await?;
+    Ok(live.filter(|claim| claim.metadata.deletion_timestamp.is_none()))
 }
 
 /// The channels that every node of the group should have, each with the greatest height `seen`.

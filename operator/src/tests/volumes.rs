@@ -7,6 +7,8 @@ use weft_apiserver::{ApiServer, Call, Fault, Verb};
 use super::operator::{NAMESPACE, Operator, apply_manifest};
 use super::refusals::{image_of, message, settled, tried};
 use super::runs::{PLURAL, SMALL, bring_about, condition};
+use crate::controllers::snapshot::Snapshot;
+use crate::controllers::{endpoints, volumes};
 
 const CLAIM: &str = "PersistentVolumeClaim";
 
@@ -59,6 +61,31 @@ async fn a_surplus_peer_that_does_not_answer_keeps_a_volume_that_may_have_data()
     };
     assert_eq!(left("StatefulSet"), [false, false]);
     assert_eq!(left(CLAIM), [true, false]);
+}
+
+#[tokio::test]
+async fn a_node_whose_claim_is_gone_or_being_deleted_counts_as_no_copy() {
+    let server = ApiServer::new();
+    bring_about(&server, &SMALL.replace("replicas: 1", "replicas: 3"), None).await;
+    let operator = Operator::start(&server).await;
+    // The cache shows none of the deletions.
+    server.hold(CLAIM);
+    for in_use in ["basic-orderer-0", "org1-peer-0"] {
+        server.edit(CLAIM, NAMESPACE, in_use, |claim| {
+            claim["metadata"]["finalizers"] = json!(["kubernetes.io/pvc-protection"]);
+        });
+    }
+    for name in ["basic-orderer-0", "basic-orderer-1", "org1-peer-0", "org1-peer-1"] {
+        server.delete(CLAIM, NAMESPACE, name);
+    }
+    let context = &operator.context;
+    let snapshot = Snapshot::of_network(&context.stores, NAMESPACE, "basic");
+    let network = snapshot.network.as_ref().unwrap();
+    let mut nodes = endpoints::orderers(context, &snapshot, network).wanted;
+    nodes.extend(endpoints::peers(&snapshot, network, &["org1".to_owned()]));
+    let staying = volumes::staying(context, &nodes).await.unwrap();
+    let names: Vec<&str> = staying.iter().map(|node| node.name.as_str()).collect();
+    assert_eq!(names, ["basic-orderer-2", "org1-peer-2"]);
 }
 
 #[tokio::test]

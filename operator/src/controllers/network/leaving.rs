@@ -10,10 +10,12 @@ use weft_model::text::report;
 use weft_objects::topology::Node;
 
 use super::retained::Retained;
+use crate::apply::ApplyError;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints::{self, Orderers};
 use crate::controllers::snapshot::Snapshot;
 use crate::controllers::stores::find;
+use crate::controllers::volumes;
 
 /// The surplus orderers of a network.
 #[derive(Clone, Debug, Default)]
@@ -26,20 +28,23 @@ pub(super) struct Leaving {
 
 /// Asks surplus orderers that no channel needs any more to leave their channels. The channels'
 /// controller takes them off the consenters first.
+///
+/// # Errors
+/// [`ApplyError`] if a claim cannot be read.
 pub(super) async fn leave(
     context: &Context,
     snapshot: &Snapshot,
     network: &Network,
     orderers: &Orderers,
     retained: &Retained,
-) -> Leaving {
+) -> Result<Leaving, ApplyError> {
     let mut leaving = Leaving::default();
     if orderers.surplus.is_empty() {
-        return leaving;
+        return Ok(leaving);
     }
     let access = endpoints::access(context, snapshot, network);
-    let staying: Vec<NodeRef> =
-        orderers.wanted.iter().map(|node| endpoints::node_ref(context, node)).collect();
+    // Without orderers here, the channels were handed over to another ordering service.
+    let is_handed_over = orderers.wanted.is_empty();
     for node in orderers.surplus.iter().rev() {
         if let Some(why) = needed(context, snapshot, network, node) {
             leaving.waiting = Some(why);
@@ -49,7 +54,9 @@ pub(super) async fn leave(
         let runs = find(&context.stores.stateful_sets, &node.namespace, &node.name).is_some();
         let left = match runs {
             true => {
-                leave_channels(&access, &endpoints::node_ref(context, node), &staying, retained)
+                let staying = volumes::staying(context, &orderers.wanted).await?;
+                let staying = (!is_handed_over).then_some(staying.as_slice());
+                leave_channels(&access, &endpoints::node_ref(context, node), staying, retained)
                     .await
             }
             false => Ok(()),
@@ -61,7 +68,7 @@ pub(super) async fn leave(
             Err(why) => leaving.waiting = Some(why),
         }
     }
-    leaving
+    Ok(leaving)
 }
 
 /// The channel that has the orderer as a consenter, or whose consenters are unknown.
@@ -83,11 +90,12 @@ fn needed(
 }
 
 /// Has an orderer leave its channels, which deletes its ledgers. It stays while it reports to be a
-/// consenter, and until one of those `staying` has all its blocks.
+/// consenter, and until one of those `staying` has all its blocks. With `None`, no orderer here
+/// needs to have them.
 async fn leave_channels(
     access: &Access,
     node: &NodeRef,
-    staying: &[NodeRef],
+    staying: Option<&[NodeRef]>,
     retained: &Retained,
 ) -> Result<(), String> {
     let failed = |error: ClientError| {
@@ -110,8 +118,7 @@ async fn leave_channels(
         }
         ids.push(id);
     }
-    // Without orderers here, the channels were handed over to another ordering service.
-    if !kept.is_empty() && !staying.is_empty() {
+    if let Some(staying) = staying.filter(|_| !kept.is_empty()) {
         let checked = holdings::check_deletion(access, node, staying, &kept, false).await;
         checked.map_err(|shortfall| format!("{} keeps its ledgers: {shortfall}", node.name))?;
     }

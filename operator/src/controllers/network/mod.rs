@@ -90,7 +90,7 @@ async fn ordering_service(
     mut spec: GroupSpec,
 ) -> Result<(Objects<Applied>, Leaving), GroupError> {
     let cas = cas::ensure(context, &spec).await?;
-    let leaving = leaving::leave(context, snapshot, network, orderers, retained).await;
+    let leaving = leaving::leave(context, snapshot, network, orderers, retained).await?;
     // What the spec no longer names is deleted as an orphan.
     spec.nodes.retain(|node| !leaving.left.contains(&node.name));
     let nodes = spec.nodes.clone();

@@ -5,7 +5,7 @@
 
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use weft_api::DeletionPolicy;
-use weft_converge::{NodeRef, holdings};
+use weft_converge::holdings;
 use weft_model::storage::discards_blocks;
 use weft_model::text::report;
 use weft_objects::group::{GroupSpec, is_blank};
@@ -52,8 +52,7 @@ pub(super) async fn delete_volumes(
         } else {
             let access = endpoints::access(context, snapshot, network);
             let leaving = endpoints::node_ref(context, &peer);
-            let staying: Vec<NodeRef> =
-                spec.nodes.iter().map(|node| endpoints::node_ref(context, node)).collect();
+            let staying = volumes::staying(context, &spec.nodes).await?;
             let channels = volumes::kept_channels(context, spec);
             let discards = discards_blocks(&spec.node);
             let checked =
