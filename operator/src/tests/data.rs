@@ -76,6 +76,13 @@ async fn an_orderer_that_does_not_answer_keeps_its_volume() {
     assert!(said.starts_with("basic-orderer-0 does not say which blocks it has"), "{said}");
 }
 
+/// Creates the claim of an archive, with a volume.
+fn put_archive(server: &ApiServer, name: &str) {
+    let claim = json!({"apiVersion": "v1", "kind": CLAIM, "metadata": {"name": name},
+        "spec": {"volumeName": name}});
+    server.put(&claim, NAMESPACE);
+}
+
 #[tokio::test]
 async fn a_node_that_may_have_segments_leaves_its_archive_only_on_purpose() {
     let server = ApiServer::new();
@@ -88,6 +95,7 @@ async fn a_node_that_may_have_segments_leaves_its_archive_only_on_purpose() {
             object.to_string().contains(path::ARCHIVE)
         })
     };
+    put_archive(&server, "archive");
     bring_about(&server, &with("archive: {volume: {claimName: archive}}"), None).await;
     apply_manifest(&server, SMALL);
     settled(&server).await;
@@ -98,6 +106,49 @@ async fn a_node_that_may_have_segments_leaves_its_archive_only_on_purpose() {
     apply_manifest(&server, &with("formerArchive: 'volume:archive'"));
     settled(&server).await;
     assert_eq!(has_archive(), [false, false]);
+}
+
+#[tokio::test]
+async fn a_move_of_an_archive_that_stops_halfway_can_be_corrected() {
+    let server = ApiServer::new();
+    let with = |claim: &str, former: Option<&str>| {
+        let former = former.map(|names| format!(", formerArchive: '{names}'")).unwrap_or_default();
+        let storage = format!("archive: {{volume: {{claimName: {claim}}}}}{former}");
+        let peers = format!("peers: {{replicas: 2, node: {{storage: {{{storage}}}}}}}");
+        SMALL.replace("peers: {replicas: 1}", &peers)
+    };
+    let archive_of = |node: &str| {
+        let set = server.object("StatefulSet", NAMESPACE, node).unwrap();
+        let recorded = set["metadata"]["annotations"][annotation::ARCHIVE].as_str().unwrap();
+        serde_json::from_str::<Value>(recorded).unwrap()["volume"]["claimName"].take()
+    };
+    for claim in ["a-archive", "b-archive", "c-archive"] {
+        put_archive(&server, claim);
+    }
+    bring_about(&server, &with("a-archive", None), None).await;
+    let operator = Operator::start(&server).await;
+    let first = Some("volume:a-archive");
+    let both = "volume:a-archive,volume:b-archive";
+    // The first peer never becomes ready again, so the second keeps its archive.
+    for (claim, former, expected, advice) in [
+        ("typo-archive", first, "typo-archive", None),
+        ("a-archive", None, "a-archive", None),
+        ("typo-archive", first, "typo-archive", None),
+        ("b-archive", first, "b-archive", None),
+        // This claim exists, so the peer may have pruned into it.
+        ("a-archive", None, "b-archive", Some("volume:b-archive")),
+        ("c-archive", first, "b-archive", Some(both)),
+        ("c-archive", Some(both), "c-archive", None),
+    ] {
+        apply_manifest(&server, &with(claim, former));
+        operator.settle().await.unwrap();
+        let archives = ["org1-peer-0", "org1-peer-1"].map(archive_of);
+        assert_eq!(archives, [expected, "a-archive"], "{claim}, {former:?}");
+        if let Some(advice) = advice {
+            let said = message(&server, "Organization", "org1", "Progressing");
+            assert!(said.contains(&format!("`storage.formerArchive: {advice}`")), "{said}");
+        }
+    }
 }
 
 /// Which of these good backups a schedule with `keep: 1` discards. Each has a name, a folder and

@@ -160,8 +160,9 @@ pub struct StorageSpec {
     pub archive: Option<ArchiveSpec>,
     /// An archive that the nodes may leave although they have pruned into it, such as
     /// `volume:old-archive` or `s3:BUCKET/PREFIX`. Without this, such a change of `archive` is refused.
+    /// Commas separate several archives.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 300))]
+    #[schemars(length(max = 1000))]
     pub former_archive: Option<String>,
 }
 

@@ -25,13 +25,16 @@ pub fn settings(
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "storage.archive: the pruned blocks in {archive} would become unreadable{}; leave {} as it was, \
-     or, if they were copied or may be lost, set `storage.formerArchive: {archive}`",
+     or, if they were copied or may be lost, set `storage.formerArchive: {}`",
     if self.is_misnamed { ", and formerArchive names another archive" } else { "" },
-    if self.loses_keys { "keySecretRef" } else { "the archive" }
+    if self.loses_keys { "keySecretRef" } else { "the archive" },
+    self.former_archives.join(",")
 )]
 pub struct LostAccess {
     /// The archive, as `formerArchive` names it.
     pub archive: String,
+    /// All that `formerArchive` has to name: this archive, and any that other nodes of the group leave.
+    pub former_archives: Vec<String>,
     /// Whether the nodes keep an archive, and lose the keys of its segments.
     pub loses_keys: bool,
     /// Whether `formerArchive` is set to something else.
@@ -47,7 +50,7 @@ pub fn archive_of(node: &NodeSpec) -> Option<&ArchiveSpec> {
 /// Credentials, CAs and the region may change freely.
 pub fn lost_access(before: &ArchiveSpec, after: &NodeSpec) -> Option<LostAccess> {
     let lost = access_given_up(before, after)?;
-    let is_asked_for = discards_blocks(after) || former_archive(after) == Some(&lost.archive);
+    let is_asked_for = discards_blocks(after) || is_named(after, &lost.archive) == Some(true);
     (!is_asked_for).then_some(lost)
 }
 
@@ -59,12 +62,20 @@ pub fn access_given_up(before: &ArchiveSpec, after: &NodeSpec) -> Option<LostAcc
     let stays = next.is_some_and(|next| name_of(next) == archive && server(next) == server(before));
     let loses_keys =
         before.key_secret_ref.is_some() && next.is_some_and(|next| next.key_secret_ref.is_none());
-    let is_misnamed = former_archive(after).is_some_and(|former| *former != archive);
-    (loses_keys || !stays).then_some(LostAccess { archive, loses_keys, is_misnamed })
+    let is_misnamed = is_named(after, &archive) == Some(false);
+    let former_archives = vec![archive.clone()];
+    (loses_keys || !stays).then_some(LostAccess {
+        archive,
+        former_archives,
+        loses_keys,
+        is_misnamed,
+    })
 }
 
-fn former_archive(node: &NodeSpec) -> Option<&String> {
-    node.storage.as_ref()?.former_archive.as_ref()
+/// Whether `formerArchive` names an archive; `None` if it is not set.
+fn is_named(node: &NodeSpec, archive: &str) -> Option<bool> {
+    let names = node.storage.as_ref()?.former_archive.as_ref()?;
+    Some(names.split(',').any(|name| name.trim() == archive))
 }
 
 fn name_of(spec: &ArchiveSpec) -> String {

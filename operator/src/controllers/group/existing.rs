@@ -3,12 +3,13 @@
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{Secret, Service};
 use kube::ResourceExt;
+use weft_model::storage::lost_access;
 use weft_objects::group::{Existing, GroupSpec, labels_of};
 use weft_objects::names::Group;
 use weft_objects::resources::labels::in_group;
-use weft_objects::resources::node::lost_archive;
+use weft_objects::resources::node::recorded_archive;
 
-use super::archives::has_no_segments;
+use super::archives::{has_no_segments, lacks_volume};
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
 use crate::controllers::stores::{Stores, find, select};
@@ -19,8 +20,11 @@ pub async fn of(context: &Context, spec: &GroupSpec) -> Result<Existing, ApplyEr
     for node in &spec.nodes {
         let (namespace, name) = (&node.namespace, &node.name);
         let set = find(&stores.stateful_sets, namespace, name);
-        let loses_archive = set.as_ref().is_some_and(|set| lost_archive(node, set).is_some());
-        if loses_archive && has_no_segments(context, node).await {
+        if let Some(archive) = set.as_deref().and_then(recorded_archive)
+            && lost_access(&archive, &node.spec).is_some()
+            && (lacks_volume(context, namespace, &archive).await?
+                || has_no_segments(context, node).await)
+        {
             existing.without_segments.insert(name.clone());
         }
         existing.sets.extend(set.map(|one| (name.clone(), one)));

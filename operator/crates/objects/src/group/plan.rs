@@ -11,7 +11,7 @@ use kube::ResourceExt;
 use weft_model::NodeKind;
 use weft_model::node_settings::NodeSettingsError;
 use weft_model::pki::{self, Leaf};
-use weft_model::storage::LostAccess;
+use weft_model::storage::{LostAccess, access_given_up, lost_access};
 use weft_package::PackageId;
 use weft_types::Timestamp;
 
@@ -39,7 +39,7 @@ pub struct Existing {
     pub volumes: BTreeMap<String, Arc<PersistentVolumeClaim>>,
     /// The Secrets that the spec names, by their own names.
     pub secrets: BTreeMap<String, Outline>,
-    /// Of the nodes that would lose their archive, those that report to have no segments.
+    /// Of the nodes that would lose their archive, those known to have no segments in it.
     pub without_segments: BTreeSet<String>,
 }
 
@@ -160,8 +160,28 @@ pub fn plan(spec: &GroupSpec, cas: &CaPair, existing: &Existing, node_image: &st
         routes: route::routes(&group, &spec.nodes, owner),
         policy: network_policy::policy(&group, owner),
         budget: group::disruption_budget(&group, owner),
-        nodes: spec.nodes.iter().map(|one| node(one, spec, cas, existing, node_image)).collect(),
+        nodes: check_archives(spec, existing).and_then(|()| {
+            spec.nodes.iter().map(|one| node(one, spec, cas, existing, node_image)).collect()
+        }),
     }
+}
+
+/// Refuses a spec that takes from a node an archive that it may need. After a move that stopped
+/// halfway the nodes have different ones, and the error names them all.
+fn check_archives(spec: &GroupSpec, existing: &Existing) -> Result<(), NodeError> {
+    let mut given_up = BTreeSet::new();
+    let mut refused = None;
+    for node in spec.nodes.iter().filter(|node| !existing.without_segments.contains(&node.name)) {
+        let before = existing.sets.get(&node.name).and_then(|set| build::recorded_archive(set));
+        let Some(before) = before else { continue };
+        given_up.extend(access_given_up(&before, &node.spec).map(|lost| lost.archive));
+        if refused.is_none() {
+            refused = lost_access(&before, &node.spec).map(|lost| (node.name.clone(), lost));
+        }
+    }
+    let Some((node, lost)) = refused else { return Ok(()) };
+    let source = LostAccess { former_archives: given_up.into_iter().collect(), ..lost };
+    Err(NodeError::Archive { node, source })
 }
 
 fn identities(spec: &GroupSpec) -> Vec<Identity> {
@@ -213,10 +233,6 @@ fn node(
     existing: &Existing,
     node_image: &str,
 ) -> Result<NodeObjects, NodeError> {
-    let lost = existing.sets.get(&node.name).and_then(|set| build::lost_archive(node, set));
-    if let Some(source) = lost.filter(|_| !existing.without_segments.contains(&node.name)) {
-        return Err(NodeError::Archive { node: node.name.clone(), source });
-    }
     let settings = build::settings(node, &spec.owner)
         .map_err(|source| NodeError::Settings { node: node.name.clone(), source })?;
     let claim = existing.volumes.get(&node.name).map(AsRef::as_ref);

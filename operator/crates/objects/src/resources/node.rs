@@ -13,7 +13,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference}
 use kube::ResourceExt;
 use weft_api::{ArchiveSpec, StorageSpec};
 use weft_model::node_settings::NodeSettingsError;
-use weft_model::storage::{LostAccess, archive_of, lost_access};
+use weft_model::storage::archive_of;
 
 use super::group::{annotations, exposed};
 pub use super::pod::{CONTAINER, RunOptions};
@@ -99,11 +99,9 @@ pub(super) fn claim(metadata: ObjectMeta, storage: StorageSpec) -> PersistentVol
     }
 }
 
-/// What the node would lose by its spec, if it has segments in the archive that `live` runs with.
-pub fn lost_archive(node: &Node, live: &StatefulSet) -> Option<LostAccess> {
-    let recorded = live.annotations().get(annotation::ARCHIVE)?;
-    let before: ArchiveSpec = serde_json::from_str(recorded).ok()?;
-    lost_access(&before, &node.spec)
+/// The archive that a StatefulSet was given. Its pod may never have run with it.
+pub fn recorded_archive(live: &StatefulSet) -> Option<ArchiveSpec> {
+    serde_json::from_str(live.annotations().get(annotation::ARCHIVE)?).ok()
 }
 
 /// The StatefulSet that runs the node's pod. [`annotation::TEMPLATE_HASH`] is the hash of the pod
