@@ -265,11 +265,14 @@ impl Account {
             .is_some_and(|rank| self.shortfalls(rank.node, needs).iter().any(Shortfall::is_brief))
     }
 
-    /// What a copy of a node's ledgers lacks. Indexes and packages are no part of a ledger's copy.
+    /// What a copy of a node's ledgers lacks. Indexes and packages are no part of a ledger's copy,
+    /// and neither are early blocks that their owner has given up.
     pub fn shortfalls(&self, node: &str, needs: &Needs) -> Vec<Shortfall> {
+        let first_block = if needs.discards_blocks { u64::MAX } else { 0 };
         let mut found = Vec::new();
         for (channel, height) in &needs.heights {
-            let lacks = self.of(node, channel).copied().unwrap_or_default().lacks(0, *height);
+            let lacks =
+                self.of(node, channel).copied().unwrap_or_default().lacks(first_block, *height);
             found.extend(lacks.into_iter().map(|lack| Shortfall::of(node, channel, lack)));
         }
         found

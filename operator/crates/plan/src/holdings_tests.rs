@@ -138,6 +138,15 @@ fn a_copy_names_what_it_lacks() {
 }
 
 #[test]
+fn a_copy_does_not_lack_blocks_that_are_pruned_for_good() {
+    let discarding = Needs { discards_blocks: true, ..needs() };
+    let nodes = account(&[JOINED, Holdings { private_writes: Some(3), ..JOINED }]);
+    assert_eq!(nodes.shortfalls("a", &discarding), []);
+    let private_writes = Shortfall::of("b", CHANNEL, Lack::PrivateWrites(Some(3)));
+    assert_eq!(nodes.shortfalls("b", &discarding), [private_writes]);
+}
+
+#[test]
 fn the_last_copy_of_anything_is_not_deleted() {
     let unknown = Holdings { height: 50, ..Holdings::default() };
     for (nodes, expected) in [
