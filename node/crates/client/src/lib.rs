@@ -14,6 +14,7 @@
 //! channel's suite by itself ([`Gateway::suite`]). Errors name the node and the call, and contain the
 //! node's message.
 
+mod board;
 mod connection;
 mod copies;
 mod deliver;
@@ -31,6 +32,7 @@ mod state;
 mod streams;
 mod suite;
 
+pub use board::Board;
 pub use connection::{Connection, ConnectionSpec};
 pub use copies::Copies;
 pub use deliver::PeerBlocks;

@@ -7,6 +7,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::consortium::{DecisionSpec, InvitationSpec, StandingConsent};
 use crate::rules::{fixed, keeps_crypto, numbers, set};
 use crate::shared::{BatchSpec, CryptoSuite, DeletionPolicy};
 #[cfg(feature = "kube")]
@@ -61,6 +62,17 @@ pub struct ChannelSpec {
     /// policy (such as `/Channel/Application/Writers`).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub acls: BTreeMap<String, String>,
+    /// Set where another owner has founded the channel.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invitation: Option<InvitationSpec>,
+    /// What this owner signs for other owners without being asked; nothing when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "StandingConsent")]
+    pub standing_consent: Option<StandingConsent>,
+    /// This owner's decisions about the members and about other owners' proposals, the latest last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub decisions: Vec<DecisionSpec>,
     /// What happens to the ledgers of this channel when this object is deleted.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,

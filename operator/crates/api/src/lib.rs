@@ -20,7 +20,8 @@ mod ca;
 mod chaincode;
 mod channel;
 mod console;
-pub mod container;
+pub mod consortium;
+mod container;
 mod destination;
 mod engines;
 mod network;
@@ -46,6 +47,10 @@ pub use channel::{ChannelSpec, PolicyOverrides};
 pub use console::{
     ConsoleDatabase, ConsoleLimits, ConsoleOidc, ConsolePermission, ConsoleRole, ConsoleSpec,
     ConsoleStorage, ConsoleToken, ConsoleWebhooks,
+};
+pub use consortium::{
+    DecisionSpec, InvitationSpec, ManifestRecord, PendingEdit, ProposalStatus, RecordedItem,
+    StandingConsent,
 };
 pub use destination::{Destination, OciDestination, RestoreFrom, S3Destination, VolumeDestination};
 pub use engines::{KafkaOptions, KafkaSasl, KafkaTls, PaxosOptions, SaslMechanism, WorkOptions};

@@ -175,6 +175,10 @@ pub struct OrderingSpec {
     /// How the orderers run; what is absent comes from the network's `node`.
     #[serde(default)]
     pub node: NodeSpec,
+    /// Whether other owners run consenters of the same channels. `replicas` then counts this owner's
+    /// alone, and may be lower than the consensus type needs, or 0.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shared: bool,
     /// Set where another owner runs the orderers and manages the channels' configs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalOrdering>,
@@ -212,6 +216,7 @@ impl Default for OrderingSpec {
             work: WorkOptions::default(),
             ca: CaSpec::default(),
             node: NodeSpec::default(),
+            shared: false,
             external: None,
         }
     }

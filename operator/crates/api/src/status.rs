@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::channel::Channel;
+use crate::consortium::{ManifestRecord, ProposalStatus};
 use crate::rules::numbers;
 use crate::shared::CryptoSuite;
 
@@ -166,6 +167,12 @@ pub struct ChannelStatus {
     /// Sequence of the channel's config.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_sequence: Option<u64>,
+    /// The open proposals of all owners.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub proposals: Vec<ProposalStatus>,
+    /// What the spec said when it was last read. It tells an edit from a spec that lags.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<ManifestRecord>,
     /// A summary in one sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
@@ -232,6 +239,9 @@ pub struct ChaincodeStatus {
     /// Whether each organization has approved the definition, by MSP id.
     #[serde(default)]
     pub approvals: BTreeMap<String, bool>,
+    /// What the spec said when it was last read. It tells an edit from a spec that lags.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<ManifestRecord>,
     /// A summary in one sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,

@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 use weft_client::{
-    ClientError, Connection, ConnectionSpec, Copies, Operations, Orderer, Participation, Peer,
+    Board, ClientError, Connection, ConnectionSpec, Copies, Operations, Orderer, Participation,
+    Peer,
 };
-use weft_config::Endpoint;
+use weft_config::{Bundle, Endpoint};
 use weft_crypto::{Certificate, Digest};
 use weft_model::NodeKind;
 use weft_msp::SigningIdentity;
@@ -23,6 +24,8 @@ use super::CALL;
 
 /// The name under which [`Access`] has the TLS roots of orderers that are not run here.
 pub const ELSEWHERE: &str = "(elsewhere)";
+/// The same for peers. A member's CA must not pass for an orderer's.
+const PEERS_ELSEWHERE: &str = "(peers elsewhere)";
 
 /// An identity that signs requests and shows a certificate on connections. `Debug` does not show
 /// its keys.
@@ -187,20 +190,45 @@ impl Access {
     /// Asks orderers that are not run here in the name of that organization's administrator, and trusts
     /// these roots of theirs as well.
     #[must_use]
-    pub fn asking_elsewhere(&self, organization: &str, mut roots: Vec<Certificate>) -> Access {
+    pub fn asking_elsewhere(&self, organization: &str, roots: Vec<Certificate>) -> Access {
         let mut access = self.clone();
-        if let Some(asking) = self.organizations.get(organization) {
-            let known = self.organizations.get(ELSEWHERE).unwrap_or(asking);
-            roots.extend(known.roots.iter().cloned());
-            access
-                .organizations
-                .insert(ELSEWHERE.to_owned(), Organization { roots, ..asking.clone() });
-        }
+        access.ask_as(ELSEWHERE, organization, roots);
         access
+    }
+
+    /// Asks the orderers and peers of a config in the name of that organization's administrator.
+    #[must_use]
+    pub fn trusting(&self, organization: &str, bundle: &Bundle) -> Access {
+        let roots = |orgs: Vec<&weft_config::Organization>| -> Vec<Certificate> {
+            let pems =
+                orgs.iter().flat_map(|org| [org.tls_root_certs(), org.tls_intermediate_certs()]);
+            pems.flatten().filter_map(|pem| Certificate::from_channel_pem(pem).ok()).collect()
+        };
+        let ordering = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
+        let members = bundle.application().into_iter().flat_map(|group| group.orgs.values());
+        let mut access =
+            self.asking_elsewhere(organization, roots(ordering.map(|it| &it.org).collect()));
+        access.ask_as(PEERS_ELSEWHERE, organization, roots(members.map(|it| &it.org).collect()));
+        access
+    }
+
+    fn ask_as(&mut self, place: &str, organization: &str, mut roots: Vec<Certificate>) {
+        let Some(asking) = self.organizations.get(organization) else { return };
+        roots.extend(self.organizations.get(place).unwrap_or(asking).roots.iter().cloned());
+        // The roots are part of a connection's key.
+        roots.sort_by_cached_key(Certificate::fingerprint);
+        roots.dedup_by_key(|root| root.fingerprint());
+        self.organizations.insert(place.to_owned(), Organization { roots, ..asking.clone() });
     }
 
     /// An orderer that is not run here, by the address that it announces.
     pub fn elsewhere(&self, endpoint: Endpoint, msp_id: MspId) -> NodeRef {
+        self.elsewhere_as(NodeKind::Orderer, endpoint, msp_id)
+    }
+
+    /// A node that is not run here, by the address that it announces.
+    pub fn elsewhere_as(&self, kind: NodeKind, endpoint: Endpoint, msp_id: MspId) -> NodeRef {
+        let organization = if kind == NodeKind::Orderer { ELSEWHERE } else { PEERS_ELSEWHERE };
         let way = AddressOverride::way(&self.overrides, &endpoint.host, endpoint.port);
         let (address, server_name) = way.map_or_else(
             || (endpoint.to_string(), endpoint.host.clone()),
@@ -208,8 +236,8 @@ impl Access {
         );
         NodeRef {
             name: endpoint.to_string(),
-            kind: NodeKind::Orderer,
-            organization: ELSEWHERE.to_owned(),
+            kind,
+            organization: organization.to_owned(),
             msp_id,
             endpoint,
             address,
@@ -240,6 +268,12 @@ impl Access {
         self.organizations.get(organization)?.admin.as_ref()
     }
 
+    /// Whether the administrator of the organization with this MSP id is here.
+    pub fn signs_for(&self, msp_id: &str) -> bool {
+        let mut all = self.organizations.values();
+        all.any(|known| known.admin.is_some() && known.msp_id.as_str() == msp_id)
+    }
+
     /// The MSP of an organization.
     pub fn msp_id(&self, organization: &str) -> Option<&MspId> {
         self.organizations.get(organization).map(|organization| &organization.msp_id)
@@ -264,6 +298,16 @@ impl Access {
         let actor = self.actor(&node.organization)?;
         let connection = self.connections.get(&self.spec(node, &node.address, actor))?;
         Ok(Peer::new(connection, actor.signer.clone()))
+    }
+
+    /// A node's board, asked as [`Access::peer`] asks.
+    ///
+    /// # Errors
+    /// As [`Access::orderer`].
+    pub fn board(&self, node: &NodeRef) -> Result<Board, ClientError> {
+        let actor = self.actor(&node.organization)?;
+        let connection = self.connections.get(&self.spec(node, &node.address, actor))?;
+        Ok(Board::new(connection, actor.signer.clone()))
     }
 
     /// An orderer's participation API, asked by its own organization's administrator.

@@ -3,24 +3,28 @@
 //! One call of [`converge`] does everything that is possible now. Every peer run here gets its
 //! organization's package, every organization run here approves the definition (again when its
 //! package changes: the sequence stays), and the definition is committed as soon as the approvals
-//! satisfy the channel's lifecycle policy.
+//! satisfy the channel's lifecycle policy. Among several owners, only an edit of the manifest approves
+//! another definition than the committed one ([`weft_plan::consortium::definitions`]).
 
 mod installing;
 mod others;
+mod sharing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::{join, join_all};
 use tokio::time::{Instant, sleep};
+use weft_api::ManifestRecord;
 use weft_client::lifecycle::{self, Definition};
 use weft_client::{ClientError, Orderer, Peer};
 use weft_config::{Bundle, keys};
 use weft_model as model;
+use weft_model::sharing::Sharing;
 use weft_model::text::report;
 use weft_plan::chaincode::{PackageFile, Packages};
+use weft_plan::consortium::definitions::{self, Course};
 use weft_plan::indexes::Warning;
-use weft_plan::revision::revision;
 use weft_plan::{Waiting, collections};
 use weft_protos::common::SignaturePolicyEnvelope;
 use weft_protos::lifecycle::{
@@ -31,6 +35,7 @@ use weft_types::{ChannelId, MspId};
 use super::LedgerError;
 use super::access::{Access, NodeRef};
 use super::endorsers::choose_endorsers;
+use super::proposals::for_client;
 
 pub use installing::install;
 use installing::{install_at, upload_time};
@@ -43,26 +48,6 @@ const POLL: Duration = Duration::from_millis(50);
 /// Reason of [`ChaincodeState::Waiting`] for a chaincode that is committed, while some peers do not
 /// know of enough others.
 pub const STRANGERS: &str = "EndorsersUnknown";
-
-/// The definition to have, given what is committed, and whether that is it already.
-///
-/// # Errors
-/// As [`revision`].
-fn definition(
-    chaincode: &model::Chaincode,
-    committed: Option<&QueryChaincodeDefinitionResult>,
-) -> Result<(Definition, bool), LedgerError> {
-    let next = revision(chaincode, committed)?;
-    let definition = Definition {
-        name: chaincode.name.clone(),
-        version: chaincode.version.clone(),
-        sequence: next.sequence,
-        policy: next.policy,
-        init_required: chaincode.init_required,
-        collections: next.collections,
-    };
-    Ok((definition, next.is_committed))
-}
 
 /// The newest definition of a chaincode that any of these peers has; `None` when there is none.
 ///
@@ -126,8 +111,12 @@ pub struct ChaincodeInput<'a> {
     pub peers: &'a [NodeRef],
     /// Every member of the channel.
     pub members: &'a [MspId],
-    /// The orderers of the channel.
+    /// The orderers that the manifest has. Those of other owners come from the channel's config.
     pub orderers: &'a [NodeRef],
+    /// How the channel is shared.
+    pub sharing: &'a Sharing,
+    /// The last outcome's record of the manifest.
+    pub record: Option<&'a ManifestRecord>,
 }
 
 /// The state of a chaincode.
@@ -137,6 +126,13 @@ pub enum ChaincodeState {
     Ready,
     /// It waits for something that happens by itself.
     Waiting(Waiting),
+    /// The manifest lags behind the committed definition, and approves nothing.
+    Behind {
+        /// A summary in one sentence, with the lines to change.
+        message: String,
+        /// Whether the peers here endorse the committed definition all the same.
+        serves: bool,
+    },
     /// Organizations that run elsewhere have to act.
     NeedsApprovals {
         /// Their MSP ids.
@@ -167,6 +163,12 @@ pub struct ChaincodeOutcome {
     pub version: Option<String>,
     /// What [`indexes::complete`](crate::indexes::complete) has found, the gravest first.
     pub index_warnings: Vec<Warning>,
+    /// The record of the manifest, to be kept for the next call.
+    pub record: Option<ManifestRecord>,
+    /// The lines to change in a manifest that lags behind the ledger.
+    pub behind: Vec<String>,
+    /// The other owners' members that say that they run other code under the committed definition.
+    pub other_code: BTreeSet<MspId>,
     /// Its state.
     pub state: ChaincodeState,
 }
@@ -181,8 +183,14 @@ pub async fn converge(
     input: &ChaincodeInput<'_>,
 ) -> Result<ChaincodeOutcome, LedgerError> {
     let mut run = Run {
-        access,
+        access: access.clone(),
         input: *input,
+        members: input.members.to_vec(),
+        orderers: input.orderers.to_vec(),
+        bundle: None,
+        record: input.record.cloned(),
+        behind: Vec::new(),
+        other_code: BTreeSet::new(),
         did: Vec::new(),
         installed: BTreeSet::new(),
         newly_installed: Vec::new(),
@@ -207,8 +215,15 @@ struct View {
 }
 
 struct Run<'a> {
-    access: &'a Access,
+    access: Access,
     input: ChaincodeInput<'a>,
+    members: Vec<MspId>,
+    orderers: Vec<NodeRef>,
+    /// The channel's config; read only where it has other owners.
+    bundle: Option<Bundle>,
+    record: Option<ManifestRecord>,
+    behind: Vec<String>,
+    other_code: BTreeSet<MspId>,
     did: Vec<String>,
     installed: BTreeSet<String>,
     newly_installed: Vec<String>,
@@ -231,7 +246,25 @@ impl Run<'_> {
         }
         let newest = views.iter().filter_map(|view| view.committed.as_ref());
         self.committed = newest.max_by_key(|committed| committed.sequence).cloned();
-        let (definition, unchanged) = definition(self.input.chaincode, self.committed.as_ref())?;
+        let ChaincodeInput { chaincode, record, sharing, .. } = self.input;
+        let owners = (self.has_others(), sharing.decisions.as_slice());
+        let now = weft_rpc::clock::now();
+        let reviewed =
+            definitions::review(chaincode, self.committed.as_ref(), record, owners, now)?;
+        if reviewed.record.shared {
+            self.read_channel(&views).await;
+            self.announce(&views, &reviewed.course).await?;
+        }
+        // The record moves on only after that, so that a failed retraction is repeated.
+        if reviewed.retracts && !self.retract(&views).await {
+            return Ok(self.waiting("PeersNotReady", "the withdrawn definition is still approved"));
+        }
+        self.record = Some(reviewed.record);
+        let (definition, unchanged) = match &reviewed.course {
+            Course::Keep(definition) => (for_client(definition), true),
+            Course::Propose(definition) => (for_client(definition), false),
+            Course::Behind => return Ok(self.lag(&views).await),
+        };
         if let (true, Some(committed)) = (unchanged, &self.committed) {
             self.approvals.clone_from(&committed.approvals);
         }
@@ -301,7 +334,7 @@ impl Run<'_> {
             let package_id = package.id.clone();
             Ok(View { node: node.clone(), peer, package_id, committed })
         };
-        let install = install_at(self.access, node, package, upload_time(package));
+        let install = install_at(&self.access, node, package, upload_time(package));
         join(install, self.access.within(node, "the chaincode's definition", view)).await
     }
 
@@ -515,12 +548,12 @@ impl Run<'_> {
     }
 
     fn orderers_for(&self, organization: &str) -> Result<Vec<Orderer>, ClientError> {
-        self.input.orderers.iter().map(|node| self.access.orderer(node, organization)).collect()
+        self.orderers.iter().map(|node| self.access.orderer(node, organization)).collect()
     }
 
     fn outcome(self, state: ChaincodeState) -> ChaincodeOutcome {
         let mut approvals: BTreeMap<String, bool> =
-            self.input.members.iter().map(|id| (id.to_string(), false)).collect();
+            self.members.iter().map(|id| (id.to_string(), false)).collect();
         approvals.extend(self.approvals);
         ChaincodeOutcome {
             did: self.did,
@@ -532,6 +565,9 @@ impl Run<'_> {
             sequence: self.committed.as_ref().map(|committed| committed.sequence),
             version: self.committed.map(|committed| committed.version),
             index_warnings: Vec::new(),
+            record: self.record,
+            behind: self.behind,
+            other_code: self.other_code,
             state,
         }
     }
@@ -550,7 +586,7 @@ impl Ready<'_> {
     }
 }
 
-fn policy_of(bundle: &Bundle) -> Result<SignaturePolicyEnvelope, ClientError> {
+pub(crate) fn policy_of(bundle: &Bundle) -> Result<SignaturePolicyEnvelope, ClientError> {
     let path = format!("/{}/{}/{}", keys::CHANNEL, keys::APPLICATION, keys::LIFECYCLE_ENDORSEMENT);
     let policy = bundle.policies().get(&path).and_then(|policy| policy.to_envelope());
     policy.map_err(|error| ClientError::Answer {

@@ -6,6 +6,19 @@ use weft_plan::chaincode::policy;
 
 use super::*;
 
+/// The definition of an owner that has the channel to itself, and whether it is committed.
+fn definition(
+    chaincode: &model::Chaincode,
+    committed: Option<&QueryChaincodeDefinitionResult>,
+) -> Result<(Definition, bool), LedgerError> {
+    let now = weft_testkit::clock::NOW;
+    Ok(match definitions::review(chaincode, committed, None, (false, &[]), now)?.course {
+        Course::Keep(definition) => (for_client(&definition), true),
+        Course::Propose(definition) => (for_client(&definition), false),
+        Course::Behind => panic!("the manifest of an only owner never lags"),
+    })
+}
+
 fn chaincode(version: &str) -> model::Chaincode {
     model::Chaincode {
         name: "asset".to_owned(),

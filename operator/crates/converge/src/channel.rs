@@ -1,10 +1,13 @@
 //! A channel of running nodes: created, joined, its config updated to what is wanted.
 //!
 //! One call of [`converge`] does as much as can be done now, in this order: orderers join, the
-//! config is changed update by update, peers of members join. It reads the state of the nodes first
-//! and keeps nothing between calls, so that it may be interrupted anywhere.
+//! config is changed update by update, peers of members join. It reads the state of the nodes first,
+//! and may be interrupted anywhere. Its caller keeps one thing between calls: the record of the manifest.
 
+mod consortium;
+mod definitions;
 mod elsewhere;
+mod newest;
 mod peers;
 mod run;
 mod snapshots;
@@ -15,11 +18,10 @@ mod updates;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use elsewhere::access_to_founders;
-pub use elsewhere::follow;
+pub use elsewhere::{anchor_peers, invited_genesis};
 use futures::future::join_all;
+pub(crate) use newest::read_config;
 use peers::first_blocks;
-pub(crate) use run::read_config;
 pub use run::{ChannelInput, ChannelOutcome, ConfigState};
 use run::{Progress, Run, hash_of, members_of};
 pub use snapshots::JOINING_BY_SNAPSHOT;
@@ -32,12 +34,14 @@ use weft_types::ChannelId;
 
 use super::LedgerError;
 use super::access::{Access, NodeRef};
-use super::observe::observe_channel;
+use super::observe::{observe_channel, refresh};
 use weft_plan::Waiting;
 use weft_plan::consenters::{self, Chain, Standing, Step};
+use weft_plan::consortium::{Review, lines};
 use weft_plan::facts::PeerFacts;
 use weft_plan::joining::{self, Joins, Known, With};
 pub use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
+use weft_rpc::clock::now;
 
 /// How long one call makes changes before it leaves the rest to the next.
 const BUDGET: Duration = Duration::from_secs(8);
@@ -51,10 +55,9 @@ pub async fn converge(
     access: &Access,
     input: &ChannelInput<'_>,
 ) -> Result<ChannelOutcome, LedgerError> {
-    let access = access_to_founders(access, input, input.ordering);
-    let mut run = Run::start(&access, *input).await?;
-    run.find_others().await;
+    let mut run = Run::start(access, *input).await?;
     let config = run.change().await?;
+    run.follow_definitions().await;
     let peers = run.join_peers().await;
     run.outcome(config, peers)
 }
@@ -102,10 +105,10 @@ pub async fn keep_consenters(
         signers: &signers,
         known_height: 1,
         never_created: false,
+        record: None,
+        successor: None,
     };
-    let access = access_to_founders(access, &input, input.ordering);
-    let mut run = Run::start(&access, input).await?;
-    run.find_others().await;
+    let mut run = Run::start(access, input).await?;
     run.consenters_only = true;
     let config = match run.current {
         Some(_) => run.change().await?,
@@ -140,6 +143,7 @@ fn with_orderers(channel: &Retained<'_>, genesis: &Bundle) -> DesiredChannel {
         members: BTreeMap::new(),
         policies: Default::default(),
         acls: BTreeMap::new(),
+        sharing: Default::default(),
     }
 }
 
@@ -192,7 +196,7 @@ pub async fn current_config(
 }
 
 impl<'a> Run<'a> {
-    async fn start(access: &'a Access, input: ChannelInput<'a>) -> Result<Run<'a>, LedgerError> {
+    async fn start(access: &Access, input: ChannelInput<'a>) -> Result<Run<'a>, LedgerError> {
         let id = &input.desired.id;
         let founders = config_block::bundle_from_block(input.genesis).map_err(|source| {
             LedgerError::Genesis { channel: id.clone(), source: source.into() }
@@ -203,11 +207,16 @@ impl<'a> Run<'a> {
         }
         let deadline = Instant::now() + BUDGET;
         let nodes: Vec<NodeRef> = input.orderers.iter().chain(input.peers).cloned().collect();
-        let seen = observe_channel(access, &nodes, id).await;
+        let roots = input.desired.sharing.invitation.iter().flat_map(|it| &it.tls_roots);
+        let access = access.asking_elsewhere(input.ordering, roots.cloned().collect());
+        let is_here = |node: &NodeRef| node.organization != super::ELSEWHERE;
+        let (nodes, named): (Vec<NodeRef>, Vec<NodeRef>) = nodes.into_iter().partition(is_here);
+        let seen = observe_channel(&access, &nodes, id).await;
         let genesis_hash = hash_of(input.genesis);
-        let peers_genesis = first_blocks(access, input.peers, &seen, id).await;
+        let peers_genesis = first_blocks(&access, input.peers, &seen, id).await;
         let mut run = Run {
             access,
+            asking: input.ordering,
             input,
             id,
             founders,
@@ -216,6 +225,11 @@ impl<'a> Run<'a> {
             seen,
             elsewhere: Vec::new(),
             current: None,
+            has_own_config: false,
+            review: None,
+            boards: None,
+            proposals: Vec::new(),
+            trouble: None,
             did: Vec::new(),
             newly_joined: Vec::new(),
             deadline,
@@ -224,6 +238,13 @@ impl<'a> Run<'a> {
         };
         run.set_aside();
         run.read().await;
+        if !named.is_empty() {
+            // The config here says in whose name, and under which CAs, they are asked.
+            run.trust_config();
+            refresh(&mut run.seen, &run.access, &named, Some(id), |_| true).await;
+            run.read().await;
+        }
+        run.find_others().await;
         Ok(run)
     }
 
@@ -242,26 +263,44 @@ impl<'a> Run<'a> {
     }
 
     async fn step(&mut self) -> Result<Progress, LedgerError> {
-        // First of all: under its earlier address an orderer would count as another one.
-        if let Some(bundle) = self.current.as_ref().map(|current| current.bundle.clone())
-            && let Some(next) =
-                succession::relocate(&bundle, self.input.desired, |at| self.access.moved(at))?
-        {
-            return self
-                .send_config(&bundle, &next, "Gave the consenters their new addresses")
-                .await;
+        if let Some(waiting) = self.exclusion() {
+            return Ok(waiting.into());
         }
-        let standings = self.standings()?;
-        match self.joins(&standings) {
-            Joins::Wait(waiting) => return Ok(waiting.into()),
-            Joins::Refuse(refused) => return Ok(Progress::Settled(ConfigState::Refused(refused))),
-            Joins::Join(joins) => {
-                if self.join_orderers(&joins).await {
-                    return Ok(Progress::Changed);
+        let desired = self.input.desired;
+        let orders_alone = desired.orders_alone(self.bundle());
+        if let Some(bundle) = self.current.as_ref().map(|current| current.bundle.clone()) {
+            if let Some(to) = self.input.successor
+                && let Some(next) = succession::hand_over(&bundle, to)?
+            {
+                return self.send_config(&bundle, &next, "Handed the ordering over").await;
+            }
+            // First of all: under its earlier address an orderer would count as another one.
+            if orders_alone
+                && let Some(next) =
+                    succession::relocate(&bundle, desired, |at| self.access.moved(at))?
+            {
+                return self
+                    .send_config(&bundle, &next, "Gave the consenters their new addresses")
+                    .await;
+            }
+        }
+        let standings = self.standings();
+        // Only an organization of the channel gets its blocks.
+        if desired.own_ordering(self.bundle()).is_some() {
+            match self.joins(&standings) {
+                Joins::Wait(waiting) => return Ok(waiting.into()),
+                Joins::Refuse(refused) => {
+                    return Ok(Progress::Settled(ConfigState::Refused(refused)));
+                }
+                Joins::Join(joins) => {
+                    if self.join_orderers(&joins).await {
+                        return Ok(Progress::Changed);
+                    }
                 }
             }
         }
-        let Some(current) = &self.current else {
+        let is_served = self.orderers().any(|node| self.chain(node).is_some());
+        let Some(current) = self.current.as_ref().filter(|_| is_served) else {
             // Such as an orderer's reason for refusing to join.
             let why = self.seen.orderers.values().find_map(|facts| facts.problem.as_deref());
             let why = why.map(|why| format!(": {why}")).unwrap_or_default();
@@ -269,27 +308,48 @@ impl<'a> Run<'a> {
             return Ok(Waiting::new("OrderersNotReady", message).into());
         };
         let bundle = current.bundle.clone();
-        let edited = match self.consenters_only {
-            true => Edited::Nothing,
-            false => self.edit(&bundle, &standings).await?,
-        };
-        let rest = match edited {
+        if self.consenters_only {
+            return self.order(&bundle, &standings, ConfigState::InSync).await;
+        }
+        let last = self.review.as_ref().map(|review| &review.record).or(self.input.record);
+        let review = Review::of(&bundle, desired, &self.admins(), last, now())?;
+        self.review = Some(review.clone());
+        // What this owner can change alone comes first: a revocation waits for no vote.
+        let own = match self.edit(&bundle, review.direct.clone(), &standings).await? {
             Edited::Sent(progress) => return Ok(progress),
-            Edited::Needs(needed) => Progress::Settled(ConfigState::NeedsSignatures(needed)),
-            Edited::Withheld(waiting) => waiting.into(),
-            Edited::Nothing => Progress::Settled(ConfigState::InSync),
+            Edited::Needs(needed) => Some(ConfigState::NeedsSignatures(needed)),
+            Edited::Withheld(waiting) => Some(ConfigState::Waiting(waiting)),
+            Edited::Nothing => None,
         };
-        let quorum = self.input.desired.consensus.quorum();
-        match consenters::decide(&standings, quorum, self.height()) {
+        let shared = match self.consult(&bundle, &review, &standings).await? {
+            Progress::Changed => return Ok(Progress::Changed),
+            Progress::Settled(state) => state,
+        };
+        self.order(&bundle, &standings, own.unwrap_or(shared)).await
+    }
+
+    /// Takes the next step of an owner that decides on the orderers alone. `rest` is the state of the
+    /// config once nothing is left to do.
+    async fn order(
+        &mut self,
+        bundle: &Bundle,
+        standings: &[Standing],
+        rest: ConfigState,
+    ) -> Result<Progress, LedgerError> {
+        let desired = self.input.desired;
+        if !desired.orders_alone(bundle) {
+            return Ok(Progress::Settled(rest));
+        }
+        match consenters::decide(standings, desired.consensus.quorum(), self.height()) {
             Step::Wait(waiting) => Ok(waiting.into()),
             Step::Refuse(refused) => Ok(Progress::Settled(ConfigState::Refused(refused))),
-            Step::Change { edit, why } => self.change_consenters(&bundle, &edit, why).await,
-            Step::Done => match succession::retire(&bundle, self.input.desired)? {
+            Step::Change { edit, why } => self.change_consenters(bundle, &edit, why).await,
+            Step::Done => match succession::retire(bundle, desired)? {
                 Some(next) => {
-                    self.send_config(&bundle, &next, "Removed the earlier orderer organization")
+                    self.send_config(bundle, &next, "Removed the earlier orderer organization")
                         .await
                 }
-                None => Ok(rest),
+                None => Ok(Progress::Settled(rest)),
             },
         }
     }
@@ -328,10 +388,10 @@ impl<'a> Run<'a> {
     }
 
     /// Every orderer that runs, is wanted or is a consenter.
-    fn standings(&self) -> Result<Vec<Standing>, LedgerError> {
-        let bundle = self.current.as_ref().map_or(&self.founders, |current| &current.bundle);
+    fn standings(&self) -> Vec<Standing> {
+        let bundle = self.bundle();
         let consenters = channel_config::consenters(bundle);
-        let stale = channel_config::consenter_differences(bundle.config(), self.input.desired)?;
+        let stale = channel_config::consenter_differences(bundle, self.input.desired);
         let standing = |name: String, endpoint: &Endpoint, here, chain| {
             let wanted = self.is_wanted(endpoint);
             Standing {
@@ -357,13 +417,13 @@ impl<'a> Run<'a> {
                 all.push(standing(endpoint.to_string(), endpoint, true, Chain::Unknown));
             }
         }
-        Ok(all)
+        all
     }
 
     /// Whether any has joined.
     async fn join_orderers(&mut self, joins: &[(String, With)]) -> bool {
         let newest = self.current.as_ref().map(|current| &current.block);
-        let (access, input) = (self.access, self.input);
+        let (access, input) = (&self.access, self.input);
         let joining = joins.iter().filter_map(|(name, with)| {
             let node = input.orderers.iter().find(|node| node.name == *name)?;
             let block = match with {
@@ -394,7 +454,13 @@ impl<'a> Run<'a> {
         config: ConfigState,
         peers: Option<Waiting>,
     ) -> Result<ChannelOutcome, LedgerError> {
-        let orderers = consenters::troubles(&self.standings()?);
+        let config = match (config, self.trouble.clone()) {
+            (ConfigState::InSync, Some(why)) => {
+                ConfigState::Waiting(Waiting::new("ApprovalFailed", why))
+            }
+            (config, _) => config,
+        };
+        let orderers = consenters::troubles(&self.standings());
         let channel = self.id.as_str();
         let bundle = self.current.as_ref().map(|current| &current.bundle);
         let consenters = bundle.map(channel_config::consenters).unwrap_or_default();
@@ -409,7 +475,16 @@ impl<'a> Run<'a> {
         });
         let heights = self.seen.heights(channel);
         let has_leader = self.input.desired.consensus.has_leader();
+        let review = self.review.as_ref();
+        let behind = review
+            .zip(bundle)
+            .map(|(review, bundle)| lines::of_settings(bundle, self.input.desired, &review.behind));
         Ok(ChannelOutcome {
+            record: review.map(|review| &review.record).or(self.input.record).cloned(),
+            behind: behind.unwrap_or_default(),
+            proposals: self.proposals.iter().map(|open| open.status.clone()).collect(),
+            own: review.map(|review| review.own.clone()).unwrap_or_default(),
+            bundle: bundle.cloned(),
             config,
             orderers,
             peers,

@@ -16,6 +16,7 @@
 //! | [`chaincode`] | a chaincode's package, approvals and definition |
 //! | [`indexes`] | the indexes of a chaincode at its peers |
 //! | [`packages`] | the packages that peers have, and copies between peers |
+//! | [`proposals`] | the open proposals of a channel with several owners |
 //! | [`update`] | a config update that several owners sign |
 //! | [`copies`] | ledgers as streams, out of nodes |
 //! | [`rollover`] | whether channels and nodes have followed a change of CAs |
@@ -25,6 +26,7 @@
 use std::time::Duration;
 
 pub mod access;
+mod board;
 pub mod chaincode;
 pub mod channel;
 pub mod copies;
@@ -35,6 +37,7 @@ pub mod indexes;
 pub mod init;
 pub mod observe;
 pub mod packages;
+pub mod proposals;
 pub mod revoked;
 pub mod rollover;
 mod served;

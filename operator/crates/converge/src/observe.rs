@@ -12,6 +12,7 @@ use weft_model::NodeKind;
 use weft_model::text::report;
 use weft_plan::exposition::{self, Sample};
 use weft_plan::facts::{Observation, OrdererChannel, OrdererFacts, PeerFacts};
+use weft_protos::common::Status;
 use weft_types::ChannelId;
 
 use super::access::{Access, NodeRef};
@@ -90,6 +91,7 @@ async fn ask_orderer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) 
     let healthy = access.within(node, "its health", health(access, node));
     let (channels, healthy, served) =
         join3(channels, healthy, served_tls(access, node, only)).await;
+    let forbids = channels.as_ref().is_err_and(is_forbidden);
     let mut problem = Problem::default();
     let mut channels = problem.ok(channels);
     let healthy = problem.ok(healthy).is_some();
@@ -98,7 +100,13 @@ async fn ask_orderer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) 
             .ok(access.within(node, "its metrics", add_roles(access, node, only, channels)).await);
     }
     let served_tls = problem.ok(served).flatten();
-    OrdererFacts { healthy, channels, served_tls, problem: problem.0, ..OrdererFacts::default() }
+    let problem = problem.0;
+    OrdererFacts { healthy, channels, forbids, served_tls, problem, ..OrdererFacts::default() }
+}
+
+/// Whether an orderer refuses to deliver to the one who asks.
+pub(crate) fn is_forbidden(error: &ClientError) -> bool {
+    matches!(error, ClientError::Deliver { status: Status::Forbidden, .. })
 }
 
 /// It costs a handshake, and no decision about a single channel needs it.

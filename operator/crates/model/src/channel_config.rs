@@ -15,7 +15,7 @@ use weft_config::genesis::{
     PolicyRuleError,
 };
 use weft_config::update::{NoRoom, check_room};
-use weft_config::{BatchSize, Bundle, ConfigError, Endpoint, keys};
+use weft_config::{BatchSize, Bundle, ConfigError, Endpoint, OrdererConfig, keys};
 use weft_protos::common::{Config, Policy};
 use weft_protos::msp::FabricMspConfig;
 use weft_types::{ChannelId, MspId, Timestamp};
@@ -24,6 +24,9 @@ use crate::network::{Batch, crypto_of};
 
 mod consenters;
 mod desired;
+mod revocations;
+pub mod seats;
+pub mod shared;
 pub mod succession;
 
 pub use consenters::{consenters, is_expelled};
@@ -123,7 +126,10 @@ impl DesiredChannel {
     }
 
     /// Policies that a spec may set, by name: as it sets them, or the defaults.
-    fn policy_rules(&self) -> Result<Vec<(&'static str, PolicyRule)>, ChannelConfigError> {
+    ///
+    /// # Errors
+    /// [`ChannelConfigError::Policy`].
+    pub fn policy_rules(&self) -> Result<Vec<(&'static str, PolicyRule)>, ChannelConfigError> {
         let (policies, defaults) = (&self.policies, ApplicationProfile::new(Vec::new()).policies);
         let mut rules = Vec::new();
         for (name, text) in [
@@ -156,9 +162,12 @@ impl DesiredChannel {
         })
     }
 
-    fn msp_of(&self, msp_id: &MspId) -> Option<&FabricMspConfig> {
-        let member = self.members.get(msp_id).map(|member| &member.msp);
-        member.or((*msp_id == self.orderer_msp_id).then_some(&self.orderer_msp))
+    /// The MSP that an organization of the config should have, if that is another one.
+    fn next_msp(&self, found: &weft_config::Organization) -> Option<FabricMspConfig> {
+        let member = self.members.get(&found.msp_id).map(|member| &member.msp);
+        let wanted =
+            member.or((found.msp_id == self.orderer_msp_id).then_some(&self.orderer_msp))?;
+        Some(revocations::keeping(wanted, &found.msp)).filter(|next| *next != found.msp)
     }
 }
 
@@ -194,6 +203,8 @@ pub enum Edit {
     Voting,
     /// Where clients find orderers: those that are consenters.
     Endpoints,
+    /// The members that the orderers' organization names as its company.
+    Company,
     /// An orderer becomes a consenter.
     AddConsenter(Endpoint),
     /// A consenter's certificates change.
@@ -216,6 +227,7 @@ impl fmt::Display for Edit {
             Edit::Timing => f.write_str("set the options of consensus"),
             Edit::Voting => f.write_str("change the consensus type"),
             Edit::Endpoints => f.write_str("set the orderers' endpoints"),
+            Edit::Company => f.write_str("name the company of the orderers"),
             Edit::AddConsenter(at) => write!(f, "add consenter {at}"),
             Edit::ReplaceConsenter(at) => write!(f, "replace the certificates of consenter {at}"),
             Edit::RemoveConsenter(at) => write!(f, "remove consenter {at}"),
@@ -232,85 +244,99 @@ pub fn next(
     current: &Config,
     desired: &DesiredChannel,
 ) -> Result<Option<Config>, ChannelConfigError> {
+    let current = &bundle(current, desired)?;
     let mut edits = differences(current, desired)?;
-    edits.extend(consenter_differences(current, desired)?.into_iter().next());
+    edits.extend(consenter_differences(current, desired).into_iter().next());
     match edits.as_slice() {
         [] => Ok(None),
         edits => apply(current, desired, edits).map(Some),
     }
 }
 
-/// What differs, consenters apart. All of it can go into one update.
+/// What differs of the parts that are this owner's alone: MSPs, anchor peers and its orderers' addresses.
 ///
 /// # Errors
-/// [`ChannelConfigError`] when the config cannot be read or has another consensus type or suite.
-pub fn differences(
-    current: &Config,
+/// [`ChannelConfigError::Suite`].
+pub fn own_differences(
+    bundle: &Bundle,
     desired: &DesiredChannel,
 ) -> Result<Vec<Edit>, ChannelConfigError> {
-    let bundle = bundle(current, desired)?;
-    if bundle.suite() != desired.suite {
-        let (channel, found) = (desired.id.clone(), crypto_of(bundle.suite()));
-        return Err(ChannelConfigError::Suite { channel, found });
+    check_suite(bundle, desired)?;
+    let is_own = |msp_id: &MspId| !desired.sharing.partners.contains(msp_id);
+    let mut edits = member_edits(bundle, desired);
+    edits.retain(|edit| matches!(edit, Edit::Msp(id) | Edit::AnchorPeers(id) if is_own(id)));
+    edits.extend(own_ordering_edits(bundle, desired));
+    Ok(edits)
+}
+
+fn check_suite(bundle: &Bundle, desired: &DesiredChannel) -> Result<(), ChannelConfigError> {
+    if bundle.suite() == desired.suite {
+        return Ok(());
     }
-    let mut edits = member_edits(&bundle, desired);
+    Err(ChannelConfigError::Suite { channel: desired.id.clone(), found: crypto_of(bundle.suite()) })
+}
+
+/// What differs, consenters apart, for an owner that decides alone. All of it can go into one update.
+///
+/// # Errors
+/// [`ChannelConfigError`] when the config has another consensus type or suite.
+pub fn differences(
+    bundle: &Bundle,
+    desired: &DesiredChannel,
+) -> Result<Vec<Edit>, ChannelConfigError> {
+    check_suite(bundle, desired)?;
+    let mut edits = member_edits(bundle, desired);
     for (name, rule) in desired.policy_rules()? {
-        if policy_of(current, name) != Some(&rule.to_policy()) {
+        if policy_of(bundle.config(), name) != Some(&rule.to_policy()) {
             edits.push(Edit::Policy(name));
         }
     }
-    edits.extend(acl_edits(&bundle, desired));
-    edits.extend(ordering_edits(&bundle, desired)?);
+    edits.extend(acl_edits(bundle, desired));
+    edits.extend(ordering_edits(bundle, desired)?);
+    edits.extend(own_ordering_edits(bundle, desired));
     Ok(edits)
 }
 
 /// What differs of the consenters, in the order in which it is best changed. Each takes an
 /// update of its own.
-///
-/// # Errors
-/// [`ChannelConfigError::Current`].
-pub fn consenter_differences(
-    current: &Config,
-    desired: &DesiredChannel,
-) -> Result<Vec<Edit>, ChannelConfigError> {
-    let bundle = bundle(current, desired)?;
-    let listed = consenters(&bundle);
+pub fn consenter_differences(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Edit> {
+    let listed = consenters(bundle);
     if listed.is_empty() {
-        return Ok(Vec::new());
+        return Vec::new();
     }
     let wanted = desired.orderers.iter().filter_map(|orderer| {
         let at = orderer.endpoint.clone();
         match listed.contains(&at) {
             false => Some(Edit::AddConsenter(at)),
-            true if consenters::is_current(&bundle, desired, orderer) => None,
+            true if consenters::is_current(bundle, desired, orderer) => None,
             true => Some(Edit::ReplaceConsenter(at)),
         }
     });
     let is_wanted = |at: &Endpoint| desired.orderers.iter().any(|one| one.endpoint == *at);
     let extra = listed.iter().filter(|at| !is_wanted(at));
-    Ok(wanted.chain(extra.cloned().map(Edit::RemoveConsenter)).collect())
+    wanted.chain(extra.cloned().map(Edit::RemoveConsenter)).collect()
 }
 
 /// The config after some edits. The endpoints list an orderer exactly while it is a consenter, so a
-/// change of consenters changes the endpoints, too.
+/// change of consenters changes the endpoints, too, unless other owners have to sign it.
 ///
 /// # Errors
 /// [`ChannelConfigError`] naming what cannot be changed.
 pub fn apply(
-    current: &Config,
+    before: &Bundle,
     desired: &DesiredChannel,
     edits: &[Edit],
 ) -> Result<Config, ChannelConfigError> {
-    let before = bundle(current, desired)?;
-    let mut config = current.clone();
+    let mut config = before.config().clone();
     for edit in edits {
-        apply_one(&mut config, &before, desired, edit)?;
+        apply_one(&mut config, before, desired, edit)?;
     }
-    if edits.iter().any(Edit::moves_endpoints) {
-        set_endpoints(&mut config, &before, desired)?;
+    let follow = edits.iter().any(Edit::moves_endpoints) && desired.orders_alone(before);
+    if follow || edits.contains(&Edit::Endpoints) {
+        set_endpoints(&mut config, before, desired)?;
     }
     if edits.contains(&Edit::BatchSize) {
-        check_room(&before, &config, desired.batch.absolute_max_bytes)
+        check_room(before, &config, desired.batch.absolute_max_bytes)
             .map_err(|source| ChannelConfigError::Batch { channel: desired.id.clone(), source })?;
     }
     Ok(config)
@@ -318,7 +344,7 @@ pub fn apply(
 
 impl Edit {
     fn moves_endpoints(&self) -> bool {
-        matches!(self, Edit::Endpoints | Edit::AddConsenter(_) | Edit::RemoveConsenter(_))
+        matches!(self, Edit::AddConsenter(_) | Edit::RemoveConsenter(_))
     }
 }
 
@@ -336,7 +362,7 @@ fn member_edits(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Edit> {
             edits.push(Edit::AddMember(msp_id.clone()));
             continue;
         };
-        if org.org.msp != member.msp {
+        if desired.next_msp(&org.org).is_some() {
             edits.push(Edit::Msp(msp_id.clone()));
         }
         if !member.has_anchor_peers(&org.anchor_peers) {
@@ -345,7 +371,8 @@ fn member_edits(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Edit> {
     }
     // A manifest cannot name an Idemix MSP, so its absence there is no request to remove it.
     let named = application.msp_ids().filter(|id| !bundle.msps().idemix().contains(*id));
-    let gone = named.filter(|id| !desired.members.contains_key(*id));
+    let gone = named
+        .filter(|id| !desired.members.contains_key(*id) && !desired.sharing.partners.contains(*id));
     edits.extend(gone.cloned().map(Edit::RemoveMember));
     edits
 }
@@ -372,23 +399,41 @@ fn ordering_edits(
     if orderer.batch_timeout != desired.batch.timeout {
         edits.push(Edit::BatchTimeout);
     }
-    match consenters::has_timing(orderer, desired) {
-        Some(true) => {}
-        Some(false) => edits.push(Edit::Timing),
-        None if orderer.has_own_view_changes() && desired.consensus.is_byzantine() => {
-            edits.push(Edit::Voting)
-        }
-        None => return Err(ChannelConfigError::ConsensusType { channel: desired.id.clone() }),
-    }
-    if let Some(org) = orderer.org_of(&desired.orderer_msp_id) {
-        if org.org.msp != desired.orderer_msp {
-            edits.push(Edit::Msp(desired.orderer_msp_id.clone()));
-        }
-        if org.endpoints != endpoints(bundle, desired) {
-            edits.push(Edit::Endpoints);
-        }
-    }
+    edits.extend(timing_edit(orderer, desired)?);
     Ok(edits)
+}
+
+fn timing_edit(
+    orderer: &OrdererConfig,
+    desired: &DesiredChannel,
+) -> Result<Option<Edit>, ChannelConfigError> {
+    match consenters::has_timing(orderer, desired) {
+        Some(true) => Ok(None),
+        Some(false) => Ok(Some(Edit::Timing)),
+        None if orderer.has_own_view_changes() && desired.consensus.is_byzantine() => {
+            Ok(Some(Edit::Voting))
+        }
+        None => Err(ChannelConfigError::ConsensusType { channel: desired.id.clone() }),
+    }
+}
+
+fn own_ordering_edits(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Edit> {
+    let Some(found) = desired.own_ordering(bundle) else { return Vec::new() };
+    let msp_id = &desired.orderer_msp_id;
+    let mut edits = Vec::new();
+    if desired.next_msp(&found.org).is_some() {
+        edits.push(Edit::Msp(msp_id.clone()));
+    }
+    if found.endpoints != endpoints(bundle, desired) {
+        edits.push(Edit::Endpoints);
+    }
+    // A company that is leaving keeps its name, so that its orderers leave with it.
+    let has_members = desired.own_members().next().is_some();
+    let is_named = || seats::company_of(bundle, msp_id).iter().eq(desired.own_members());
+    if has_members && !desired.orders_alone(bundle) && !is_named() {
+        edits.push(Edit::Company);
+    }
+    edits
 }
 
 fn apply_one(
@@ -407,8 +452,19 @@ fn apply_one(
             Some(name) => edit::remove_application_org(config, name),
             None => Ok(()),
         },
-        Edit::Msp(id) => match desired.msp_of(id) {
-            Some(msp) => edit::set_msp(config, id, msp).map(drop),
+        Edit::Msp(id) => {
+            let found = before.organizations().into_iter().find(|org| org.msp_id == *id);
+            match found.and_then(|found| desired.next_msp(found)) {
+                Some(msp) => edit::set_msp(config, id, &msp).map(drop),
+                None => Ok(()),
+            }
+        }
+        Edit::Company => match desired.own_ordering(before) {
+            Some(found) => {
+                let group = format!("{}/{}", seats::ORDERER_GROUP, found.org.name);
+                let rule = seats::owner_rule(desired.own_members());
+                edit::set_policy(config, &group, seats::OWNER_POLICY, &rule)
+            }
             None => Ok(()),
         },
         Edit::AnchorPeers(id) => match (group_of(before, id), desired.members.get(id)) {
@@ -476,10 +532,23 @@ fn set_endpoints(
 
 /// Where clients find the orderers of a channel: those that are consenters.
 fn endpoints(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Endpoint> {
+    if !desired.orders_alone(bundle) {
+        return own_endpoints(bundle, desired);
+    }
     match consenters(bundle) {
         unnamed if unnamed.is_empty() => desired.endpoints(),
         listed => listed,
     }
+}
+
+/// The same among the orderers of several companies. An organization is never without an address.
+fn own_endpoints(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Endpoint> {
+    let mut own = seats::consenters(bundle);
+    own.retain(|consenter| consenter.owner.as_ref() == Some(&desired.orderer_msp_id));
+    let listed = own.into_iter().map(|consenter| consenter.endpoint).collect();
+    let present = desired.own_ordering(bundle).map(|found| found.endpoints.clone());
+    let choices = [listed, desired.endpoints(), present.unwrap_or_default()];
+    choices.into_iter().find(|endpoints| !endpoints.is_empty()).unwrap_or_default()
 }
 
 fn batch_size(batch: &Batch) -> BatchSize {

@@ -6,6 +6,7 @@
 //! - [`changes()`]: what a new manifest may not change of the network's last one.
 //! - [`pki`]: which certificates a network needs, and when each is renewed.
 //! - [`channel_config`]: a channel's genesis block, and the next change of its config.
+//! - [`sharing`]: what a manifest says about a channel's other owners.
 //! - [`node_settings`]: a node's settings file with the manifest's overrides.
 //! - [`console`]: the settings file of a console.
 //! - [`text`]: pieces of user-facing sentences.
@@ -22,6 +23,7 @@ pub mod pki;
 mod place;
 mod problem;
 pub mod quantity;
+pub mod sharing;
 pub mod storage;
 pub mod text;
 mod validate;

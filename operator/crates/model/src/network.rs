@@ -13,6 +13,7 @@ use weft_protos::common::SignaturePolicyEnvelope;
 use weft_types::{ChannelId, MspId};
 
 use crate::consensus::Consensus;
+use crate::sharing::Sharing;
 
 /// The suite that a manifest names.
 pub fn suite_of(crypto: CryptoSuite) -> Suite {
@@ -79,6 +80,8 @@ pub struct Ordering {
     pub ca: CaSpec,
     /// How they run.
     pub node: NodeSpec,
+    /// Whether other owners run consenters of the same channels.
+    pub shared: bool,
     /// The service of another owner that orders the channels, or is to.
     pub external: Option<ExternalOrdering>,
 }
@@ -188,6 +191,8 @@ pub struct Channel {
     pub policies: PolicyOverrides,
     /// ACLs that differ from the defaults.
     pub acls: BTreeMap<String, String>,
+    /// How it is shared with other owners.
+    pub sharing: Sharing,
     /// Its contracts, in the manifest's order.
     pub chaincodes: Vec<Chaincode>,
 }

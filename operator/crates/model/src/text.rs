@@ -10,6 +10,20 @@ pub fn counted(count: usize, noun: &str) -> String {
     }
 }
 
+/// Text of a manifest or of another member, such that it cannot act on a terminal or a viewer.
+pub fn escaped(line: &str) -> String {
+    let mut escaped = String::with_capacity(line.len());
+    for character in line.chars() {
+        let moves_text = matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        if character.is_control() || moves_text {
+            escaped.extend(character.escape_default());
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
+}
+
 #[cfg(test)]
 mod tests {
     use super::counted;

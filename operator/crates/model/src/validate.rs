@@ -382,6 +382,7 @@ impl Checker {
             batch: batch?,
             policies: channel.spec.policies.clone(),
             acls: channel.spec.acls.clone(),
+            sharing: Default::default(),
             chaincodes: chaincodes?,
         })
     }

@@ -1,7 +1,7 @@
 //! What nodes report: health, channels, heights, leader, certificate in use. What is absent is not
 //! known.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use weft_model::Quorum;
 
@@ -55,6 +55,8 @@ pub struct OrdererFacts {
     pub channels: Option<BTreeMap<String, OrdererChannel>>,
     /// Of those that were set aside: the hash of the genesis block that they begin with.
     pub foreign: BTreeMap<String, String>,
+    /// Whether it runs elsewhere and refuses to deliver to the organization that asks.
+    pub forbids: bool,
     /// Hash of the TLS certificate that it serves with.
     pub served_tls: Option<weft_crypto::Digest>,
     /// What is wrong with it, or why something is not known.
@@ -141,6 +143,23 @@ impl Observation {
             if let Some(own) = peers.get(name).filter(|own| *own != genesis) {
                 facts.heights.as_mut().and_then(|all| all.remove(channel));
                 facts.foreign.insert(channel.to_owned(), own.clone());
+            }
+        }
+    }
+
+    /// Lowers the heights that these orderers claim to one that is certain, if at most `liars` of them
+    /// lie.
+    pub fn discount(&mut self, channel: &str, unproven: &BTreeSet<String>, liars: usize) {
+        let (claimed, known): (Vec<_>, Vec<_>) =
+            self.heights(channel).into_iter().partition(|(name, _)| unproven.contains(name));
+        let mut claimed: Vec<u64> = claimed.into_iter().map(|(_, height)| height).collect();
+        claimed.sort_unstable_by(|left, right| right.cmp(left));
+        let known = known.into_iter().map(|(_, height)| height);
+        let certain = known.chain(claimed.get(liars).copied()).max();
+        let Some(certain) = certain.or(claimed.last().copied()) else { return };
+        for (_, facts) in self.orderers.iter_mut().filter(|(name, _)| unproven.contains(*name)) {
+            if let Some(chain) = facts.channels.as_mut().and_then(|all| all.get_mut(channel)) {
+                chain.height = chain.height.min(certain);
             }
         }
     }

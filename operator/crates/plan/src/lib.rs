@@ -9,6 +9,8 @@
 //! | [`joining`] | which orderers join a channel with which block |
 //! | [`snapshots`] | which snapshot a new peer joins by |
 //! | [`consenters`] | which change of a channel's consenters comes next |
+//! | [`consortium`] | what one of several owners proposes, signs and sends |
+//! | [`endorsers`] | whether some organizations can satisfy a policy |
 //! | [`signatures`] | whether the signatures made here suffice for a config update, and which are missing |
 //! | [`chaincode`] | a chaincode's package and policies |
 //! | [`collections`] | the collections of a definition, and which changes of them a channel allows |
@@ -22,7 +24,9 @@ pub mod chaincode;
 pub mod changes;
 pub mod collections;
 pub mod consenters;
+pub mod consortium;
 pub mod diff;
+pub mod endorsers;
 mod error;
 pub mod exposition;
 pub mod facts;

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use weft_config::{Bundle, update};
 use weft_model::Chaincode;
 use weft_model::channel_config::{self, DesiredChannel, Edit};
+use weft_model::text::escaped;
 use weft_model::text::report;
 use weft_protos::common::ConfigUpdate;
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
@@ -112,12 +113,13 @@ impl Plan {
         signatories: &Signatories<'_>,
     ) -> Result<(), PlanError> {
         let config = current.config();
-        let mut edits = channel_config::differences(config, desired).map_err(PlanError::Config)?;
+        let mut edits = channel_config::differences(current, desired).map_err(PlanError::Config)?;
         // These wait for the consenters, so the present config cannot judge them.
         let waits = |edit: &mut Edit| matches!(edit, Edit::Timing | Edit::Voting);
         let later: Vec<Edit> = edits.extract_if(.., waits).collect();
         if !edits.is_empty() {
-            let next = channel_config::apply(config, desired, &edits).map_err(PlanError::Config)?;
+            let next =
+                channel_config::apply(current, desired, &edits).map_err(PlanError::Config)?;
             let update = update::compute(&desired.id, config, &next).map_err(|error| {
                 PlanError::Update { channel: desired.id.clone(), what: error.to_string() }
             })?;
@@ -125,8 +127,7 @@ impl Plan {
             let (effect, who) = signatures(current, &update, signatories)?;
             self.add(subject, effect, format!("config update: {what}; {who}"));
         }
-        let mut consenters =
-            channel_config::consenter_differences(config, desired).map_err(PlanError::Config)?;
+        let mut consenters = channel_config::consenter_differences(current, desired);
         for unknown in desired.orderers.iter().filter(|one| one.tls_cert.is_empty()) {
             consenters.retain(|edit| *edit != Edit::ReplaceConsenter(unknown.endpoint.clone()));
         }
@@ -155,20 +156,6 @@ impl Plan {
             Err(error) => self.refuse(subject, &error),
         }
     }
-}
-
-/// A manifest's text must not act on a terminal or a viewer, also when a plan is piped to one.
-fn escaped(line: &str) -> String {
-    let mut escaped = String::with_capacity(line.len());
-    for character in line.chars() {
-        let moves_text = matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-        if character.is_control() || moves_text {
-            escaped.extend(character.escape_default());
-        } else {
-            escaped.push(character);
-        }
-    }
-    escaped
 }
 
 /// Whose signatures an update needs: a set of administrators of whom none can be spared.

@@ -152,7 +152,7 @@ impl Signatories<'_> {
 }
 
 /// The MSPs that a policy names.
-fn named_by(bundle: &Bundle, policy: &str) -> BTreeSet<String> {
+pub(crate) fn named_by(bundle: &Bundle, policy: &str) -> BTreeSet<String> {
     let named = bundle.policies().get(policy).and_then(|policy| policy.to_envelope());
     let principals = named.map(|envelope| envelope.identities).unwrap_or_default();
     let principals = principals.iter().filter_map(|one| Principal::decode(one).ok());

@@ -37,6 +37,7 @@ pub mod keys;
 pub mod orderer;
 pub mod org;
 pub mod resources;
+pub mod statement;
 mod suite;
 pub mod transition;
 pub mod update;

@@ -118,6 +118,10 @@ mod wire {
     }
 
     /// Queries of a peer's state and indexes (package `weft.inspection`).
+    pub mod board {
+        package!("weft.board");
+    }
+
     pub mod inspection {
         package!("weft.inspection");
     }
@@ -146,6 +150,6 @@ mod wire {
 pub use wire::orderer::{evidence, listed, smartbft, stake};
 pub use wire::protos as peer;
 pub use wire::{
-    backup, common, discovery, etcdraft, gateway, gossip, inspection, kvrwset, lifecycle, msp,
-    orderer, packages, queryresult, rwset, signer, snapshots, transientstore,
+    backup, board, common, discovery, etcdraft, gateway, gossip, inspection, kvrwset, lifecycle,
+    msp, orderer, packages, queryresult, rwset, signer, snapshots, transientstore,
 };

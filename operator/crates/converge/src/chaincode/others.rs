@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use weft_client::lifecycle::{self, Definition};
 use weft_model::text::report;
+use weft_plan::endorsers::would_do;
 use weft_protos::common::SignaturePolicyEnvelope;
 use weft_types::MspId;
 
 use super::{ChaincodeState, Run, View};
-use crate::endorsers::would_do;
 
 impl Run<'_> {
     /// Has a peer's gateway ask the others for their endorsements, once enough have approved. `able` are
@@ -39,8 +39,7 @@ impl Run<'_> {
     pub(super) fn unsatisfied(&self) -> ChaincodeState {
         let here: BTreeSet<&MspId> = self.input.peers.iter().map(|node| &node.msp_id).collect();
         let approved = |id: &MspId| self.approvals.get(id.as_str()).copied().unwrap_or(false);
-        let elsewhere: Vec<&MspId> =
-            self.input.members.iter().filter(|id| !here.contains(id)).collect();
+        let elsewhere: Vec<&MspId> = self.members.iter().filter(|id| !here.contains(id)).collect();
         let missing: Vec<String> =
             elsewhere.iter().filter(|id| !approved(id)).map(ToString::to_string).collect();
         let name = self.name();

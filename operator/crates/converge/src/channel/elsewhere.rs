@@ -1,21 +1,26 @@
-//! Orderers that nobody here runs. A channel that was created by other means begins with them, and the
-//! network's own orderers take their places, one after the other. Or the channel stays theirs, and the
-//! peers here [`follow`].
+//! Nodes that nobody here runs: the consenters of a channel that was created by other means, and the
+//! orderers and peers of other owners. The newest config names them and their TLS CAs.
 
-use weft_config::block::bundle_from_block;
-use weft_config::{Bundle, Endpoint};
+use weft_config::{Bundle, Endpoint, Organization};
 use weft_crypto::Certificate;
-use weft_model::channel_config::succession::{self, Successor};
-use weft_model::channel_config::{self, DesiredChannel};
+use weft_model::NodeKind;
+use weft_model::channel_config;
+use weft_model::sharing::Invitation;
 use weft_plan::Waiting;
+use weft_plan::consortium::review::is_known;
+use weft_protos::common::Block;
+use weft_types::ChannelId;
+use weft_types::seek::Position;
 
-use super::run::{ChannelInput, ChannelOutcome, ConfigState, Progress, Run};
-use crate::LedgerError;
+use super::run::{Run, hash_of};
 use crate::access::{Access, NodeRef};
 use crate::observe::refresh;
 
+/// The most addresses of one organization that are dialled.
+const MAX_ADDRESSES: usize = 25;
+
 impl Run<'_> {
-    /// The orderers that are run here, and the consenters that are not.
+    /// The orderers that are run here, and those that are not.
     pub(super) fn orderers(&self) -> impl Iterator<Item = &NodeRef> {
         self.input.orderers.iter().chain(&self.elsewhere)
     }
@@ -25,86 +30,137 @@ impl Run<'_> {
         self.input.orderers.contains(node)
     }
 
-    /// Asks the consenters that are not run here. They may have a newer config, with others.
+    /// The newest config that is known.
+    pub(super) fn bundle(&self) -> &Bundle {
+        self.current.as_ref().map_or(&self.founders, |current| &current.bundle)
+    }
+
+    /// Asks the orderers that are not run here. They may have a newer config, with others.
     pub(super) async fn find_others(&mut self) {
         loop {
-            let bundle = self.current.as_ref().map_or(&self.founders, |current| &current.bundle);
-            let is_known = |at: &Endpoint| self.orderers().any(|node| node.endpoint == *at);
-            let others = channel_config::consenters(bundle).into_iter().filter(|at| !is_known(at));
-            let msp_id = &self.input.desired.orderer_msp_id;
-            let others: Vec<NodeRef> =
-                others.map(|at| self.access.elsewhere(at, msp_id.clone())).collect();
+            self.trust_config();
+            let others = self.unknown_orderers();
             if others.is_empty() {
                 return;
             }
-            refresh(&mut self.seen, self.access, &others, Some(self.id), |_| true).await;
+            refresh(&mut self.seen, &self.access, &others, Some(self.id), |_| true).await;
             self.elsewhere.extend(others);
             self.read().await;
         }
     }
+
+    /// Has the nodes of the newest config asked in the name of an organization that it has.
+    pub(super) fn trust_config(&mut self) {
+        let bundle = self.bundle().clone();
+        let is_member = |name: &&str| {
+            self.access.admin(name).is_some_and(|admin| is_known(&bundle, &admin.signer))
+        };
+        let members = self.input.signers.iter().map(String::as_str);
+        let members: Vec<&str> = members.filter(|name| *name != self.input.ordering).collect();
+        let mut all = std::iter::once(self.input.ordering).chain(members.iter().copied());
+        let asking = all.find(is_member).or(members.first().copied());
+        self.asking = asking.unwrap_or(self.input.ordering);
+        self.access = self.access.trusting(self.asking, &bundle);
+    }
+
+    fn unknown_orderers(&self) -> Vec<NodeRef> {
+        let bundle = self.bundle();
+        let desired = self.input.desired;
+        let mut named = channel_config::consenters(bundle);
+        if !desired.orders_alone(bundle) {
+            let orgs = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
+            named.extend(orgs.flat_map(|org| org.endpoints.iter().take(MAX_ADDRESSES)).cloned());
+        }
+        // Orderers of an invitation may have left since.
+        if let (Some(invitation), false) = (&desired.sharing.invitation, self.has_own_config) {
+            named.extend(invitation.orderers.iter().cloned());
+        }
+        let mut others: Vec<NodeRef> = Vec::new();
+        for at in named {
+            if !self.orderers().chain(&others).any(|node| node.endpoint == at) {
+                others.push(self.access.elsewhere(at, desired.orderer_msp_id.clone()));
+            }
+        }
+        others
+    }
+
+    /// Why the other owners' orderers do not serve this one, if they refuse it.
+    pub(super) fn exclusion(&self) -> Option<Waiting> {
+        let others = self.orderers().filter(|node| node.participation.is_none());
+        let facts: Vec<_> = others.filter_map(|node| self.seen.orderers.get(&node.name)).collect();
+        let is_served = facts.iter().any(|facts| facts.channels.is_some());
+        (!is_served && facts.iter().any(|facts| facts.forbids)).then(not_a_member)
+    }
 }
 
-/// Access to the orderers that the channel was founded with, in the name of that organization.
-pub(super) fn access_to_founders(
+/// The state of an owner that the channel does not have.
+pub(super) fn not_a_member() -> Waiting {
+    let message = "the channel's orderers refuse this owner: the members have not admitted it yet, \
+                   or have removed it";
+    Waiting::new("NotAMember", message)
+}
+
+/// The anchor peers of the members for which `is_elsewhere` holds. [`Access::trusting`] reaches them.
+pub fn anchor_peers(
     access: &Access,
-    input: &ChannelInput<'_>,
-    asking: &str,
-) -> Access {
-    let founders = bundle_from_block(input.genesis).ok();
-    let orgs = founders.iter().filter_map(Bundle::orderer).flat_map(|one| one.orgs.values());
-    let roots = orgs.flat_map(|one| [one.org.tls_root_certs(), one.org.tls_intermediate_certs()]);
-    let roots = roots.flatten().filter_map(|pem| Certificate::from_channel_pem(pem).ok());
-    access.asking_elsewhere(asking, roots.collect())
+    bundle: &Bundle,
+    is_elsewhere: impl Fn(&Organization) -> bool,
+) -> Vec<NodeRef> {
+    let members = bundle.application().into_iter().flat_map(|group| group.orgs.values());
+    let members = members.filter(|member| is_elsewhere(&member.org));
+    let peers = members.flat_map(|member| {
+        let addresses = member.anchor_peers.iter().take(MAX_ADDRESSES);
+        let endpoints = addresses.filter_map(|peer| peer.address().parse::<Endpoint>().ok());
+        endpoints.map(|at| access.elsewhere_as(NodeKind::Peer, at, member.org.msp_id.clone()))
+    });
+    peers.collect()
 }
 
-/// Joins the peers here to a channel that another owner orders and manages. With a `successor`, the
-/// orderers here first give the channel to that one.
+/// The genesis block that an invitation names, from one of its orderers. They give it only to members,
+/// so `asking` is one of the newcomer's organizations.
 ///
 /// # Errors
-/// As [`super::converge`].
-pub async fn follow(
+/// What the newcomer waits for.
+pub async fn invited_genesis(
     access: &Access,
-    input: &ChannelInput<'_>,
-    successor: Option<&Successor>,
-) -> Result<ChannelOutcome, LedgerError> {
-    let member = input.signers.iter().find(|name| *name != input.ordering);
-    let access = access.asking_elsewhere(member.map_or(input.ordering, String::as_str), Vec::new());
-    let mut run = Run::start(&access, *input).await?;
-    let config = match run.current.as_ref().map(|current| current.bundle.clone()) {
-        None => {
-            let why = run.seen.orderers.values().find_map(|facts| facts.problem.as_deref());
-            let why = why.unwrap_or("none has the channel");
-            let message = format!("no orderer returns the config, which only members get: {why}");
-            ConfigState::Waiting(Waiting::new("OrderersNotReady", message))
-        }
-        Some(bundle) => match successor.map(|to| succession::hand_over(&bundle, to)).transpose()? {
-            Some(Some(next)) => {
-                match run.send_config(&bundle, &next, "Handed the ordering over").await? {
-                    Progress::Settled(state) => state,
-                    Progress::Changed => membership(&bundle, input.desired),
-                }
-            }
-            _ => membership(&bundle, input.desired),
-        },
+    channel: &ChannelId,
+    invitation: &Invitation,
+    asking: &str,
+) -> Result<Block, Waiting> {
+    let roots: Vec<Certificate> = invitation.tls_roots.clone();
+    let access = access.asking_elsewhere(asking, roots);
+    let unreachable = |why: String| {
+        Waiting::new("OrderersNotReady", format!("no orderer of the invitation answers: {why}"))
     };
-    let peers = run.join_peers().await;
-    run.outcome(config, peers)
-}
-
-/// Whether the config has the members as they are known here.
-fn membership(bundle: &Bundle, desired: &DesiredChannel) -> ConfigState {
-    let differs = desired.members.iter().find_map(|(msp_id, member)| {
-        match bundle.application().and_then(|application| application.org_of(msp_id)) {
-            None => Some(Waiting::new(
-                "NotAMember",
-                format!("the config does not have {msp_id}: those who manage the channel add members"),
-            )),
-            Some(found) if found.org.msp != member.msp => Some(Waiting::new(
-                "BundleOutdated",
-                format!("the config has another MSP of {msp_id}: those who manage the channel need its bundle"),
-            )),
-            Some(_) => None,
+    let Some(msp_id) = access.msp_id(asking) else {
+        return Err(unreachable(format!("{asking} has no administrator here")));
+    };
+    let asked = invitation.orderers.iter().map(|at| {
+        let node = access.elsewhere(at.clone(), msp_id.clone());
+        let access = &access;
+        async move {
+            let call = async {
+                access.orderer(&node, &node.organization)?.block(channel, Position::Block(0)).await
+            };
+            access.within(&node, "the genesis block", call).await
         }
     });
-    differs.map_or(ConfigState::InSync, ConfigState::Waiting)
+    let mut waiting = unreachable("it names none".to_owned());
+    for answer in futures::future::join_all(asked).await {
+        match answer {
+            Ok(block) if is_genesis(&block, &invitation.genesis_hash) => return Ok(block),
+            Err(error) if crate::observe::is_forbidden(&error) => waiting = not_a_member(),
+            _ if waiting == not_a_member() => {}
+            Ok(_) => waiting = unreachable("one has another channel of this name".to_owned()),
+            Err(error) => waiting = unreachable(weft_model::text::report(&error)),
+        }
+    }
+    Err(waiting)
+}
+
+/// Whether a block has this header, and the content that the header names.
+fn is_genesis(block: &Block, hash: &str) -> bool {
+    let bundle = weft_config::block::bundle_from_block(block);
+    hash_of(block) == hash
+        && bundle.is_ok_and(|bundle| weft_types::block::check(bundle.suite(), block).is_ok())
 }

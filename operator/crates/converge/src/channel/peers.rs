@@ -37,7 +37,7 @@ impl Run<'_> {
     }
 
     async fn refresh_peers(&mut self) {
-        again(&mut self.seen, self.access, self.input.peers, self.id).await;
+        again(&mut self.seen, &self.access, self.input.peers, self.id).await;
         self.set_aside();
     }
 
@@ -64,7 +64,7 @@ impl Run<'_> {
                 }
             }
         }
-        let (access, genesis) = (self.access, self.input.genesis);
+        let (access, genesis) = (&self.access, self.input.genesis);
         let joining = from_genesis.into_iter().map(|(node, remark)| async move {
             let call = async { access.peer(node)?.join(genesis).await };
             (node.name.clone(), remark, access.within(node, "joining the channel", call).await)

@@ -3,22 +3,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures::future::join_all;
 use tokio::time::Instant;
+use weft_api::{ManifestRecord, ProposalStatus};
 use weft_client::ClientError;
-use weft_config::{Bundle, Endpoint, block};
+use weft_config::{Bundle, Endpoint};
 use weft_model::SnapshotJoin;
 use weft_model::channel_config::DesiredChannel;
+use weft_model::channel_config::succession::Successor;
 use weft_model::text::report;
+use weft_plan::consortium::Review;
 use weft_plan::facts::{Observation, OrdererChannel};
 use weft_plan::signatures::NeedsSignatures;
 use weft_plan::{Refused, Waiting};
 use weft_protos::common::Block;
 use weft_types::{ChannelId, MspId};
 
+use super::newest::{Current, read_config, read_later};
 use crate::access::{Access, NodeRef};
+use crate::board::Boards;
 use crate::observe::again;
-use crate::served::config_block;
+use crate::proposals::Open;
 
 /// Time for a config update to get on the ledger, and for a peer that has just joined to catch up,
 /// before the call returns.
@@ -41,7 +45,8 @@ pub struct ChannelInput<'a> {
     pub snapshot_joins: &'a BTreeMap<MspId, SnapshotJoin>,
     /// Name of the ordering service, as [`Access`] has it.
     pub ordering: &'a str,
-    /// Organizations whose administrators sign: the ordering service and the members that run here.
+    /// Organizations whose administrators sign: the ordering service, and all that run here and that
+    /// the manifest or the ledger has as members.
     pub signers: &'a [String],
     /// The greatest height that was ever reported, 0 for none. A channel that had blocks is not
     /// created a second time when no orderer has it.
@@ -49,6 +54,10 @@ pub struct ChannelInput<'a> {
     /// Whether no node ever had the channel: the caller made its genesis block and has kept a
     /// record since.
     pub never_created: bool,
+    /// The last outcome's record of the manifest.
+    pub record: Option<&'a ManifestRecord>,
+    /// The organization that the orderers here are to give the channel to.
+    pub successor: Option<&'a Successor>,
 }
 
 /// The config on the ledger, compared with what is wanted.
@@ -94,62 +103,18 @@ pub struct ChannelOutcome {
     pub newly_joined: Vec<String>,
     /// Surplus orderers that are no longer consenters: this channel does not need them.
     pub removable: Vec<String>,
+    /// The record of the manifest, to be kept for the next call.
+    pub record: Option<ManifestRecord>,
+    /// The lines to change in a manifest that lags behind the ledger.
+    pub behind: Vec<String>,
+    /// The open proposals of all owners.
+    pub proposals: Vec<ProposalStatus>,
+    /// MSP ids of the config's organizations whose administrators sign here.
+    pub own: BTreeSet<MspId>,
+    /// The config on the ledger.
+    pub bundle: Option<Bundle>,
     /// The last answers of all nodes, about this channel.
     pub observation: Observation,
-}
-
-/// The config on the ledger.
-pub(crate) struct Current {
-    pub(super) block: Block,
-    pub(crate) bundle: Bundle,
-}
-
-/// The newest config that any of these orderers has.
-pub(crate) async fn read_config(
-    access: &Access,
-    orderers: &[&NodeRef],
-    channel: &ChannelId,
-) -> Result<Current, ClientError> {
-    let silent = |node: &NodeRef, what| ClientError::Answer { node: node.name.clone(), what };
-    let asked = orderers.iter().map(|node| async move {
-        let asked = config_block(access, node, channel);
-        let newest = access.within(node, "the config", asked).await?;
-        newest.ok_or_else(|| silent(node, "it has no block of the channel".to_owned()))
-    });
-    let mut newest: Option<Current> = None;
-    let mut last = ClientError::Answer {
-        node: channel.to_string(),
-        what: "no orderer has the channel".to_owned(),
-    };
-    for (node, answer) in orderers.iter().zip(join_all(asked).await) {
-        if answer
-            .as_ref()
-            .ok()
-            .zip(newest.as_ref())
-            .is_some_and(|(found, known)| found.data == known.block.data)
-        {
-            continue;
-        }
-        let answer = answer.and_then(|found| {
-            let bundle =
-                block::bundle_from_block(&found).map_err(|error| silent(node, report(&error)))?;
-            Ok(Current { block: found, bundle })
-        });
-        match answer {
-            Ok(found) if newest.as_ref().is_none_or(|one| one.is_older_than(&found)) => {
-                newest = Some(found);
-            }
-            Ok(_) => {}
-            Err(error) => last = error,
-        }
-    }
-    newest.ok_or(last)
-}
-
-impl Current {
-    fn is_older_than(&self, other: &Current) -> bool {
-        self.bundle.sequence() < other.bundle.sequence()
-    }
 }
 
 /// The result of one step.
@@ -168,7 +133,9 @@ impl From<Waiting> for Progress {
 
 /// One call: what is known of the channel, and what was done.
 pub(super) struct Run<'a> {
-    pub(super) access: &'a Access,
+    pub(super) access: Access,
+    /// The organization in whose name other owners' nodes are asked.
+    pub(super) asking: &'a str,
     pub(super) input: ChannelInput<'a>,
     pub(super) id: &'a ChannelId,
     pub(super) founders: Bundle,
@@ -177,9 +144,17 @@ pub(super) struct Run<'a> {
     /// The same of each peer's ledger.
     pub(super) peers_genesis: BTreeMap<String, String>,
     pub(super) seen: Observation,
-    /// Consenters that are not run here.
+    /// Orderers that are not run here.
     pub(super) elsewhere: Vec<NodeRef>,
     pub(super) current: Option<Current>,
+    /// Whether a node here has a later config than the first.
+    pub(super) has_own_config: bool,
+    /// The manifest compared with the present config.
+    pub(super) review: Option<Review>,
+    pub(super) boards: Option<Boards>,
+    pub(super) proposals: Vec<Open>,
+    /// A failure that the state of the config does not show yet.
+    pub(super) trouble: Option<String>,
     pub(super) did: Vec<String>,
     pub(super) newly_joined: Vec<String>,
     pub(super) deadline: Instant,
@@ -197,20 +172,45 @@ impl Run<'_> {
 
     pub(super) async fn refresh(&mut self) {
         let nodes: Vec<NodeRef> = self.orderers().chain(self.input.peers).cloned().collect();
-        again(&mut self.seen, self.access, &nodes, self.id).await;
+        again(&mut self.seen, &self.access, &nodes, self.id).await;
         self.set_aside();
         self.read().await;
         self.find_others().await;
     }
 
+    /// Reads the newest config: at the nodes here, then at the orderers elsewhere.
     pub(super) async fn read(&mut self) {
-        let having: Vec<&NodeRef> =
-            self.orderers().filter(|node| self.chain(node).is_some()).collect();
-        if !having.is_empty()
-            && let Ok(current) = read_config(self.access, &having, self.id).await
-        {
-            self.current = Some(current);
+        let having = self.orderers().filter(|node| self.chain(node).is_some());
+        let (mut own, others): (Vec<&NodeRef>, Vec<&NodeRef>) =
+            having.partition(|node| node.participation.is_some());
+        let was_shared = self.input.record.is_some_and(|record| record.shared);
+        if was_shared || self.input.desired.sharing.names_others() {
+            let heights = self.seen.heights(self.id.as_str());
+            own.extend(self.input.peers.iter().filter(|node| heights.contains_key(&node.name)));
         }
+        let here = read_config(&self.access, &own, self.id).await.ok();
+        let has_own_config = here.as_ref().is_some_and(|here| here.bundle.sequence() > 0);
+        let known = self.current.clone().into_iter().chain(here);
+        let known = known.max_by_key(|known| known.bundle.sequence());
+        let trusted = known.as_ref().map_or(&self.founders, |known| &known.bundle);
+        let later = read_later(&self.access, &others, trusted).await;
+        self.current = later
+            .filter(|it| known.is_none() || it.bundle.sequence() > trusted.sequence())
+            .or(known);
+        self.has_own_config = has_own_config;
+        self.discount_claims();
+    }
+
+    /// An orderer that may lie cannot raise the channel's height alone.
+    fn discount_claims(&mut self) {
+        let bundle = self.bundle();
+        let Some(orderer) = bundle.orderer().filter(|it| it.consensus.bft().is_some()) else {
+            return;
+        };
+        let liars = orderer.consenters.len().saturating_sub(1) / 3;
+        let others = self.orderers().filter(|node| node.participation.is_none());
+        let others: BTreeSet<String> = others.map(|node| node.name.clone()).collect();
+        self.seen.discount(self.id.as_str(), &others, liars);
     }
 
     pub(super) fn chain(&self, node: &NodeRef) -> Option<&OrdererChannel> {

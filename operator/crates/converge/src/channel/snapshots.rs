@@ -8,12 +8,12 @@ use weft_client::ClientError;
 use weft_model::SnapshotJoin;
 use weft_model::text::report;
 use weft_plan::Waiting;
+use weft_plan::endorsers::would_do;
 use weft_plan::snapshots::{Chain, Holder, Step, decide};
 use weft_protos::snapshots::{Completed, JoinRequest, JoinStatus};
 
 use super::run::{Current, Run};
 use crate::access::NodeRef;
-use crate::endorsers::would_do;
 
 /// The reason of a wait during which a snapshot is written or read.
 pub const JOINING_BY_SNAPSHOT: &str = "JoiningBySnapshot";

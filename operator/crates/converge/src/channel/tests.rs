@@ -28,8 +28,8 @@ fn the_consenters_of_a_retained_channel_follow_its_networks_orderers() {
             ordering: "ordering",
         };
         let desired = with_orderers(&channel, &founders);
-        let differences = channel_config::consenter_differences(founders.config(), &desired);
-        assert_eq!(differences.unwrap(), expected);
+        let differences = channel_config::consenter_differences(&founders, &desired);
+        assert_eq!(differences, expected);
     };
     let surplus = [second, third].map(Edit::RemoveConsenter);
     check(wanted(network.orderers[0].tls.cert_pem()), &surplus);

@@ -6,13 +6,15 @@ use weft_client::ClientError;
 use weft_config::{Bundle, block, update};
 use weft_model::channel_config::{self, Edit};
 use weft_model::text::report;
+use weft_msp::SigningIdentity;
 use weft_plan::consenters::{self, Standing};
 use weft_plan::signatures::{NeedsSignatures, Signatories, Verdict};
 use weft_plan::{PlanError, Waiting};
 use weft_protos::common::{Config, Envelope, Status};
 use weft_rpc::clock::now;
 
-use super::run::{ConfigState, Current, POLL, Progress, Run, SETTLE};
+use super::newest::Current;
+use super::run::{ConfigState, POLL, Progress, Run, SETTLE};
 use crate::LedgerError;
 use crate::access::NodeRef;
 use crate::served::config_block;
@@ -28,24 +30,25 @@ pub(super) enum Edited {
     Withheld(Waiting),
 }
 
-impl<'a> Run<'a> {
-    fn signatories(&self) -> Result<Signatories<'a>, PlanError> {
-        let no_admin =
-            |organization: &str| PlanError::NoAdmin { organization: organization.to_owned() };
-        let others = self.input.signers.iter().map(String::as_str);
-        let others = others.filter(|organization| *organization != self.input.ordering);
-        let admins = std::iter::once(self.input.ordering)
-            .chain(others)
-            .map(|organization| {
-                self.access.admin(organization).ok_or_else(|| no_admin(organization))
-            })
-            .map(|admin| admin.map(|admin| admin.signer.as_ref()))
-            .collect::<Result<_, _>>()?;
-        Ok(Signatories { admins, now: now() })
+impl Run<'_> {
+    /// The administrators who sign here, the one who sends first.
+    pub(super) fn admins(&self) -> Vec<&SigningIdentity> {
+        let mut names = vec![self.asking];
+        for name in std::iter::once(self.input.ordering)
+            .chain(self.input.signers.iter().map(String::as_str))
+        {
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        names
+            .into_iter()
+            .filter_map(|name| Some(self.access.admin(name)?.signer.as_ref()))
+            .collect()
     }
 
     fn check(&self, bundle: &Bundle, edits: &[Edit]) -> Result<Verdict, LedgerError> {
-        let next = channel_config::apply(bundle.config(), self.input.desired, edits)?;
+        let next = channel_config::apply(bundle, self.input.desired, edits)?;
         self.check_config(bundle, &next)
     }
 
@@ -53,17 +56,17 @@ impl<'a> Run<'a> {
         let update = update::compute(self.id, bundle.config(), next).map_err(|error| {
             PlanError::Update { channel: self.id.clone(), what: error.to_string() }
         })?;
-        Ok(self.signatories()?.check(bundle, &update)?)
+        Ok(Signatories { admins: self.admins(), now: now() }.check(bundle, &update)?)
     }
 
-    /// Changes everything but the consenters. If that is refused, the MSPs change alone: a
+    /// Makes the edits that need no proposal. If that is refused, the MSPs change alone: a
     /// revocation must not wait until somebody corrects a setting.
     pub(super) async fn edit(
         &mut self,
         bundle: &Bundle,
+        wanted: Vec<Edit>,
         orderers: &[Standing],
     ) -> Result<Edited, LedgerError> {
-        let wanted = channel_config::differences(bundle.config(), self.input.desired)?;
         if wanted.is_empty() {
             return Ok(Edited::Nothing);
         }
@@ -137,8 +140,7 @@ impl<'a> Run<'a> {
         edit: &Edit,
         why: String,
     ) -> Result<Progress, LedgerError> {
-        let next =
-            channel_config::apply(bundle.config(), self.input.desired, std::slice::from_ref(edit))?;
+        let next = channel_config::apply(bundle, self.input.desired, std::slice::from_ref(edit))?;
         self.send_config(bundle, &next, &why).await
     }
 
@@ -158,13 +160,18 @@ impl<'a> Run<'a> {
     /// Sends an update to the leader, or else to any orderer that accepts it, and polls for a
     /// moment until it is on the ledger. A leader that may lie could hold it back: then all get it at
     /// once, and replace one that does.
-    async fn send(&mut self, bundle: &Bundle, envelope: Envelope, why: String) -> Progress {
+    pub(super) async fn send(
+        &mut self,
+        bundle: &Bundle,
+        envelope: Envelope,
+        why: String,
+    ) -> Progress {
         let leader = self.seen.leader(self.id.as_str()).map(str::to_owned);
         let mut orderers: Vec<&NodeRef> =
             self.orderers().filter(|node| self.chain(node).is_some()).collect();
         orderers.sort_by_key(|node| Some(&node.name) != leader.as_ref());
-        let at_once =
-            if self.input.desired.consensus.is_byzantine() { orderers.len().max(1) } else { 1 };
+        let is_byzantine = bundle.orderer().is_some_and(|it| it.consensus.bft().is_some());
+        let at_once = if is_byzantine { orderers.len().max(1) } else { 1 };
         let mut last = "no orderer has the channel".to_owned();
         for asked in orderers.chunks(at_once) {
             let errors = match self.send_to(asked, &envelope, bundle.sequence() + 1).await {
@@ -219,7 +226,7 @@ impl<'a> Run<'a> {
 
     async fn broadcast(&self, node: &NodeRef, envelope: &Envelope) -> Result<(), ClientError> {
         let call = async {
-            let orderer = self.access.orderer(node, self.input.ordering)?;
+            let orderer = self.access.orderer(node, self.asking)?;
             orderer.broadcast(envelope.clone()).await
         };
         self.access.within_ordering(node, "a config update", call).await
@@ -247,7 +254,7 @@ impl<'a> Run<'a> {
     }
 
     async fn sequence_at(&self, node: &NodeRef) -> Option<u64> {
-        let asked = config_block(self.access, node, self.id);
+        let asked = config_block(&self.access, node, self.id);
         let newest = self.access.within(node, "the config", asked).await.ok()??;
         let (_, config) = block::config_from_block(&newest).ok()?;
         Some(config.sequence)

@@ -20,6 +20,8 @@ use crate::network::Batch;
 
 /// Ids of BFT consenters that are added to a running channel begin here.
 const FIRST_ADDED: u32 = 1000;
+/// The first stake of a consenter that this manifest does not describe.
+const USUAL_STAKE: u64 = 100;
 /// Transactions that an orderer of Fabric holds until they are ordered (`sampleconfig/configtx.yaml`).
 const REQUEST_POOL: u64 = 100_000;
 
@@ -65,7 +67,7 @@ fn first_stakes(listed: &[BftConsenter], wanted: &Stake, desired: &DesiredChanne
         options: bft_options(&wanted.bft, &desired.batch),
         stakes: listed
             .iter()
-            .map(|one| (one.id, wanted_stake(one, desired).unwrap_or(1)))
+            .map(|one| (one.id, wanted_stake(one, desired).unwrap_or(USUAL_STAKE)))
             .collect(),
         max_change: wanted.max_change,
         expelled: BTreeMap::new(),
@@ -284,6 +286,43 @@ fn raft_options(raft: &Raft) -> RaftOptions {
         max_inflight_blocks: raft.max_inflight_blocks,
         snapshot_interval_size: raft.snapshot_interval_bytes,
     }
+}
+
+/// The same consensus type with the options that repeat these batches.
+pub(super) fn with_batch(consensus: &Configured, batch: &Batch) -> Configured {
+    let mut next = consensus.clone();
+    if let Configured::Bft(options) | Configured::ProofOfStake(StakeConfig { options, .. }) =
+        &mut next
+    {
+        options.request_batch_max_count = u64::from(batch.max_message_count);
+        options.request_batch_max_bytes = u64::from(batch.absolute_max_bytes);
+        options.request_batch_max_interval = whole_millis(batch.timeout);
+        options.request_max_bytes = u64::from(batch.absolute_max_bytes);
+    }
+    next
+}
+
+/// A consensus type without its consenters, stakes and batches.
+pub(super) fn bare(consensus: &Configured) -> Configured {
+    let none = Batch {
+        timeout: std::time::Duration::ZERO,
+        max_message_count: 0,
+        absolute_max_bytes: 0,
+        preferred_max_bytes: 0,
+    };
+    let mut bare = with_batch(consensus, &none);
+    match &mut bare {
+        Configured::Raft(RaftConfig { consenters, .. })
+        | Configured::Kafka(KafkaConfig { consenters, .. })
+        | Configured::Paxos(PaxosConfig { consenters, .. })
+        | Configured::ProofOfWork(WorkConfig { consenters, .. }) => consenters.clear(),
+        Configured::ProofOfStake(stake) => {
+            stake.stakes.clear();
+            stake.expelled.clear();
+        }
+        _ => {}
+    }
+    bare
 }
 
 /// The options repeat the limits of the channel's batches, as Fabric's orderers expect it.

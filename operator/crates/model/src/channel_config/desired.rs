@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use weft_api::{ExternalOrganization, PolicyOverrides};
 use weft_base::address::HostPort;
-use weft_config::{AnchorPeer, Endpoint};
+use weft_config::{AnchorPeer, Bundle, Endpoint, OrdererOrg};
 use weft_crypto::Suite;
 use weft_protos::msp::FabricMspConfig;
 use weft_types::{ChannelId, MspId};
 
 use crate::consensus::Consensus;
 use crate::network::{Batch, Channel, Ordering};
+use crate::sharing::Sharing;
 
 /// What a channel should be.
 #[derive(Clone, Debug)]
@@ -30,12 +31,14 @@ pub struct DesiredChannel {
     pub orderers: Vec<DesiredOrderer>,
     /// When blocks are cut.
     pub batch: Batch,
-    /// Members, by MSP id.
+    /// Members, by MSP id. Partners without a bundle are not among them.
     pub members: BTreeMap<MspId, DesiredMember>,
     /// Policies that differ from the defaults.
     pub policies: PolicyOverrides,
     /// ACLs that differ from the defaults.
     pub acls: BTreeMap<String, String>,
+    /// How it is shared with other owners.
+    pub sharing: Sharing,
 }
 
 impl DesiredChannel {
@@ -59,7 +62,26 @@ impl DesiredChannel {
             members,
             policies: channel.policies.clone(),
             acls: channel.acls.clone(),
+            sharing: channel.sharing.clone(),
         }
+    }
+
+    /// The MSP ids of the members that run here.
+    pub fn own_members(&self) -> impl Iterator<Item = &MspId> {
+        self.members.keys().filter(|msp_id| !self.sharing.partners.contains(*msp_id))
+    }
+
+    /// The organization of the orderers that run here, if the config has it.
+    pub fn own_ordering<'a>(&self, bundle: &'a Bundle) -> Option<&'a OrdererOrg> {
+        let found = bundle.orderer()?.org_of(&self.orderer_msp_id);
+        found.filter(|_| !self.sharing.ordering_elsewhere)
+    }
+
+    /// Whether this owner alone decides on the channel's orderers.
+    pub fn orders_alone(&self, bundle: &Bundle) -> bool {
+        let is_only = bundle.orderer().is_some_and(|orderer| orderer.orgs.len() == 1);
+        self.own_ordering(bundle).is_some()
+            && (is_only || super::succession::is_successor(bundle, &self.orderer_msp_id))
     }
 }
 
@@ -77,7 +99,7 @@ pub struct DesiredOrderer {
 }
 
 /// A member of a channel.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct DesiredMember {
     /// Its MSP.
     pub msp: FabricMspConfig,

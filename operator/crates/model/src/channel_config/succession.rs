@@ -8,11 +8,13 @@
 use weft_config::edit::{self, EditError};
 use weft_config::genesis::{OrgProfile, PolicyRule};
 use weft_config::{Bundle, Endpoint, keys};
+use weft_crypto::Certificate;
 use weft_protos::common::Config;
 use weft_protos::msp::FabricMspConfig;
 use weft_types::MspId;
 
-use super::{ChannelConfigError, DesiredChannel, consenters, set_endpoints};
+use super::shared::failed;
+use super::{ChannelConfigError, DesiredChannel, consenters, seats, set_endpoints};
 
 /// The organization that is to order a channel.
 #[derive(Clone, Debug)]
@@ -26,7 +28,7 @@ pub struct Successor {
 }
 
 /// The config in which wanted orderers that are consenters under an earlier address have their present
-/// one.
+/// one. An orderer is recognized by its key, or by what `moved` says of an address.
 ///
 /// # Errors
 /// [`ChannelConfigError::Edit`].
@@ -36,13 +38,27 @@ pub fn relocate(
     moved: impl Fn(&Endpoint) -> Option<Endpoint>,
 ) -> Result<Option<Config>, ChannelConfigError> {
     let (listed, wanted) = (consenters(bundle), desired.endpoints());
-    let moved = |at: &Endpoint| moved(at).filter(|to| wanted.contains(to) && !listed.contains(to));
+    if wanted.iter().all(|at| listed.contains(at)) {
+        return Ok(None);
+    }
+    let key_of = |pem: &[u8]| Some(Certificate::from_channel_pem(pem).ok()?.public_key().clone());
+    let pinned = seats::consenters(bundle);
+    let by_key = |at: &Endpoint| {
+        let key = key_of(&pinned.iter().find(|it| it.endpoint == *at)?.server_tls_cert)?;
+        let same = desired.orderers.iter().find(|it| key_of(&it.tls_cert).as_ref() == Some(&key));
+        same.map(|orderer| orderer.endpoint.clone())
+    };
+    let moved = |at: &Endpoint| {
+        by_key(at).or_else(|| moved(at)).filter(|to| wanted.contains(to) && !listed.contains(to))
+    };
     if !listed.iter().any(|at| moved(at).is_some()) {
         return Ok(None);
     }
     let mut config = bundle.config().clone();
     consenters::relocate(&mut config, bundle, &moved).map_err(failed(bundle))?;
-    set_endpoints(&mut config, bundle, desired)?;
+    if desired.orders_alone(bundle) {
+        set_endpoints(&mut config, bundle, desired)?;
+    }
     Ok(Some(config))
 }
 
@@ -71,11 +87,9 @@ pub fn retire(
     desired: &DesiredChannel,
 ) -> Result<Option<Config>, ChannelConfigError> {
     let (ours, mut config) = (&desired.orderer_msp_id, bundle.config().clone());
-    let group = config.channel_group.as_ref().and_then(|root| root.groups.get(keys::ORDERER));
-    let admins = group.and_then(|group| group.policies.get(keys::ADMINS)?.policy.as_ref());
     let orgs = bundle.orderer().into_iter().flat_map(|orderer| orderer.orgs.values());
     let others: Vec<_> = orgs.filter(|one| one.org.msp_id != *ours).collect();
-    if others.is_empty() || admins != Some(&only(bundle, ours)?.to_policy()) {
+    if others.is_empty() || !is_successor(bundle, ours) {
         return Ok(None);
     }
     for other in others {
@@ -83,6 +97,14 @@ pub fn retire(
     }
     set_admins(&mut config, &PolicyRule::majority(keys::ADMINS)).map_err(failed(bundle))?;
     Ok(Some(config))
+}
+
+/// Whether the ordering was handed over to this organization.
+pub(super) fn is_successor(bundle: &Bundle, msp_id: &MspId) -> bool {
+    let root = bundle.config().channel_group.as_ref();
+    let group = root.and_then(|root| root.groups.get(keys::ORDERER));
+    let admins = group.and_then(|group| group.policies.get(keys::ADMINS)?.policy.as_ref());
+    only(bundle, msp_id).is_ok_and(|rule| admins == Some(&rule.to_policy()))
 }
 
 fn only(bundle: &Bundle, msp_id: &MspId) -> Result<PolicyRule, ChannelConfigError> {
@@ -94,8 +116,4 @@ fn only(bundle: &Bundle, msp_id: &MspId) -> Result<PolicyRule, ChannelConfigErro
 
 fn set_admins(config: &mut Config, rule: &PolicyRule) -> Result<(), EditError> {
     edit::set_policy(config, &format!("/{}/{}", keys::CHANNEL, keys::ORDERER), keys::ADMINS, rule)
-}
-
-fn failed(bundle: &Bundle) -> impl FnOnce(EditError) -> ChannelConfigError {
-    |source| ChannelConfigError::Edit { channel: bundle.channel_id().clone(), source }
 }

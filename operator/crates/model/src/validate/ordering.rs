@@ -68,6 +68,7 @@ impl Checker {
             certificates: certificates?,
             ca: self.ca(object, "spec.ordering.ca", &ordering.ca, spec.crypto),
             node,
+            shared: ordering.shared,
             external: ordering.external.clone(),
         })
     }

@@ -55,6 +55,15 @@ impl<'a> Delta<'a> {
         signatures: &[SignedData],
         at: ValidAt,
     ) -> Result<(), UpdateError> {
+        self.check(current, |path, policy| check_policy(path, policy, policies, signatures, at))
+    }
+
+    /// Checks versions, and has `satisfy` check each policy that governs a changed element.
+    pub(crate) fn check(
+        &self,
+        current: &Elements<'_>,
+        mut satisfy: impl FnMut(&ElementPath, &str) -> Result<(), UpdateError>,
+    ) -> Result<(), UpdateError> {
         // The result depends on the element's policy alone, and most elements share one.
         let mut satisfied = std::collections::BTreeSet::new();
         for (path, element) in &self.elements {
@@ -65,7 +74,7 @@ impl<'a> Delta<'a> {
             let Some(existing) = existing else { continue };
             let policy_path = governing_policy(path, existing.mod_policy());
             if !satisfied.contains(&policy_path) {
-                check_policy(path, &policy_path, policies, signatures, at)?;
+                satisfy(path, &policy_path)?;
                 satisfied.insert(policy_path);
             }
         }

@@ -17,6 +17,8 @@ mod error;
 mod expulsion;
 mod room;
 
+use std::collections::BTreeSet;
+
 use weft_msp::{ValidAt, policy::SignedData};
 use weft_protos::{
     common::{
@@ -67,7 +69,37 @@ pub struct Proposed {
     pub next: Bundle,
 }
 
+/// What an update would do if it had enough signatures.
+#[derive(Debug, Clone)]
+pub struct Preview {
+    /// The next configuration, not validated.
+    pub config: Config,
+    /// The paths of the policies that its signers must satisfy.
+    pub policies: BTreeSet<String>,
+}
+
 impl Bundle {
+    /// Applies an update without asking for its signatures.
+    ///
+    /// # Errors
+    /// Fails when it is for another channel, or its versions do not fit this configuration.
+    pub fn preview(&self, update: &ConfigUpdate) -> Result<Preview, UpdateError> {
+        self.check_channel(update)?;
+        let current = apply::elements(self.config())?;
+        let delta = apply::Delta::of(&current, update)?;
+        let mut policies = BTreeSet::new();
+        delta.check(&current, |_, policy| {
+            policies.insert(policy.to_owned());
+            Ok(())
+        })?;
+        let group = delta.apply(&current)?;
+        if let Some(path) = delta.lost_in(&group)? {
+            return Err(UpdateError::Unlisted { path });
+        }
+        let sequence = self.sequence().saturating_add(1);
+        Ok(Preview { config: Config { sequence, channel_group: Some(group) }, policies })
+    }
+
     /// Checks the update in a CONFIG_UPDATE envelope and applies it. The signers' certificates must
     /// be valid at `at`; orderers pass the present.
     ///
@@ -136,12 +168,7 @@ impl Bundle {
         let signatures = signed_data(&signed)?;
         let update: ConfigUpdate = decode("config update", signed.config_update)
             .map_err(|source| UpdateError::Decode { source })?;
-        if update.channel_id != self.channel_id().as_str() {
-            return Err(UpdateError::Channel {
-                found: update.channel_id.chars().take(249).collect(),
-                expected: self.channel_id().clone(),
-            });
-        }
+        self.check_channel(&update)?;
         if expulsion::expels(self, &update) {
             return Ok((expulsion::apply(self, &update)?, Authority::Evidence));
         }
@@ -154,6 +181,16 @@ impl Bundle {
         }
         let sequence = self.sequence().saturating_add(1);
         Ok((Config { sequence, channel_group: Some(group) }, Authority::Administrators))
+    }
+
+    fn check_channel(&self, update: &ConfigUpdate) -> Result<(), UpdateError> {
+        if update.channel_id == self.channel_id().as_str() {
+            return Ok(());
+        }
+        Err(UpdateError::Channel {
+            found: update.channel_id.chars().take(249).collect(),
+            expected: self.channel_id().clone(),
+        })
     }
 
     fn successor(&self, config: Config, authority: Authority) -> Result<Bundle, UpdateError> {

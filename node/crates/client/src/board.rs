@@ -1,0 +1,56 @@
+//! The board of a peer or an orderer: the proposals and signatures of a channel's members.
+
+use std::sync::Arc;
+
+use prost::Message as _;
+use weft_protos::board::board_client::BoardClient;
+use weft_protos::board::{Answer, Request};
+use weft_protos::common::HeaderType;
+use weft_rpc::clock::now;
+use weft_types::envelope::EnvelopeSpec;
+use weft_types::{ChannelId, Signer};
+
+use crate::connection::{Connection, MAX_MESSAGE, nonce};
+use crate::error::ClientError;
+
+/// The board of one node, called in the name of one signer.
+#[derive(Clone)]
+pub struct Board {
+    connection: Connection,
+    signer: Arc<dyn Signer>,
+}
+
+impl Board {
+    /// The board at the other end of a connection.
+    pub fn new(connection: Connection, signer: Arc<dyn Signer>) -> Board {
+        Board { connection, signer }
+    }
+
+    /// Posts the request's statements, and returns those that it does not know. They are not
+    /// verified yet. `None` at a node without a board, such as Fabric's.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn exchange(
+        &self,
+        channel: &ChannelId,
+        request: &Request,
+    ) -> Result<Option<Answer>, ClientError> {
+        let spec = EnvelopeSpec {
+            header_type: HeaderType::Message,
+            channel_id: Some(channel.clone()),
+            data: request.encode_to_vec().into(),
+            timestamp: now(),
+            nonce: nonce()?,
+            tls_cert_hash: self.connection.tls_cert_hash(),
+        };
+        let envelope = spec.sign(self.signer.as_ref()).map_err(ClientError::Sign)?;
+        let mut rpc =
+            BoardClient::new(self.connection.channel()).max_decoding_message_size(MAX_MESSAGE);
+        match rpc.exchange(envelope).await {
+            Ok(answer) => Ok(Some(answer.into_inner())),
+            Err(status) if status.code() == tonic::Code::Unimplemented => Ok(None),
+            Err(status) => Err(ClientError::rpc(self.connection.address(), "Exchange", status)),
+        }
+    }
+}

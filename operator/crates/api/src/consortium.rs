@@ -1,0 +1,133 @@
+//! What an owner says about a channel that it shares with other owners, and what it remembers.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::patterns::{HOST_PORT, MSP_ID};
+
+/// A channel that another owner has founded. `weft member join` writes this.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
+pub struct InvitationSpec {
+    /// Hash of the genesis block's header, hexadecimal. No other block is accepted.
+    #[schemars(regex(pattern = "^[0-9a-f]{64}$"))]
+    pub genesis_hash: String,
+    /// `host:port` of orderers to ask first. Later the channel's config names them.
+    #[schemars(length(min = 1, max = 100), inner(regex(pattern = HOST_PORT)))]
+    pub orderers: Vec<String>,
+    /// The TLS CAs of those orderers, in PEM.
+    #[schemars(length(min = 1, max = 200_000))]
+    pub tls_roots: String,
+}
+
+/// What an owner signs without being asked.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StandingConsent {
+    /// Another owner adds, replaces or removes its own consenters within the seats that the channel
+    /// gave it, or gives seats up. The consenters of an owner without seats are removed.
+    Consenters,
+}
+
+/// One decision of this owner. `weft proposal` and `weft member` add them. Set one of `approve`,
+/// `reject`, `admit`, `remove` and `carry`.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
+pub struct DecisionSpec {
+    /// Signs the proposal with this id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = PROPOSAL_ID))]
+    pub approve: Option<String>,
+    /// Rejects the proposal with this id, or withdraws it if it is this owner's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = PROPOSAL_ID))]
+    pub reject: Option<String>,
+    /// Proposes to admit the newcomer who wrote this answer. Needs `at`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 200_000))]
+    pub admit: Option<String>,
+    /// Proposes to remove the member with this MSP id, and its orderers. Needs `at`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = MSP_ID), length(min = 1, max = 253))]
+    pub remove: Option<String>,
+    /// Passes on a config update with its signatures, as `peer channel signconfigtx` leaves it, in
+    /// base64. That approves nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 200_000))]
+    pub carry: Option<String>,
+    /// The version of the channel's list of members when this was decided. An old decision does not
+    /// propose again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at: Option<u32>,
+}
+
+const PROPOSAL_ID: &str = "^[a-z2-7]{20}$";
+
+/// What the manifest said when it was last read. It tells an edit from a manifest that lags.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct ManifestRecord {
+    /// Whether the channel has ever had another owner.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shared: bool,
+    /// The shared settings, by name.
+    #[serde(default)]
+    pub items: BTreeMap<String, RecordedItem>,
+    /// The ids that `reject` named.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rejections: Vec<String>,
+}
+
+/// One shared setting in a record.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct RecordedItem {
+    /// A digest of the manifest's value; empty if it had none.
+    #[serde(default)]
+    pub seen: String,
+    /// Set while that value is an edit that the ledger does not have yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending: Option<PendingEdit>,
+}
+
+/// An edit that is proposed.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct PendingEdit {
+    /// A digest of the ledger's value that it replaces.
+    #[serde(default)]
+    pub base: String,
+    /// The latest version of the setting at which the ledger still had that value.
+    pub version: u64,
+    /// When it was made, in seconds since 1970.
+    pub since: i64,
+}
+
+/// An open proposal, as this owner has read it from the signed bytes.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct ProposalStatus {
+    /// The id by which it is approved or rejected.
+    pub id: String,
+    /// The chaincode that it defines; absent for a change of the config.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chaincode: Option<String>,
+    /// Everything that it changes, in words, the main thing first.
+    #[serde(default)]
+    pub changes: Vec<String>,
+    /// MSP ids of the organizations that propose it, or pass it on.
+    #[serde(default)]
+    pub proposers: Vec<String>,
+    /// MSP ids of the organizations that have signed or approved it.
+    #[serde(default)]
+    pub signed: Vec<String>,
+    /// MSP ids of the organizations that have rejected it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rejected: Vec<String>,
+    /// MSP ids of the organizations whose signature can help, and that have not decided.
+    #[serde(default)]
+    pub awaited: Vec<String>,
+}

@@ -1,0 +1,108 @@
+//! The boards of a channel's nodes: read at all, written at the own ones.
+//!
+//! An owner's nodes also keep copies of the other members' statements. So a proposal outlives its
+//! proposer's nodes, and people here need to ask only a node of their own.
+
+use futures::future::join_all;
+use weft_client::ClientError;
+use weft_config::Bundle;
+use weft_config::statement::Statement;
+use weft_plan::consortium::statements::Statements;
+use weft_protos::board::{Answer, Known, Request, Source, Sources};
+use weft_rpc::clock::now;
+use weft_types::ChannelId;
+
+use crate::access::{Access, NodeRef};
+
+/// What the members have said, and what each node here has of it.
+#[derive(Default)]
+pub(crate) struct Boards {
+    pub(crate) statements: Statements,
+    own: Vec<(NodeRef, Vec<Known>)>,
+    /// Why a node here does not have all statements.
+    pub(crate) problem: Option<String>,
+}
+
+impl Boards {
+    /// Reads the boards of these nodes here. Each learns where the orderers of this config are.
+    pub(crate) async fn read_own(access: &Access, nodes: &[&NodeRef], bundle: &Bundle) -> Boards {
+        let request = Request { sources: Some(sources(bundle)), ..Request::default() };
+        let asked = nodes.iter().map(|node| exchange(access, node, bundle.channel_id(), &request));
+        let mut boards = Boards::default();
+        for (node, answer) in nodes.iter().zip(join_all(asked).await) {
+            match answer {
+                Ok(Some(answer)) => {
+                    let known = boards.statements.receive(answer.statements, bundle, now());
+                    boards.own.push(((*node).clone(), known));
+                }
+                Ok(None) => {
+                    boards.problem = Some(format!("{} has no board: upgrade it", node.name))
+                }
+                Err(error) => boards.problem = Some(weft_model::text::report(&error)),
+            }
+        }
+        boards
+    }
+
+    /// Adds what is newer at these nodes elsewhere. One that does not answer is left out.
+    pub(crate) async fn read_others(
+        &mut self,
+        access: &Access,
+        nodes: &[NodeRef],
+        bundle: &Bundle,
+    ) {
+        let known = self.statements.iter().map(Statement::known).collect();
+        let request = Request { known, ..Request::default() };
+        let asked = nodes.iter().map(|node| exchange(access, node, bundle.channel_id(), &request));
+        for answer in join_all(asked).await.into_iter().flatten().flatten() {
+            self.statements.receive(answer.statements, bundle, now());
+        }
+    }
+
+    /// Adds this owner's statements, and gives each node here all that it lacks.
+    pub(crate) async fn post(&mut self, access: &Access, channel: &ChannelId, own: Vec<Statement>) {
+        own.into_iter().for_each(|statement| self.statements.insert(statement));
+        let all: Vec<Known> = self.statements.iter().map(Statement::known).collect();
+        let (statements, all) = (&self.statements, &all);
+        let posts = self.own.iter_mut().map(|(node, known)| async move {
+            let lacking = statements.iter().filter(|it| !known.contains(&it.known()));
+            let post: Vec<_> = lacking.map(|statement| statement.signed().clone()).collect();
+            if post.is_empty() {
+                return None;
+            }
+            let request = Request { post, known: all.clone(), sources: None };
+            known.clone_from(all);
+            match exchange(access, node, channel, &request).await {
+                Ok(answer) => answer?.refusals.into_iter().next(),
+                Err(error) => Some(weft_model::text::report(&error)),
+            }
+        });
+        let problem = join_all(posts).await.into_iter().flatten().next();
+        self.problem = problem.or(self.problem.take());
+    }
+
+    /// Whether other owners can read at a node here what this one says.
+    pub(crate) fn is_served(&self) -> bool {
+        !self.own.is_empty()
+    }
+}
+
+async fn exchange(
+    access: &Access,
+    node: &NodeRef,
+    channel: &ChannelId,
+    request: &Request,
+) -> Result<Option<Answer>, ClientError> {
+    let call = async { access.board(node)?.exchange(channel, request).await };
+    access.within(node, "its board", call).await
+}
+
+fn sources(bundle: &Bundle) -> Sources {
+    let orgs = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
+    let organizations = orgs.map(|found| Source {
+        msp_id: found.org.msp_id.to_string(),
+        endpoints: found.endpoints.iter().map(ToString::to_string).collect(),
+        tls_roots: [found.org.tls_root_certs(), found.org.tls_intermediate_certs()].concat(),
+    });
+    Sources { sequence: bundle.sequence(), organizations: organizations.collect() }
+}

@@ -1,0 +1,143 @@
+//! The turn of one of a channel's several owners: statements are read and posted, and a proposal that
+//! has enough signatures is sent. [`weft_plan::consortium`] decides.
+
+use weft_config::Bundle;
+use weft_model::sharing::Decision;
+use weft_plan::consenters::Standing;
+use weft_plan::consortium::docket::Proposal;
+use weft_plan::consortium::{Decided, Review, Turn, decide};
+use weft_plan::signatures::NeedsSignatures;
+use weft_plan::{Refused, Waiting};
+use weft_rpc::clock::now;
+use weft_types::MspId;
+
+use super::elsewhere::anchor_peers;
+use super::run::{ConfigState, Progress, Run};
+use crate::LedgerError;
+use crate::access::NodeRef;
+use crate::board::Boards;
+use crate::proposals::of_changes;
+
+impl Run<'_> {
+    /// Takes this owner's turn.
+    pub(super) async fn consult(
+        &mut self,
+        bundle: &Bundle,
+        review: &Review,
+        orderers: &[Standing],
+    ) -> Result<Progress, LedgerError> {
+        let decisions = &self.input.desired.sharing.decisions;
+        let carries = decisions.iter().any(|decision| matches!(decision, Decision::Carry(_)));
+        if !review.is_shared() && review.wishes.is_empty() && !carries {
+            return Ok(Progress::Settled(obstacle(review).unwrap_or(ConfigState::InSync)));
+        }
+        let mut boards = match self.boards.take() {
+            Some(boards) => boards,
+            None => self.read_boards(bundle, review).await,
+        };
+        let turn = Turn {
+            bundle,
+            genesis: &self.genesis_hash,
+            desired: self.input.desired,
+            review,
+            admins: &self.admins(),
+            statements: &boards.statements,
+            orderers,
+            height: self.height(),
+            now: now(),
+        };
+        let mut decided = decide(&turn)?;
+        boards.post(&self.access, self.id, std::mem::take(&mut decided.statements)).await;
+        let unheard = boards.problem.clone().filter(|_| !boards.is_served());
+        self.boards = Some(boards);
+        let mut sent = None;
+        if let Some((proposal, envelope)) = decided.complete.take() {
+            let what = proposal.words(bundle).into_iter().next().unwrap_or_default();
+            let why = format!(
+                "Changed the config of channel {} by proposal {}: {what}",
+                self.id,
+                proposal.id()
+            );
+            match self.send(bundle, envelope, why).await {
+                Progress::Changed => return Ok(Progress::Changed),
+                // What the orderers think of another owner's proposal is that owner's trouble.
+                Progress::Settled(state) => {
+                    sent = decided.own.contains(proposal.id()).then_some(state)
+                }
+            }
+        }
+        self.proposals = of_changes(bundle, decided.proposals.clone());
+        let state = sent.or_else(|| obstacle(review));
+        Ok(Progress::Settled(state.unwrap_or_else(|| self.state(bundle, review, decided, unheard))))
+    }
+
+    async fn read_boards(&self, bundle: &Bundle, review: &Review) -> Boards {
+        let heights = self.seen.heights(self.id.as_str());
+        let serves = |node: &&NodeRef| heights.contains_key(&node.name);
+        let (own, mut others): (Vec<&NodeRef>, Vec<&NodeRef>) =
+            self.orderers().filter(serves).partition(|node| node.participation.is_some());
+        let own: Vec<&NodeRef> =
+            own.into_iter().chain(self.input.peers.iter().filter(serves)).collect();
+        let mut boards = Boards::read_own(&self.access, &own, bundle).await;
+        let peers = anchor_peers(&self.access, bundle, |org| !review.own.contains(&org.msp_id));
+        others.extend(&peers);
+        let others: Vec<NodeRef> = others.into_iter().cloned().collect();
+        boards.read_others(&self.access, &others, bundle).await;
+        boards
+    }
+
+    /// What keeps the config from being what this owner asks for. `unheard` says why the others cannot
+    /// read its proposals.
+    fn state(
+        &self,
+        bundle: &Bundle,
+        review: &Review,
+        decided: Decided,
+        unheard: Option<String>,
+    ) -> ConfigState {
+        if let Some(Refused { reason, message }) = decided.refused.into_iter().next() {
+            return ConfigState::Refused(Refused { reason, message });
+        }
+        let mut own = decided.proposals.iter().filter(|it| decided.own.contains(it.id()));
+        if let Some(proposal) = own.next() {
+            return ConfigState::NeedsSignatures(self.needs(proposal, own.count(), unheard));
+        }
+        let is_member =
+            |msp_id: &MspId| bundle.application().is_some_and(|it| it.org_of(msp_id).is_some());
+        let mut members = self.input.desired.own_members();
+        if let Some(msp_id) = members.find(|msp_id| review.is_shared() && !is_member(msp_id)) {
+            let message = format!(
+                "the config does not have {msp_id}: the members have not admitted it yet, or have removed it"
+            );
+            return ConfigState::Waiting(Waiting::new("NotAMember", message));
+        }
+        decided.waiting.into_iter().next().map_or(ConfigState::InSync, ConfigState::Waiting)
+    }
+
+    fn needs(&self, proposal: &Proposal, more: usize, unheard: Option<String>) -> NeedsSignatures {
+        let status = self.proposals.iter().map(|open| &open.status);
+        let status = status.into_iter().find(|status| status.id == proposal.id().as_str());
+        let status = status.cloned().unwrap_or_default();
+        let what = status.changes.first().map(|line| line.chars().take(200).collect::<String>());
+        let mut message = format!("proposal {} ({})", status.id, what.unwrap_or_default());
+        if !status.rejected.is_empty() {
+            message += &format!(", which {} rejected,", status.rejected.join(" and "));
+        }
+        message += &match status.awaited.as_slice() {
+            [] => " lacks signatures".to_owned(),
+            awaited => format!(" waits for {}", awaited.join(", ")),
+        };
+        if more > 0 {
+            message += &format!("; {more} more wait");
+        }
+        if let Some(why) = unheard {
+            message += &format!("; the others cannot read it here: {why}");
+        }
+        NeedsSignatures { signed: proposal.signed(), missing: status.awaited, message }
+    }
+}
+
+fn obstacle(review: &Review) -> Option<ConfigState> {
+    let Waiting { reason, message } = review.obstacles.first()?.clone();
+    Some(ConfigState::Refused(Refused { reason, message }))
+}

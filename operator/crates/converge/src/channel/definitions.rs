@@ -1,0 +1,96 @@
+//! The definitions that other owners propose, and this owner's approvals of them by id. An owner that
+//! edits its `Chaincode` approves in [`crate::chaincode`] instead.
+
+use weft_client::lifecycle;
+use weft_client::{ClientError, Orderer};
+use weft_model::text::report;
+use weft_plan::consortium::definitions;
+use weft_plan::endorsers::would_do;
+use weft_protos::board::Stance;
+use weft_protos::lifecycle::chaincode_source::Type;
+
+use super::run::Run;
+use crate::access::NodeRef;
+use crate::chaincode::policy_of;
+use crate::proposals::{OpenDefinition, Subject, for_client, of_definitions};
+
+impl Run<'_> {
+    /// Adds the open definitions to the proposals, and approves those that a person has approved.
+    pub(super) async fn follow_definitions(&mut self) {
+        let Some(boards) = &self.boards else { return };
+        let heights = self.seen.heights(self.id.as_str());
+        let mut peers: Vec<&NodeRef> = self.input.peers.iter().collect();
+        peers.retain(|node| heights.contains_key(&node.name));
+        // The furthest peer of each organization.
+        peers.sort_by_key(|node| (node.msp_id.clone(), std::cmp::Reverse(heights.get(&node.name))));
+        peers.dedup_by_key(|node| node.msp_id.clone());
+        let Some(first) = peers.first() else { return };
+        let asked =
+            async { of_definitions(&self.access.peer(first)?, self.id, &boards.statements).await };
+        let open =
+            self.access.within(first, "the proposed definitions", asked).await.unwrap_or_default();
+        let decided = definitions::decided(&self.input.desired.sharing.decisions);
+        let mut did = Vec::new();
+        for proposal in &open {
+            let Subject::Definition(definition) = &proposal.subject else { continue };
+            let id = definitions::id_of(&definition.proposed.definition);
+            if decided.get(&id) != Some(&Stance::Approve) {
+                continue;
+            }
+            for node in &peers {
+                match self
+                    .access
+                    .within_ordering(node, "an approval", self.approve(node, definition))
+                    .await
+                {
+                    Ok(done) => did.extend(done),
+                    Err(error) => {
+                        self.trouble = Some(format!("failed to approve {id}: {}", report(&error)))
+                    }
+                }
+            }
+        }
+        self.did.extend(did);
+        self.proposals.extend(open);
+    }
+
+    /// Approves for a peer's organization, or commits once enough have. Returns what was done.
+    async fn approve(
+        &self,
+        node: &NodeRef,
+        open: &OpenDefinition,
+    ) -> Result<Option<String>, ClientError> {
+        let definition = for_client(&open.proposed.definition);
+        let (name, version) = (&definition.name, &definition.version);
+        let peer = self.access.peer(node)?;
+        // An organization has one approval of a sequence, and an edit of its manifest comes first.
+        let statement = self.boards.as_ref().and_then(|it| it.statements.get(name, &node.msp_id));
+        let own = statement.and_then(|it| it.body().votes.first()?.definition.as_ref());
+        if own.is_some_and(|own| own.sequence == definition.sequence) {
+            return Ok(None);
+        }
+        if open.approvals.get(node.msp_id.as_str()) == Some(&true) {
+            let approving = open.approvals.iter().filter(|(_, has)| **has);
+            let approving: Vec<String> = approving.map(|(msp_id, _)| msp_id.clone()).collect();
+            if !would_do(&policy_of(self.bundle())?, &approving) {
+                return Ok(None);
+            }
+            // Another owner may be committing it at this moment.
+            let committed = lifecycle::commit_through(&peer, approving, self.id, &definition).await;
+            return Ok(committed.ok().map(|()| format!("Committed {name} {version}")));
+        }
+        // The package of another version would endorse differently from the others' peers.
+        let mut package_id = None;
+        if let Some(committed) = open.committed.as_ref().filter(|it| it.version == *version) {
+            let present = lifecycle::approved(&peer, self.id, name, committed.sequence).await?;
+            if let Some(Type::LocalPackage(local)) = present.and_then(|it| it.source?.r#type) {
+                package_id = Some(local.package_id);
+            }
+        }
+        let orderers = self.orderers().filter(|orderer| self.chain(orderer).is_some());
+        let orderers = orderers.map(|orderer| self.access.orderer(orderer, &node.organization));
+        let orderers: Vec<Orderer> = orderers.collect::<Result<_, _>>()?;
+        lifecycle::approve(&[peer], &orderers, self.id, &definition, package_id.as_deref()).await?;
+        Ok(Some(format!("Approved {name} {version} for {}", node.msp_id)))
+    }
+}

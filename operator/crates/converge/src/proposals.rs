@@ -1,0 +1,143 @@
+//! The open proposals of a channel as people see them, from one node of their own.
+
+use std::collections::BTreeMap;
+
+use weft_api::ProposalStatus;
+use weft_client::lifecycle::{self, Definition};
+use weft_client::{Board, ClientError, Peer};
+use weft_config::Bundle;
+use weft_plan::consortium::definitions::{self, Proposed};
+use weft_plan::consortium::docket::{Docket, Proposal};
+use weft_plan::consortium::statements::{CONFIG_TOPIC, Statements};
+use weft_plan::consortium::words;
+use weft_protos::board::Request;
+use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
+use weft_rpc::clock::now;
+use weft_types::ChannelId;
+
+/// An open proposal.
+#[derive(Clone, Debug)]
+pub struct Open {
+    /// What people see of it.
+    pub status: ProposalStatus,
+    /// What it is about.
+    pub subject: Subject,
+}
+
+/// What a proposal is about.
+#[derive(Clone, Debug)]
+pub enum Subject {
+    /// The channel's config.
+    Config(Box<Proposal>),
+    /// A chaincode's definition.
+    Definition(Box<OpenDefinition>),
+}
+
+/// A definition that is to follow the committed one.
+#[derive(Clone, Debug)]
+pub struct OpenDefinition {
+    /// The definition, and who proposes it.
+    pub proposed: Proposed,
+    /// The committed one.
+    pub committed: Option<QueryChaincodeDefinitionResult>,
+    /// Whether each member has approved it on the ledger.
+    pub approvals: BTreeMap<String, bool>,
+}
+
+/// The open proposals at a board. Definitions need a `peer`, and are left out without one.
+///
+/// # Errors
+/// [`ClientError`] when a node does not answer, or has no board.
+pub async fn list(
+    board: &Board,
+    peer: Option<&Peer>,
+    bundle: &Bundle,
+) -> Result<Vec<Open>, ClientError> {
+    let channel = bundle.channel_id();
+    let answer = board.exchange(channel, &Request::default()).await?;
+    let answer = answer.ok_or_else(|| ClientError::Answer {
+        node: channel.to_string(),
+        what: "the node has no board for proposals: it is Fabric's, or of an earlier release"
+            .to_owned(),
+    })?;
+    let mut statements = Statements::default();
+    statements.receive(answer.statements, bundle, now());
+    let changes = Docket::read(bundle, statements.on(CONFIG_TOPIC), now()).into_open();
+    let mut all = of_changes(bundle, changes);
+    if let Some(peer) = peer {
+        all.extend(of_definitions(peer, channel, &statements).await?);
+    }
+    Ok(all)
+}
+
+pub(crate) fn of_changes(bundle: &Bundle, proposals: Vec<Proposal>) -> Vec<Open> {
+    let open = proposals.into_iter().map(|proposal| Open {
+        status: proposal.status(bundle, now()),
+        subject: Subject::Config(Box::new(proposal)),
+    });
+    open.collect()
+}
+
+pub(crate) async fn of_definitions(
+    peer: &Peer,
+    channel: &ChannelId,
+    statements: &Statements,
+) -> Result<Vec<Open>, ClientError> {
+    let mut all = Vec::new();
+    for (id, proposed) in definitions::proposed(statements) {
+        let Some(open) = still_open(peer, channel, proposed).await? else { continue };
+        let rejected: Vec<String> =
+            open.proposed.rejecters.iter().map(ToString::to_string).collect();
+        let members = |has: bool| open.approvals.iter().filter(move |(_, it)| **it == has);
+        let members = |has: bool| members(has).map(|(msp_id, _)| msp_id.clone());
+        let status = ProposalStatus {
+            id: id.to_string(),
+            chaincode: Some(open.proposed.definition.name.clone()),
+            changes: words::of_definition(&open.proposed.definition, open.committed.as_ref()),
+            proposers: open.proposed.proposers.iter().map(ToString::to_string).collect(),
+            signed: members(true).collect(),
+            awaited: members(false).filter(|msp_id| !rejected.contains(msp_id)).collect(),
+            rejected,
+        };
+        all.push(Open { status, subject: Subject::Definition(Box::new(open)) });
+    }
+    Ok(all)
+}
+
+/// `None` for a definition that is not the next one, or that the peer calls invalid.
+async fn still_open(
+    peer: &Peer,
+    channel: &ChannelId,
+    proposed: Proposed,
+) -> Result<Option<OpenDefinition>, ClientError> {
+    let asked = async {
+        let committed = lifecycle::committed(peer, channel, &proposed.definition.name).await?;
+        let sequence = committed.as_ref().map_or(0, |committed| committed.sequence);
+        if proposed.definition.sequence != sequence.saturating_add(1) {
+            return Ok(None);
+        }
+        let approvals =
+            lifecycle::readiness(peer, channel, &for_client(&proposed.definition)).await?;
+        Ok(Some((committed, approvals)))
+    };
+    match asked.await {
+        Ok(found) => Ok(found.map(|(committed, approvals)| OpenDefinition {
+            proposed,
+            committed,
+            approvals,
+        })),
+        Err(ClientError::Proposal { .. }) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+pub(crate) fn for_client(definition: &definitions::Definition) -> Definition {
+    Definition {
+        name: definition.name.clone(),
+        version: definition.version.clone(),
+        sequence: definition.sequence,
+        policy: definition.validation_parameter.clone(),
+        init_required: definition.init_required,
+        collections: definition.collections.clone(),
+    }
+}

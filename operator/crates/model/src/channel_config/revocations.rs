@@ -1,0 +1,40 @@
+//! A revocation is final, also where an MSP is redefined from an older copy: after a restore, from an
+//! old bundle, or when a channel is adopted.
+
+use bytes::Bytes;
+use weft_crypto::{Certificate, Crl};
+use weft_protos::msp::FabricMspConfig;
+
+/// The `wanted` MSP, with those lists of the one on the ledger that revoke more.
+pub(super) fn keeping(wanted: &FabricMspConfig, on_ledger: &FabricMspConfig) -> FabricMspConfig {
+    let mut kept = wanted.clone();
+    if on_ledger.revocation_list == wanted.revocation_list {
+        return kept;
+    }
+    let cas = [
+        &wanted.root_certs,
+        &wanted.intermediate_certs,
+        &wanted.tls_root_certs,
+        &wanted.tls_intermediate_certs,
+    ];
+    let cas = cas.into_iter().flatten().filter_map(|pem| Certificate::from_channel_pem(pem).ok());
+    let cas: Vec<Certificate> = cas.collect();
+    let own: Vec<Crl> = wanted.revocation_list.iter().filter_map(read).collect();
+    let revokes_more = |list: &Crl| {
+        // The certificates of a CA that has left the MSP are refused anyway.
+        let Some(ca) = cas.iter().find(|ca| list.verify_signature(ca).is_ok()) else {
+            return false;
+        };
+        let same_ca: Vec<&Crl> = own.iter().filter(|it| it.verify_signature(ca).is_ok()).collect();
+        list.entries().keys().any(|serial| same_ca.iter().all(|it| it.entry(serial).is_none()))
+    };
+    let more = on_ledger.revocation_list.iter();
+    let more = more.filter(|bytes| read(bytes).is_some_and(|list| revokes_more(&list)));
+    kept.revocation_list.extend(more.cloned());
+    kept
+}
+
+fn read(bytes: &Bytes) -> Option<Crl> {
+    let pem = std::str::from_utf8(bytes).ok().and_then(|text| Crl::from_pem(text).ok());
+    pem.or_else(|| Crl::from_der_with_any_extension(bytes).ok())
+}

@@ -1,0 +1,160 @@
+//! Orderers of several companies: whose each consenter is, and how many a company may have.
+//!
+//! Two policies that nothing evaluates keep this in Fabric's config. `WeftSeats.ORG` in the orderer
+//! group has one rule for each seat of that organization, so only a vote changes it. Without it, an
+//! organization has as many seats as consenters. `WeftOwner` in an orderer organization names the
+//! members of the same company.
+
+use bytes::Bytes;
+use prost::Message as _;
+use weft_config::edit::{self, EditError};
+use weft_config::genesis::PolicyRule;
+use weft_config::{Bundle, Endpoint, OrdererConfig, OrdererOrg, keys};
+use weft_crypto::Certificate;
+use weft_msp::{Principal, PrincipalRole};
+use weft_protos::common::signature_policy::{NOutOf, Type};
+use weft_protos::common::{Config, ConfigGroup, SignaturePolicy, SignaturePolicyEnvelope};
+use weft_types::MspId;
+
+/// The name of the policy that names an orderer organization's company.
+pub const OWNER_POLICY: &str = "WeftOwner";
+/// The name of an organization's group follows this in the name of the policy with its seats.
+pub const SEATS_PREFIX: &str = "WeftSeats.";
+/// The path of the orderer group.
+pub(super) const ORDERER_GROUP: &str = "/Channel/Orderer";
+
+/// A consenter of any consensus type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Consenter {
+    /// Where it serves.
+    pub endpoint: Endpoint,
+    /// The organization that runs it; `None` if the config does not tell.
+    pub owner: Option<MspId>,
+    /// Its id, where the config gives one.
+    pub id: Option<u32>,
+    /// The certificate that it dials with, PEM.
+    pub client_tls_cert: Bytes,
+    /// The certificate that it serves with, PEM.
+    pub server_tls_cert: Bytes,
+    /// The certificate that it signs with, PEM, where the config has it.
+    pub identity: Option<Bytes>,
+    /// The weight of its vote: its stake, or 1.
+    pub weight: u64,
+}
+
+/// The consenters of a channel, in the order of its config.
+pub fn consenters(bundle: &Bundle) -> Vec<Consenter> {
+    let Some(orderer) = bundle.orderer() else { return Vec::new() };
+    if let Some(listed) = orderer.consensus.listed() {
+        let each = listed.iter().map(|listed| Consenter {
+            endpoint: listed.endpoint.clone(),
+            owner: issuer_of(orderer, &listed.endpoint, &listed.server_tls_cert),
+            id: None,
+            client_tls_cert: listed.client_tls_cert.clone(),
+            server_tls_cert: listed.server_tls_cert.clone(),
+            identity: None,
+            weight: 1,
+        });
+        return each.collect();
+    }
+    let stakes = orderer.consensus.stake().map(|stake| &stake.stakes);
+    let numbered = orderer.consenters.iter().filter(|_| orderer.consensus.bft().is_some());
+    let each = numbered.map(|numbered| Consenter {
+        endpoint: numbered.endpoint.clone(),
+        owner: Some(numbered.msp_id.clone()),
+        id: Some(numbered.id),
+        client_tls_cert: numbered.client_tls_cert.clone(),
+        server_tls_cert: numbered.server_tls_cert.clone(),
+        identity: Some(numbered.identity.clone()),
+        weight: stakes.and_then(|stakes| stakes.get(&numbered.id)).copied().unwrap_or(1),
+    });
+    each.collect()
+}
+
+/// The organization whose TLS CA has issued a certificate. Any organization can add another's CA to
+/// its MSP, so among several only the one that alone lists the address counts.
+fn issuer_of(orderer: &OrdererConfig, endpoint: &Endpoint, pem: &[u8]) -> Option<MspId> {
+    let mut orgs: Vec<&OrdererOrg> = orderer.orgs.values().collect();
+    if orgs.len() > 1 {
+        let certificate = Certificate::from_channel_pem(pem).ok()?;
+        orgs.retain(|org| tls_issuer(org, &certificate).is_some());
+    }
+    if orgs.len() > 1 {
+        orgs.retain(|org| org.endpoints.contains(endpoint));
+    }
+    let [only] = orgs.as_slice() else { return None };
+    Some(only.org.msp_id.clone())
+}
+
+fn tls_issuer(org: &OrdererOrg, certificate: &Certificate) -> Option<Certificate> {
+    let cas = org.org.tls_root_certs().iter().chain(org.org.tls_intermediate_certs());
+    let mut cas = cas.filter_map(|pem| Certificate::from_channel_pem(pem).ok());
+    cas.find(|ca| certificate.verify_signed_by(ca).is_ok())
+}
+
+/// The seats that a vote has given an orderer organization; `None` if there was no such vote.
+pub fn granted(bundle: &Bundle, msp_id: &MspId) -> Option<usize> {
+    let name = &bundle.orderer()?.org_of(msp_id)?.org.name;
+    let policy = orderer_group(bundle)?.policies.get(&seats_policy(name))?.policy.as_ref()?;
+    let envelope = SignaturePolicyEnvelope::decode(policy.value.clone()).ok()?;
+    let Type::NOutOf(seats) = envelope.rule?.r#type? else { return None };
+    Some(seats.rules.len())
+}
+
+/// How many consenters an organization may have. `listed` are the channel's [`consenters`].
+pub fn seats(bundle: &Bundle, listed: &[Consenter], msp_id: &MspId) -> usize {
+    granted(bundle, msp_id).unwrap_or_else(|| count(listed, msp_id))
+}
+
+/// How many of these consenters are an organization's.
+pub fn count(listed: &[Consenter], msp_id: &MspId) -> usize {
+    listed.iter().filter(|consenter| consenter.owner.as_ref() == Some(msp_id)).count()
+}
+
+/// The name of the policy with the seats of the organization whose group has this name.
+pub fn seats_policy(group: &str) -> String {
+    format!("{SEATS_PREFIX}{group}")
+}
+
+/// Gives the organization whose group has this name so many seats.
+///
+/// # Errors
+/// [`EditError`] for a config without orderers.
+pub fn set_seats(
+    config: &mut Config,
+    group: &str,
+    msp_id: &MspId,
+    seats: usize,
+) -> Result<(), EditError> {
+    let rules = vec![SignaturePolicy { r#type: Some(Type::SignedBy(0)) }; seats];
+    // No seats must not read as a policy that everybody satisfies.
+    let n = i32::try_from(seats).unwrap_or(i32::MAX).max(1);
+    let envelope = SignaturePolicyEnvelope {
+        version: 0,
+        rule: Some(SignaturePolicy { r#type: Some(Type::NOutOf(NOutOf { n, rules })) }),
+        identities: vec![Principal::role(msp_id.as_str(), PrincipalRole::Orderer)],
+    };
+    edit::set_policy(config, ORDERER_GROUP, &seats_policy(group), &PolicyRule::Signature(envelope))
+}
+
+/// The members that an orderer organization names as its company. It may have left some behind.
+pub fn company_of(bundle: &Bundle, msp_id: &MspId) -> Vec<MspId> {
+    let named = || {
+        let name = &bundle.orderer()?.org_of(msp_id)?.org.name;
+        let policy = orderer_group(bundle)?.groups.get(name)?.policies.get(OWNER_POLICY)?;
+        SignaturePolicyEnvelope::decode(policy.policy.as_ref()?.value.clone()).ok()
+    };
+    let principals = named().map(|envelope| envelope.identities).unwrap_or_default();
+    let principals = principals.iter().filter_map(|named| Principal::decode(named).ok());
+    principals.filter_map(|principal| MspId::new(principal.msp_id()?).ok()).collect()
+}
+
+/// The policy that names these members as a company.
+pub(super) fn owner_rule<'a>(members: impl IntoIterator<Item = &'a MspId>) -> PolicyRule {
+    let admin = |msp_id: &MspId| Principal::role(msp_id.as_str(), PrincipalRole::Admin);
+    PolicyRule::Signature(weft_msp::policy::any_of(members.into_iter().map(admin).collect()))
+}
+
+fn orderer_group(bundle: &Bundle) -> Option<&ConfigGroup> {
+    bundle.config().channel_group.as_ref()?.groups.get(keys::ORDERER)
+}

@@ -1,0 +1,141 @@
+//! How a channel is shared with other owners, parsed.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+
+use bytes::Bytes;
+use weft_config::Endpoint;
+use weft_crypto::{Certificate, sha256};
+use weft_protos::msp::FabricMspConfig;
+use weft_types::MspId;
+
+use crate::channel_config::DesiredMember;
+
+/// What a manifest says about the other owners of a channel. The default is a channel of one owner.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Sharing {
+    /// The members that run elsewhere.
+    pub partners: BTreeSet<MspId>,
+    /// Whether no orderer of this manifest is to order the channel.
+    pub ordering_elsewhere: bool,
+    /// Set where another owner has founded the channel.
+    pub invitation: Option<Invitation>,
+    /// Whether other owners may change their own consenters within their seats.
+    pub consents_to_consenters: bool,
+    /// This owner's decisions, the latest last.
+    pub decisions: Vec<Decision>,
+}
+
+impl Sharing {
+    /// Whether the manifest knows of another owner.
+    pub fn names_others(&self) -> bool {
+        !self.partners.is_empty() || !self.is_founder()
+    }
+
+    /// Whether this owner makes the genesis block.
+    pub fn is_founder(&self) -> bool {
+        !self.ordering_elsewhere && self.invitation.is_none()
+    }
+}
+
+/// Where a channel of another founder is found.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Invitation {
+    /// Hash of the genesis block's header, hexadecimal.
+    pub genesis_hash: String,
+    /// Orderers to ask first.
+    pub orderers: Vec<Endpoint>,
+    /// Their TLS CAs.
+    pub tls_roots: Vec<Certificate>,
+}
+
+/// One decision of an owner.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Decision {
+    /// Sign this proposal.
+    Approve(ProposalId),
+    /// Reject this proposal, or withdraw it.
+    Reject(ProposalId),
+    /// Propose a new member.
+    Admit {
+        /// Who.
+        newcomer: Box<Newcomer>,
+        /// The version of the application group at the time.
+        at: u64,
+    },
+    /// Propose to remove a member, with its orderers.
+    Remove {
+        /// Who.
+        member: MspId,
+        /// The version of the application group at the time.
+        at: u64,
+    },
+    /// Pass on a signed config update: an encoded `ConfigUpdateEnvelope`, bare or in an envelope.
+    Carry(Bytes),
+}
+
+/// A company that has answered an invitation.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Newcomer {
+    /// The MSP id of its peers and users.
+    pub msp_id: MspId,
+    /// That MSP, and its anchor peers.
+    pub member: DesiredMember,
+    /// Its orderers, if it runs any.
+    pub ordering: Option<NewOrdering>,
+}
+
+/// The orderers that a company brings.
+#[derive(Clone, Debug, PartialEq)]
+pub struct NewOrdering {
+    /// Their MSP id.
+    pub msp_id: MspId,
+    /// Their MSP.
+    pub msp: FabricMspConfig,
+    /// Where they serve. Each gets a seat among the consenters.
+    pub endpoints: Vec<Endpoint>,
+}
+
+/// The name of a proposal: 100 bits of the hash of what it changes, in base32. A member cannot find
+/// another change for an id that somebody has approved.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ProposalId(String);
+
+/// Text that is no id of a proposal.
+#[derive(Debug, thiserror::Error)]
+#[error("the id of a proposal has {} of a-z and 2-7", ProposalId::LENGTH)]
+pub struct NoProposalId;
+
+impl ProposalId {
+    const LENGTH: usize = 20;
+    const DIGITS: &'static [u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
+
+    /// The id of the proposal that these bytes encode.
+    pub fn of(encoded: &[u8]) -> ProposalId {
+        let digest = sha256(encoded);
+        let digits = digest.iter().map(|byte| char::from(Self::DIGITS[usize::from(byte % 32)]));
+        ProposalId(digits.take(Self::LENGTH).collect())
+    }
+
+    /// Its text.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl FromStr for ProposalId {
+    type Err = NoProposalId;
+
+    fn from_str(text: &str) -> Result<ProposalId, NoProposalId> {
+        let has_digits = text.bytes().all(|byte| Self::DIGITS.contains(&byte));
+        let is_id = has_digits && text.len() == Self::LENGTH;
+        is_id.then(|| ProposalId(text.to_owned())).ok_or(NoProposalId)
+    }
+}
+
+impl fmt::Display for ProposalId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}

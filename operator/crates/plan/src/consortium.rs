@@ -1,0 +1,42 @@
+//! A channel of several owners: what one of them proposes, signs and sends. Pure.
+//!
+//! The ledger is the truth. An owner writes its own part of the config with its own signature. All
+//! else changes by proposal, and only an edit of the manifest or a person's decision proposes.
+//!
+//! One turn of an owner has two steps. [`Review::of`] compares manifest, record and ledger.
+//! [`decide`] adds what the others have said, and returns what this owner says and sends.
+//!
+//! | Module | Owns |
+//! | --- | --- |
+//! | [`record`] | whether a setting was edited or merely lags |
+//! | [`settings`] | the shared settings, as manifest and ledger have them |
+//! | [`review`] | which of them were edited, and the change that each edit asks for |
+//! | [`change`] | a change apart from its config, and when it is provably the same |
+//! | [`docket`] | the open proposals, read from the members' statements |
+//! | [`seating`] | an owner's next change of the consenters |
+//! | [`consent`] | what a standing consent covers |
+//! | [`lockout`] | changes after which nobody could administer the channel |
+//! | [`turn`] | the owner's stance on each proposal |
+//! | [`statements`] | the newest statement of each member, and this owner's next ones |
+//! | [`definitions`] | the same for chaincodes' definitions, which are approved on the ledger |
+//! | [`words`] | what a proposed definition changes |
+//! | [`lines`] | the lines that bring a manifest up to the ledger |
+//! | [`tolerance`] | whose failure a channel survives |
+
+pub mod change;
+pub mod consent;
+pub mod definitions;
+pub mod docket;
+pub mod lines;
+pub mod lockout;
+pub mod record;
+pub mod review;
+pub mod seating;
+pub mod settings;
+pub mod statements;
+pub mod tolerance;
+pub mod turn;
+pub mod words;
+
+pub use review::Review;
+pub use turn::{Decided, Turn, decide};

@@ -1,0 +1,228 @@
+//! A change of a config apart from that config, so that an approval outlasts changes of other parts.
+//!
+//! A Fabric update names the versions of its neighbours too, and its signatures are void when one of
+//! them moves. A [`Change`] names only what it touches. It is the same in a later config if every
+//! element that it replaces has the same version and content, and if every group that it adds to or
+//! removes from has changed [once at most](is_within_one_step).
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use prost::Message;
+use weft_config::{Bundle, update};
+use weft_crypto::sha256;
+use weft_model::sharing::ProposalId;
+use weft_protos::board::step::Action;
+use weft_protos::board::{self, Step};
+use weft_protos::common::{Config, ConfigGroup, ConfigPolicy, ConfigUpdate, ConfigValue};
+use weft_protos::ext::decode;
+
+use super::record::is_within_one_step;
+
+/// The most steps of a change that another member proposes.
+const MAX_STEPS: usize = 256;
+
+/// A change that fits a config, with the update that makes it there.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Change {
+    id: ProposalId,
+    steps: board::Change,
+    after: Config,
+    update: Bytes,
+}
+
+impl Change {
+    /// The change from a channel's config to `after`; `None` if nothing differs.
+    pub fn to(bundle: &Bundle, after: Config) -> Option<Change> {
+        let update = update::compute(bundle.channel_id(), bundle.config(), &after).ok()?;
+        let mut steps = Vec::new();
+        let before = bundle.config().channel_group.as_ref()?;
+        compare_groups(&[], before, after.channel_group.as_ref()?, &mut steps);
+        let steps = board::Change { steps };
+        let id = ProposalId::of(&steps.encode_to_vec());
+        Some(Change { id, steps, after, update: update.encode_to_vec().into() })
+    }
+
+    /// The change that an encoded update makes; `None` if it does not fit the config.
+    pub fn of_update(bundle: &Bundle, update: &Bytes) -> Option<Change> {
+        let update: ConfigUpdate = decode("config update", update.clone()).ok()?;
+        Change::to(bundle, bundle.preview(&update).ok()?.config)
+    }
+
+    /// A change of an earlier config in the present one; `None` unless it is provably the same.
+    pub fn follow(bundle: &Bundle, earlier: &board::Change) -> Option<Change> {
+        if earlier.steps.len() > MAX_STEPS {
+            return None;
+        }
+        let mut after = bundle.config().clone();
+        for step in &earlier.steps {
+            let root = after.channel_group.as_mut()?;
+            let group =
+                step.group.iter().try_fold(root, |group, name| group.groups.get_mut(name))?;
+            take_step(group, step)?;
+        }
+        Change::to(bundle, after)
+    }
+
+    /// Its id. That changes when a group that it adds to or removes from does.
+    pub fn id(&self) -> &ProposalId {
+        &self.id
+    }
+
+    /// Its steps.
+    pub fn steps(&self) -> &board::Change {
+        &self.steps
+    }
+
+    /// The config after it, with the versions of the one before.
+    pub fn after(&self) -> &Config {
+        &self.after
+    }
+
+    /// The encoded update that makes it. Every owner computes the same bytes.
+    pub fn update(&self) -> &Bytes {
+        &self.update
+    }
+}
+
+/// A value or a policy.
+trait Leaf: Message + Clone {
+    const REMOVAL: Action;
+
+    fn version(&self) -> u64;
+
+    fn with_version(&self, version: u64) -> Self;
+
+    fn into_action(self) -> Action;
+
+    fn content_hash(&self) -> Bytes {
+        sha256(&self.with_version(0).encode_to_vec()).into()
+    }
+}
+
+impl Leaf for ConfigValue {
+    const REMOVAL: Action = Action::RemoveValue(true);
+
+    fn version(&self) -> u64 {
+        self.version
+    }
+
+    fn with_version(&self, version: u64) -> Self {
+        ConfigValue { version, ..self.clone() }
+    }
+
+    fn into_action(self) -> Action {
+        Action::Value(self)
+    }
+}
+
+impl Leaf for ConfigPolicy {
+    const REMOVAL: Action = Action::RemovePolicy(true);
+
+    fn version(&self) -> u64 {
+        self.version
+    }
+
+    fn with_version(&self, version: u64) -> Self {
+        ConfigPolicy { version, ..self.clone() }
+    }
+
+    fn into_action(self) -> Action {
+        Action::Policy(self)
+    }
+}
+
+fn compare_groups(
+    path: &[String],
+    before: &ConfigGroup,
+    after: &ConfigGroup,
+    steps: &mut Vec<Step>,
+) {
+    let in_group = |name: &str, action: Action| Step {
+        group: path.to_vec(),
+        name: name.to_owned(),
+        version: before.version,
+        before: Bytes::new(),
+        action: Some(action),
+    };
+    if before.mod_policy != after.mod_policy {
+        let earlier = sha256(before.mod_policy.as_bytes()).into();
+        steps.push(Step {
+            before: earlier,
+            ..in_group("", Action::ModPolicy(after.mod_policy.clone()))
+        });
+    }
+    compare_leaves(&before.values, &after.values, &in_group, steps);
+    compare_leaves(&before.policies, &after.policies, &in_group, steps);
+    let gone = before.groups.keys().filter(|name| !after.groups.contains_key(*name));
+    steps.extend(gone.map(|name| in_group(name, Action::RemoveGroup(true))));
+    for (name, next) in &after.groups {
+        match before.groups.get(name) {
+            None => steps.push(in_group(name, Action::AddGroup(next.clone()))),
+            Some(present) => {
+                let below = [path, std::slice::from_ref(name)].concat();
+                compare_groups(&below, present, next, steps);
+            }
+        }
+    }
+}
+
+fn compare_leaves<T: Leaf + PartialEq>(
+    before: &BTreeMap<String, T>,
+    after: &BTreeMap<String, T>,
+    in_group: &impl Fn(&str, Action) -> Step,
+    steps: &mut Vec<Step>,
+) {
+    for (name, gone) in before.iter().filter(|(name, _)| !after.contains_key(*name)) {
+        steps.push(Step { before: gone.content_hash(), ..in_group(name, T::REMOVAL) });
+    }
+    for (name, next) in after {
+        let step = || in_group(name, next.with_version(0).into_action());
+        match before.get(name) {
+            None => steps.push(step()),
+            Some(present) if *present == next.with_version(present.version()) => {}
+            Some(present) => {
+                steps.push(Step {
+                    version: present.version(),
+                    before: present.content_hash(),
+                    ..step()
+                });
+            }
+        }
+    }
+}
+
+/// `None` if the group is not as the step expects it.
+fn take_step(group: &mut ConfigGroup, step: &Step) -> Option<()> {
+    let is_recent = is_within_one_step(step.version, group.version);
+    let name = step.name.clone();
+    let fits = match step.action.as_ref()? {
+        Action::Value(next) => put_leaf(&mut group.values, step, next, is_recent),
+        Action::Policy(next) => put_leaf(&mut group.policies, step, next, is_recent),
+        Action::RemoveValue(_) => is_recent && remove_leaf(&mut group.values, step),
+        Action::RemovePolicy(_) => is_recent && remove_leaf(&mut group.policies, step),
+        Action::AddGroup(new) => is_recent && group.groups.insert(name, new.clone()).is_none(),
+        Action::RemoveGroup(_) => is_recent && group.groups.remove(&name).is_some(),
+        Action::ModPolicy(next) => {
+            let present = std::mem::replace(&mut group.mod_policy, next.clone());
+            is_recent && sha256(present.as_bytes()) == *step.before
+        }
+    };
+    fits.then_some(())
+}
+
+fn put_leaf<T: Leaf>(
+    all: &mut BTreeMap<String, T>,
+    step: &Step,
+    next: &T,
+    is_recent: bool,
+) -> bool {
+    match all.insert(step.name.clone(), next.with_version(0)) {
+        None => is_recent && step.before.is_empty(),
+        Some(present) => present.version() == step.version && present.content_hash() == step.before,
+    }
+}
+
+fn remove_leaf<T: Leaf>(all: &mut BTreeMap<String, T>, step: &Step) -> bool {
+    all.remove(&step.name).is_some_and(|present| present.content_hash() == step.before)
+}

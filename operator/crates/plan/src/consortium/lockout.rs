@@ -1,0 +1,38 @@
+//! Changes after which nobody could administer a channel. No owner signs one.
+
+use prost::Message as _;
+use weft_config::keys;
+use weft_protos::common::policy::PolicyType;
+use weft_protos::common::{Config, ConfigGroup, SignaturePolicyEnvelope};
+use weft_protos::msp::{FabricMspConfig, MspConfig};
+
+use crate::endorsers::would_do;
+
+/// Why a change from `before` to `after` would lock everybody out; `None` if it would not.
+pub fn of(before: &Config, after: &Config) -> Option<String> {
+    let is_new = |group: &&str| !can_administer(after, group) && can_administer(before, group);
+    let group = [keys::APPLICATION, keys::ORDERER].into_iter().find(is_new)?;
+    Some(format!(
+        "the remaining organizations could not satisfy the policy /Channel/{group}/Admins, and the \
+         channel could never change again: change that policy first"
+    ))
+}
+
+fn can_administer(config: &Config, name: &str) -> bool {
+    let Some(root) = &config.channel_group else { return false };
+    let Some(group) = root.groups.get(name) else { return false };
+    let Some(policy) = group.policies.get(keys::ADMINS).and_then(|it| it.policy.as_ref()) else {
+        return false;
+    };
+    if policy.r#type != i32::from(PolicyType::Signature) {
+        return !group.groups.is_empty();
+    }
+    let orgs = root.groups.values().flat_map(|section| section.groups.values());
+    let msp_ids: Vec<String> = orgs.filter_map(msp_id_of).collect();
+    SignaturePolicyEnvelope::decode(policy.value.clone()).is_ok_and(|it| would_do(&it, &msp_ids))
+}
+
+fn msp_id_of(org: &ConfigGroup) -> Option<String> {
+    let outer = MspConfig::decode(org.values.get(keys::MSP)?.value.clone()).ok()?;
+    Some(FabricMspConfig::decode(outer.config).ok()?.name)
+}

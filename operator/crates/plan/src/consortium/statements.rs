@@ -1,0 +1,102 @@
+//! The newest statement of each member on each topic, and this owner's next ones.
+
+use std::collections::BTreeMap;
+
+use prost::Message as _;
+use weft_config::Bundle;
+use weft_config::statement::{LIFETIME, MAX_BYTES, MAX_VOTES, Statement};
+use weft_msp::SigningIdentity;
+use weft_protos::board;
+use weft_types::{MspId, Signer as _, Timestamp};
+
+use crate::PlanError;
+
+/// The topic of the channel's config.
+pub const CONFIG_TOPIC: &str = "";
+/// Room in a statement for its other fields, its certificate and its signature.
+const FRAME_BYTES: usize = 16 * 1024;
+
+/// Verified statements, by topic and author.
+#[derive(Clone, Debug, Default)]
+pub struct Statements(BTreeMap<(String, MspId), Statement>);
+
+impl Statements {
+    /// Keeps a statement unless a later one of its author is here.
+    pub fn insert(&mut self, statement: Statement) {
+        let key = (statement.body().topic.clone(), statement.author().clone());
+        if self.0.get(&key).is_none_or(|kept| kept.body().serial < statement.body().serial) {
+            self.0.insert(key, statement);
+        }
+    }
+
+    /// Keeps those of a node's statements that verify. Returns what the node has.
+    pub fn receive(
+        &mut self,
+        received: Vec<board::SignedStatement>,
+        bundle: &Bundle,
+        now: Timestamp,
+    ) -> Vec<board::Known> {
+        let mut known = Vec::new();
+        for signed in received {
+            let kept = self.0.values().find(|kept| *kept.signed() == signed).cloned();
+            if let Some(statement) = kept.or_else(|| Statement::verify(signed, bundle, now).ok()) {
+                known.push(statement.known());
+                self.insert(statement);
+            }
+        }
+        known
+    }
+
+    /// All of them.
+    pub fn iter(&self) -> impl Iterator<Item = &Statement> {
+        self.0.values()
+    }
+
+    /// The statements on a topic.
+    pub fn on<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a Statement> {
+        self.iter().filter(move |statement| statement.body().topic == topic)
+    }
+
+    /// An author's statement on a topic.
+    pub fn get(&self, topic: &str, author: &MspId) -> Option<&Statement> {
+        self.0.get(&(topic.to_owned(), author.clone()))
+    }
+
+    /// The statement with which an administrator says `body`; `None` if its last one still does.
+    /// Votes beyond the limits of a statement are left out, the last ones first.
+    ///
+    /// # Errors
+    /// [`PlanError::Sign`].
+    pub fn next(
+        &self,
+        mut body: board::Statement,
+        admin: &SigningIdentity,
+        now: Timestamp,
+    ) -> Result<Option<Statement>, PlanError> {
+        let mut room = MAX_BYTES - FRAME_BYTES;
+        body.votes
+            .retain(|vote| room.checked_sub(vote.encoded_len()).map(|left| room = left).is_some());
+        body.votes.truncate(MAX_VOTES);
+        let last = self.get(&body.topic, admin.msp_id());
+        let is_said = match last {
+            None => body.votes.is_empty() && body.code.is_none(),
+            Some(last) => {
+                let said = last.body();
+                (&said.votes, &said.code, &said.genesis) == (&body.votes, &body.code, &body.genesis)
+                    && last.signed().creator == admin.serialized_identity()
+                    && said.expires > now.saturating_add(LIFETIME / 2).seconds()
+            }
+        };
+        if is_said {
+            return Ok(None);
+        }
+        // The clock keeps it growing where the last statement is not at hand.
+        let by_clock = u64::try_from(now.unix_nanos() / 1000).unwrap_or(0);
+        body.serial = last.map_or(0, |last| last.body().serial.saturating_add(1)).max(by_clock);
+        body.expires = now.saturating_add(LIFETIME).seconds();
+        let signed = Statement::sign(admin.msp_id(), body, admin);
+        signed
+            .map(Some)
+            .map_err(|source| PlanError::Sign { what: "a statement".to_owned(), source })
+    }
+}

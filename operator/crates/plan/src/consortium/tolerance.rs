@@ -1,0 +1,1 @@
+//! Whose failure a channel survives.
