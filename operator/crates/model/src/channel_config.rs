@@ -30,7 +30,9 @@ pub mod shared;
 pub mod succession;
 
 pub use consenters::{consenters, is_expelled};
-pub use desired::{DesiredChannel, DesiredMember, DesiredOrderer};
+pub use desired::{DesiredChannel, DesiredOrderer};
+
+pub use crate::member::DesiredMember;
 
 /// A channel's config that cannot be made or changed as wanted.
 #[derive(Debug, thiserror::Error)]

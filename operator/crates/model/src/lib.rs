@@ -17,6 +17,7 @@ mod consensus;
 pub mod console;
 mod console_spec;
 pub mod manifest;
+mod member;
 mod network;
 pub mod node_settings;
 pub mod pki;

@@ -10,7 +10,7 @@ use weft_crypto::{Certificate, sha256};
 use weft_protos::msp::FabricMspConfig;
 use weft_types::MspId;
 
-use crate::channel_config::DesiredMember;
+use crate::member::DesiredMember;
 
 /// What a manifest says about the other owners of a channel. The default is a channel of one owner.
 #[derive(Clone, Debug, Default, PartialEq)]

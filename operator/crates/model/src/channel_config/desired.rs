@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use weft_api::{ExternalOrganization, PolicyOverrides};
-use weft_base::address::HostPort;
-use weft_config::{AnchorPeer, Bundle, Endpoint, OrdererOrg};
+use weft_api::PolicyOverrides;
+use weft_config::{Bundle, Endpoint, OrdererOrg};
 use weft_crypto::Suite;
 use weft_protos::msp::FabricMspConfig;
 use weft_types::{ChannelId, MspId};
 
 use crate::consensus::Consensus;
+use crate::member::DesiredMember;
 use crate::network::{Batch, Channel, Ordering};
 use crate::sharing::Sharing;
 
@@ -81,7 +81,7 @@ impl DesiredChannel {
     pub fn orders_alone(&self, bundle: &Bundle) -> bool {
         let is_only = bundle.orderer().is_some_and(|orderer| orderer.orgs.len() == 1);
         self.own_ordering(bundle).is_some()
-            && (is_only || super::succession::is_successor(bundle, &self.orderer_msp_id))
+            && (is_only || super::seats::is_successor(bundle, &self.orderer_msp_id))
     }
 }
 
@@ -96,66 +96,4 @@ pub struct DesiredOrderer {
     pub identity: Bytes,
     /// Its stake, where votes are weighted by it.
     pub stake: u64,
-}
-
-/// A member of a channel.
-#[derive(Clone, Debug, PartialEq)]
-pub struct DesiredMember {
-    /// Its MSP.
-    pub msp: FabricMspConfig,
-    /// Its anchor peers.
-    pub anchor_peers: Vec<AnchorPeer>,
-}
-
-impl DesiredMember {
-    /// A member whose anchor peers are its own `peers`, and those that it names if it is external.
-    /// An address without a valid port is left out.
-    #[must_use]
-    pub fn new(
-        msp: FabricMspConfig,
-        peers: impl IntoIterator<Item = Endpoint>,
-        external: Option<&ExternalOrganization>,
-    ) -> Self {
-        let named = external
-            .into_iter()
-            .flat_map(|external| &external.anchor_peers)
-            .filter_map(|address| HostPort::parse(address))
-            .map(|address| Endpoint::new(address.host, address.port));
-        let anchor = |peer: Endpoint| AnchorPeer { host: peer.host, port: peer.port.into() };
-        Self { msp, anchor_peers: peers.into_iter().chain(named).map(anchor).collect() }
-    }
-
-    /// Whether a config lists its anchor peers. Brackets around a host do not count: removing them
-    /// would take an update that an external member has to sign.
-    pub(super) fn has_anchor_peers(&self, listed: &[AnchorPeer]) -> bool {
-        self.anchor_peers.iter().map(AnchorPeer::address).eq(listed.iter().map(AnchorPeer::address))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn anchor(host: &str, port: i32) -> AnchorPeer {
-        AnchorPeer { host: host.to_owned(), port }
-    }
-
-    #[test]
-    fn anchor_peers_are_the_own_peers_and_the_named_addresses() {
-        let external = r#"{"bundleRef": {"name": "a"}, "anchorPeers": ["b:2", "c", "[::1]:3"]}"#;
-        let external = serde_json::from_str(external).unwrap();
-        let peers = [Endpoint::new("a", 1)];
-        let member = DesiredMember::new(FabricMspConfig::default(), peers, Some(&external));
-        assert_eq!(member.anchor_peers, [anchor("a", 1), anchor("b", 2), anchor("::1", 3)]);
-    }
-
-    #[test]
-    fn a_listed_host_in_brackets_is_dialled_and_needs_no_update() {
-        let peers = [Endpoint::new("::1", 3)];
-        let member = DesiredMember::new(FabricMspConfig::default(), peers, None);
-        assert_eq!(anchor("[::1]", 3).address(), "[::1]:3");
-        assert!(member.has_anchor_peers(&[anchor("[::1]", 3)]));
-        assert!(!member.has_anchor_peers(&[anchor("::1", 4)]));
-        assert!(!member.has_anchor_peers(&[]));
-    }
 }

@@ -8,7 +8,7 @@
 use bytes::Bytes;
 use prost::Message as _;
 use weft_config::edit::{self, EditError};
-use weft_config::genesis::PolicyRule;
+use weft_config::genesis::{PolicyRule, PolicyRuleError};
 use weft_config::{Bundle, Endpoint, OrdererConfig, OrdererOrg, keys};
 use weft_crypto::Certificate;
 use weft_msp::{Principal, PrincipalRole};
@@ -46,9 +46,10 @@ pub struct Consenter {
 pub fn consenters(bundle: &Bundle) -> Vec<Consenter> {
     let Some(orderer) = bundle.orderer() else { return Vec::new() };
     if let Some(listed) = orderer.consensus.listed() {
+        let issuers = tls_cas(orderer);
         let each = listed.iter().map(|listed| Consenter {
             endpoint: listed.endpoint.clone(),
-            owner: issuer_of(orderer, &listed.endpoint, &listed.server_tls_cert),
+            owner: issuer_of(&issuers, &listed.endpoint, &listed.server_tls_cert),
             id: None,
             client_tls_cert: listed.client_tls_cert.clone(),
             server_tls_cert: listed.server_tls_cert.clone(),
@@ -73,23 +74,28 @@ pub fn consenters(bundle: &Bundle) -> Vec<Consenter> {
 
 /// The organization whose TLS CA has issued a certificate. Any organization can add another's CA to
 /// its MSP, so among several only the one that alone lists the address counts.
-fn issuer_of(orderer: &OrdererConfig, endpoint: &Endpoint, pem: &[u8]) -> Option<MspId> {
-    let mut orgs: Vec<&OrdererOrg> = orderer.orgs.values().collect();
-    if orgs.len() > 1 {
+fn issuer_of(issuers: &[Issuer<'_>], endpoint: &Endpoint, pem: &[u8]) -> Option<MspId> {
+    let mut issuers: Vec<&Issuer<'_>> = issuers.iter().collect();
+    if issuers.len() > 1 {
         let certificate = Certificate::from_channel_pem(pem).ok()?;
-        orgs.retain(|org| tls_issuer(org, &certificate).is_some());
+        issuers.retain(|(_, cas)| cas.iter().any(|ca| certificate.verify_signed_by(ca).is_ok()));
     }
-    if orgs.len() > 1 {
-        orgs.retain(|org| org.endpoints.contains(endpoint));
+    if issuers.len() > 1 {
+        issuers.retain(|(found, _)| found.endpoints.contains(endpoint));
     }
-    let [only] = orgs.as_slice() else { return None };
+    let [(only, _)] = issuers.as_slice() else { return None };
     Some(only.org.msp_id.clone())
 }
 
-fn tls_issuer(org: &OrdererOrg, certificate: &Certificate) -> Option<Certificate> {
-    let cas = org.org.tls_root_certs().iter().chain(org.org.tls_intermediate_certs());
-    let mut cas = cas.filter_map(|pem| Certificate::from_channel_pem(pem).ok());
-    cas.find(|ca| certificate.verify_signed_by(ca).is_ok())
+/// An orderer organization with its TLS CAs.
+type Issuer<'a> = (&'a OrdererOrg, Vec<Certificate>);
+
+fn tls_cas(orderer: &OrdererConfig) -> Vec<Issuer<'_>> {
+    let issuers = orderer.orgs.values().map(|found| {
+        let cas = found.org.tls_root_certs().iter().chain(found.org.tls_intermediate_certs());
+        (found, cas.filter_map(|pem| Certificate::from_channel_pem(pem).ok()).collect())
+    });
+    issuers.collect()
 }
 
 /// The seats that a vote has given an orderer organization; `None` if there was no such vote.
@@ -153,6 +159,18 @@ pub fn company_of(bundle: &Bundle, msp_id: &MspId) -> Vec<MspId> {
 pub(super) fn owner_rule<'a>(members: impl IntoIterator<Item = &'a MspId>) -> PolicyRule {
     let admin = |msp_id: &MspId| Principal::role(msp_id.as_str(), PrincipalRole::Admin);
     PolicyRule::Signature(weft_msp::policy::any_of(members.into_iter().map(admin).collect()))
+}
+
+/// Whether the ordering was handed over to this organization: it alone administers the orderers.
+pub(super) fn is_successor(bundle: &Bundle, msp_id: &MspId) -> bool {
+    let admins = orderer_group(bundle).and_then(|group| group.policies.get(keys::ADMINS));
+    let only = sole_admin(msp_id);
+    admins.zip(only.ok()).is_some_and(|(admins, only)| admins.policy == Some(only.to_policy()))
+}
+
+/// The policy of an orderer group that was handed over.
+pub(super) fn sole_admin(msp_id: &MspId) -> Result<PolicyRule, PolicyRuleError> {
+    PolicyRule::parse(&format!("OR('{msp_id}.admin')"))
 }
 
 fn orderer_group(bundle: &Bundle) -> Option<&ConfigGroup> {

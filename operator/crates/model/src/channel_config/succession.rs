@@ -89,7 +89,7 @@ pub fn retire(
     let (ours, mut config) = (&desired.orderer_msp_id, bundle.config().clone());
     let orgs = bundle.orderer().into_iter().flat_map(|orderer| orderer.orgs.values());
     let others: Vec<_> = orgs.filter(|one| one.org.msp_id != *ours).collect();
-    if others.is_empty() || !is_successor(bundle, ours) {
+    if others.is_empty() || !seats::is_successor(bundle, ours) {
         return Ok(None);
     }
     for other in others {
@@ -99,16 +99,8 @@ pub fn retire(
     Ok(Some(config))
 }
 
-/// Whether the ordering was handed over to this organization.
-pub(super) fn is_successor(bundle: &Bundle, msp_id: &MspId) -> bool {
-    let root = bundle.config().channel_group.as_ref();
-    let group = root.and_then(|root| root.groups.get(keys::ORDERER));
-    let admins = group.and_then(|group| group.policies.get(keys::ADMINS)?.policy.as_ref());
-    only(bundle, msp_id).is_ok_and(|rule| admins == Some(&rule.to_policy()))
-}
-
 fn only(bundle: &Bundle, msp_id: &MspId) -> Result<PolicyRule, ChannelConfigError> {
-    PolicyRule::parse(&format!("OR('{msp_id}.admin')")).map_err(|source| {
+    seats::sole_admin(msp_id).map_err(|source| {
         let channel = bundle.channel_id().clone();
         ChannelConfigError::Policy { channel, policy: keys::ADMINS, source }
     })
