@@ -40,3 +40,6 @@ pub mod words;
 
 pub use review::Review;
 pub use turn::{Decided, Turn, decide};
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,8 @@
+//! Owners of one channel, with real keys, configs and signatures, and without nodes.
+
+mod attacks;
+mod facts;
+mod owner;
+mod scenes;
+mod simulation;
+mod world;
