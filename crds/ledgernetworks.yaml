@@ -514,7 +514,8 @@ spec:
                         description: |-
                           An archive that the nodes may leave although they have pruned into it, such as
                           `volume:old-archive` or `s3:BUCKET/PREFIX`. Without this, such a change of `archive` is refused.
-                        maxLength: 300
+                          Commas separate several archives.
+                        maxLength: 1000
                         nullable: true
                         type: string
                       keep:
@@ -1268,7 +1269,8 @@ spec:
                             description: |-
                               An archive that the nodes may leave although they have pruned into it, such as
                               `volume:old-archive` or `s3:BUCKET/PREFIX`. Without this, such a change of `archive` is refused.
-                            maxLength: 300
+                              Commas separate several archives.
+                            maxLength: 1000
                             nullable: true
                             type: string
                           keep:

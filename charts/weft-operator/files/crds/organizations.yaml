@@ -1026,7 +1026,8 @@ spec:
                             description: |-
                               An archive that the nodes may leave although they have pruned into it, such as
                               `volume:old-archive` or `s3:BUCKET/PREFIX`. Without this, such a change of `archive` is refused.
-                            maxLength: 300
+                              Commas separate several archives.
+                            maxLength: 1000
                             nullable: true
                             type: string
                           keep:
