@@ -55,6 +55,14 @@ impl Peer {
         self.deliver(channel, Seek::from(from)).await
     }
 
+    /// The header and signatures of one block that the peer has.
+    ///
+    /// # Errors
+    /// [`ClientError::Deliver`] with the peer's status, [`ClientError::Rpc`] when it cannot be reached.
+    pub async fn header(&self, channel: &ChannelId, at: Position) -> Result<Block, ClientError> {
+        self.deliver(channel, Seek::header(at)).await?.next().await
+    }
+
     /// The block from which on the peer serves all. It is not 0 after a join by a snapshot, or after
     /// pruning without an archive.
     ///

@@ -75,7 +75,19 @@ impl Orderer {
     /// # Errors
     /// [`ClientError::Deliver`] with the orderer's status.
     pub async fn block(&self, channel: &ChannelId, at: Position) -> Result<Block, ClientError> {
-        let request = self.seek(Seek::one(at), channel)?;
+        self.first(channel, Seek::one(at)).await
+    }
+
+    /// The header and signatures of such a block, whether or not the channel has a leader.
+    ///
+    /// # Errors
+    /// As [`Orderer::block`].
+    pub async fn header(&self, channel: &ChannelId, at: Position) -> Result<Block, ClientError> {
+        self.first(channel, Seek::header(at)).await
+    }
+
+    async fn first(&self, channel: &ChannelId, seek: Seek) -> Result<Block, ClientError> {
+        let request = self.seek(seek, channel)?;
         let mut rpc = self.rpc();
         let call = async {
             let mut answers = rpc.deliver(tokio_stream::once(request)).await?.into_inner();

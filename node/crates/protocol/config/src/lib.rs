@@ -10,6 +10,7 @@
 //! - [`edit`]: common changes (an organization, a consenter, a batch size) on a copy of the tree;
 //! - [`block`]: config blocks, and the orderers' signatures on any block;
 //! - [`evidence`]: proof that a consenter signed two blocks;
+//! - [`fork`]: the first block at which two ledgers differ, and when it proves a fork;
 //! - [`resources`]: what a channel's ACLs can name;
 //! - [`inspect`]: the tree as user-facing JSON or YAML.
 //!
@@ -30,6 +31,7 @@ mod element;
 pub mod endpoint;
 mod error;
 pub mod evidence;
+pub mod fork;
 pub mod genesis;
 mod idemix;
 pub mod inspect;

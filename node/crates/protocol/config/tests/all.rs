@@ -8,6 +8,7 @@ mod configtxlator;
 mod edit;
 mod evidence;
 mod expulsion;
+mod fork;
 mod genesis;
 mod idemix;
 mod inspect;

@@ -93,6 +93,16 @@ impl Seek {
         }
     }
 
+    /// The header and signatures of one existing block, whether or not there is a consensus.
+    #[must_use]
+    pub const fn header(at: Position) -> Self {
+        Self {
+            error_response: SeekErrorResponse::BestEffort,
+            content_type: SeekContentType::HeaderWithSig,
+            ..Self::one(at)
+        }
+    }
+
     /// The request as a message.
     #[must_use]
     pub fn to_info(self) -> SeekInfo {

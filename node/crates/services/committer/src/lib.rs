@@ -25,7 +25,7 @@ pub mod reconcile;
 pub mod registry;
 
 pub use channel::{
-    Channel, CommitListener, CommitStatus, Fault, PublishedBlock, SourceStatus, StatusError,
+    Channel, CommitListener, CommitStatus, Fault, Fork, PublishedBlock, SourceStatus, StatusError,
 };
 pub use commit::{Pool, PoolError};
 pub use error::{JoinError, OpenError};

@@ -29,6 +29,7 @@ const BUCKETS: [f64; 13] =
 pub struct CommitMetrics {
     states: ChannelStates,
     height: IntGaugeVec,
+    forked: IntGaugeVec,
     transactions: IntCounterVec,
     verify: HistogramVec,
     validate: HistogramVec,
@@ -77,6 +78,10 @@ impl CommitMetrics {
         Ok(Self {
             states: ChannelStates::register(registry, &State::WORDS)?,
             height: gauge("ledger_blockchain_height", "Height of the chain in blocks.")?,
+            forked: gauge(
+                "ledger_forked",
+                "1 while the orderers have signed other blocks than the peer has.",
+            )?,
             transactions: counter(
                 "ledger_transaction_count",
                 "Transactions committed, by validation code.",
@@ -147,6 +152,10 @@ impl CommitMetrics {
     pub(crate) fn height(&self, channel: &ChannelId, height: u64) {
         let height = i64::try_from(height).unwrap_or(i64::MAX);
         self.height.with_label_values(&[channel.as_str()]).set(height);
+    }
+
+    pub(crate) fn forked(&self, channel: &ChannelId, is_forked: bool) {
+        self.forked.with_label_values(&[channel.as_str()]).set(is_forked.into());
     }
 
     pub(crate) fn committed(

@@ -12,12 +12,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::watch;
 use weft_blocking::{blocking, reading};
 use weft_channels::Cure;
-use weft_config::Bundle;
+use weft_config::{Bundle, fork};
 use weft_ledger::{BlockStoreError, Ledger};
 use weft_protos::common::Block;
 use weft_types::{BlockNumber, ChannelId, ValidationCode};
@@ -40,6 +40,7 @@ pub struct Channel {
     snapshots: Arc<Snapshots>,
     source: watch::Sender<SourceStatus>,
     fault: watch::Sender<Option<Arc<Fault>>>,
+    fork: ArcSwapOption<Fork>,
     writes_private: Mutex<()>,
     memberships: Mutex<Memberships>,
     went_missing: Mutex<Instant>,
@@ -93,6 +94,21 @@ pub struct Fault {
     pub cure: Cure,
 }
 
+/// The orderers have signed other blocks than this peer has. Its state may not be the channel's, and
+/// its blocks may be the last copy of committed transactions.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "{}: orderer {orderer} has another block {block} with valid signatures; this peer keeps its \
+     blocks and does not endorse, see docs/runbooks/ChannelForked.md",
+    fork::REASON
+)]
+pub struct Fork {
+    /// The first block that is known to differ.
+    pub block: BlockNumber,
+    /// `host:port` of the orderer that has the other one.
+    pub orderer: String,
+}
+
 /// The status of a transaction is not available.
 #[derive(Debug, thiserror::Error)]
 pub enum StatusError {
@@ -105,6 +121,9 @@ pub enum StatusError {
     /// The channel has stopped.
     #[error("failed to wait for a transaction")]
     Stopped(#[source] Arc<Fault>),
+    /// The channel has forked: the transaction may be committed on the other branch.
+    #[error("failed to wait for a transaction")]
+    Forked(#[source] Arc<Fork>),
     /// The peer is shutting down.
     #[error("failed to wait for a transaction: the peer is shutting down")]
     Closed,
@@ -135,6 +154,7 @@ impl Channel {
             recent: RecentBlocks::default(),
             source: watch::Sender::new(SourceStatus::default()),
             fault: watch::Sender::new(None),
+            fork: ArcSwapOption::empty(),
             writes_private: Mutex::new(()),
             memberships: Mutex::default(),
             went_missing: Mutex::new(Instant::now()),
@@ -245,7 +265,8 @@ impl Channel {
     /// time limit; dropping the future ends the wait.
     ///
     /// # Errors
-    /// [`StatusError`] when too many calls wait, the ledger cannot be read, or the channel stops.
+    /// [`StatusError`] when too many calls wait, the ledger cannot be read, or the channel stops or
+    /// forks.
     pub async fn commit_status(&self, tx_id: &str) -> Result<CommitStatus, StatusError> {
         // Registered before the look-up, so that no commit is missed in between.
         let waiter = self.waiters.register(tx_id);
@@ -254,13 +275,15 @@ impl Channel {
             return Ok(status);
         }
         let mut waiter = waiter.map_err(|full| StatusError::Busy { limit: full.limit })?;
-        if let Some(fault) = self.fault() {
-            return Err(StatusError::Stopped(fault));
+        if let Some(error) = self.interruption() {
+            return Err(error);
         }
-        match waiter.status().await {
-            Some(status) => Ok(status),
-            None => Err(self.fault().map_or(StatusError::Closed, StatusError::Stopped)),
-        }
+        waiter.status().await.ok_or_else(|| self.interruption().unwrap_or(StatusError::Closed))
+    }
+
+    /// Why a wait for a commit is in vain.
+    fn interruption(&self) -> Option<StatusError> {
+        self.fault().map(StatusError::Stopped).or_else(|| self.fork().map(StatusError::Forked))
     }
 
     /// Calls that wait in [`commit_status`](Self::commit_status).
@@ -279,6 +302,21 @@ impl Channel {
     #[must_use]
     pub fn fault(&self) -> Option<Arc<Fault>> {
         self.fault.borrow().clone()
+    }
+
+    /// The fork between this ledger and the orderers', while there is one.
+    #[must_use]
+    pub fn fork(&self) -> Option<Arc<Fork>> {
+        self.fork.load_full()
+    }
+
+    /// Publishes a fork, or its end.
+    pub(crate) fn set_fork(&self, fork: Option<Fork>) {
+        let is_forked = fork.is_some();
+        self.fork.store(fork.map(Arc::new));
+        if is_forked {
+            self.waiters.close();
+        }
     }
 
     /// Resolves when the channel stops. The future does not keep the channel open.

@@ -12,6 +12,8 @@
 //!
 //! While [`Routed`] names a peer to follow, that peer is the only endpoint.
 //!
+//! Beside the receiver, `forks` compares the ledger with the orderers' by hash.
+//!
 //! # When an endpoint is left for another
 //!
 //! - it cannot be reached, ends the stream or answers with a status;
@@ -24,6 +26,7 @@
 //! are tried at once. A received block resets its endpoint's failures.
 
 mod endpoints;
+mod forks;
 mod orderers;
 mod receiver;
 mod routed;

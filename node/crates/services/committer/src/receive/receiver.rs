@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use prost::Message as _;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use weft_base::memory::PROCESS;
@@ -18,6 +18,7 @@ use weft_types::seek::{Position, Seek};
 use weft_validation::{BlockRefused, ConfigVerdict, Progress, VerifiedBlock};
 
 use super::endpoints::{Endpoints, Next, Severity};
+use super::forks::ForkWatch;
 use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
 use super::witness::Witness;
 use crate::channel::Channel;
@@ -48,6 +49,8 @@ pub(crate) struct BlockReceiver {
     /// Whether the one endpoint is a peer.
     follows_peer: bool,
     witness: Witness,
+    /// The address of the last stream that was opened, for the [`ForkWatch`].
+    opened: watch::Sender<String>,
     /// Endpoints left in a row because they were silent.
     stalls: u32,
     progress: Progress,
@@ -127,6 +130,7 @@ impl BlockReceiver {
             followed,
             follows_peer: false,
             witness: Witness::default(),
+            opened: watch::Sender::new(String::new()),
             stalls: 0,
             progress,
         }
@@ -134,10 +138,22 @@ impl BlockReceiver {
 
     /// Receives blocks until the token is cancelled or the pipeline stops.
     pub(crate) async fn run(mut self, shutdown: CancellationToken) {
+        let forks = ForkWatch {
+            channel: Arc::clone(&self.channel),
+            source: Arc::clone(&self.source),
+            metrics: self.metrics.clone(),
+            recheck: self.settings.max_backoff,
+        };
+        let opened = self.opened.subscribe();
+        // A task of its own, so that it is not polled for every block.
+        let watching = tokio::spawn(forks.run(opened));
         tokio::select! {
             () = self.work() => {}
             () = shutdown.cancelled() => {}
         }
+        watching.abort();
+        // It has released the ledger only when it has ended.
+        let _ = watching.await;
         self.channel.source().send_modify(|status| status.endpoint = None);
     }
 
@@ -224,6 +240,7 @@ impl BlockReceiver {
             Err(error) => return Leave::Source(error),
         };
         let address = endpoint.address.clone();
+        self.opened.send_replace(address.clone());
         self.channel.source().send_modify(|status| status.endpoint = Some(address));
         tracing::info!(
             { field::CHANNEL } = %self.channel.id(), { field::ORDERER } = endpoint.address,

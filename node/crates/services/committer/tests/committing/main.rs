@@ -8,6 +8,7 @@ mod support;
 
 mod blocks;
 mod channels;
+mod forks;
 mod orderers;
 mod source;
 mod store;

@@ -101,6 +101,13 @@ impl FakeOrderer {
         self.shared.height.send_replace(blocks.len());
     }
 
+    /// Gives it another chain, as a restore does.
+    pub fn replace(&self, chain: Vec<Block>) {
+        let mut blocks = self.shared.blocks.lock();
+        *blocks = chain;
+        self.shared.height.send_replace(blocks.len());
+    }
+
     pub fn set_fault(&self, fault: Fault) {
         self.shared.fault.send_replace(fault);
     }
@@ -127,7 +134,9 @@ impl FakeOrderer {
         let mut height = self.shared.height.subscribe();
         loop {
             height.wait_for(|height| *height > next).await.unwrap();
-            let found = self.shared.blocks.lock()[next].clone();
+            let found = self.shared.blocks.lock().get(next).cloned();
+            // The chain was replaced by a shorter one.
+            let Some(found) = found else { return };
             let found = match fault() {
                 Fault::SilentFrom(number) if number <= next as u64 => {
                     return std::future::pending().await;

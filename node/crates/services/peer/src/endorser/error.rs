@@ -1,10 +1,12 @@
 //! Errors of proposals. The texts reach clients, who know Fabric's.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use tonic::Status;
 use tonic::metadata::MetadataValue;
 use weft_base::report;
+use weft_committer::Fork;
 use weft_endorsing::acl::AclError;
 use weft_endorsing::interest::InterestError;
 use weft_endorsing::lifecycle::SourcesError;
@@ -126,6 +128,9 @@ pub enum RunError {
         /// The cause.
         source: ResolveError,
     },
+    /// The channel has forked, so this peer's state may not be the channel's.
+    #[error("failed to endorse: {0}")]
+    Forked(#[source] Arc<Fork>),
     /// The chaincode gave no response.
     #[error("error in simulation: {0}")]
     Simulation(#[source] ChaincodeError),

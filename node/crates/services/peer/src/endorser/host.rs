@@ -233,6 +233,9 @@ impl Host for ProposalHost<'_> {
 
     fn open_state(&self, channel: &str, tx_id: &str) -> Result<Box<BlockingState>, HostError> {
         let channel = self.channel(channel).map_err(|e| HostError::new(e.to_string()))?;
+        if let Some(fork) = channel.fork() {
+            return Err(HostError::new(format!("failed to read channel {}: {fork}", channel.id())));
+        }
         let ledger = Arc::clone(channel.ledger());
         let state = LedgerState::new(ledger, tx_id, self.parts.keeps_history);
         let state = state.noting_lacks(Arc::clone(&self.admitted.has_lacked));

@@ -14,7 +14,7 @@
 //! | --- | --- |
 //! | the proposal is malformed, or its id, time, creator or signature is invalid | an error |
 //! | the creator may not propose, or the transaction is on the ledger | an error |
-//! | the channel or the chaincode does not exist, or the chaincode cannot be executed | a response of status 500, not endorsed |
+//! | the channel or the chaincode does not exist, the channel has forked, or the chaincode cannot be executed | a response of status 500, not endorsed |
 //! | the chaincode answers with status 400 to 499 | its response alone |
 //! | the chaincode answers with status 500 and more | its response and the simulation's results, not endorsed |
 //! | too many concurrent proposals | an error, RESOURCE_EXHAUSTED |

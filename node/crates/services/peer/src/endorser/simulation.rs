@@ -43,6 +43,12 @@ impl EndorserParts {
         admitted: &Admitted,
         memory: &ResultMemory<'_>,
     ) -> Result<Run, RunError> {
+        // Queries of blocks and of the config stay possible: this peer may have their last copy.
+        if let Some(fork) = admitted.channel.as_ref().and_then(|channel| channel.fork())
+            && syscc::simulates(&admitted.proposal.chaincode)
+        {
+            return Err(RunError::Forked(fork));
+        }
         if syscc::is_system(&admitted.proposal.chaincode) {
             // Boxed, or its size would be allocated and copied for every proposal.
             return Box::pin(self.run_system(admitted)).await;

@@ -61,6 +61,9 @@ impl Inner {
             })
         })?;
         let channel = self.channel(&call.channel).map_err(Status::unavailable)?;
+        if let Some(fork) = channel.fork() {
+            return Err(Status::unavailable(fork.to_string()));
+        }
         let scheduler = self.deps.scheduler.as_ref().filter(|scheduler| {
             !syscc::is_system(&call.chaincode)
                 && !scheduler.excludes(&call.channel, &call.chaincode)

@@ -62,7 +62,7 @@ impl Inner {
         let status = status.map_err(|error| {
             let code = match error {
                 StatusError::Busy { .. } => Code::ResourceExhausted,
-                StatusError::Closed => Code::Unavailable,
+                StatusError::Closed | StatusError::Forked(_) => Code::Unavailable,
                 StatusError::Stopped(_) | StatusError::Ledger(_) => Code::Aborted,
             };
             Status::new(code, report(&error))

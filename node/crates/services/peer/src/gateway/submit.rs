@@ -98,6 +98,10 @@ impl Inner {
             return Err(Status::invalid_argument("prepared transaction must be signed"));
         }
         let channel = self.channel(&request.channel_id).map_err(Status::failed_precondition)?;
+        // The transaction would be committed on the other branch, and its client would never learn that.
+        if let Some(fork) = channel.fork() {
+            return Err(Status::unavailable(fork.to_string()));
+        }
         let bundle = channel.bundle();
         let Some(orderer) = bundle.orderer() else {
             return Err(Status::not_found(format!(

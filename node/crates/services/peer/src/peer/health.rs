@@ -1,5 +1,6 @@
 //! The health checks of a peer.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use weft_committer::Channels;
@@ -10,13 +11,18 @@ use weft_runtime::Runtime;
 const CHANNELS: &str = "channels";
 const CHAINCODE: &str = "chaincode";
 
-/// Reports failed channels as parts that do not serve. They must not make the peer unhealthy: a restart
-/// would interrupt the other channels, and a failed channel is reopened without it. Unreachable orderers
-/// are no failure of the peer either.
+/// Reports failed and forked channels as parts that do not serve. They must not make the peer unhealthy:
+/// a restart would interrupt the other channels, and a failed channel is reopened without it. Unreachable
+/// orderers are no failure of the peer either.
 pub(super) fn register(health: &Health, channels: &Arc<Channels>) {
     let channels = Arc::downgrade(channels);
     health.register_parts(CHANNELS, move || {
-        channels.upgrade().map(|channels| channels.failures()).unwrap_or_default()
+        let Some(channels) = channels.upgrade() else { return Vec::new() };
+        let mut reasons: BTreeMap<String, String> = channels.failures().into_iter().collect();
+        for channel in channels.list() {
+            reasons.extend(channel.fork().map(|fork| (channel.id().to_string(), fork.to_string())));
+        }
+        reasons.into_iter().collect()
     });
 }
 

@@ -1,0 +1,226 @@
+//! Compares a channel's ledger with the orderers', and marks the channel while it has forked.
+//!
+//! The stream of blocks cannot show a fork alone: it stays silent while the orderers are shorter than
+//! this peer, and a block that names another predecessor may be of another channel. So every orderer
+//! that the receiver turns to is asked for its headers, and now and then another one. Peers are never
+//! asked. [`weft_config::fork`] says what counts as proof.
+//!
+//! The mark is not stored. It is found again after a restart, and it ends when no orderer shows the
+//! other branch and one of them has this peer's.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use futures::future::join_all;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use weft_blocking::blocking;
+use weft_config::Bundle;
+use weft_config::fork::{Divergence, Link};
+use weft_types::BlockNumber;
+use weft_types::seek::{Position, Seek};
+
+use super::source::{BlockSource, ServerEndpoint};
+use crate::channel::{Channel, Fork};
+use crate::metrics::{CommitMetrics, field};
+
+/// How often an orderer is compared without a reason.
+const AUDIT_INTERVAL: Duration = Duration::from_secs(30);
+/// Longest wait for one header.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The task that looks for forks of one channel.
+pub(super) struct ForkWatch {
+    pub(super) channel: Arc<Channel>,
+    pub(super) source: Arc<dyn BlockSource>,
+    pub(super) metrics: Option<CommitMetrics>,
+    /// The pause between two comparisons of a forked channel.
+    pub(super) recheck: Duration,
+}
+
+/// An orderer's ledger, compared with this peer's.
+enum Compared {
+    /// It does not answer, has no block in common with this peer, or its block proves nothing.
+    Unknown,
+    /// It has the same blocks up to this one.
+    Same(BlockNumber),
+    /// It has proof of a fork.
+    Proven(Fork),
+    /// It has signed another block in place of the first that this peer keeps. Without a common
+    /// predecessor, that block may be of another channel.
+    Claimed(Fork),
+}
+
+impl ForkWatch {
+    /// Runs until it is dropped. `opened` has the address of the last stream that the receiver opened.
+    pub(super) async fn run(self, mut opened: watch::Receiver<String>) {
+        self.set_gauge(false);
+        for turn in 0_usize.. {
+            if self.channel.fork().is_some() {
+                sleep(self.recheck).await;
+            } else {
+                let address = tokio::select! {
+                    Ok(()) = opened.changed() => Some(opened.borrow_and_update().clone()),
+                    () = sleep(AUDIT_INTERVAL) => None,
+                };
+                if !self.is_suspect(address, turn).await {
+                    continue;
+                }
+            }
+            self.compare_all().await;
+        }
+    }
+
+    /// Whether the orderer at this address, or else the one whose turn it is, shows another branch.
+    async fn is_suspect(&self, address: Option<String>, turn: usize) -> bool {
+        let bundle = self.channel.bundle();
+        let orderers = self.source.endpoints(&bundle);
+        let named = orderers.iter().find(|orderer| Some(&orderer.address) == address.as_ref());
+        let Some(orderer) = named.or(orderers.get(turn % orderers.len().max(1))) else {
+            return false;
+        };
+        matches!(self.compare(&bundle, orderer).await, Compared::Proven(_) | Compared::Claimed(_))
+    }
+
+    async fn compare_all(&self) {
+        let bundle = self.channel.bundle();
+        let orderers = self.source.endpoints(&bundle);
+        let asked: Vec<_> = orderers.iter().map(|orderer| self.compare(&bundle, orderer)).collect();
+        let compared = join_all(asked).await;
+        let known = self.channel.fork();
+        let fork = conclude(compared, byzantine_limit(&bundle), known.as_deref());
+        let channel = self.channel.id();
+        match (&known, &fork) {
+            (None, Some(fork)) => {
+                tracing::error!({ field::CHANNEL } = %channel, reason = %fork, "found a fork");
+            }
+            (Some(_), None) => {
+                tracing::info!({ field::CHANNEL } = %channel, "the orderers have this ledger again");
+            }
+            _ => {}
+        }
+        self.set_gauge(fork.is_some());
+        self.channel.set_fork(fork);
+    }
+
+    async fn compare(&self, bundle: &Bundle, orderer: &ServerEndpoint) -> Compared {
+        let Some((own, other)) = self.newest_in_common(orderer).await else {
+            return Compared::Unknown;
+        };
+        let number = own.number();
+        let Some(mut divergence) = Divergence::between(own, other) else {
+            return Compared::Same(number);
+        };
+        while let Some(number) = divergence.wanted() {
+            let own = self.own_link(number).await;
+            let other = match own {
+                Some(_) => self.link_at(orderer, number).await,
+                None => None,
+            };
+            divergence.narrow(own, other);
+        }
+        let fork = Fork { block: divergence.number(), orderer: orderer.address.clone() };
+        let is_first_kept = fork.block <= self.channel.ledger().blocks().first_kept();
+        if divergence.is_proof(bundle) {
+            Compared::Proven(fork)
+        } else if is_first_kept && divergence.is_signed(bundle) {
+            Compared::Claimed(fork)
+        } else {
+            Compared::Unknown
+        }
+    }
+
+    /// This peer's and an orderer's block at the end of the shorter ledger.
+    async fn newest_in_common(&self, orderer: &ServerEndpoint) -> Option<(Link, Link)> {
+        let other = self.first_link(orderer, Seek::headers()).await?;
+        let own = Link::newest(self.channel.ledger().info())?;
+        if own.number() < other.number() {
+            let other = self.link_at(orderer, own.number()).await?;
+            return Some((own, other));
+        }
+        if own.number() > other.number() {
+            return Some((self.own_link(other.number()).await?, other));
+        }
+        Some((own, other))
+    }
+
+    /// Archived blocks are not read: an orderer must not be able to cause downloads.
+    async fn own_link(&self, number: BlockNumber) -> Option<Link> {
+        let blocks = self.channel.ledger().blocks();
+        if number < blocks.first_kept() {
+            return None;
+        }
+        let block = blocking(|| blocks.block(number)).await.ok()??;
+        Link::of(blocks.suite(), block)
+    }
+
+    async fn link_at(&self, orderer: &ServerEndpoint, number: BlockNumber) -> Option<Link> {
+        let link = self.first_link(orderer, Seek::header(Position::Block(number))).await?;
+        (link.number() == number).then_some(link)
+    }
+
+    async fn first_link(&self, orderer: &ServerEndpoint, seek: Seek) -> Option<Link> {
+        let read = async {
+            let mut headers = self.source.open(self.channel.id(), orderer, seek).await.ok()?;
+            headers.next().await?.ok()
+        };
+        let header = timeout(HEADER_TIMEOUT, read).await.ok()??;
+        Link::of(self.channel.ledger().suite(), header)
+    }
+
+    fn set_gauge(&self, is_forked: bool) {
+        if let Some(metrics) = &self.metrics {
+            metrics.forked(self.channel.id(), is_forked);
+        }
+    }
+}
+
+/// How many of a channel's orderers may be Byzantine.
+fn byzantine_limit(bundle: &Bundle) -> usize {
+    let bft = bundle.orderer().filter(|orderer| orderer.consensus.bft().is_some());
+    bft.map_or(0, |orderer| orderer.consenters.len().saturating_sub(1) / 3)
+}
+
+/// The channel's fork after all orderers were compared. Mere claims count only if an honest orderer is
+/// among them and no orderer contradicts them. Silence ends no `known` fork.
+fn conclude(compared: Vec<Compared>, byzantine: usize, known: Option<&Fork>) -> Option<Fork> {
+    let mut claims = Vec::new();
+    let mut confirmed = None;
+    for result in compared {
+        match result {
+            Compared::Proven(fork) => return Some(fork),
+            Compared::Claimed(fork) => claims.push(fork),
+            Compared::Same(number) => confirmed = confirmed.max(Some(number)),
+            Compared::Unknown => {}
+        }
+    }
+    let claimed = claims.into_iter().nth(byzantine);
+    claimed.or_else(|| known.cloned()).filter(|fork| confirmed < Some(fork.block))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Compared::{Claimed, Proven, Same, Unknown};
+    use super::*;
+
+    fn at(block: BlockNumber) -> Fork {
+        Fork { block, orderer: "orderer0:7050".to_owned() }
+    }
+
+    #[test]
+    fn one_proof_is_enough_and_one_claim_of_a_bft_orderer_is_not() {
+        assert_eq!(conclude(vec![Same(9), Proven(at(5))], 1, None), Some(at(5)));
+        assert_eq!(conclude(vec![Claimed(at(5)), Unknown], 1, None), None);
+        assert_eq!(conclude(vec![Claimed(at(5)), Claimed(at(5))], 1, None), Some(at(5)));
+        assert_eq!(conclude(vec![Claimed(at(5)), Unknown], 0, None), Some(at(5)));
+        assert_eq!(conclude(vec![Claimed(at(5)), Same(9)], 0, None), None);
+    }
+
+    #[test]
+    fn a_fork_lasts_until_an_orderer_has_this_peers_branch() {
+        let known = at(5);
+        assert_eq!(conclude(vec![Unknown, Same(4)], 0, Some(&known)), Some(at(5)));
+        assert_eq!(conclude(vec![Unknown, Same(5)], 0, Some(&known)), None);
+    }
+}
