@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod chaincodes;
+mod whole_channel;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
@@ -14,6 +15,7 @@ use weft_api::PolicyOverrides;
 use weft_config::genesis;
 use weft_config::{AnchorPeer, Endpoint};
 use weft_converge::channel::{self, ChannelInput, ChannelOutcome, ConfigState, Retained};
+use weft_converge::quorum::Quorums;
 use weft_converge::rollover::Goal;
 use weft_converge::update::{self, UpdateState};
 use weft_converge::{Access, Connections, NodeRef};
@@ -24,7 +26,7 @@ use weft_local::material::load_tls_roots;
 use weft_local::nodes::{HOST, Node};
 use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::pki::rollover::Phase;
-use weft_model::{self as model, Batch, Bft, Consensus, NodeKind, Quorum, Raft};
+use weft_model::{self as model, Batch, Bft, Consensus, NodeKind, Raft};
 use weft_msp::{Msp, folder::FolderParts};
 use weft_protos::common::Block;
 use weft_testkit::suite;
@@ -440,7 +442,8 @@ async fn a_roll_over_waits_for_a_signature_from_elsewhere_and_for_nodes_that_are
         let nodes: Vec<_> = case.nodes.iter().map(node_ref).collect();
         let deadline = Instant::now() + PATIENCE;
         loop {
-            let found = goal.is_reached(&case.access, &nodes).await;
+            let found = goal.is_reached(&case.access, &nodes, &[]).await;
+            let found = found.map_err(|missing| missing.message);
             if found == expected.map_err(str::to_owned) {
                 break;
             }
@@ -498,7 +501,9 @@ async fn renewed_certificates_are_exchanged_and_a_hanging_node_is_left_out() {
     let (outcome, _) = case.until("a change beside a hanging node", changed).await;
     let facts = &outcome.observation.orderers["orderer2"];
     assert!(facts.channels.is_none() && facts.problem.is_some());
-    assert!(outcome.observation.may_stop("orderer0", Quorum::Majority).is_err());
+    let orderers = case.of(NodeKind::Orderer);
+    let quorums = Quorums::of(&case.access, &orderers, &outcome.observation).await;
+    assert!(quorums.may_stop("orderer0").is_err());
     kill_process(pid, Signal::CONT).unwrap();
     case.settle("it goes on").await;
 }

@@ -7,7 +7,9 @@
 mod consortium;
 mod definitions;
 mod elsewhere;
+mod forks;
 mod newest;
+mod others;
 mod peers;
 mod run;
 mod snapshots;
@@ -15,12 +17,14 @@ mod snapshots;
 mod tests;
 mod updates;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub use elsewhere::{anchor_peers, invited_genesis};
-use futures::future::join_all;
-pub(crate) use newest::read_config;
+pub use forks::{FORKED, find_fork};
+use futures::future::{join, join_all};
+pub(crate) use newest::{read_config, read_later};
+pub(crate) use others::{Others, header, own_config};
 use peers::first_blocks;
 pub use run::{ChannelInput, ChannelOutcome, ConfigState};
 use run::{Progress, Run, hash_of, members_of};
@@ -28,7 +32,7 @@ pub use snapshots::JOINING_BY_SNAPSHOT;
 use tokio::time::Instant;
 use updates::Edited;
 use weft_config::{Bundle, Endpoint, block as config_block};
-use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, succession};
+use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, seats, succession};
 use weft_protos::common::Block;
 use weft_types::ChannelId;
 
@@ -37,7 +41,7 @@ use super::access::{Access, NodeRef};
 use super::observe::{observe_channel, refresh};
 use weft_plan::Waiting;
 use weft_plan::consenters::{self, Chain, Standing, Step};
-use weft_plan::consortium::{Review, lines};
+use weft_plan::consortium::{Review, lines, seating};
 use weft_plan::facts::PeerFacts;
 use weft_plan::joining::{self, Joins, Known, With};
 pub use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
@@ -56,10 +60,18 @@ pub async fn converge(
     input: &ChannelInput<'_>,
 ) -> Result<ChannelOutcome, LedgerError> {
     let mut run = Run::start(access, *input).await?;
-    let config = run.change().await?;
-    run.follow_definitions().await;
-    let peers = run.join_peers().await;
-    run.outcome(config, peers)
+    let comparison = run.comparison();
+    let changes = async {
+        let config = run.change().await?;
+        run.follow_definitions().await;
+        Ok::<_, LedgerError>((config, run.join_peers().await))
+    };
+    // Side by side, so that a member that hangs costs its timeout once.
+    let (changed, conflicts) = join(Box::pin(changes), comparison.run()).await;
+    let (config, peers) = changed?;
+    let mut outcome = run.outcome(config, peers)?;
+    conflicts.add_to(&mut outcome, &input.desired.id);
+    Ok(outcome)
 }
 
 /// A channel that nobody describes any more, whose ledgers stayed.
@@ -420,6 +432,23 @@ impl<'a> Run<'a> {
         all
     }
 
+    /// The orderers here whose certificates need no change of the config.
+    fn recognized(&self, standings: &[Standing]) -> BTreeSet<String> {
+        let Some(current) = &self.current else { return BTreeSet::new() };
+        let desired = self.input.desired;
+        let is_shared = !desired.orders_alone(&current.bundle);
+        let listed = seats::consenters(&current.bundle);
+        let is_recognized = |standing: &&Standing| {
+            let wanted = desired.orderers.iter().find(|it| it.endpoint == standing.endpoint);
+            let pinned = listed.iter().find(|it| it.endpoint == standing.endpoint);
+            pinned.zip(wanted).is_some_and(|(pinned, wanted)| match is_shared {
+                true => seating::has_same_keys(pinned, wanted),
+                false => standing.current_certificates,
+            })
+        };
+        standings.iter().filter(is_recognized).map(|standing| standing.name.clone()).collect()
+    }
+
     /// Whether any has joined.
     async fn join_orderers(&mut self, joins: &[(String, With)]) -> bool {
         let newest = self.current.as_ref().map(|current| &current.block);
@@ -460,7 +489,9 @@ impl<'a> Run<'a> {
             }
             (config, _) => config,
         };
-        let orderers = consenters::troubles(&self.standings());
+        let standings = self.standings();
+        let orderers = consenters::troubles(&standings);
+        let recognized = self.recognized(&standings);
         let channel = self.id.as_str();
         let bundle = self.current.as_ref().map(|current| &current.bundle);
         let consenters = bundle.map(channel_config::consenters).unwrap_or_default();
@@ -488,6 +519,8 @@ impl<'a> Run<'a> {
             config,
             orderers,
             peers,
+            fork: None,
+            recognized,
             sequence: bundle.map(Bundle::sequence),
             members: bundle.map(members_of).unwrap_or_default(),
             consenters: consenters.iter().map(name).collect(),

@@ -94,6 +94,7 @@ pub async fn check_deletion(
     if !seen.answered(&leaving.name) {
         return Err(Shortfall::Silent { node: leaving.name.clone() });
     }
+    check_unforked(&seen, &leaving.name)?;
     let mut found = account(access, &nodes, &seen).await;
     let mut heights = BTreeMap::new();
     for (channel, height) in served(&seen, &leaving.name) {
@@ -113,6 +114,18 @@ pub async fn check_deletion(
         sleep(POLL_INTERVAL).await;
         seen = observe(access, &nodes).await;
         found = account(access, &nodes, &seen).await;
+    }
+}
+
+/// Checks that a peer reports no fork. If it does, heights say nothing about who has its blocks.
+///
+/// # Errors
+/// [`Shortfall::Forked`].
+pub fn check_unforked(seen: &Observation, node: &str) -> Result<(), Shortfall> {
+    let Some(facts) = seen.peers.get(node) else { return Ok(()) };
+    match facts.failures.keys().find(|channel| facts.fork(channel).is_some()) {
+        Some(channel) => Err(Shortfall::Forked { node: node.to_owned(), channel: channel.clone() }),
+        None => Ok(()),
     }
 }
 

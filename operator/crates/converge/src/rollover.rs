@@ -1,22 +1,26 @@
 //! Whether channels and nodes have followed a phase of a [roll-over](weft_model::pki::rollover). The
-//! nodes are asked, not a record of them: a channel that nobody describes any more counts too.
+//! nodes are asked, not a record of them: a channel that nobody describes any more counts too, and so
+//! does one that only other owners order.
 
 use std::collections::BTreeSet;
 
+use futures::future::join_all;
+use weft_client::ClientError;
 use weft_config::Bundle;
-use weft_config::block::bundle_from_block;
 use weft_crypto::Certificate;
-use weft_model::NodeKind;
 use weft_model::pki::rollover::Phase;
 use weft_model::text::report;
+use weft_model::{Channel, Network, NodeKind};
 use weft_msp::folder::FolderParts;
 use weft_plan::exposition;
 use weft_plan::facts::Observation;
+use weft_protos::common::{Block, Status};
+use weft_types::seek::Position;
 use weft_types::{ChannelId, MspId};
 
-use crate::access::{Access, NodeRef};
+use crate::access::{Access, ELSEWHERE, NodeRef};
+use crate::channel::{Others, header, own_config, read_later};
 use crate::observe::observe;
-use crate::served::config_block;
 
 /// What an organization has in one phase.
 #[derive(Clone, Copy, Debug)]
@@ -31,66 +35,188 @@ pub struct Goal<'a> {
     pub issuing: [&'a Certificate; 2],
 }
 
+/// The first thing that a phase waits for.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct Missing {
+    /// A user-facing sentence, without a full stop.
+    pub message: String,
+    /// Whether it may depend on other owners, who take their time.
+    pub needs_others: bool,
+}
+
+impl Missing {
+    fn here(message: String) -> Missing {
+        Missing { message, needs_others: false }
+    }
+}
+
+/// The channels that a manifest gives to the organization or the ordering service with this MSP.
+pub fn channels_of(network: &Network, msp_id: &MspId) -> Vec<ChannelId> {
+    let is_it = |name: &String| network.organization(name).is_some_and(|org| org.msp_id == *msp_id);
+    let has_it = |channel: &&Channel| {
+        let orders = network.ordering.msp_id == *msp_id && !channel.sharing.ordering_elsewhere;
+        orders || channel.organizations.iter().any(is_it)
+    };
+    network.channels.iter().filter(has_it).map(|channel| channel.id.clone()).collect()
+}
+
+/// A channel that an organization may belong to.
+struct Subject<'a> {
+    id: &'a ChannelId,
+    /// Whether the manifest says that it belongs to it.
+    is_described: bool,
+    /// The nodes here, and those of an external ordering service.
+    nodes: &'a [NodeRef],
+    /// What the nodes here report.
+    seen: &'a Observation,
+}
+
+/// A channel's newest config.
+struct Newest {
+    bundle: Bundle,
+    /// The number of its block.
+    block: u64,
+    /// The other owners' orderers that answer, each with the number of its newest block.
+    elsewhere: Vec<(String, u64)>,
+}
+
 impl Goal<'_> {
-    /// Asks the network's nodes. All orderers and the organization's own peers have to answer.
+    /// Asks the network's nodes, and the other orderers of their channels. All orderers here and the
+    /// organization's own peers have to answer. `described` are its [channels](channels_of): a peer
+    /// that has lost its volume does not know them.
     ///
     /// # Errors
-    /// The first thing that is still missing, in words.
-    pub async fn is_reached(&self, access: &Access, nodes: &[NodeRef]) -> Result<(), String> {
-        let seen = observe(access, nodes).await;
-        let mut checked = BTreeSet::new();
-        for orderer in nodes.iter().filter(|node| node.kind == NodeKind::Orderer) {
-            let channels =
-                seen.orderers.get(&orderer.name).and_then(|facts| facts.channels.as_ref());
-            for channel in channels.ok_or_else(|| silent(orderer))?.keys() {
-                if checked.insert(channel) {
-                    let followed = self.at_channel(access, nodes, orderer, channel, &seen).await;
-                    followed.map_err(|why| format!("channel {channel} {why}"))?;
-                }
+    /// The first thing that is still missing.
+    pub async fn is_reached(
+        &self,
+        access: &Access,
+        nodes: &[NodeRef],
+        described: &[ChannelId],
+    ) -> Result<(), Missing> {
+        let mut here = nodes.to_vec();
+        here.retain(|node| node.organization != ELSEWHERE);
+        let seen = observe(access, &here).await;
+        let mut channels: BTreeSet<ChannelId> = described.iter().cloned().collect();
+        for node in &here {
+            let is_own = node.msp_id == *self.msp_id && access.admin(&node.organization).is_some();
+            if (is_own || node.kind == NodeKind::Orderer) && !seen.answered(&node.name) {
+                return Err(Missing::here(silent(node)));
+            }
+            channels.extend(joined(&seen, &node.name));
+        }
+        for id in &channels {
+            let subject = Subject { id, is_described: described.contains(id), nodes, seen: &seen };
+            if let Some(newest) = self.newest(access, &subject).await? {
+                self.at_channel(access, &subject, &newest)?;
             }
         }
-        for node in nodes.iter().filter(|node| node.msp_id == *self.msp_id) {
-            self.at_node(access, node).await?;
+        for node in &here {
+            if node.msp_id == *self.msp_id {
+                self.at_node(access, node).await.map_err(Missing::here)?;
+            }
         }
         Ok(())
     }
 
-    async fn at_channel(
+    /// `None` for a channel that is deleted, or that the organization has left. Peers keep its ledger.
+    async fn newest(
         &self,
         access: &Access,
-        nodes: &[NodeRef],
-        orderer: &NodeRef,
-        channel: &str,
-        seen: &Observation,
-    ) -> Result<(), String> {
-        let id = ChannelId::new(channel).map_err(|error| report(&error))?;
-        let block = access.within(orderer, "the config", config_block(access, orderer, &id)).await;
-        let unread = || format!("cannot be read at {}", orderer.name);
-        let block = block.ok().flatten().ok_or_else(unread)?;
-        let bundle = bundle_from_block(&block).map_err(|_| unread())?;
+        subject: &Subject<'_>,
+    ) -> Result<Option<Newest>, Missing> {
+        let id = subject.id;
+        let heights = subject.seen.heights(id.as_str());
+        let mut holders: Vec<&NodeRef> =
+            subject.nodes.iter().filter(|node| heights.contains_key(&node.name)).collect();
+        if holders.is_empty() {
+            return Err(subject.missing("is at no node here yet", true));
+        }
+        let is_ordered_here = holders.iter().any(|node| node.kind == NodeKind::Orderer);
+        // A peer may have kept the ledger of an earlier channel of this name.
+        holders.retain(|node| !is_ordered_here || node.kind == NodeKind::Orderer);
+        let may_be_past = !subject.is_described && !is_ordered_here;
+        let (bundle, block) = match own_config(access, &holders, id).await {
+            Ok(found) => found,
+            Err(error) if may_be_past && subject.is_closed_by(&error) => return Ok(None),
+            Err(error) => {
+                let why = format!("cannot be read: {}", report(&error));
+                return Err(subject.missing(&why, !is_ordered_here));
+            }
+        };
+        let is_member = bundle.msps().get(self.msp_id.as_str()).is_some();
+        if may_be_past && !(is_member && has_other_orderers(access, &bundle)) {
+            return Ok(None);
+        }
+        let others = Others::of(access, &bundle, subject.nodes);
+        let mut asked = Vec::new();
+        for node in &others.orderers {
+            asked.push(header(&others.access, node, id, Position::Newest));
+        }
+        let answers = join_all(asked).await;
+        let mut serving = Vec::new();
+        let mut elsewhere = Vec::new();
+        let mut is_refused = false;
+        for (node, answer) in others.orderers.iter().zip(answers) {
+            match answer {
+                Ok(newest) => {
+                    serving.push(node);
+                    elsewhere.push((node.name.clone(), number_of(&newest)));
+                }
+                Err(error) => is_refused |= is_refusal(&error),
+            }
+        }
+        if serving.is_empty() && is_refused && !subject.is_described {
+            return Ok(None);
+        }
+        if serving.is_empty() && !others.orderers.is_empty() && !is_ordered_here {
+            return Err(subject.missing("has no orderer that serves this owner", true));
+        }
+        let later = read_later(&others.access, &serving, &bundle).await;
+        let later =
+            later.filter(|later| block.is_none() || later.bundle.sequence() > bundle.sequence());
+        let (bundle, block) = match (later, block) {
+            (Some(later), _) => (later.bundle, later.block),
+            (None, Some(block)) => (bundle, block),
+            (None, None) => return Err(subject.missing("has no readable config block", true)),
+        };
+        Ok(Some(Newest { bundle, block: number_of(&block), elsewhere }))
+    }
+
+    fn at_channel(
+        &self,
+        access: &Access,
+        subject: &Subject<'_>,
+        newest: &Newest,
+    ) -> Result<(), Missing> {
+        let bundle = &newest.bundle;
         let Some(msp) = bundle.msps().get(self.msp_id.as_str()) else { return Ok(()) };
+        let needs_others = has_other_orderers(access, bundle);
         if key_ids(msp.cas()) != key_ids(self.msp.cas()) {
-            return Err("does not have the changed MSP yet".to_owned());
+            return Err(subject.missing("does not have the changed MSP yet", needs_others));
         }
         let is_outdated = |pinned: &Certificate| {
             let is_issuer = |ca: &Certificate| pinned.verify_signed_by(ca).is_ok();
             msp.cas().any(is_issuer) && !self.issuing.into_iter().any(is_issuer)
         };
         if self.phase == Phase::Reissuing
-            && let Some(old) = pinned(&bundle).find(is_outdated)
+            && let Some(old) = pinned(bundle).find(is_outdated)
         {
-            return Err(format!(
-                "still pins an old certificate of {}",
-                old.subject_cn().unwrap_or("a consenter")
-            ));
+            let holder = old.subject_cn().unwrap_or("a consenter");
+            let why = format!("still pins an old certificate of {holder}");
+            return Err(subject.missing(&why, needs_others));
         }
         // Peers keep the ledger of a channel that their organization has left.
         let mut members =
-            nodes.iter().filter(|node| bundle.msps().get(node.msp_id.as_str()).is_some());
-        let (heights, number) =
-            (seen.heights(channel), block.header.map_or(0, |header| header.number));
-        match members.find(|node| heights.get(&node.name).is_some_and(|height| *height <= number)) {
-            Some(behind) => Err(format!("is behind at {}", behind.name)),
+            subject.nodes.iter().filter(|node| bundle.msps().get(node.msp_id.as_str()).is_some());
+        let heights = subject.seen.heights(subject.id.as_str());
+        let lacks_block =
+            |node: &&NodeRef| heights.get(&node.name).is_some_and(|height| *height <= newest.block);
+        if let Some(behind) = members.find(lacks_block) {
+            return Err(subject.missing(&format!("is behind at {}", behind.name), needs_others));
+        }
+        match newest.elsewhere.iter().find(|(_, last)| *last < newest.block) {
+            Some((behind, _)) => Err(subject.missing(&format!("is behind at {behind}"), true)),
             None => Ok(()),
         }
     }
@@ -115,6 +241,42 @@ impl Goal<'_> {
         }
         Ok(())
     }
+}
+
+impl Subject<'_> {
+    fn missing(&self, why: &str, needs_others: bool) -> Missing {
+        Missing { message: format!("channel {} {why}", self.id), needs_others }
+    }
+
+    /// Whether the peers refuse their own administrators, as they do once their organization has left.
+    fn is_closed_by(&self, error: &ClientError) -> bool {
+        let channel = self.id.as_str();
+        let has_failed = self.seen.peers.values().any(|peer| peer.failures.contains_key(channel));
+        self.seen.height(channel) == 0 && !has_failed && !error.can_retry()
+    }
+}
+
+/// The channels that a node has joined.
+fn joined(seen: &Observation, node: &str) -> Vec<ChannelId> {
+    let ordered = seen.orderers.get(node).and_then(|facts| facts.channels.as_ref());
+    let committed = seen.peers.get(node).and_then(|facts| facts.heights.as_ref());
+    let ordered = ordered.into_iter().flat_map(|channels| channels.keys());
+    let committed = committed.into_iter().flat_map(|channels| channels.keys());
+    ordered.chain(committed).filter_map(|name| ChannelId::new(name).ok()).collect()
+}
+
+fn has_other_orderers(access: &Access, bundle: &Bundle) -> bool {
+    let mut groups = bundle.orderer().into_iter().flat_map(|orderer| orderer.orgs.values());
+    groups.any(|group| !access.signs_for(group.org.msp_id.as_str()))
+}
+
+/// Whether an orderer has no such channel, or none for the organization that asks.
+fn is_refusal(error: &ClientError) -> bool {
+    matches!(error, ClientError::Deliver { status: Status::Forbidden | Status::NotFound, .. })
+}
+
+fn number_of(block: &Block) -> u64 {
+    block.header.as_ref().map_or(0, |header| header.number)
 }
 
 fn silent(node: &NodeRef) -> String {

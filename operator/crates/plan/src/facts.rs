@@ -3,9 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use weft_model::Quorum;
+use weft_config::fork;
 
-use crate::Refused;
 use crate::exposition::{self, Sample};
 
 /// What an orderer does for a channel (the metric `consensus_role`).
@@ -79,6 +78,13 @@ pub struct PeerFacts {
     pub served_tls: Option<weft_crypto::Digest>,
     /// What is wrong with it, or why something is not known.
     pub problem: Option<String>,
+}
+
+impl PeerFacts {
+    /// The peer's own report that a channel has forked.
+    pub fn fork(&self, channel: &str) -> Option<&str> {
+        self.failures.get(channel).map(String::as_str).filter(|why| why.starts_with(fork::REASON))
+    }
 }
 
 /// What is known of several nodes, by their names.
@@ -177,38 +183,6 @@ impl Observation {
         let channels = self.orderers.get(node).and_then(|facts| facts.channels.as_ref());
         let is_out = |one: &OrdererChannel| one.has_failed() || one.unavailable.is_some();
         channels.is_some_and(|all| !all.is_empty() && all.values().all(is_out))
-    }
-
-    /// Whether no channel of an orderer misses more consenters than may fail while that orderer is
-    /// stopped. `quorum` is that of the network's consensus type.
-    /// Every orderer of the network has to be in this observation. One that does not answer, or
-    /// does not have a channel, may be a consenter of it that is down or has lost its volume.
-    /// Channels that tolerate no fault, such as those of one or two consenters, are no reason to wait.
-    ///
-    /// # Errors
-    /// [`Refused`] names the channel that would stop.
-    pub fn may_stop(&self, node: &str, quorum: Quorum) -> Result<(), Refused> {
-        let channels = self.orderers.get(node).and_then(|facts| facts.channels.as_ref());
-        let voting = channels.into_iter().flatten().filter(|(_, own)| own.relation == "consenter");
-        for (channel, own) in voting {
-            let others = self.orderers.iter().filter(|(name, _)| *name != node);
-            let others: Vec<_> = others
-                .map(|(_, facts)| facts.channels.as_ref().and_then(|all| all.get(channel)))
-                .filter(|facts| facts.is_none_or(|facts| facts.relation == "consenter"))
-                .collect();
-            let alive =
-                others.iter().flatten().filter(|facts| facts.takes_part(own.height)).count();
-            let members = others.len() + 1;
-            let needed = quorum.least_running(members);
-            if quorum.spares(members) > 0 && alive < needed {
-                let message = format!(
-                    "channel {channel} would have {alive} of {members} orderers without {node}, \
-                     and needs {needed}"
-                );
-                return Err(Refused::new("QuorumAtRisk", message));
-            }
-        }
-        Ok(())
     }
 
     fn of_channel(&self, channel: &str) -> impl Iterator<Item = (&str, &OrdererChannel)> {

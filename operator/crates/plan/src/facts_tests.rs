@@ -39,42 +39,6 @@ fn the_leader_of_the_latest_term_leads() {
 }
 
 #[test]
-fn an_orderer_is_stopped_only_while_the_others_are_a_quorum() {
-    let with = |quorum, others: Vec<OrdererFacts>| {
-        let all = std::iter::once(voter()).chain(others).collect();
-        observation(all).may_stop("o0", quorum).is_ok()
-    };
-    let check = |others, may: bool| assert_eq!(with(Quorum::Majority, others), may);
-    let silent = OrdererFacts::default;
-    let follower = || orderer(Some(channel("follower", 9, 0, Role::Observer)));
-    let quarantined = || orderer(Some(channel("consenter", 9, 2, Role::Quarantined)));
-    let behind = || orderer(Some(channel("consenter", 9000, 2, Role::Follower)));
-    check(vec![], true);
-    check(vec![voter()], true);
-    check(vec![voter(), voter()], true);
-    check(vec![voter(), silent()], false);
-    check(vec![voter(), orderer(None)], false);
-    check(vec![voter(), quarantined()], false);
-    check(vec![voter(), voter(), follower()], true);
-    check(vec![voter(), voter(), voter(), silent()], true);
-    check(vec![voter(), voter(), silent(), silent()], false);
-    check(vec![behind(), behind()], true);
-    assert!(with(Quorum::Byzantine, vec![voter(), voter(), voter()]));
-    assert!(!with(Quorum::Byzantine, vec![voter(), voter(), silent()]), "one more might lie");
-    assert!(with(Quorum::One, vec![voter(), silent(), silent()]));
-    assert!(!with(Quorum::One, vec![silent(), silent()]), "it is the last one");
-    let mut ahead = voter();
-    if let Some(channel) = ahead.channels.as_mut().and_then(|all| all.get_mut("supply")) {
-        channel.height = 1000;
-    }
-    let all = vec![ahead, voter(), voter()];
-    assert!(
-        observation(all).may_stop("o0", Quorum::Majority).is_err(),
-        "the others have to catch up first"
-    );
-}
-
-#[test]
 fn an_orderer_orders_nothing_when_its_channels_say_so() {
     let failed = OrdererChannel { status: "failed".to_owned(), ..OrdererChannel::default() };
     let denied = OrdererChannel { unavailable: Some("denied".into()), ..OrdererChannel::default() };

@@ -169,6 +169,14 @@ pub enum Shortfall {
         /// The channel.
         channel: String,
     },
+    /// A peer has other blocks than the orderers, so no other node is known to have them.
+    #[error("{node} has a forked ledger of {channel}")]
+    Forked {
+        /// The peer.
+        node: String,
+        /// The channel.
+        channel: String,
+    },
     /// A node lacks a part of the channel.
     #[error("{node} lacks {lack} of {channel}")]
     Lacks {
@@ -184,7 +192,12 @@ pub enum Shortfall {
 impl Shortfall {
     /// Whether no node repairs it by itself.
     pub fn is_lasting(&self) -> bool {
-        matches!(self, Self::Unserved { .. } | Self::Lacks { lack: Lack::History(Some(_)), .. })
+        matches!(
+            self,
+            Self::Unserved { .. }
+                | Self::Forked { .. }
+                | Self::Lacks { lack: Lack::History(Some(_)), .. }
+        )
     }
 
     /// Whether it usually passes within seconds.

@@ -9,6 +9,7 @@
 //! | [`joining`] | which orderers join a channel with which block |
 //! | [`snapshots`] | which snapshot a new peer joins by |
 //! | [`consenters`] | which change of a channel's consenters comes next |
+//! | [`votes`] | whether a channel can do without one of its consenters |
 //! | [`consortium`] | what one of several owners proposes, signs and sends |
 //! | [`endorsers`] | whether some organizations can satisfy a policy |
 //! | [`signatures`] | whether the signatures made here suffice for a config update, and which are missing |
@@ -39,6 +40,7 @@ pub mod restore;
 pub mod revision;
 pub mod signatures;
 pub mod snapshots;
+pub mod votes;
 
 pub use error::PlanError;
 

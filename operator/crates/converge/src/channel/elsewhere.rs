@@ -17,7 +17,7 @@ use crate::access::{Access, NodeRef};
 use crate::observe::refresh;
 
 /// The most addresses of one organization that are dialled.
-const MAX_ADDRESSES: usize = 25;
+pub(super) const MAX_ADDRESSES: usize = 25;
 
 impl Run<'_> {
     /// The orderers that are run here, and those that are not.

@@ -93,7 +93,7 @@ impl Run<'_> {
             if let Some(genesis) = facts.foreign.get(self.id.as_str()) {
                 let message = format!(
                     "{name} has a ledger of an earlier channel of this name (genesis block \
-                     {genesis}): give it an empty volume"
+                     {genesis}): copy its volume if that channel matters, then give it an empty one"
                 );
                 return Some(("ForeignLedger", message));
             }

@@ -84,6 +84,10 @@ pub struct ChannelOutcome {
     pub orderers: Option<Waiting>,
     /// What the peers lack; `None` when every one has joined and keeps up.
     pub peers: Option<Waiting>,
+    /// Nodes that have different blocks, here or at other owners.
+    pub fork: Option<Waiting>,
+    /// The consenters here whose present certificates need no change of the config.
+    pub recognized: BTreeSet<String>,
     /// Number of the config on the ledger.
     pub sequence: Option<u64>,
     /// MSP ids of the members by the config on the ledger.

@@ -111,7 +111,7 @@ fn within_seats(
 
 /// Whether the config has an orderer's keys under its present CAs. Nodes recognize a consenter by its
 /// keys, so a renewal that keeps them needs nobody's signature.
-fn has_same_keys(listed: &Consenter, orderer: &DesiredOrderer) -> bool {
+pub fn has_same_keys(listed: &Consenter, orderer: &DesiredOrderer) -> bool {
     let is_same = |pinned: &[u8], present: &[u8]| {
         let [pinned, present] =
             [pinned, present].map(|pem| Certificate::from_channel_pem(pem).ok());
