@@ -209,6 +209,21 @@ tests:
           - {labels: 'ALERTS{alertname="OrderingStalled", alertstate="firing", severity="critical", namespace="n", network="demo", channel="c"}', value: 1}
           - {labels: 'ALERTS{alertname="OrdererLogSlow", alertstate="firing", severity="warning", namespace="n", node="0"}', value: 1}
 
+  - name: a peer finds a fork, and so does the operator at the other side
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x60'}
+      - {series: 'ledger_forked{job="weft-node", namespace="b", network="demo", node="p", channel="c"}', values: '1x60'}
+      - {series: 'ledger_forked{job="weft-node", namespace="a", network="demo", node="q", channel="c"}', values: '0x60'}
+      - {series: 'weft_operator_channel_forked{job="weft-operator", namespace="a", network="demo", channel="c"}', values: '1x60'}
+      - {series: 'weft_operator_channel_forked{job="weft-operator", namespace="a", network="demo", channel="d"}', values: '0x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ChannelForked", alertstate="firing", severity="critical", namespace="a", network="demo", channel="c"}', value: 1}
+          - {labels: 'ALERTS{alertname="ChannelForked", alertstate="firing", severity="critical", namespace="b", network="demo", channel="c"}', value: 1}
+
   - name: an orderer and a peer stay behind, another orderer has stopped a channel
     interval: 1m
     input_series:

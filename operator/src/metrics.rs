@@ -137,6 +137,14 @@ impl Metrics {
                 )?,
             ),
             (
+                Gauge::Forked,
+                gauge(
+                    "weft_operator_channel_forked",
+                    "1 while nodes of a channel have different blocks, here or at other owners.",
+                    &[field::NAMESPACE, field::NETWORK, field::CHANNEL],
+                )?,
+            ),
+            (
                 Gauge::Height,
                 gauge(
                     "weft_operator_ledger_height",
@@ -252,6 +260,13 @@ impl Metrics {
             for gauge in [Gauge::Expiry, Gauge::Lifetime, Gauge::Wanted, Gauge::Needed] {
                 values.remove(gauge, |_| true);
             }
+        });
+    }
+
+    /// Whether a channel has forked.
+    pub fn forked(&self, channel: &ObjectKey, network: &str, is_forked: bool) {
+        self.series.edit(channel, |values| {
+            values.set(Gauge::Forked, &[network, channel.name.as_str()], i64::from(is_forked));
         });
     }
 

@@ -185,6 +185,20 @@ groups:
             {{ $labels.namespace }}/{{ $labels.node }} cannot open or write its ledger of that channel.
             Its other channels serve.
           runbook_url: docs/runbooks/ChannelFailed.md
+      - alert: ChannelForked
+        expr: |
+          max by (namespace, network, channel) (
+            ledger_forked{job="weft-node"} or weft_operator_channel_forked
+          ) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Channel {{ $labels.channel }} has forked
+          description: >-
+            Nodes of {{ $labels.namespace }}/{{ $labels.network }}, or of another member, have different
+            blocks. Each may have the last copy of committed transactions: delete no volume.
+          runbook_url: docs/runbooks/ChannelForked.md
       - alert: LeaderChangesOften
         expr: |
           max by (namespace, network, channel) (

@@ -1,7 +1,7 @@
 //! Takes the roll-over of a group to its next phase when the network has followed the present one.
 
 use kube::ResourceExt;
-use weft_converge::rollover::Goal;
+use weft_converge::rollover::{Goal, channels_of};
 use weft_model::Network;
 use weft_model::pki::RootUse;
 use weft_model::pki::rollover::{Phase, Rollover};
@@ -75,12 +75,12 @@ async fn is_reached(
     let members: Vec<_> = network.organizations.iter().map(|one| one.name.clone()).collect();
     let nodes =
         [orderers.wanted, orderers.surplus, endpoints::peers(snapshot, network, &members)].concat();
-    let nodes: Vec<_> = nodes.iter().map(|node| endpoints::node_ref(context, node)).collect();
-    let Err(mut missing) =
-        goal.is_reached(&endpoints::access(context, snapshot, network), &nodes).await
-    else {
-        return Ok(());
-    };
+    let access = endpoints::access(context, snapshot, network);
+    let mut nodes: Vec<_> = nodes.iter().map(|node| endpoints::node_ref(context, node)).collect();
+    nodes.extend(endpoints::external(network, &access));
+    let described = channels_of(network, goal.msp_id);
+    let Err(missing) = goal.is_reached(&access, &nodes, &described).await else { return Ok(()) };
+    let mut missing = missing.message;
     // A channel knows why it does not follow, such as whose signature it needs.
     for channel in context.stores.channels_of(&snapshot.namespace, &network.name) {
         let mut conditions = channel.status.iter().flat_map(|status| &status.conditions);

@@ -11,6 +11,7 @@ use futures::future::join_all;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
 use kube::ResourceExt;
 use weft_converge::observe::observe;
+use weft_converge::quorum::Quorums;
 use weft_converge::{Access, NodeRef, holdings};
 use weft_model::storage::discards_blocks;
 use weft_model::text::report;
@@ -172,6 +173,12 @@ async fn move_next(
         Err(shortfall) => return moving(&format!("not while {shortfall}")),
     };
     let Some(chosen) = chosen else { return Ok(Volumes::Fine) };
+    if let Err(shortfall) = holdings::check_unforked(&after, &chosen.name) {
+        return Ok(under_way(&chosen.name, &format!("not while {shortfall}")));
+    }
+    if let Err(refused) = Quorums::of(&access, &refs, &after).await.may_lose(&chosen.name) {
+        return Ok(under_way(&chosen.name, &format!("not while {}", refused.message)));
+    }
     if spec.quorum.is_none() {
         let others: Vec<NodeRef> = refs.iter().filter(|node| *node != chosen).cloned().collect();
         if let Some(why) = hand_over(context, snapshot, &access, chosen, &others).await {

@@ -48,6 +48,7 @@ pub(super) enum Gauge {
     Wanted,
     Needed,
     Backup,
+    Forked,
     Height,
 }
 

@@ -18,6 +18,8 @@ pub mod kind {
     pub const CHAINCODES: &str = "ChaincodesReady";
     /// A channel's config on the ledger is what the spec says.
     pub const CONFIG: &str = "ConfigInSync";
+    /// All nodes of a channel have the same blocks. Only while they do not.
+    pub const CONSISTENT: &str = "Consistent";
     /// A chaincode's program runs.
     pub const PROGRAM: &str = "ProgramReady";
     /// The pods of an organization's packages that have no `Chaincode` run. Only while there are any.

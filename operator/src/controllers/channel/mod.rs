@@ -151,8 +151,13 @@ async fn leave(context: &Context, object: &Channel, snapshot: &Snapshot, network
     let Ok(id) = ChannelId::new(&object.name_any()) else { return };
     let access = endpoints::access(context, snapshot, network);
     let orderers = endpoints::orderers(context, snapshot, network);
-    let refs: Vec<NodeRef> =
+    let mut refs: Vec<NodeRef> =
         orderers.wanted.iter().map(|node| endpoints::node_ref(context, node)).collect();
+    if network.ordering.shared {
+        // The other owners count on a consenter until a vote has removed it.
+        let quorums = weft_converge::quorum::Quorums::ask(&access, &refs).await;
+        refs.retain(|node| !quorums.shared_channels_of(&node.name).contains(&id.as_str()));
+    }
     let leaving = refs.iter().map(|node| ledger::leave(&access, node, &id));
     for (node, left) in refs.iter().zip(futures::future::join_all(leaving).await) {
         if let Err(error) = left {

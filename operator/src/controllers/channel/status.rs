@@ -36,6 +36,7 @@ pub(super) fn report(
     };
     let network = &object.spec.network_ref;
     context.metrics.heights(&context.key(object), network, &outcome.heights, is_silent);
+    context.metrics.forked(&context.key(object), network, outcome.fork.is_some());
     let height = peer_heights.values().chain(orderer_heights.values()).max().copied();
     let did = outcome.did.iter().map(|text| Note::normal("ChannelChanged", text.clone()));
     let report = Report {
@@ -54,7 +55,7 @@ pub(super) fn report(
             ..status_of(object)
         },
         parts,
-        others: Vec::new(),
+        others: fork(outcome).into_iter().collect(),
         ready: format!("is at height {}", height.unwrap_or(0)),
         notes: done.note.clone().into_iter().chain(did).collect(),
         again: if all_well { QUIET } else { SOON },
@@ -81,6 +82,13 @@ fn orderers(outcome: &ChannelOutcome) -> Option<Finding> {
     Some(Finding::no(kind::ORDERERS, waiting.reason, &waiting.message))
 }
 
+/// Reported only during a fork, at both of its sides. It makes a channel unready only through the nodes
+/// here that differ from an orderer.
+fn fork(outcome: &ChannelOutcome) -> Option<Finding> {
+    let fork = outcome.fork.as_ref()?;
+    Some(Finding::no(kind::CONSISTENT, fork.reason, &fork.message))
+}
+
 fn peers(outcome: &ChannelOutcome) -> Finding {
     match &outcome.peers {
         None => Finding::yes(kind::PEERS, "Joined", "every peer of its members has joined"),
@@ -93,13 +101,14 @@ fn heights(outcome: &ChannelOutcome) -> (BTreeMap<String, u64>, BTreeMap<String,
     heights.partition(|(node, _)| outcome.observation.orderers.contains_key(node))
 }
 
-/// The consenters, each with the certificate that the config pins. In sync, these are the
-/// certificates that the nodes have; otherwise what was pinned before still is.
+/// The consenters, each with the certificate that the config accepts: the node's own, unless that
+/// still has to be pinned. Then it is the one from before.
 fn consenters(object: &Channel, done: &Applied) -> BTreeMap<String, String> {
     let before = status_of(object).consenters;
     let in_sync = matches!(done.outcome.config, ConfigState::InSync);
     let pinned = |name: &String| {
-        let current = done.certificates.get(name).filter(|_| in_sync);
+        let is_current = in_sync || done.outcome.recognized.contains(name);
+        let current = done.certificates.get(name).filter(|_| is_current);
         current.or_else(|| before.get(name)).cloned().unwrap_or_default()
     };
     done.outcome.consenters.iter().map(|name| (name.clone(), pinned(name))).collect()

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use kube::ResourceExt;
 use weft_client::ClientError;
+use weft_converge::quorum::Quorums;
 use weft_converge::{Access, NodeRef, holdings};
 use weft_model::Network;
 use weft_model::text::report;
@@ -45,8 +46,19 @@ pub(super) async fn leave(
     let access = endpoints::access(context, snapshot, network);
     // Without orderers here, the channels were handed over to another ordering service.
     let is_handed_over = orderers.wanted.is_empty();
+    // Other owners' channels need no object here.
+    let mut quorums = Quorums::default();
+    if network.ordering.shared {
+        let all = orderers.wanted.iter().chain(&orderers.surplus);
+        let all: Vec<NodeRef> = all.map(|node| endpoints::node_ref(context, node)).collect();
+        quorums = Quorums::ask(&access, &all).await;
+    }
     for node in orderers.surplus.iter().rev() {
-        if let Some(why) = needed(context, snapshot, network, node) {
+        let shared = quorums
+            .shared_channels_of(&node.name)
+            .first()
+            .map(|channel| format!("{} is still a consenter of channel {channel}", node.name));
+        if let Some(why) = needed(context, snapshot, network, node).or(shared) {
             leaving.waiting = Some(why);
             continue;
         }

@@ -1,6 +1,7 @@
 //! The state of running orderers, on which a rollout depends.
 
 use weft_converge::observe;
+use weft_converge::quorum::Quorums;
 use weft_model::Network;
 use weft_objects::topology::Node;
 use weft_plan::facts::Observation;
@@ -20,10 +21,10 @@ pub(super) async fn state(
     let access = endpoints::access(context, snapshot, network);
     let refs: Vec<_> = nodes.iter().map(|node| endpoints::node_ref(context, node)).collect();
     let seen = observe::observe(&access, &refs).await;
+    let quorums = Quorums::of(&access, &refs, &seen).await;
     let names = || nodes.iter().map(|node| node.name.clone());
-    let quorum = network.ordering.consensus.quorum();
     let held = |name: String| {
-        let refused = seen.may_stop(&name, quorum).err()?;
+        let refused = quorums.may_stop(&name).err()?;
         Some((name, refused.message))
     };
     OrdererState {

@@ -23,7 +23,9 @@ pub(super) fn ordering_service(
 ) -> GroupSpec {
     let status = status_of(object);
     let nodes = [orderers.wanted.clone(), orderers.surplus.clone()].concat();
-    let free = retained.is_in_sync() && channels_pin(context, snapshot, &network.name, &nodes);
+    // With shared ordering, a surplus orderer can stay a consenter, and nobody pins it again.
+    let pinned = if network.ordering.shared { &orderers.wanted } else { &nodes };
+    let free = retained.is_in_sync() && channels_pin(context, snapshot, &network.name, pinned);
     GroupSpec {
         group: Group::Ordering(network.name.clone()),
         namespace: snapshot.namespace.clone(),
