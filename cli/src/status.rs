@@ -46,6 +46,9 @@ pub struct NetworkStatus {
     pub nodes: Vec<NodeStatus>,
     /// Each contract, once for every organization with a package of its own.
     pub chaincodes: Vec<ChaincodeState>,
+    /// The channels whose nodes have different blocks, here or at other owners, each with those nodes.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub forks: BTreeMap<String, String>,
     /// Indexes that differ between peers, are being built, or are left over.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub index_warnings: Vec<IndexWarning>,
@@ -147,6 +150,7 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let answering = all.iter().zip(&nodes).filter(|(_, status)| !status.heights.is_empty());
     let answering: Vec<&Node> = answering.map(|(node, _)| node).collect();
     let index_warnings = indexes::warnings(&network, &answering, &access).await;
+    let forks = weft_local::find_forks(&layout, &network, &answering).await;
     let expiry = soonest_expiry(&layout, &network, &all)?;
     let processes = peer_contracts::all(&network, &all, &state);
     let reports = Reports::gather(&all).await;
@@ -167,6 +171,7 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
         supervisor,
         nodes,
         chaincodes,
+        forks,
         index_warnings,
         soonest_expiry: expiry.as_ref().map(|(_, end)| end.to_string()),
         soonest_expiry_of: expiry.map(|(subject, _)| subject),
@@ -353,6 +358,7 @@ fn text(status: &NetworkStatus) -> String {
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
     }
+    lines.extend(status.forks.iter().map(|(id, fork)| format!("! {id}: {}", printable(fork))));
     lines.extend(status.gaps.iter().map(|gap| format!("! {gap}")));
     lines.extend(status.index_warnings.iter().map(IndexWarning::line));
     if let (Some(end), Some(subject)) = (&status.soonest_expiry, &status.soonest_expiry_of) {

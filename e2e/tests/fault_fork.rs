@@ -1,12 +1,15 @@
 //! A miner that is cut off confirms a block that the heaviest chain lacks. It stops with evidence and
-//! stays stopped, the others go on, and the runbook brings it back.
+//! stays stopped, the others go on, and the runbook brings it back. An orderer that starts from an old
+//! copy leaves its peers on another branch.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
-use crate::support::faults::{ORDERERS, is_channel};
+use crate::ledger_converge::{access, node_ref};
+use crate::support::faults::{ORDERERS, is_channel, metric};
 use crate::support::links::Links;
 use crate::support::{eventually, http, node_named, nonce, now, orderer, user, user_tls};
 use bytes::Bytes;
 use weft_client::ChannelInfo;
+use weft_converge::channel::find_fork;
 use weft_e2e::LocalNetwork;
 use weft_local::layout::ORDERING;
 use weft_protos::common::HeaderType;
@@ -14,6 +17,7 @@ use weft_types::envelope::EnvelopeSpec;
 use weft_types::seek::Position;
 
 const WORK: &str = include_str!("../../examples/work.yaml");
+const SOLO: &str = include_str!("../../examples/solo-network.yaml");
 const LOSER: &str = "orderer2";
 const REASON: &str = "a heavier chain forks below block";
 
@@ -110,4 +114,53 @@ async fn the_loser_of_a_deep_fork_stops_with_evidence() {
         orderer(network, name).block(&channel, at).await.unwrap().header
     };
     assert_eq!(header(LOSER).await, header("orderer0").await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn peers_that_an_old_copy_of_the_orderer_leaves_behind_stop_endorsing() {
+    let (without_contract, _) = SOLO.rsplit_once("---").unwrap();
+    let network = LocalNetwork::start(without_contract).await.unwrap();
+    let channel = network.channel().unwrap();
+    let orderer0 = node_named(&network, "orderer0");
+    let data = orderer0.folder.join("data");
+    let old_copy = orderer0.folder.join("old");
+    let common = order(&network, "orderer0").await;
+    network.kill("orderer0").await.unwrap();
+    let copied = std::process::Command::new("cp").arg("-a").arg(&data).arg(&old_copy).status();
+    assert!(copied.unwrap().success());
+    network.up().await.unwrap();
+    order(&network, "orderer0").await;
+    let height = order(&network, "orderer0").await;
+    network.up().await.unwrap();
+
+    network.kill("orderer0").await.unwrap();
+    std::fs::remove_dir_all(&data).unwrap();
+    std::fs::rename(&old_copy, &data).unwrap();
+    network.start_at("orderer0", orderer0.grpc.parse().unwrap()).unwrap();
+    reaches(&network, "orderer0", common).await;
+    assert!(order(&network, "orderer0").await < height, "the orderer stays shorter");
+    let gauge = "ledger_forked{channel=\"supply\"}";
+    eventually("the metric", || async { metric(&network, "peer0.org1", gauge).await == Some(1.0) })
+        .await;
+
+    let peer = network.peer(0, 0).unwrap();
+    let refusal = peer.call(Some(&channel), "asset", "Get", Bytes::new()).await.unwrap_err();
+    assert!(refusal.to_string().contains("the ledger has forked"), "{refusal}");
+    let mut blocks = peer.blocks(&channel, Position::Block(height - 1)).await.unwrap();
+    assert_eq!(blocks.next().await.unwrap().header.unwrap().number, height - 1);
+
+    let differ = format!("differ from block {common} on");
+    let status = String::from_utf8(network.weft(&["status"]).unwrap().stdout).unwrap();
+    assert!(status.contains("the ledger has forked") && status.contains(&differ), "{status}");
+    let failure = network.up().await.unwrap_err().to_string();
+    assert!(failure.contains(&differ), "{failure}");
+
+    // The owner of the orderer and of org1 sees it at the anchor peer of org2.
+    let nodes = network.nodes().unwrap();
+    let owner = access(&network, &nodes, &[ORDERING, "org1"]);
+    let (partner, own): (Vec<_>, Vec<_>) =
+        nodes.iter().map(node_ref).partition(|node| node.organization == "org2");
+    let fork = find_fork(&owner, &own, &channel).await.unwrap();
+    let expected = format!("orderer0 and {} {differ}", partner[0].endpoint);
+    assert!(fork.message.contains(&expected), "{fork:?}");
 }

@@ -1,18 +1,21 @@
 //! Whether all nodes of a channel have the same chain: then it is ready.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
 use weft_client::ClientError;
 use weft_converge::Access;
-use weft_model::{Channel, NodeKind};
-use weft_protos::common::{Block, Status};
+use weft_converge::channel::find_fork;
+use weft_model::{Channel, Network, NodeKind};
+use weft_protos::common::Block;
 use weft_types::seek::Position;
 
 use super::channels::{fingerprint, node_ref};
 use super::error::LocalError;
-use super::layout::ORDERING;
+use super::layout::{Layout, ORDERING};
 use super::nodes::Node;
+use super::reach::own_nodes;
 use super::runner::Runner;
 use super::wait::Patience;
 
@@ -21,7 +24,8 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 impl Runner {
     /// Waits until every orderer and peer of a channel has the blocks that the furthest one had
-    /// when this began; then their first and their newest common blocks must be the same.
+    /// when this began, and every orderer serves them. [`weft_converge::channel::converge`] has
+    /// compared their chains.
     pub(super) async fn await_agreement(
         &self,
         access: &Access,
@@ -35,17 +39,10 @@ impl Runner {
         let behind = nodes.iter().zip(heights).filter(|(_, height)| *height != Some(target));
         try_join_all(behind.map(|(node, _)| self.await_height(access, channel, node, target)))
             .await?;
-        let newest = target.saturating_sub(1);
-        let genesis = fingerprint(genesis);
-        self.compare(
-            access,
-            channel,
-            &nodes,
-            0,
-            Some(("the genesis block in the folder", genesis)),
-        )
-        .await?;
-        if newest == 0 { Ok(()) } else { self.compare(access, channel, &nodes, newest, None).await }
+        nodes.retain(|node| node.kind == NodeKind::Orderer);
+        try_join_all(nodes.iter().map(|node| self.await_genesis(access, channel, node, genesis)))
+            .await?;
+        Ok(())
     }
 
     /// The heights that nodes report.
@@ -100,79 +97,54 @@ impl Runner {
         }
     }
 
-    async fn compare(
-        &self,
-        access: &Access,
-        channel: &Channel,
-        nodes: &[&Node],
-        number: u64,
-        mut expected: Option<(&str, String)>,
-    ) -> Result<(), LocalError> {
-        let asked = nodes.iter().map(|node| self.block_at(access, channel, node, number));
-        for (node, block) in nodes.iter().zip(try_join_all(asked).await?) {
-            let Some(found) = block.as_ref().map(fingerprint) else { continue };
-            let (name, expected) = expected.get_or_insert_with(|| (&node.name, found.clone()));
-            if *expected != found {
-                return Err(LocalError::Apart {
-                    channel: channel.id.clone(),
-                    number,
-                    node: node.name.clone(),
-                    found,
-                    other: (*name).to_owned(),
-                    expected: expected.clone(),
-                });
-            }
-        }
-        Ok(())
-    }
-
-    /// `None` at a peer that begins after this block, or that lacks it and cannot read its archive.
-    async fn block_at(
+    /// Waits until an orderer serves the channel, and checks that it is the directory's.
+    async fn await_genesis(
         &self,
         access: &Access,
         channel: &Channel,
         node: &Node,
-        number: u64,
-    ) -> Result<Option<Block>, LocalError> {
+        genesis: &Block,
+    ) -> Result<(), LocalError> {
+        let failed =
+            || LocalError::step(format!("read block 0 of {} at {}", channel.id, node.name));
+        let orderer = access.orderer(&node_ref(node), ORDERING).map_err(failed())?;
         let mut patience = Patience::new(PATIENCE);
-        loop {
-            match self.ask_for_block(access, channel, node, number).await {
-                Ok(block) => return Ok(block),
+        let found = loop {
+            match orderer.block(&channel.id, Position::Block(0)).await {
+                Ok(block) => break fingerprint(&block),
                 // An orderer without a leader delivers no blocks for a moment.
                 Err(error) if error.can_retry() && patience.lasts().await => {}
-                Err(error) => {
-                    let step = format!("read block {number} of {} at {}", channel.id, node.name);
-                    return Err(LocalError::step(step)(error));
-                }
+                Err(error) => return Err(failed()(error)),
             }
+        };
+        let expected = fingerprint(genesis);
+        if found == expected {
+            return Ok(());
         }
+        let what = format!(
+            "block 0 is {found} at {} and {expected} in the directory: they are different chains; \
+             stop the network, and keep a copy of its directory before you change it",
+            node.name
+        );
+        Err(LocalError::Apart { channel: channel.id.clone(), what })
     }
+}
 
-    async fn ask_for_block(
-        &self,
-        access: &Access,
-        channel: &Channel,
-        node: &Node,
-        number: u64,
-    ) -> Result<Option<Block>, ClientError> {
-        if node.kind == NodeKind::Peer {
-            let peer = access.peer(&node_ref(node))?;
-            let refusal = match peer.block(&channel.id, number).await {
-                Ok(block) => return Ok(Some(block)),
-                Err(refusal) => refusal,
-            };
-            return match peer.first_block(&channel.id).await {
-                Ok(first) if number < first => Ok(None),
-                Err(ClientError::Deliver { status: Status::ServiceUnavailable, .. })
-                    if !refusal.can_retry() =>
-                {
-                    Ok(None)
-                }
-                Ok(_) => Err(refusal),
-                Err(error) => Err(error),
-            };
-        }
-        let orderer = access.orderer(&node_ref(node), ORDERING)?;
-        orderer.block(&channel.id, Position::Block(number)).await.map(Some)
+/// The channels that have forked, here or at other owners, each with the nodes that differ. Of the
+/// nodes here, only those that are `answering` are asked.
+pub async fn find_forks(
+    layout: &Layout,
+    network: &Network,
+    answering: &[&Node],
+) -> BTreeMap<String, String> {
+    let mut asked = Vec::new();
+    for channel in &network.channels {
+        let Ok((access, mut nodes)) = own_nodes(layout, network, &channel.id) else { continue };
+        nodes.retain(|node| answering.iter().any(|known| known.name == node.name));
+        asked.push(async move {
+            let fork = find_fork(&access, &nodes, &channel.id).await?;
+            Some((channel.id.to_string(), fork.message))
+        });
     }
+    join_all(asked).await.into_iter().flatten().collect()
 }

@@ -208,6 +208,11 @@ impl Runner {
         channel: &Channel,
         outcome: &ChannelOutcome,
     ) -> Result<Option<String>, LocalError> {
+        let mut troubles = outcome.orderers.iter().chain(&outcome.peers);
+        if let Some(fork) = troubles.find(|trouble| trouble.reason == channel::FORKED) {
+            let what = fork.message.clone();
+            return Err(LocalError::Apart { channel: channel.id.clone(), what });
+        }
         match &outcome.config {
             ConfigState::InSync => {
                 if let (Some(trouble), None) = (&outcome.orderers, &outcome.peers) {

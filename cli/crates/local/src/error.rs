@@ -200,22 +200,12 @@ pub enum LocalError {
         folder: PathBuf,
     },
     /// Two nodes have different chains under the same name.
-    #[error(
-        "channel {channel}: block {number} is {found} at {node} and {expected} at {other}: they are on different chains; stop the network, and restore its whole directory from one backup"
-    )]
+    #[error("channel {channel}: {what}")]
     Apart {
         /// The channel.
         channel: ChannelId,
-        /// The block at which they differ.
-        number: u64,
-        /// One of them.
-        node: String,
-        /// Hash of its block's header.
-        found: String,
-        /// The other one.
-        other: String,
-        /// Hash of that one's.
-        expected: String,
+        /// Which nodes differ, and what to do.
+        what: String,
     },
     /// A name that the network does not have.
     #[error("organization {name:?} is not part of the network")]

@@ -39,6 +39,7 @@ mod planning;
 pub mod process;
 mod programs;
 pub mod progress;
+mod quorum;
 mod refused_ca;
 mod replacing;
 mod rollover;
@@ -53,6 +54,7 @@ mod unused_indexes;
 mod wait;
 mod watch;
 
+pub use agreement::find_forks;
 pub use chaincodes::ChaincodeChanges;
 pub use channels::ChannelChanges;
 pub use error::{LocalError, Unready};

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use weft_converge::rollover::Goal;
+use weft_converge::rollover::{Goal, channels_of};
 use weft_model::pki::CaChain;
 use weft_model::pki::rollover::{Phase, Rollover};
+use weft_model::text::escaped;
 use weft_rpc::clock::now;
 
 use super::channels::node_ref;
@@ -17,11 +18,22 @@ use super::wait::Patience;
 
 /// Time for nodes to read their changed files, which they do every ten seconds by default.
 const PATIENCE: Duration = Duration::from_secs(120);
+/// Time for other owners. Then the phase is left to a later run.
+const OTHERS_PATIENCE: Duration = Duration::from_secs(3);
 /// Each look asks every node several questions.
 const PAUSE: Duration = Duration::from_millis(500);
 
 impl Runner {
-    /// Takes each roll-over one phase further; whether any went on. An overlap is not waited for.
+    /// Whether a rollover has a phase whose overlap has passed.
+    pub(super) fn has_due_phase(&self) -> bool {
+        self.organizations.keys().any(|name| {
+            let last = self.state.rollovers.get(name).filter(|last| last.phase != Phase::Done);
+            last.is_some_and(|last| last.next(self.ca_spec(name), now()).is_ok())
+        })
+    }
+
+    /// Takes each roll-over one phase further; whether any went on. It waits neither for an overlap nor
+    /// for other owners.
     pub(super) async fn roll_over(&mut self) -> Result<bool, LocalError> {
         let mut went_on = false;
         for (name, material) in &self.organizations {
@@ -60,10 +72,20 @@ impl Runner {
             (self.ledger_access(), Vec::from_iter(self.nodes.iter().map(node_ref)));
         let mut patience = Patience::new(PATIENCE + 2 * self.network.ordering.consensus.delay());
         let mut awaited = BTreeSet::new();
-        while let Err(missing) = goal.is_reached(&access, &nodes).await {
+        let mut for_others = Patience::new(OTHERS_PATIENCE);
+        let described = channels_of(&self.network, &material.msp_id);
+        while let Err(missing) = goal.is_reached(&access, &nodes, &described).await {
             // It names the first channel or node that has not followed: another one is progress.
-            if awaited.insert(missing.clone()) {
+            if awaited.insert(missing.message.clone()) {
                 patience.renew();
+                for_others.renew();
+            }
+            if missing.needs_others && !for_others.lasts().await {
+                step.end(format!(
+                    "{phase}: {}; the supervisor continues",
+                    escaped(&missing.message)
+                ));
+                return Ok(None);
             }
             if !patience.lasts().await {
                 return Err(LocalError::Unready(vec![Unready::new(

@@ -48,7 +48,13 @@ impl Runner {
         let step_progress = self.progress.clone();
         let step = Step::begin(step_progress.as_ref(), "nodes");
         let mut started = 0;
-        for node in self.nodes.clone() {
+        let mut nodes = self.nodes.clone();
+        // A restart waits for a quorum, which may need the orderers here that are stopped.
+        nodes.sort_by_key(|node| self.network.ordering.shared && self.is_running(&node.name));
+        for node in nodes {
+            if self.defers_restart(&node, started > 0).await {
+                continue;
+            }
             let was_running = self.is_running(&node.name);
             let is_new = self.start_node(&node).await?;
             started += usize::from(is_new);
@@ -163,9 +169,10 @@ impl Runner {
         self.nodes.iter().map(|node| node.name.clone()).chain(self.ca_servers()).collect()
     }
 
-    /// Stops nodes that the manifest no longer has. Their ledgers stay on disk.
+    /// Stops nodes that the manifest no longer has, but no consenter. Their ledgers stay on disk.
     pub(super) async fn stop_removed_nodes(&mut self) -> Result<(), LocalError> {
-        let wanted = self.wanted_nodes();
+        let mut wanted = self.wanted_nodes();
+        wanted.extend(self.needed_surplus().await);
         let keep = |name: &str| wanted.contains(name) || name.starts_with("chaincode/");
         self.stop_others(keep).await
     }

@@ -1,0 +1,94 @@
+//! Restarts and removals of orderers on which other owners count. One that has to wait is no failure:
+//! a later run does it. This run may be the one that approves the removal of a dead member.
+
+use std::time::Duration;
+
+use weft_converge::NodeRef;
+use weft_converge::observe::observe;
+use weft_converge::quorum::Quorums;
+use weft_model::NodeKind;
+use weft_model::text::escaped;
+
+use super::channels::node_ref;
+use super::files;
+use super::nodes::Node;
+use super::programs;
+use super::runner::Runner;
+use super::wait::Patience;
+
+/// Time for an orderer that has just started to take part again.
+const REJOIN_PATIENCE: Duration = Duration::from_secs(15);
+
+impl Runner {
+    /// Whether an earlier run has left work to a later one: the next phase of a rollover, or the
+    /// restart or removal of an orderer. It asks no node.
+    pub fn has_deferred_work(&self) -> bool {
+        let mut orderers = self.nodes_of(NodeKind::Orderer);
+        self.has_due_phase()
+            || self.leaving.iter().any(|node| self.is_running(&node.name))
+            || orderers.any(|node| self.needs_restart(node))
+    }
+
+    /// Whether a node should restart, and must not now. `after_start` gives time to the nodes that this
+    /// run has started.
+    pub(super) async fn defers_restart(&self, node: &Node, after_start: bool) -> bool {
+        let is_shared = self.network.ordering.shared && node.kind == NodeKind::Orderer;
+        if !is_shared || !self.needs_restart(node) {
+            return false;
+        }
+        let access = self.ledger_access();
+        let orderers = self.all_orderers();
+        let limit = if after_start { REJOIN_PATIENCE } else { Duration::ZERO };
+        let mut patience = Patience::new(limit);
+        loop {
+            let quorums = Quorums::ask(&access, &orderers).await;
+            let Err(refused) = quorums.may_stop(&node.name) else { return false };
+            if !patience.lasts().await {
+                self.note(&format!("{} restarts later: {}", node.name, escaped(&refused.message)));
+                return true;
+            }
+        }
+    }
+
+    /// The surplus orderers that keep running, because a channel still has them as consenters.
+    pub(super) async fn needed_surplus(&self) -> Vec<String> {
+        if self.leaving.is_empty() {
+            return Vec::new();
+        }
+        let access = self.ledger_access();
+        let orderers = self.all_orderers();
+        let seen = observe(&access, &orderers).await;
+        let quorums = Quorums::of(&access, &orderers, &seen).await;
+        let is_shared = self.network.ordering.shared;
+        let mut needed = Vec::new();
+        for name in self.leaving.iter().map(|node| &node.name) {
+            let mut channels = quorums.channels_of(name);
+            channels.retain(|id| self.network.channels.iter().any(|it| it.id.as_str() == *id));
+            if is_shared {
+                channels.extend(quorums.shared_channels_of(name));
+            }
+            let why = match channels.first() {
+                Some(channel) => format!("it is still a consenter of channel {channel}"),
+                None if is_shared && self.is_running(name) && !seen.answered(name) => {
+                    "it does not answer, and may be a consenter".to_owned()
+                }
+                None => continue,
+            };
+            self.note(&format!("{name} keeps running: {why}"));
+            needed.push(name.clone());
+        }
+        needed
+    }
+
+    /// Whether a node runs with other settings, or another program, than it should have.
+    fn needs_restart(&self, node: &Node) -> bool {
+        let written = files::read_text(&node.settings_file()).ok().flatten();
+        let is_current = written == node.settings().ok()
+            && programs::is_current(&self.state, &node.name, &self.node_process(node));
+        self.is_running(&node.name) && !is_current
+    }
+
+    fn all_orderers(&self) -> Vec<NodeRef> {
+        self.nodes_of(NodeKind::Orderer).chain(&self.leaving).map(node_ref).collect()
+    }
+}
