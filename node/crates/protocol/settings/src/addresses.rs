@@ -8,9 +8,10 @@ use weft_base::address::{HostPort, join, unbracket};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct AddressOverride {
-    /// The host that channel configs and peers announce. One `*` stands for any text. Required.
+    /// The `host` or `host:port` that channel configs and peers announce. Either one `*` stands for any
+    /// text, or one `{n}` for a number. Required.
     pub from: String,
-    /// The `host` or `host:port` to dial instead. A `*` is the text that it stood for. Required.
+    /// The `host` or `host:port` to dial instead. A `*` or `{n}` is the text that it stood for. Required.
     pub to: String,
     /// Whether the node's TLS certificate has the new host. Default false: it has the announced one,
     /// as behind a node port or a gateway.
@@ -27,6 +28,9 @@ pub struct Way {
 }
 
 impl AddressOverride {
+    /// The wildcard for a number without leading zeros.
+    pub const NUMBER: &str = "{n}";
+
     /// The way to `host:port` by the first of the overrides that fits; `None` if none does.
     #[must_use]
     pub fn way(overrides: &[Self], host: &str, port: u16) -> Option<Way> {
@@ -34,17 +38,28 @@ impl AddressOverride {
     }
 
     fn lead(&self, host: &str, port: u16) -> Option<Way> {
-        let matched = match self.from.split_once('*') {
-            Some((before, after)) => host.strip_prefix(before)?.strip_suffix(after)?,
-            None => (self.from == host).then_some("")?,
+        let to = match self.target(host) {
+            None if self.from.contains(':') => self.target(&join(host, port))?,
+            by_host => by_host?,
         };
-        let to = self.to.replacen('*', matched, 1);
         let (to, port) = match HostPort::parse(&to) {
             Some(address) => (address.host, address.port),
             None => (unbracket(&to), port),
         };
         let server_name = if self.moved { to } else { host };
         Some(Way { address: join(to, port), server_name: server_name.to_owned() })
+    }
+
+    /// `to` with its wildcard filled in, if `from` fits the announced text.
+    fn target(&self, announced: &str) -> Option<String> {
+        let is_numbered = self.from.contains(Self::NUMBER);
+        let wildcard = if is_numbered { Self::NUMBER } else { "*" };
+        let matched = match self.from.split_once(wildcard) {
+            Some((before, after)) => announced.strip_prefix(before)?.strip_suffix(after)?,
+            None => (self.from == announced).then_some("")?,
+        };
+        let is_number = matched.parse::<u32>().is_ok_and(|number| number.to_string() == matched);
+        (is_number || !is_numbered).then(|| self.to.replacen(wildcard, matched, 1))
     }
 }
 
@@ -75,6 +90,34 @@ mod tests {
             assert_eq!(AddressOverride::way(&overrides, host, 7050), Some(way));
         }
         assert_eq!(AddressOverride::way(&overrides, "peer-0.data.svc", 7050), None);
+    }
+
+    #[test]
+    fn a_port_and_a_number_tell_nodes_apart() {
+        let overrides = [
+            ("edge:3005{n}", "orderer-{n}:7050"),
+            ("peer{n}.example.com:443", "peer-{n}:7051"),
+            ("[fd00::1]:443", "one:7051"),
+            ("other*1", "other"),
+        ]
+        .map(|(from, to)| AddressOverride {
+            from: from.into(),
+            to: to.into(),
+            moved: true,
+        });
+        for (host, port, expected) in [
+            ("edge", 30052, Some("orderer-2:7050")),
+            ("edge", 30062, None),
+            ("peer12.example.com", 443, Some("peer-12:7051")),
+            ("peer12.example.com", 7051, None),
+            ("peer0.b.example.com", 443, None),
+            ("peer01.example.com", 443, None),
+            ("fd00::1", 443, Some("one:7051")),
+            ("otherwise", 7051, None),
+        ] {
+            let way = AddressOverride::way(&overrides, host, port);
+            assert_eq!(way.map(|way| way.address).as_deref(), expected, "{host} {port}");
+        }
     }
 
     #[test]
