@@ -30,7 +30,8 @@ pub struct ServiceOptions {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub load_balancer_source_ranges: Vec<String>,
     /// Whether each node also has such a Service for itself, by which callers from outside dial the
-    /// nodes one by one. For `NodePort` and `LoadBalancer`.
+    /// nodes one by one. For `NodePort` and `LoadBalancer`. The port of a node's `address` becomes its
+    /// node port, or a port of its load balancer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub per_node: bool,
     /// A Gateway through which callers from outside reach all nodes at one address, each by name.

@@ -25,6 +25,9 @@ pub const DURATION: &str = "^([0-9]+([.][0-9]*)?(ns|us|µs|ms|s|m|h))+$";
 pub const HOST_PORT: &str = "^([A-Za-z0-9._-]+|\\[[0-9a-fA-F:.]+\\]):([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$";
 /// Host name, one with a `*` for its first label, or an address.
 pub const HOST: &str = "^(([*][.])?[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9])?|[0-9a-fA-F:.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*)$";
+/// The address that a node announces: `host:port` in lower case, with `{name}` and `{index}`.
+pub const NODE_ADDRESS: &str =
+    "^(([a-z0-9.-]|[{]name[}]|[{]index[}])+|\\[([0-9a-f:.]|[{]index[}])+\\]):([0-9]|[{]index[}])+$";
 /// Reference to a container image.
 pub const IMAGE: &str = "^[a-zA-Z0-9][a-zA-Z0-9._:/@-]*$";
 /// Amount of a resource (Kubernetes: `apimachinery/pkg/api/resource/quantity.go`).
@@ -80,7 +83,7 @@ pub const CHANNEL_IDS: &str = "^([*]|[a-z][a-z0-9.-]*)$";
 /// A chaincode and one of its collections, which may be implicit.
 pub const COLLECTION_PATH: &str = "^[A-Za-z0-9_-]+/[A-Za-z0-9._-]+$";
 
-const WORDS: [(&str, &str); 30] = [
+const WORDS: &[(&str, &str)] = &[
     (URL_PATH, "a URL without a query, such as https://example.com/path"),
     (HOST_NAME, "a host name, without a port"),
     (CHANNEL_ID, "a channel id: a-z, 0-9, dots and dashes, the first a letter"),
@@ -110,6 +113,7 @@ const WORDS: [(&str, &str); 30] = [
     (VARIABLE_NAME, "letters, digits and any of _ . -, the first not a digit"),
     (DURATION, "a duration, such as 500ms, 30s, 15m, 1h or 1m30s"),
     (HOST_PORT, "host:port"),
+    (NODE_ADDRESS, "host:port in lower case, such as {name}.example.com:443"),
     (HOST, "a host name or an address, without a port"),
     (IMAGE, "a container image, such as registry.example/contract:1.0"),
     (QUANTITY, "a quantity, such as 2, 500m, 512Mi or 10Gi"),

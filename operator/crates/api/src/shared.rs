@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::ServiceOptions;
 use crate::container::ResourceRequirements;
-use crate::patterns::{DURATION, HOST, IMAGE, LOG_FILTER, OBJECT_NAME, QUANTITY};
+use crate::patterns::{DURATION, HOST, IMAGE, LOG_FILTER, NODE_ADDRESS, OBJECT_NAME, QUANTITY};
 use crate::pod::PodOptions;
 use crate::pruning::{ArchiveSpec, KeepSpec};
 pub use crate::references::{ConfigMapRef, SecretRef};
@@ -166,8 +166,8 @@ pub struct StorageSpec {
     pub former_archive: Option<String>,
 }
 
-/// How a node runs. `weft up` uses only `hosts`, `logLevel`, `config`, `storage.keep`,
-/// `storage.archive` and `storage.formerArchive`.
+/// How a node runs. `weft up` uses only `address`, `addressByIndex`, `hosts`, `logLevel`, `config`,
+/// `storage.keep`, `storage.archive` and `storage.formerArchive`.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
@@ -183,6 +183,17 @@ pub struct NodeSpec {
     /// The node's volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<StorageSpec>,
+    /// The `host:port` at which other owners reach each node, such as `{name}.example.com:443` or
+    /// `203.0.113.7:3005{index}`. `{name}` is the node's name, and `{index}` its number in the group,
+    /// from 0. Channel configs and discovery announce it, and the node's TLS certificate names it. When
+    /// absent, a node announces its Service, or `localhost` under `weft up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = NODE_ADDRESS), length(max = 260))]
+    pub address: Option<String>,
+    /// The addresses of the group's nodes one by one, from node 0. Further nodes take `address`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50), inner(regex(pattern = NODE_ADDRESS), length(max = 260)))]
+    pub address_by_index: Vec<String>,
     /// Hosts besides its own by which the node is reached; its TLS certificate names
     /// them as well.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

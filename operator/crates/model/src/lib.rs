@@ -4,6 +4,7 @@
 //! - [`validate()`]: every rule checked; the [`Network`] that results has parsed types, and
 //!   nothing after it checks again.
 //! - [`changes()`]: what a new manifest may not change of the network's last one.
+//! - [`addresses`]: the public addresses of nodes.
 //! - [`pki`]: which certificates a network needs, and when each is renewed.
 //! - [`channel_config`]: a channel's genesis block, and the next change of its config.
 //! - [`sharing`]: what a manifest says about a channel's other owners.
@@ -11,6 +12,7 @@
 //! - [`console`]: the settings file of a console.
 //! - [`text`]: pieces of user-facing sentences.
 
+pub mod addresses;
 mod changes;
 pub mod channel_config;
 mod consensus;

@@ -3,7 +3,9 @@
 use std::net::SocketAddr;
 
 use weft_api::CaSpec;
+use weft_base::address::host_of;
 
+use crate::addresses::is_loopback;
 use crate::manifest::Manifest;
 use crate::problem::{CHAINCODE, NETWORK, ORGANIZATION, ObjectId, Problem};
 
@@ -54,6 +56,14 @@ fn needs_machine(manifest: &Manifest) -> Vec<Problem> {
         if listen.is_some_and(|address| address.ip().is_loopback()) {
             let message = "no other pod can reach a loopback address: remove the setting";
             problems.push(Problem::new(&object, format!("{field}.config[\"listen\"]"), message));
+        }
+        let lists =
+            [("address", node.address.as_slice()), ("addressByIndex", &node.address_by_index[..])];
+        for (name, addresses) in lists {
+            if addresses.iter().any(|address| is_loopback(host_of(address))) {
+                let message = "no other owner can reach a loopback address: give a public one";
+                problems.push(Problem::new(&object, format!("{field}.{name}"), message));
+            }
         }
     }
     problems

@@ -24,6 +24,7 @@ use crate::problem::{
     CHAINCODE, CHANNEL, NETWORK, ORGANIZATION, ObjectId, Problem, Problems, Remedy,
 };
 
+mod addresses;
 mod checker;
 mod collections;
 mod console;
@@ -160,6 +161,7 @@ impl Checker {
         let members: Vec<_> =
             manifest.organizations.iter().filter(|o| o.spec.network_ref == name).collect();
         self.unique_msp_ids(&network.spec.ordering.msp_id, &members);
+        self.addresses(network, &members);
         let organizations: Vec<_> = members
             .iter()
             .map(|member| self.organization(manifest, network, member, certificates))

@@ -62,6 +62,20 @@ pub fn relocate(
     Ok(Some(config))
 }
 
+/// The address under which a config has the own orderer with the key of this TLS certificate. A config
+/// without consenters has only one orderer.
+pub fn listed_at(bundle: &Bundle, desired: &DesiredChannel, tls: &Certificate) -> Option<Endpoint> {
+    let listed = seats::consenters(bundle);
+    if listed.is_empty() {
+        return desired.own_ordering(bundle)?.endpoints.first().cloned();
+    }
+    let has_key = |consenter: &seats::Consenter| {
+        let pinned = Certificate::from_channel_pem(&consenter.server_tls_cert);
+        pinned.is_ok_and(|pinned| pinned.public_key() == tls.public_key())
+    };
+    listed.into_iter().find(has_key).map(|consenter| consenter.endpoint)
+}
+
 /// The config that gives the ordering to a successor.
 ///
 /// # Errors

@@ -94,10 +94,15 @@ impl Checker {
 pub fn merge(inherited: &NodeSpec, own: &NodeSpec) -> NodeSpec {
     let mut config = inherited.config.clone();
     config.extend(own.config.clone());
+    // An inherited list would come before the group's own template.
+    let has_own_addresses = own.address.is_some() || !own.address_by_index.is_empty();
+    let listing = if has_own_addresses { own } else { inherited };
     NodeSpec {
         image: own.image.clone().or_else(|| inherited.image.clone()),
         resources: own.resources.clone().or_else(|| inherited.resources.clone()),
         storage: storage::merge(inherited.storage.as_ref(), own.storage.as_ref()),
+        address: own.address.clone().or_else(|| inherited.address.clone()),
+        address_by_index: listing.address_by_index.clone(),
         hosts: if own.hosts.is_empty() { inherited.hosts.clone() } else { own.hosts.clone() },
         pod: PodOptions::of(own.pod.as_ref(), inherited.pod.as_ref()),
         service: own.service.clone().or_else(|| inherited.service.clone()),
