@@ -147,6 +147,7 @@ pub struct Access {
     organizations: BTreeMap<String, Organization>,
     delay: Duration,
     overrides: Vec<AddressOverride>,
+    unaware: Vec<String>,
 }
 
 impl Access {
@@ -185,6 +186,16 @@ impl Access {
     #[must_use]
     pub fn overriding(self, overrides: Vec<AddressOverride>) -> Access {
         Access { overrides, ..self }
+    }
+
+    /// Names the nodes here that run without shortcuts for the orderers' public addresses.
+    #[must_use]
+    pub fn with_unaware(self, unaware: Vec<String>) -> Access {
+        Access { unaware, ..self }
+    }
+
+    pub(crate) fn unaware(&self) -> &[String] {
+        &self.unaware
     }
 
     /// Asks orderers that are not run here in the name of that organization's administrator, and trusts
@@ -346,9 +357,15 @@ impl Access {
     /// # Errors
     /// [`ClientError`] when it cannot be reached or shows a certificate that is not trusted.
     pub async fn served_tls(&self, node: &NodeRef) -> Result<Digest, ClientError> {
+        Ok(self.served_certificate(node).await?.fingerprint())
+    }
+
+    pub(crate) async fn served_certificate(
+        &self,
+        node: &NodeRef,
+    ) -> Result<Certificate, ClientError> {
         let actor = self.actor(&node.organization)?;
-        let served = self.spec(node, &node.address, actor).served_certificate().await?;
-        Ok(served.fingerprint())
+        self.spec(node, &node.address, actor).served_certificate().await
     }
 
     /// A node's answer, if it comes within [`CALL`]. Otherwise the connections to the node are

@@ -4,6 +4,7 @@
 //! config is changed update by update, peers of members join. It reads the state of the nodes first,
 //! and may be interrupted anywhere. Its caller keeps one thing between calls: the record of the manifest.
 
+mod addresses;
 mod consortium;
 mod definitions;
 mod elsewhere;
@@ -55,11 +56,14 @@ pub async fn converge(
     access: &Access,
     input: &ChannelInput<'_>,
 ) -> Result<ChannelOutcome, LedgerError> {
-    let mut run = Run::start(access, *input).await?;
+    let run = Run::start(access, *input).await?;
+    let held = run.held().await;
+    let mut run = run.holding(held.as_ref());
     let config = run.change().await?;
     run.follow_definitions().await;
     let peers = run.join_peers().await;
-    run.outcome(config, peers)
+    let addresses = run.address_notice(held.as_ref());
+    Ok(ChannelOutcome { addresses, ..run.outcome(config, peers)? })
 }
 
 /// A channel that nobody describes any more, whose ledgers stayed.
@@ -108,7 +112,9 @@ pub async fn keep_consenters(
         record: None,
         successor: None,
     };
-    let mut run = Run::start(access, input).await?;
+    let run = Run::start(access, input).await?;
+    let held = run.held().await;
+    let mut run = run.holding(held.as_ref());
     run.consenters_only = true;
     let config = match run.current {
         Some(_) => run.change().await?,
@@ -308,8 +314,9 @@ impl<'a> Run<'a> {
             return Ok(Waiting::new("OrderersNotReady", message).into());
         };
         let bundle = current.bundle.clone();
+        let seatable = self.seatable(&standings);
         if self.consenters_only {
-            return self.order(&bundle, &standings, ConfigState::InSync).await;
+            return self.order(&bundle, &seatable, ConfigState::InSync).await;
         }
         let last = self.review.as_ref().map(|review| &review.record).or(self.input.record);
         let review = Review::of(&bundle, desired, &self.admins(), last, now())?;
@@ -321,11 +328,11 @@ impl<'a> Run<'a> {
             Edited::Withheld(waiting) => Some(ConfigState::Waiting(waiting)),
             Edited::Nothing => None,
         };
-        let shared = match self.consult(&bundle, &review, &standings).await? {
+        let shared = match self.consult(&bundle, &review, &seatable).await? {
             Progress::Changed => return Ok(Progress::Changed),
             Progress::Settled(state) => state,
         };
-        self.order(&bundle, &standings, own.unwrap_or(shared)).await
+        self.order(&bundle, &seatable, own.unwrap_or(shared)).await
     }
 
     /// Takes the next step of an owner that decides on the orderers alone. `rest` is the state of the
@@ -484,6 +491,7 @@ impl<'a> Run<'a> {
             behind: behind.unwrap_or_default(),
             proposals: self.proposals.iter().map(|open| open.status.clone()).collect(),
             own: review.map(|review| review.own.clone()).unwrap_or_default(),
+            addresses: None,
             bundle: bundle.cloned(),
             config,
             orderers,

@@ -9,6 +9,7 @@
 //! | [`joining`] | which orderers join a channel with which block |
 //! | [`snapshots`] | which snapshot a new peer joins by |
 //! | [`consenters`] | which change of a channel's consenters comes next |
+//! | [`moves`] | when a config may name a node by its public address |
 //! | [`consortium`] | what one of several owners proposes, signs and sends |
 //! | [`endorsers`] | whether some organizations can satisfy a policy |
 //! | [`signatures`] | whether the signatures made here suffice for a config update, and which are missing |
@@ -34,6 +35,7 @@ pub mod history;
 pub mod holdings;
 pub mod indexes;
 pub mod joining;
+pub mod moves;
 pub mod preview;
 pub mod restore;
 pub mod revision;

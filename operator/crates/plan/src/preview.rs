@@ -15,6 +15,7 @@ use weft_protos::common::ConfigUpdate;
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 
 use crate::error::PlanError;
+use crate::moves;
 use crate::revision::revision;
 use crate::signatures::{Signatories, Verdict};
 
@@ -100,6 +101,11 @@ impl Plan {
         signatories: &Signatories<'_>,
     ) {
         let subject = format!("channel {}", desired.id);
+        let moved = moves::preview(current, desired);
+        for line in moved.iter().flat_map(|(_, lines)| lines) {
+            self.change(&subject, line.as_str());
+        }
+        let current = moved.as_ref().map_or(current, |(bundle, _)| bundle);
         if let Err(error) = self.add_updates(&subject, current, desired, signatories) {
             self.refuse(&subject, &error);
         }

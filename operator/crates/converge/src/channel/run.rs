@@ -111,6 +111,8 @@ pub struct ChannelOutcome {
     pub proposals: Vec<ProposalStatus>,
     /// MSP ids of the config's organizations whose administrators sign here.
     pub own: BTreeSet<MspId>,
+    /// The public addresses that the config does not have yet, or a warning about those that it has.
+    pub addresses: Option<Waiting>,
     /// The config on the ledger.
     pub bundle: Option<Bundle>,
     /// The last answers of all nodes, about this channel.

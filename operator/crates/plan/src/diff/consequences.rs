@@ -23,6 +23,9 @@ pub(super) struct Owner<'a> {
 }
 
 pub(super) fn of_field(owner: &Owner<'_>, change: &FieldChange) -> Option<&'static str> {
+    if change.field.ends_with("node.address") || change.field.ends_with("node.addressByIndex") {
+        return of_address(owner, change);
+    }
     let is_ignored = OF_CLUSTERS.iter().any(|field| change.field.starts_with(*field));
     match (owner.place, owner.is_new) {
         (Place::Machine, true) => None,
@@ -31,6 +34,24 @@ pub(super) fn of_field(owner: &Owner<'_>, change: &FieldChange) -> Option<&'stat
         (Place::Cluster, true) => in_cluster(owner, change),
         (Place::Cluster, false) => in_cluster(owner, change).or_else(|| on_ledgers(change)),
     }
+}
+
+fn of_address(owner: &Owner<'_>, change: &FieldChange) -> Option<&'static str> {
+    let Set { value, .. } = &change.edit else { return None };
+    Some(match (owner.place, owner.is_new) {
+        _ if value.is_null() => {
+            "a node that is left without an address cannot be reached from outside"
+        }
+        (Place::Machine, _) => {
+            "without the setting listen, the nodes listen at these ports on all addresses of the \
+             machine, or on the loopback address that they announce"
+        }
+        (Place::Cluster, true) => "the nodes' gRPC ports are open to everyone",
+        (Place::Cluster, false) => {
+            "the nodes' gRPC ports are open to everyone, and all callers have to reach the new \
+             addresses once the channels name them"
+        }
+    })
 }
 
 /// Consequences for a network that exists, wherever it runs.

@@ -80,6 +80,15 @@ fn switches_say_what_they_do_where_they_count() {
 }
 
 #[test]
+fn an_address_says_what_it_opens() {
+    let public = "peers: {node: {address: 'a.example.com:443'}}";
+    let added = changed("org1", "", public).concat();
+    assert!(added.contains("to \"a.example.com:443\"; the nodes' gRPC ports are open"), "{added}");
+    let removed = changed("org1", public, "").concat();
+    assert!(removed.ends_with("cannot be reached from outside"), "{removed}");
+}
+
+#[test]
 fn every_new_restore_names_the_volumes_that_it_deletes() {
     let from = |fields: &str| format!("restoreFrom: {{{RESTORE}, {fields}}}");
     let deletes = "network net: delete the volumes of [\"ordering\", \"org1-peer-0\"], and fill new \
