@@ -97,6 +97,9 @@ networkPolicy:
   apiServer:
     ports: [443, 6443]
     cidrs: []
+  partners:
+    ports: []
+    cidrs: []
   extraEgress: []
 
 monitoring:

@@ -39,6 +39,22 @@ spec:
         {{- range list 7050 7051 7053 7054 7055 8443 9443 }}
         - port: {{ . }}
         {{- end }}
+    {{- with .Values.networkPolicy.partners }}
+    {{- if .ports }}
+    # Other owners' nodes, at the addresses that they announce.
+    - ports:
+        {{- range .ports }}
+        - port: {{ . }}
+        {{- end }}
+      {{- with .cidrs }}
+      to:
+        {{- range . }}
+        - ipBlock:
+            cidr: {{ . }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+    {{- end }}
     # DNS.
     - ports:
         - port: 53

@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::ConfigMap;
-use weft_config::Endpoint;
 use weft_converge::{Access, Actor, ELSEWHERE, NodeRef};
 use weft_crypto::Certificate;
 use weft_model::channel_config::DesiredOrderer;
 use weft_model::{Network, NodeKind, Ordering};
 use weft_objects::names::{self, Group, key, port};
 use weft_objects::resources::group;
+use weft_objects::shortcuts;
 use weft_objects::topology::Node;
 use weft_types::MspId;
 
 use super::actor;
+use super::addresses;
 use super::context::Context;
 use super::group::existing;
 use super::snapshot::Snapshot;
@@ -56,10 +57,26 @@ pub fn peers(snapshot: &Snapshot, network: &Network, organizations: &[String]) -
 }
 
 /// The nodes of a group with the addresses that load balancers have given to their Services: their
-/// certificates name them. And with the ways to nodes that are elsewhere.
-pub fn placed(context: &Context, snapshot: &Snapshot, mut nodes: Vec<Node>) -> Vec<Node> {
+/// certificates name them. And with their former addresses, and the ways to other nodes.
+pub fn placed(context: &Context, snapshot: &Snapshot, nodes: Vec<Node>) -> Vec<Node> {
+    let Some(network) = &snapshot.network else { return nodes };
+    let stores = &context.stores;
+    let names: Vec<String> =
+        network.organizations.iter().map(|member| member.name.clone()).collect();
+    let all_peers = addresses::with_former(stores, peers(snapshot, network, &names));
+    let all_orderers = all_orderers(context, snapshot, network);
+    let is_shared = addresses::is_shared(stores, &snapshot.namespace, &network.name);
+    let mut nodes = addresses::with_former(stores, nodes);
     for node in &mut nodes {
         node.overrides = snapshot.overrides();
+        shortcuts::connect(node, &all_orderers, &all_peers);
+        node.serves_partners |= is_shared && node.kind == NodeKind::Orderer;
+        if !node.addresses.former.is_empty()
+            && let Some(tls) = certificate(context, node, key::TLS_CERT)
+        {
+            let former = node.addresses.former_hosts(&tls);
+            node.spec.hosts.extend(former.into_iter().map(str::to_owned));
+        }
         for service in [Some(node.group.service()), node.access()].into_iter().flatten() {
             let service = find(&context.stores.services, &node.namespace, &service);
             let outside = service.as_deref().map(group::outside).unwrap_or_default();
@@ -68,6 +85,12 @@ pub fn placed(context: &Context, snapshot: &Snapshot, mut nodes: Vec<Node>) -> V
         }
     }
     nodes
+}
+
+/// The wanted and the surplus orderers, with their former addresses.
+fn all_orderers(context: &Context, snapshot: &Snapshot, network: &Network) -> Vec<Node> {
+    let Orderers { wanted, surplus } = orderers(context, snapshot, network);
+    addresses::with_former(&context.stores, [wanted, surplus].concat())
 }
 
 /// The orderers that take a network's transactions: those here, and those of an external service.
@@ -100,7 +123,7 @@ pub fn node_ref(context: &Context, node: &Node) -> NodeRef {
         kind: node.kind,
         organization: node.group.name(),
         msp_id: node.msp_id.clone(),
-        endpoint: Endpoint::new(node.host(), port::grpc(node.kind)),
+        endpoint: node.endpoint(),
         address: at(port::grpc(node.kind)),
         server_name: node.host(),
         participation: (node.kind == NodeKind::Orderer).then(|| at(port::PARTICIPATION)),
@@ -114,7 +137,9 @@ pub fn access(context: &Context, snapshot: &Snapshot, network: &Network) -> Acce
     let organizations = network.organizations.iter().filter(|one| one.external.is_none());
     let organizations =
         organizations.map(|one| (Group::Organization(one.name.clone()), one.msp_id.clone()));
+    let unaware = addresses::unaware(&context.stores, &all_orderers(context, snapshot, network));
     let mut access = Access::new(context.connections.clone())
+        .with_unaware(unaware)
         .with_delay(network.ordering.consensus.delay())
         .overriding(snapshot.overrides());
     if network.ordering.external.is_some() {
@@ -180,7 +205,7 @@ impl Certified {
     pub fn desired(&self, ordering: &Ordering) -> DesiredOrderer {
         let stake = ordering.stakes.get(self.node.index as usize);
         DesiredOrderer {
-            endpoint: Endpoint::new(self.node.host(), port::grpc(self.node.kind)),
+            endpoint: self.node.endpoint(),
             tls_cert: self.tls.pem().into(),
             identity: self.identity.pem().into(),
             stake: stake.copied().unwrap_or_default(),

@@ -18,6 +18,7 @@
 //! | [`backup`] | backups, their schedules, restores |
 
 pub mod actor;
+mod addresses;
 pub mod backup;
 pub mod chaincode;
 pub mod channel;

@@ -84,6 +84,7 @@ pub fn of(error: &ReconcileError) -> Finding {
             NodeError::Secret(SecretError::Ours { .. })
             | NodeError::Settings { .. }
             | NodeError::Archive { .. }
+            | NodeError::Address(_)
             | NodeError::Resource(ResourceError::Pod { .. }),
         )
         | GroupError::MspId { .. } => invalid(text),

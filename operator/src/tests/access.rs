@@ -93,6 +93,31 @@ async fn a_gateway_leads_to_the_group_and_to_each_node() {
     assert!(routes(&server).is_empty());
 }
 
+#[tokio::test]
+async fn an_orderer_keeps_its_former_address_and_gives_it_to_no_other() {
+    let server = ApiServer::new();
+    bring_about(&server, SMALL, None).await;
+    let announce = async |ordering: Value| {
+        server.edit("LedgerNetwork", NAMESPACE, "basic", |network| {
+            network["spec"]["ordering"]["replicas"] = ordering["replicas"].clone();
+            network["spec"]["ordering"]["node"] = ordering["node"].clone();
+        });
+        settled(&server).await;
+    };
+    announce(json!({"replicas": 1, "node": {"address": "a.example.com:443"}})).await;
+    announce(json!({"replicas": 1, "node": {"address": "b.example.com:443"}})).await;
+    let settings = server.object("ConfigMap", NAMESPACE, "org1-peer-0").unwrap().to_string();
+    for host in ["a.example.com", "b.example.com"] {
+        assert!(names(&server, "basic-orderer-0", host), "{host}");
+        assert!(settings.contains(&format!("{host}:443")), "{host}: {settings}");
+    }
+
+    let reused = json!({"addressByIndex": ["b.example.com:443", "a.example.com:443"]});
+    announce(json!({"replicas": 2, "node": reused})).await;
+    assert_eq!(condition(&server, "LedgerNetwork", "basic", "Ready").1, "InvalidSpec");
+    assert!(server.object("StatefulSet", NAMESPACE, "basic-orderer-1").is_none());
+}
+
 /// Clusters have the kind in one version, in an earlier one, or not at all.
 #[tokio::test]
 async fn routes_are_written_as_the_cluster_serves_them() {

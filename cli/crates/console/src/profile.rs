@@ -37,6 +37,8 @@ pub struct Node {
     pub msp_id: String,
     /// `host:port`.
     pub address: String,
+    /// The `host:port` that channel configs and gossip have for it, if that is another one.
+    pub announced: Option<String>,
     /// The name in its TLS certificate, if that is not the host.
     pub server_name: Option<String>,
     /// The CAs of that certificate, as PEM.
@@ -92,7 +94,8 @@ impl Node {
     pub(crate) fn is_at(&self, endpoint: &str) -> bool {
         let host = host_of(endpoint);
         let alias = self.server_name.as_deref().filter(|name| *name != host_of(&self.address));
-        endpoint == self.address || host == self.name || Some(host) == alias
+        let is_announced = self.announced.as_deref() == Some(endpoint);
+        is_announced || endpoint == self.address || host == self.name || Some(host) == alias
     }
 }
 
@@ -144,6 +147,7 @@ struct Endpoint {
     tls_ca_certs: Option<Pem>,
     grpc_options: Option<BTreeMap<String, serde_yaml::Value>>,
     operations_url: Option<String>,
+    announced_address: Option<String>,
 }
 
 #[derive(Deserialize, Default)]
@@ -262,6 +266,7 @@ impl Endpoint {
             name: name.to_owned(),
             msp_id,
             address: self.url.trim_start_matches("grpcs://").trim_end_matches('/').to_owned(),
+            announced: self.announced_address.clone(),
             server_name: option("ssl-target-name-override").or_else(|| option("hostnameOverride")),
             tls_roots: roots.text(directory)?,
             operations: operations.map(|address| address.trim_end_matches('/').to_owned()),

@@ -28,6 +28,8 @@ pub mod kind {
     pub const INDEXES: &str = "IndexesInSync";
     /// The Gateway that the spec names leads to the nodes. Only where it names one.
     pub const ROUTES: &str = "RoutesReady";
+    /// A channel's config has the nodes' public addresses. Only while it does not.
+    pub const ADDRESSES: &str = "AddressesAnnounced";
     /// The CAs are of the generation that the spec asks for.
     pub const ROLLED_OVER: &str = "RolledOver";
     /// The CA server answers.

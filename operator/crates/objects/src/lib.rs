@@ -2,6 +2,7 @@
 //!
 //! - [`names`]: names, labels, annotations, ports, keys and paths.
 //! - [`topology`]: the nodes, with their hosts, certificates and settings.
+//! - [`shortcuts`]: how a network's nodes dial each other past their public addresses.
 //! - [`resources`]: Services, StatefulSets, ConfigMaps, NetworkPolicies and the like.
 //! - [`group`]: the nodes of a group with all their objects, and the order in which they change.
 //! - [`identity`]: what Secrets and MSPs hold.
@@ -21,5 +22,6 @@ pub mod names;
 pub mod packages;
 pub mod resources;
 pub mod restore;
+pub mod shortcuts;
 pub mod topology;
 pub mod trouble;

@@ -105,6 +105,10 @@ pub mod annotation {
     pub const TEMPLATE_HASH: &str = "weft.dev/template-hash";
     /// On a node's StatefulSet: its `storage.archive` as JSON, by which a change of it is found.
     pub const ARCHIVE: &str = "weft.dev/archive";
+    /// On a node's Service: its public address, and its former ones.
+    pub const ADDRESSES: &str = "weft.dev/addresses";
+    /// On a node's pod template: hash of its shortcuts to the orderers' public addresses.
+    pub const SHORTCUTS_HASH: &str = "weft.dev/shortcuts-hash";
     /// On node pods: hash of the identity Secret. A change makes the kubelet read the Secret at
     /// once, not in its next round.
     pub const IDENTITY_HASH: &str = "weft.dev/identity-hash";

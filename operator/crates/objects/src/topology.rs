@@ -1,8 +1,11 @@
 //! The nodes of a network in a cluster: names, hosts, ports, certificates, settings. Pure.
 
 use weft_api::NodeSpec;
+use weft_config::Endpoint;
+use weft_model::addresses::Addresses;
 use weft_model::node_settings::{self, NodeSettingsError};
 use weft_model::pki::{self, Leaf};
+use weft_model::sharing::Decision;
 use weft_model::{Consensus, Network, NodeKind, Organization};
 use weft_settings::{AddressOverride, OrdererSettings, PeerSettings, Settings as _};
 use weft_types::MspId;
@@ -33,6 +36,12 @@ pub struct Node {
     pub credentials: Credentials,
     /// Where it dials other nodes, if not where they announce.
     pub overrides: Vec<AddressOverride>,
+    /// Hash of those of them that lead to the network's own orderers, if any do.
+    pub shortcuts_hash: Option<String>,
+    /// Its public addresses.
+    pub addresses: Addresses,
+    /// Whether it is an orderer that other owners' nodes call.
+    pub serves_partners: bool,
 }
 
 impl Node {
@@ -40,8 +49,12 @@ impl Node {
     pub fn orderer(network: &Network, namespace: &str, index: u32) -> Node {
         let group = Group::Ordering(network.name.clone());
         let archive = network.ordering.node.storage.clone().and_then(|storage| storage.archive);
+        let name = group.node(index);
         Node {
-            name: group.node(index),
+            addresses: Addresses::of(&network.ordering.node, &name, index),
+            shortcuts_hash: None,
+            serves_partners: has_partners(network),
+            name,
             kind: NodeKind::Orderer,
             index,
             namespace: namespace.to_owned(),
@@ -65,8 +78,12 @@ impl Node {
     /// A peer of an organization.
     pub fn peer(network: &str, organization: &Organization, namespace: &str, index: u32) -> Node {
         let group = Group::Organization(organization.name.clone());
+        let name = group.node(index);
         Node {
-            name: group.node(index),
+            addresses: Addresses::of(&organization.node, &name, index),
+            shortcuts_hash: None,
+            serves_partners: false,
+            name,
             kind: NodeKind::Peer,
             index,
             namespace: namespace.to_owned(),
@@ -83,15 +100,24 @@ impl Node {
         }
     }
 
-    /// The host by which everything in the cluster reaches it; its certificate names it, and
-    /// channel configs and discovery announce it.
+    /// The host of its Service, at which its owner dials it. Its certificate always names it.
     pub fn host(&self) -> String {
         names::service_host(&self.name, &self.namespace)
     }
 
-    /// `host:port` of its gRPC services.
+    /// Its gRPC services at that host.
+    pub fn direct(&self) -> Endpoint {
+        Endpoint::new(self.host(), port::grpc(self.kind))
+    }
+
+    /// What channel configs and discovery announce: its public address, or else its Service.
+    pub fn endpoint(&self) -> Endpoint {
+        self.addresses.present.clone().unwrap_or_else(|| self.direct())
+    }
+
+    /// The same as `host:port`.
     pub fn address(&self) -> String {
-        format!("{}:{}", self.host(), port::grpc(self.kind))
+        self.endpoint().to_string()
     }
 
     /// The Secret with its identity.
@@ -125,10 +151,16 @@ impl Node {
         let gateway = self.spec.service.as_ref().and_then(|service| service.gateway.as_ref());
         let routed = gateway.map(|gateway| [gateway.host(&self.name), gateway.host(&group)]);
         let outside = routed.into_iter().flatten().chain(self.spec.hosts.iter().cloned());
-        own.into_iter().chain(shared).chain([pod]).chain(here).chain(outside).collect()
+        let mut hosts: Vec<String> =
+            own.into_iter().chain(shared).chain([pod]).chain(here).chain(outside).collect();
+        let announced = self.endpoint().host;
+        if !hosts.contains(&announced) {
+            hosts.push(announced);
+        }
+        hosts
     }
 
-    /// The text of its settings file. It does not depend on which other nodes there are: peers
+    /// The text of its settings file. Only its overrides depend on which other nodes there are: peers
     /// find each other through the channels' anchor peers, orderers through the channels'
     /// configs.
     ///
@@ -214,6 +246,16 @@ impl Node {
             logging.spec.clone_from(level);
         }
     }
+}
+
+/// Whether a manifest knows of another owner, or admits one.
+fn has_partners(network: &Network) -> bool {
+    let admits = |decision: &Decision| matches!(decision, Decision::Admit { .. });
+    let mut sharings = network.channels.iter().map(|channel| &channel.sharing);
+    network.ordering.shared
+        || network.ordering.external.is_some()
+        || network.organizations.iter().any(|organization| organization.external.is_some())
+        || sharings.any(|sharing| sharing.names_others() || sharing.decisions.iter().any(admits))
 }
 
 fn set_tls(tls: &mut weft_settings::Tls) {

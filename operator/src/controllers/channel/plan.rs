@@ -1,10 +1,9 @@
 //! Plan: the channel as it should be. Pure.
 
-use weft_config::Endpoint;
 use weft_model::channel_config::succession::Successor;
 use weft_model::channel_config::{DesiredChannel, DesiredMember};
 use weft_model::{self as model, Network};
-use weft_objects::names::{Group, port};
+use weft_objects::names::Group;
 
 use super::dereference::Found;
 
@@ -68,6 +67,6 @@ pub(super) fn channel(network: &Network, channel: &model::Channel, found: &Found
 fn member(organization: &model::Organization, found: &Found) -> Option<DesiredMember> {
     let msp = found.msps.get(&organization.name)?.clone();
     let own = found.peers.get(&organization.name).into_iter().flatten();
-    let own = own.map(|node| Endpoint::new(node.host(), port::grpc(node.kind)));
+    let own = own.map(|node| node.endpoint());
     Some(DesiredMember::new(msp, own, organization.external.as_ref()))
 }

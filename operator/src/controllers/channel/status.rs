@@ -54,7 +54,7 @@ pub(super) fn report(
             ..status_of(object)
         },
         parts,
-        others: Vec::new(),
+        others: Vec::from_iter(addresses(outcome)),
         ready: format!("is at height {}", height.unwrap_or(0)),
         notes: done.note.clone().into_iter().chain(did).collect(),
         again: if all_well { QUIET } else { SOON },
@@ -79,6 +79,12 @@ fn config(state: &ConfigState) -> Finding {
 fn orderers(outcome: &ChannelOutcome) -> Option<Finding> {
     let waiting = outcome.orderers.as_ref()?;
     Some(Finding::no(kind::ORDERERS, waiting.reason, &waiting.message))
+}
+
+/// Reported only while an address is pending, or of no use to other owners.
+fn addresses(outcome: &ChannelOutcome) -> Option<Finding> {
+    let notice = outcome.addresses.as_ref()?;
+    Some(Finding::no(kind::ADDRESSES, notice.reason, &notice.message))
 }
 
 fn peers(outcome: &ChannelOutcome) -> Finding {

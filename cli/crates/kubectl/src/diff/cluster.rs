@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use weft_config::{Bundle, Endpoint};
+use weft_config::Bundle;
 use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::pki::{self, RootUse};
@@ -15,10 +15,12 @@ use weft_model::{
     self as model, Channel, Fixed, Network, Organization, Place, Problem, RESERVED_NAME, quantity,
 };
 use weft_msp::SigningIdentity;
-use weft_objects::names::{Group, port};
+use weft_objects::names::Group;
 use weft_objects::resources::node::{self as build, RunOptions};
+use weft_objects::shortcuts;
 use weft_objects::topology::Node;
 use weft_plan::diff::{self, Config, Definition, KnownConfig, NetworkFacts, NodeFacts, NodeState};
+use weft_plan::moves;
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_protos::msp::FabricMspConfig;
 use weft_types::{ChannelId, MspId, Timestamp};
@@ -109,7 +111,11 @@ pub(super) fn network(before: Option<&Network>, after: &Network, facts: &Facts) 
 
 fn all_nodes(network: &Network, facts: &Facts) -> Vec<Node> {
     let peers = network.organizations.iter().flat_map(|one| peers(network, one, facts));
-    orderers(network, facts).into_iter().chain(peers).collect()
+    let peers: Vec<Node> = peers.collect();
+    let orderers = orderers(network, facts);
+    let mut all: Vec<Node> = orderers.iter().chain(&peers).cloned().collect();
+    all.iter_mut().for_each(|node| shortcuts::connect(node, &orderers, &peers));
+    all
 }
 
 fn orderers(network: &Network, facts: &Facts) -> Vec<Node> {
@@ -202,20 +208,25 @@ pub(super) fn desired(
     facts: &Facts,
 ) -> Result<DesiredChannel, MspId> {
     let ordering = &network.ordering;
-    let endpoint = |node: &Node| Endpoint::new(node.host(), port::grpc(node.kind));
     let mut members = BTreeMap::new();
     for one in channel.organizations.iter().filter_map(|name| network.organization(name)) {
         let msp = facts.msps.get(&one.msp_id).cloned().or_else(|| stand_in(one, facts.now));
         let msp = msp.ok_or_else(|| one.msp_id.clone())?;
         let own = peers(network, one, facts);
-        let member = DesiredMember::new(msp, own.iter().map(endpoint), one.external.as_ref());
+        let member = DesiredMember::new(msp, own.iter().map(Node::endpoint), one.external.as_ref());
         members.insert(one.msp_id.clone(), member);
     }
     let orderer = |node: &Node| DesiredOrderer {
-        endpoint: endpoint(node),
+        endpoint: node.endpoint(),
         tls_cert: Bytes::new(),
         identity: Bytes::new(),
         stake: ordering.stakes.get(node.index as usize).copied().unwrap_or_default(),
+    };
+    let orderer = |node: &Node| match facts.ledgers.get(&channel.id) {
+        Some(Ok(ledger)) => {
+            moves::recognized(&ledger.config, &node.msp_id, &node.host(), orderer(node))
+        }
+        _ => orderer(node),
     };
     let orderer_msp = facts.msps.get(&ordering.msp_id).ok_or_else(|| ordering.msp_id.clone())?;
     let orderers = orderers(network, facts).iter().map(orderer).collect();

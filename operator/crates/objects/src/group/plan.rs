@@ -9,6 +9,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt;
 use weft_model::NodeKind;
+use weft_model::addresses::{self, AddressTaken};
 use weft_model::node_settings::NodeSettingsError;
 use weft_model::pki::{self, Leaf};
 use weft_model::storage::{LostAccess, access_given_up, lost_access};
@@ -64,6 +65,9 @@ pub enum NodeError {
         #[source]
         source: LostAccess,
     },
+    /// An orderer is given another one's former address.
+    #[error(transparent)]
+    Address(AddressTaken),
     /// A Secret of the user's cannot be used.
     #[error(transparent)]
     Secret(SecretError),
@@ -160,10 +164,16 @@ pub fn plan(spec: &GroupSpec, cas: &CaPair, existing: &Existing, node_image: &st
         routes: route::routes(&group, &spec.nodes, owner),
         policy: network_policy::policy(&group, owner),
         budget: group::disruption_budget(&group, owner),
-        nodes: check_archives(spec, existing).and_then(|()| {
+        nodes: check_addresses(spec).and(check_archives(spec, existing)).and_then(|()| {
             spec.nodes.iter().map(|one| node(one, spec, cas, existing, node_image)).collect()
         }),
     }
+}
+
+fn check_addresses(spec: &GroupSpec) -> Result<(), NodeError> {
+    let orderers = spec.nodes.iter().filter(|node| node.kind == NodeKind::Orderer);
+    let named: Vec<_> = orderers.map(|node| (node.name.as_str(), &node.addresses)).collect();
+    addresses::check_reuse(&named).map_err(NodeError::Address)
 }
 
 /// Refuses a spec that takes from a node an archive that it may need. After a move that stopped

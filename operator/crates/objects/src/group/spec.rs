@@ -10,7 +10,7 @@ use weft_package::PackageId;
 use weft_types::MspId;
 
 use crate::names::{Group, component};
-use crate::resources::group::NodeGroup;
+use crate::resources::group::{Callers, NodeGroup};
 use crate::resources::labels::in_group;
 use crate::restore::Record;
 use crate::topology::Node;
@@ -71,6 +71,7 @@ impl GroupSpec {
                 .first()
                 .and_then(|one| one.spec.service.clone())
                 .unwrap_or_default(),
+            callers: Callers::of(&self.nodes),
         }
     }
 

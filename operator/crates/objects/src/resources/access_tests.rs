@@ -10,10 +10,14 @@ use crate::topology::Node;
 
 /// Objects of an organization with one peer, whose peers are reached like this.
 fn objects(service: &str) -> (NodeGroup, Node) {
+    with_node(&format!("{{service: {service}}}"))
+}
+
+fn with_node(node: &str) -> (NodeGroup, Node) {
     let text = format!(
         "apiVersion: weft.dev/v1alpha1\nkind: LedgerNetwork\nmetadata: {{name: net}}\nspec: {{}}\n---\n\
          apiVersion: weft.dev/v1alpha1\nkind: Organization\nmetadata: {{name: org1}}\n\
-         spec: {{networkRef: net, mspId: A, peers: {{node: {{service: {service}}}}}}}\n"
+         spec: {{networkRef: net, mspId: A, peers: {{node: {node}}}}}\n"
     );
     let network = weft_model::validate(&Manifest::parse(&text).unwrap()).unwrap().remove(0);
     let node = Node::peer("net", &network.organizations[0], "ns", 0);
@@ -24,6 +28,7 @@ fn objects(service: &str) -> (NodeGroup, Node) {
         replicas: 1,
         quorum: None,
         service: node.spec.service.clone().unwrap(),
+        callers: group::Callers::of(std::slice::from_ref(&node)),
     };
     (group, node)
 }
@@ -71,6 +76,34 @@ fn a_route_has_the_names_outside_and_within_the_cluster() {
     assert_eq!(routes[1]["spec"], expected("org1-peer-0"));
     assert_eq!(routes[0]["apiVersion"], "gateway.networking.k8s.io/v1");
     assert_eq!(routes.as_array().unwrap().len(), 2);
+}
+
+#[test]
+fn the_port_of_an_address_leads_to_its_node() {
+    let access = |kind: &str| {
+        let service = format!("service: {{type: {kind}, perNode: true}}");
+        let (_, mut node) = with_node(&format!("{{address: 'a.example.com:30050', {service}}}"));
+        node.addresses.remember("a.example.com:443");
+        json!(node::access(&node, &Default::default()).unwrap())
+    };
+    let by_node_port = access("NodePort");
+    assert_eq!(ports(&by_node_port), ["grpc"]);
+    assert_eq!(by_node_port["spec"]["ports"][0]["nodePort"], 30050);
+    let balanced = access("LoadBalancer");
+    assert_eq!(ports(&balanced), ["grpc", "grpc-443", "grpc-30050"]);
+    let last = &balanced["spec"]["ports"][2];
+    assert_eq!(json!([last["port"], last["targetPort"]]), json!([30050, "grpc"]));
+}
+
+#[test]
+fn a_route_has_the_hosts_of_a_nodes_addresses() {
+    let (group, mut node) = with_node(
+        "{address: '{name}.example.com:443', service: {gateway: {name: e, domain: example.com}}}",
+    );
+    node.addresses.remember("old.example.com:443 192.0.2.1:443");
+    let routes = json!(route::routes(&group, &[node], &Default::default()));
+    let expected = json!(["org1-peer-0.example.com", "org1-peer-0.ns.svc", "old.example.com"]);
+    assert_eq!(routes[1]["spec"]["hostnames"], expected);
 }
 
 /// Istio takes the protocol from `appProtocol`, or else from the name, where `grpc` is without TLS.

@@ -13,6 +13,7 @@ use super::labels::{self, Labels};
 use super::ports::{grpc_port, ports};
 use super::{meta, selector};
 use crate::names::Group;
+use crate::topology::Node;
 
 /// The nodes of one group together.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +30,32 @@ pub struct NodeGroup {
     pub quorum: Option<Quorum>,
     /// How clients reach them.
     pub service: ServiceOptions,
+    /// Who calls them, whatever their Service is.
+    pub callers: Callers,
+}
+
+/// Who calls the gRPC port of a group's nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Callers {
+    /// The network's own nodes, and clients.
+    Own,
+    /// Also other owners' nodes, which dial the Services from their namespaces.
+    Partners,
+    /// Everyone: the nodes have public addresses, and calls arrive from any proxy or machine.
+    Everyone,
+}
+
+impl Callers {
+    /// Those of a group with these nodes.
+    pub fn of(nodes: &[Node]) -> Callers {
+        if nodes.iter().any(|node| node.addresses.present.is_some()) {
+            Callers::Everyone
+        } else if nodes.iter().any(|node| node.serves_partners) {
+            Callers::Partners
+        } else {
+            Callers::Own
+        }
+    }
 }
 
 impl NodeGroup {

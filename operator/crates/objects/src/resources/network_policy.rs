@@ -13,8 +13,9 @@
 //!
 //! A [console](super::console) has a policy that opens 7050 and 8443 of the orderers to its pod.
 //!
-//! Where a group is reached from outside of the cluster, by its Services or a Gateway, its gRPC port
-//! (7050, 7051) is open to everyone.
+//! Where a group is reached from outside of the cluster, by its Services, a Gateway or public
+//! addresses, its gRPC port (7050, 7051) is open to everyone. Where a network has partners, 7050 is open
+//! to the orderers and peers of every namespace: the manifest does not say where partners run.
 //!
 //! *Scrapers* are the pods of namespaces labelled `weft.dev/scrape: "true"`, and pods labelled
 //! `app.kubernetes.io/name: prometheus` in any namespace.
@@ -40,7 +41,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, OwnerReferen
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use weft_model::NodeKind;
 
-use super::group::NodeGroup;
+use super::group::{Callers, NodeGroup};
 use super::labels::{self, Labels};
 use super::{TCP, meta, selector};
 use crate::names::{MANAGER, component, label, port};
@@ -55,8 +56,11 @@ pub fn policy(group: &NodeGroup, owner: &OwnerReference) -> NetworkPolicy {
         NodeKind::Peer => peer_rules(&group.network),
     };
     rules.push(copies());
-    if group.service.is_outside() {
-        rules.push(open(port::grpc(group.kind())));
+    let grpc = port::grpc(group.kind());
+    if group.service.is_outside() || group.callers == Callers::Everyone {
+        rules.push(open(grpc));
+    } else if group.callers == Callers::Partners {
+        rules.push(allow(grpc, all_nodes()));
     }
     NetworkPolicy {
         metadata: meta(&group.group.service(), &group.namespace, group.labels(), Some(owner)),
@@ -84,6 +88,16 @@ fn peer_rules(network: &str) -> Vec<NetworkPolicyIngressRule> {
         allow(port::PEER_CHAINCODE, vec![here(selector(programs))]),
         allow(port::PEER_OPERATIONS, operations()),
     ]
+}
+
+/// The orderers and peers of all networks.
+fn all_nodes() -> Vec<NetworkPolicyPeer> {
+    let of_kind = |kind: &str| {
+        let mut pods = one(label::NAME, labels::NODE_PROGRAM);
+        pods.insert(label::COMPONENT.to_owned(), kind.to_owned());
+        anywhere(selector(pods))
+    };
+    vec![of_kind(component::ORDERER), of_kind(component::PEER)]
 }
 
 /// The operator alone copies stores.

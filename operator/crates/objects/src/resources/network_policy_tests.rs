@@ -1,9 +1,11 @@
 //! Connections, as a network that enforces the policies would allow them.
 
 use weft_api::{GatewayOptions, ServiceOptions, ServiceType};
+use weft_model::manifest::Manifest;
 
 use super::*;
 use crate::names::Group;
+use crate::topology::Node;
 
 /// A pod that calls.
 struct Caller {
@@ -54,6 +56,7 @@ fn a_group_that_is_reached_from_outside_is_open_to_everyone_at_that_port() {
         replicas: 1,
         quorum: None,
         service,
+        callers: Callers::Own,
     };
     let open_to_all = |service| -> usize {
         let policy = policy(&group(service), &OwnerReference::default());
@@ -77,7 +80,7 @@ fn open(policy: &NetworkPolicy, caller: &Caller) -> Vec<i32> {
     let rules = policy.spec.as_ref().unwrap().ingress.iter().flatten();
     let open = rules.filter(|rule| {
         // The API takes a rule without peers as open to everyone.
-        rule.from.as_ref().unwrap().iter().any(|peer| is_peer(peer, caller))
+        rule.from.as_ref().is_none_or(|from| from.iter().any(|peer| is_peer(peer, caller)))
     });
     open.flat_map(|rule| rule.ports.iter().flatten())
         .map(|port| match port.port {
@@ -88,6 +91,10 @@ fn open(policy: &NetworkPolicy, caller: &Caller) -> Vec<i32> {
 }
 
 fn group(group: Group) -> NetworkPolicy {
+    called_by(group, Callers::Own)
+}
+
+fn called_by(group: Group, callers: Callers) -> NetworkPolicy {
     let group = NodeGroup {
         group,
         network: "net".to_owned(),
@@ -95,6 +102,7 @@ fn group(group: Group) -> NetworkPolicy {
         replicas: 3,
         quorum: None,
         service: ServiceOptions::default(),
+        callers,
     };
     policy(&group, &OwnerReference::default())
 }
@@ -128,6 +136,41 @@ fn nodes_of_another_network_do_not_reach_the_orderers() {
     let other = labels::for_group(&Group::Ordering("other".to_owned()), "other");
     check(&local(other), &[], &[7051]);
     check(&remote(orderer()), &[], &[7051]);
+}
+
+/// The policy of the orderers of a manifest with this spec of the network, and these other objects.
+fn of_orderers(spec: &str, others: &str) -> NetworkPolicy {
+    let text = format!(
+        "apiVersion: weft.dev/v1alpha1\nkind: LedgerNetwork\nmetadata: {{name: net}}\n\
+         spec: {spec}\n{others}"
+    );
+    let network = weft_model::validate(&Manifest::parse(&text).unwrap()).unwrap().remove(0);
+    let orderer = Node::orderer(&network, "ns", 0);
+    called_by(orderer.group.clone(), Callers::of(&[orderer]))
+}
+
+#[test]
+fn partners_reach_the_orderers_with_their_nodes_and_nothing_else() {
+    let partner = "---\napiVersion: weft.dev/v1alpha1\nkind: Organization\nmetadata: {name: b}\n\
+                   spec: {networkRef: net, mspId: B, peers: {replicas: 0}, \
+                   external: {bundleRef: {name: b}}}\n";
+    let theirs = Group::Organization("b".to_owned());
+    let shared = "{ordering: {shared: true, mspId: AOrderers}}";
+    for policy in [of_orderers(shared, ""), of_orderers("{}", partner)] {
+        assert_eq!(open(&policy, &remote(orderer())), [7050]);
+        assert_eq!(open(&policy, &remote(labels::for_group(&theirs, "other"))), [7050]);
+        let ca_server = labels::for_part(&theirs, "other", component::CA_SERVER);
+        for pod in [contract(), ca_server, Labels::new()] {
+            assert_eq!(open(&policy, &remote(pod)), Vec::<i32>::new());
+        }
+    }
+    assert_eq!(open(&of_orderers("{}", ""), &remote(orderer())), Vec::<i32>::new());
+}
+
+#[test]
+fn a_public_address_opens_the_grpc_port_alone() {
+    let policy = of_orderers("{node: {address: '{name}.example.com:443'}}", "");
+    assert_eq!(open(&policy, &remote(Labels::new())), [7050]);
 }
 
 #[test]

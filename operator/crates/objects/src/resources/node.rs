@@ -1,17 +1,17 @@
 //! The objects of one node. Each has its own StatefulSet, so that it is upgraded, restarted and
 //! stopped by itself, and a volume claim that outlives it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use k8s_openapi::api::core::v1::{
-    ConfigMap, PersistentVolumeClaim, PersistentVolumeClaimSpec, Service, ServiceSpec,
+    ConfigMap, PersistentVolumeClaim, PersistentVolumeClaimSpec, Service, ServicePort, ServiceSpec,
     VolumeResourceRequirements,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use kube::ResourceExt;
-use weft_api::{ArchiveSpec, StorageSpec};
+use weft_api::{ArchiveSpec, ServiceType, StorageSpec};
 use weft_model::node_settings::NodeSettingsError;
 use weft_model::storage::archive_of;
 
@@ -46,8 +46,11 @@ pub fn settings_hash(settings: &ConfigMap) -> String {
 /// The node's address, which stays while pods come and go. It leads to the node before it is ready
 /// as well: others connect as early as possible, and the operator asks it for its state.
 pub fn service(node: &Node, owner: &OwnerReference) -> Service {
+    let mut metadata = meta(&node.name, &node.namespace, labels::for_node(node), Some(owner));
+    let record = node.addresses.record();
+    metadata.annotations = record.map(|text| [(annotation::ADDRESSES.to_owned(), text)].into());
     Service {
-        metadata: meta(&node.name, &node.namespace, labels::for_node(node), Some(owner)),
+        metadata,
         spec: Some(ServiceSpec {
             ports: Some(ports(node.kind)),
             publish_not_ready_addresses: Some(true),
@@ -67,12 +70,35 @@ pub fn access(node: &Node, owner: &OwnerReference) -> Option<Service> {
     service.metadata.name = Some(name);
     service.metadata.annotations = annotations(options, &node.name);
     service.spec = Some(ServiceSpec {
-        ports: Some(vec![grpc_port(node.kind)]),
+        ports: Some(access_ports(node, options.kind)),
         publish_not_ready_addresses: Some(true),
         selector: Some(labels::selector_for_node(node)),
         ..exposed(options)
     });
     Some(service)
+}
+
+/// A load balancer keeps the usual port and those of former addresses, which callers use until the
+/// channels name the new one. A node port may pass to another node, so only the present one is taken.
+fn access_ports(node: &Node, kind: ServiceType) -> Vec<ServicePort> {
+    let usual = grpc_port(node.kind);
+    if kind == ServiceType::NodePort {
+        let node_port = node.addresses.present.as_ref().map(|address| i32::from(address.port));
+        return vec![ServicePort { node_port, ..usual }];
+    }
+    let mut numbers: BTreeSet<i32> =
+        node.addresses.all().map(|address| i32::from(address.port)).collect();
+    numbers.remove(&usual.port);
+    let mut all = vec![usual.clone()];
+    for port in numbers {
+        all.push(ServicePort { name: Some(format!("grpc-{port}")), port, ..usual.clone() });
+    }
+    all
+}
+
+/// The record of a node's addresses in its Service; empty if it never had one.
+pub fn recorded_addresses(live: &Service) -> &str {
+    live.annotations().get(annotation::ADDRESSES).map_or("", String::as_str)
 }
 
 /// The claim of the node's volume. It has no owner: the deletion policy decides whether it is

@@ -75,6 +75,7 @@ fn the_policy_of_the_peers_admits_the_pod() {
         replicas: 1,
         quorum: None,
         service: weft_api::ServiceOptions::default(),
+        callers: crate::resources::group::Callers::Own,
     };
     let rules = network_policy::policy(&group, &OwnerReference::default()).spec.unwrap().ingress;
     let port = Some(IntOrString::Int(port::PEER_CHAINCODE.into()));

@@ -74,6 +74,9 @@ pub(super) fn template(
     if let Some(at) = &options.restarted_at {
         annotations.insert(annotation::RESTARTED_AT.to_owned(), at.clone());
     }
+    if let Some(hash) = &node.shortcuts_hash {
+        annotations.insert(annotation::SHORTCUTS_HASH.to_owned(), hash.clone());
+    }
     if let Some(versions) = &options.secret_versions {
         annotations.insert(annotation::SECRET_VERSIONS.to_owned(), versions.clone());
     }

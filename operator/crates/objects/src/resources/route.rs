@@ -1,10 +1,11 @@
 //! Routes that lead from a Gateway to the nodes of a group, by the name with which a caller begins TLS
 //! (SNI). The Gateway passes the connection on as it is: nodes and callers authenticate each other.
 //!
-//! Each route also has the name that its target has within the cluster. Discovery and channel configs
-//! announce that one, so a client that resolves it to the Gateway's address reaches the node there.
+//! Each route also has the name that its target has within the cluster. A node without a public address
+//! announces that one, so a client that resolves it to the Gateway's address reaches the node there.
 
 use std::borrow::Cow;
+use std::net::IpAddr;
 
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta, OwnerReference};
@@ -12,6 +13,7 @@ use kube::Resource;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use weft_api::GatewayOptions;
+use weft_model::addresses::Addresses;
 
 use super::group::NodeGroup;
 use super::labels::{self, Labels};
@@ -112,19 +114,36 @@ impl<const STABLE: bool> Resource for TlsRoute<STABLE> {
 /// The routes of a group: one to any node that is ready, and one to each. None without a Gateway.
 pub fn routes(group: &NodeGroup, nodes: &[Node], owner: &OwnerReference) -> Vec<TlsRoute<true>> {
     let Some(gateway) = &group.service.gateway else { return Vec::new() };
-    let to = |service: &str, labels: Labels| TlsRoute {
+    let to = |service: &str, labels: Labels, addresses: &Addresses| TlsRoute {
         api_version: TlsRoute::<true>::api_version(&()).into_owned(),
         kind: KIND.to_owned(),
         metadata: meta(service, &group.namespace, labels, Some(owner)),
         spec: json!({
             "parentRefs": [parent(gateway, &group.namespace)],
-            "hostnames": [gateway.host(service), service_host(service, &group.namespace)],
+            "hostnames": hostnames(gateway, service, &group.namespace, addresses),
             "rules": [{ "backendRefs": [{ "name": service, "port": port::grpc(group.kind()) }] }],
         }),
         status: None,
     };
-    let each = nodes.iter().map(|node| to(&node.name, labels::for_node(node)));
-    std::iter::once(to(&group.group.service(), group.labels())).chain(each).collect()
+    let each = nodes.iter().map(|node| to(&node.name, labels::for_node(node), &node.addresses));
+    let shared = to(&group.group.service(), group.labels(), &Addresses::default());
+    std::iter::once(shared).chain(each).collect()
+}
+
+fn hostnames(
+    gateway: &GatewayOptions,
+    service: &str,
+    namespace: &str,
+    addresses: &Addresses,
+) -> Vec<String> {
+    let mut names = vec![gateway.host(service), service_host(service, namespace)];
+    // TLS names no server by an IP address.
+    for address in addresses.all().filter(|address| address.host.parse::<IpAddr>().is_err()) {
+        if !names.contains(&address.host) {
+            names.push(address.host.clone());
+        }
+    }
+    names
 }
 
 fn parent(gateway: &GatewayOptions, namespace: &str) -> Value {

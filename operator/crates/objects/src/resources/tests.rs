@@ -62,6 +62,7 @@ impl Case {
             replicas: replicas as usize,
             quorum,
             service: ServiceOptions::default(),
+            callers: group::Callers::Own,
         };
         let ordering = Group::Ordering(self.network.name.clone());
         let organizations = self.network.organizations.iter();
@@ -454,6 +455,7 @@ fn budgets_spare_as_many_orderers_as_may_fail_and_move_one_peer_at_a_time() {
             replicas,
             quorum,
             service: ServiceOptions::default(),
+            callers: group::Callers::Own,
         };
         let budget = json(&group::disruption_budget(&group, &owner()));
         budget["spec"].clone()

@@ -38,8 +38,11 @@ pub(super) fn json(
 /// None until the group has published its CAs.
 fn entries(Nodes { nodes, tls_cas }: Nodes<'_>) -> Map<String, Value> {
     let entry = |node: &Node| {
-        let url = format!("grpcs://{}", node.address());
+        let url = format!("grpcs://{}", node.direct());
         let mut entry = json!({"url": url, "tlsCACerts": {"pem": tls_cas}});
+        if let Some(address) = &node.addresses.present {
+            entry["announcedAddress"] = address.to_string().into();
+        }
         if has_readable_metrics(node) {
             let url = format!("http://{}:{}", node.host(), port::operations(node.kind));
             entry["operationsUrl"] = url.into();
