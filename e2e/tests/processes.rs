@@ -54,6 +54,7 @@ mod operations;
 mod private_data;
 mod proofs;
 mod pruning;
+mod public_addresses;
 mod releases;
 mod replay;
 mod restore;

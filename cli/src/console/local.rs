@@ -91,6 +91,7 @@ impl Network {
                 name: node.name.clone(),
                 msp_id: node.msp_id.to_string(),
                 address: node.address(),
+                announced: node.addresses.present.as_ref().map(ToString::to_string),
                 server_name: Some(HOST.to_owned()),
                 tls_roots: std::fs::read_to_string(layout.tls_roots(&node.organization))?,
                 operations: Some(node.operations_address()),

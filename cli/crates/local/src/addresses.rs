@@ -1,9 +1,16 @@
-//! The host at which a local node is reached, given where it listens.
+//! The host at which a local node is reached, given where it listens, and its public addresses.
 
 use std::net::{IpAddr, ToSocketAddrs};
+use std::path::Path;
 use std::sync::LazyLock;
 
-use weft_base::address::HostPort;
+use weft_api::NodeSpec;
+use weft_base::address::{HostPort, join};
+use weft_config::Endpoint;
+use weft_crypto::Certificate;
+use weft_model::addresses::{Addresses, is_loopback};
+
+use super::state::{State, StateError};
 
 /// Host by which everything on this machine is reached, unless it listens elsewhere. Each TLS
 /// certificate names it.
@@ -27,6 +34,83 @@ pub(super) fn bound_host(listen: &str) -> Option<&str> {
 pub(super) fn public_host(listen: Option<&str>) -> &str {
     let is_localhost = |host: &&str| host.parse().is_ok_and(|ip: IpAddr| LOCALHOST.contains(&ip));
     listen.and_then(bound_host).filter(|host| !is_localhost(host)).unwrap_or(HOST)
+}
+
+/// Records an orderer's host, which cannot change once channels name it.
+pub(super) fn keep_host(
+    state: &mut State,
+    node: &str,
+    wanted: &str,
+    port: u16,
+    has_started: bool,
+) -> Result<(), StateError> {
+    let found = recorded_host(state, node);
+    if found != wanted && has_started && !state.channels.is_empty() {
+        return Err(StateError::HostFixed {
+            node: node.to_owned(),
+            found: found.to_owned(),
+            wanted: wanted.to_owned(),
+        });
+    }
+    let prefix = host_prefix(node);
+    state.ports.retain(|key, _| !key.starts_with(&prefix));
+    if wanted != HOST {
+        state.ports.insert(format!("{prefix}{wanted}"), port);
+    }
+    Ok(())
+}
+
+fn recorded_host<'a>(state: &'a State, node: &str) -> &'a str {
+    let prefix = host_prefix(node);
+    state.ports.keys().find_map(|key| key.strip_prefix(prefix.as_str())).unwrap_or(HOST)
+}
+
+fn host_prefix(node: &str) -> String {
+    format!("{node}/grpc@")
+}
+
+/// Records the public address that a spec gives to a node, and returns it with the former ones.
+pub(super) fn announce(state: &mut State, spec: &NodeSpec, node: &str, index: u32) -> Addresses {
+    let mut addresses = Addresses::of(spec, node, index);
+    addresses.remember(state.addresses.get(node).map_or("", String::as_str));
+    state.addresses.extend(addresses.record().map(|record| (node.to_owned(), record)));
+    addresses
+}
+
+/// Where a node listens that has a public address and no setting `listen`.
+pub(super) fn listener(address: &Endpoint) -> String {
+    let host = match address.host.as_str() {
+        HOST => "127.0.0.1",
+        host if is_loopback(host) => host,
+        _ => "0.0.0.0",
+    };
+    join(host, address.port)
+}
+
+/// The public hosts that a node's TLS certificate is to name. The file has its present certificate.
+pub(super) fn certified_hosts<'a>(addresses: &'a Addresses, certificate: &Path) -> Vec<&'a str> {
+    let mut hosts: Vec<&str> =
+        addresses.present.iter().map(|address| address.host.as_str()).collect();
+    if !addresses.former.is_empty()
+        && let Ok(pem) = std::fs::read_to_string(certificate)
+        && let Ok(present) = Certificate::from_pem(&pem)
+    {
+        hosts.extend(addresses.former_hosts(&present));
+    }
+    hosts
+}
+
+/// Where the orderers beyond `replicas` listen, and the addresses that they had. They stay consenters
+/// until the others have removed them.
+pub(super) fn removed_orderers(state: &State, replicas: u32) -> Vec<(Endpoint, Addresses)> {
+    let removed = |(node, record): (&String, &String)| {
+        let index: u32 = node.strip_prefix("orderer")?.parse().ok()?;
+        let port = *state.ports.get(&format!("{node}/grpc"))?;
+        let mut addresses = Addresses::default();
+        addresses.remember(record);
+        (index >= replicas).then(|| (Endpoint::new(recorded_host(state, node), port), addresses))
+    };
+    state.addresses.iter().filter_map(removed).collect()
 }
 
 #[cfg(test)]

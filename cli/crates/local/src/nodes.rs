@@ -6,16 +6,19 @@ use std::path::{Path, PathBuf};
 
 use weft_base::address::HostPort;
 use weft_config::Endpoint;
+use weft_model::addresses::{self, Addresses};
 use weft_model::node_settings::{self, NodeSettingsError, with_overrides};
 use weft_model::pki::{self, Leaf};
 use weft_model::{Network, NodeKind, Organization};
 use weft_settings::{
-    Encryption, OrdererSettings, PeerSettings, Settings as _, SourceMode, Storage,
+    AddressOverride, Encryption, OrdererSettings, PeerSettings, Settings as _, SourceMode, Storage,
 };
 use weft_types::MspId;
 
 pub use super::addresses::HOST;
-use super::addresses::{bound_host, public_host};
+use super::addresses::{
+    announce, bound_host, certified_hosts, keep_host, listener, public_host, removed_orderers,
+};
 use super::layout::{Layout, ORDERING};
 use super::state::{State, StateError};
 
@@ -44,6 +47,10 @@ pub struct Node {
     pub ordering_roots: PathBuf,
     /// Hosts besides this machine's by which it is reached.
     pub hosts: Vec<String>,
+    /// Its public addresses.
+    pub addresses: Addresses,
+    /// The ways to the network's other nodes past their public addresses.
+    pub shortcuts: Vec<AddressOverride>,
     /// Log filter, when the manifest names one.
     pub log_level: Option<String>,
     /// A peer's encryption of its ledgers.
@@ -55,14 +62,18 @@ pub struct Node {
 }
 
 impl Node {
-    /// Host and port of its gRPC services.
+    /// What channel configs and discovery announce: its public address, or else where it listens.
     pub fn endpoint(&self) -> Endpoint {
-        Endpoint::new(self.host_of("listen"), self.grpc)
+        self.addresses.present.clone().unwrap_or_else(|| self.direct())
     }
 
-    /// `host:port` of its gRPC services.
+    /// `host:port` at which this machine dials its gRPC services.
     pub fn address(&self) -> String {
-        self.endpoint().to_string()
+        self.direct().to_string()
+    }
+
+    fn direct(&self) -> Endpoint {
+        Endpoint::new(self.host_of("listen"), self.grpc)
     }
 
     /// `host:port` of `/metrics` and the other operations.
@@ -106,9 +117,10 @@ impl Node {
     pub fn leaves(&self) -> [Leaf; 2] {
         let own = [HOST, &self.name, "127.0.0.1"].into_iter().map(str::to_owned);
         let mut hosts: Vec<String> = own.chain(self.hosts.iter().cloned()).collect();
-        for bound in [self.host_of("listen"), self.host_of(self.extra_setting())] {
-            if !hosts.iter().any(|host| host == bound) {
-                hosts.push(bound.to_owned());
+        let bound = [self.host_of("listen"), self.host_of(self.extra_setting())];
+        for name in bound.into_iter().chain(certified_hosts(&self.addresses, &self.tls_cert())) {
+            if !hosts.iter().any(|host| host == name) {
+                hosts.push(name.to_owned());
             }
         }
         pki::node_leaves(&self.name, self.kind, hosts)
@@ -157,7 +169,7 @@ impl Node {
     }
 
     /// The text of its settings file. Peers find each other through the channels' anchor peers, so
-    /// that a node's settings do not depend on which others there are.
+    /// that only a node's shortcuts depend on which others there are.
     ///
     /// # Errors
     /// [`NodeSettingsError`] names the field or the override at fault.
@@ -179,7 +191,8 @@ impl Node {
     fn orderer_settings(&self) -> OrdererSettings {
         let mut settings = OrdererSettings {
             listen: listen(self.grpc),
-            external_address: self.address(),
+            external_address: self.endpoint().to_string(),
+            address_overrides: self.shortcuts.clone(),
             data_dir: self.folder.join("data"),
             storage: self.storage.clone(),
             ..OrdererSettings::default()
@@ -201,7 +214,8 @@ impl Node {
     fn peer_settings(&self) -> PeerSettings {
         let mut settings = PeerSettings {
             listen: listen(self.grpc),
-            external_address: self.address(),
+            external_address: self.endpoint().to_string(),
+            address_overrides: self.shortcuts.clone(),
             data_dir: self.folder.join("data"),
             encryption: self.encryption.clone(),
             storage: self.storage.clone(),
@@ -254,7 +268,25 @@ pub fn nodes(
         }
     }
     check_ports(&nodes)?;
+    connect(&mut nodes, &removed_orderers(state, network.ordering.replicas))?;
     Ok(nodes)
+}
+
+/// Gives the nodes their shortcuts. Orderers dial no peers.
+fn connect(nodes: &mut [Node], removed: &[(Endpoint, Addresses)]) -> Result<(), StateError> {
+    let orderers = nodes.iter().filter(|node| node.kind == NodeKind::Orderer);
+    let named: Vec<_> = orderers.map(|node| (node.name.as_str(), &node.addresses)).collect();
+    addresses::check_reuse(&named).map_err(StateError::AddressTaken)?;
+    let [to_orderers, to_all] = [false, true].map(|with_peers| {
+        let dialled = nodes.iter().filter(|node| with_peers || node.kind == NodeKind::Orderer);
+        let mut each: Vec<_> = dialled.map(|node| (node.direct(), &node.addresses)).collect();
+        each.extend(removed.iter().map(|(direct, former)| (direct.clone(), former)));
+        addresses::shortcuts(&each, Vec::new())
+    });
+    for node in nodes {
+        node.shortcuts.clone_from(if node.kind == NodeKind::Peer { &to_all } else { &to_orderers });
+    }
+    Ok(())
 }
 
 fn check_ports(nodes: &[Node]) -> Result<(), StateError> {
@@ -301,13 +333,14 @@ fn orderer(
 ) -> Result<Node, StateError> {
     let name = format!("orderer{index}");
     let spec = &network.ordering.node;
+    let addresses = announce(state, spec, &name, index);
     let mut ports = Ports { overrides: spec.config.clone(), node: &name, index, state };
     let before = ports.state.ports.get(&format!("{name}/grpc")).copied();
-    let grpc = ports.port("grpc", "listen")?;
+    let grpc = ports.grpc(&addresses)?;
     if let Some(found) = before.filter(|found| *found != grpc && !ports.state.channels.is_empty()) {
         return Err(StateError::PortFixed { node: name, found, wanted: grpc });
     }
-    let host = public_host(spec.config.get("listen").map(String::as_str));
+    let host = public_host(ports.overrides.get("listen").map(String::as_str));
     keep_host(ports.state, &name, host, grpc, before.is_some())?;
     Ok(Node {
         kind: NodeKind::Orderer,
@@ -320,36 +353,14 @@ fn orderer(
         network_dir: layout.root().to_owned(),
         ordering_roots: layout.tls_roots(ORDERING),
         hosts: spec.hosts.clone(),
+        addresses,
+        shortcuts: Vec::new(),
         log_level: spec.log_level.clone(),
         encryption: Encryption::default(),
         storage: storage(spec, layout, ORDERING),
         overrides: ports.overrides,
         name,
     })
-}
-
-/// Records an orderer's host, which cannot change once channels name it.
-fn keep_host(
-    state: &mut State,
-    node: &str,
-    wanted: &str,
-    port: u16,
-    has_started: bool,
-) -> Result<(), StateError> {
-    let prefix = format!("{node}/grpc@");
-    let found = state.ports.keys().find_map(|key| key.strip_prefix(&prefix)).unwrap_or(HOST);
-    if found != wanted && has_started && !state.channels.is_empty() {
-        return Err(StateError::HostFixed {
-            node: node.to_owned(),
-            found: found.to_owned(),
-            wanted: wanted.to_owned(),
-        });
-    }
-    state.ports.retain(|key, _| !key.starts_with(&prefix));
-    if wanted != HOST {
-        state.ports.insert(format!("{prefix}{wanted}"), port);
-    }
-    Ok(())
 }
 
 fn peer(
@@ -360,18 +371,21 @@ fn peer(
 ) -> Result<Node, StateError> {
     let name = format!("peer{index}.{}", organization.name);
     let spec = organization.peer_spec(index);
+    let addresses = announce(state, &spec, &name, index);
     let mut ports = Ports { overrides: spec.config.clone(), node: &name, index, state };
     Ok(Node {
         kind: NodeKind::Peer,
         organization: organization.name.clone(),
         msp_id: organization.msp_id.clone(),
-        grpc: ports.port("grpc", "listen")?,
+        grpc: ports.grpc(&addresses)?,
         operations: ports.port("operations", "operations.listen")?,
         extra: ports.port("chaincode", "chaincode.listen")?,
         folder: layout.node(&organization.name, &name),
         network_dir: layout.root().to_owned(),
         ordering_roots: layout.tls_roots(ORDERING),
         hosts: spec.hosts.clone(),
+        addresses,
+        shortcuts: Vec::new(),
         log_level: spec.log_level.clone(),
         storage: storage(&spec, layout, &organization.name),
         encryption: node_settings::encryption(organization.encryption.as_ref(), |secret| {
@@ -401,6 +415,15 @@ struct Ports<'a> {
 }
 
 impl Ports<'_> {
+    /// The port of the gRPC services: that of the setting `listen`, or else of the public address.
+    fn grpc(&mut self, addresses: &Addresses) -> Result<u16, StateError> {
+        let address = addresses.present.as_ref().filter(|_| !self.overrides.contains_key("listen"));
+        let Some(address) = address else { return self.port("grpc", "listen") };
+        self.overrides.insert("listen".to_owned(), listener(address));
+        self.state.ports.insert(format!("{}/grpc", self.node), address.port);
+        Ok(address.port)
+    }
+
     /// The port that the manifest gives by a setting such as `listen: 127.0.0.1:7051`, one more for
     /// each further node of the group; else one that was free when it was first asked for.
     fn port(&mut self, purpose: &str, setting: &str) -> Result<u16, StateError> {
@@ -436,6 +459,10 @@ pub fn beside(weft: &Path, name: &str) -> PathBuf {
     let candidate = weft.with_file_name(name);
     if candidate.is_file() { candidate } else { PathBuf::from(name) }
 }
+
+#[cfg(test)]
+#[path = "nodes_address_tests.rs"]
+mod address_tests;
 
 #[cfg(test)]
 mod tests {

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use weft_base::format::{Format, JsonError};
+use weft_model::addresses::AddressTaken;
 use weft_model::pki::rollover::Rollover;
 use weft_model::{Chaincode, Channel, Fixed, Organization};
 
@@ -57,6 +58,9 @@ pub enum StateError {
         /// The other one's.
         other: String,
     },
+    /// The manifest gives an orderer the former address of another.
+    #[error(transparent)]
+    AddressTaken(AddressTaken),
     /// An orderer cannot move.
     #[error(
         "{node} has port {found} since its first start, and the channels' configs name it: it cannot move to {wanted}; keep the port, or delete the network with `weft down --delete` and start a new one"
@@ -153,6 +157,9 @@ pub struct State {
     /// `localhost` has its port once more under `orderer0/grpc@HOST`.
     #[serde(default)]
     pub ports: BTreeMap<String, u16>,
+    /// The present and former public addresses of the nodes that have had one, by node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub addresses: BTreeMap<String, String>,
     /// Channels that were created, by id.
     #[serde(default)]
     pub channels: BTreeMap<String, ChannelRecord>,
