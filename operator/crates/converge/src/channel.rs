@@ -4,6 +4,7 @@
 //! config is changed update by update, peers of members join. It reads the state of the nodes first,
 //! and may be interrupted anywhere. Its caller keeps one thing between calls: the record of the manifest.
 
+mod addresses;
 mod consortium;
 mod definitions;
 mod elsewhere;
@@ -59,7 +60,9 @@ pub async fn converge(
     access: &Access,
     input: &ChannelInput<'_>,
 ) -> Result<ChannelOutcome, LedgerError> {
-    let mut run = Run::start(access, *input).await?;
+    let run = Run::start(access, *input).await?;
+    let held = run.held().await;
+    let mut run = run.holding(held.as_ref());
     let comparison = run.comparison();
     let changes = async {
         let config = run.change().await?;
@@ -69,7 +72,8 @@ pub async fn converge(
     // Side by side, so that a member that hangs costs its timeout once.
     let (changed, conflicts) = join(Box::pin(changes), comparison.run()).await;
     let (config, peers) = changed?;
-    let mut outcome = run.outcome(config, peers)?;
+    let addresses = run.address_notice(held.as_ref());
+    let mut outcome = ChannelOutcome { addresses, ..run.outcome(config, peers)? };
     conflicts.add_to(&mut outcome, &input.desired.id);
     Ok(outcome)
 }
@@ -120,7 +124,9 @@ pub async fn keep_consenters(
         record: None,
         successor: None,
     };
-    let mut run = Run::start(access, input).await?;
+    let run = Run::start(access, input).await?;
+    let held = run.held().await;
+    let mut run = run.holding(held.as_ref());
     run.consenters_only = true;
     let config = match run.current {
         Some(_) => run.change().await?,
@@ -320,8 +326,9 @@ impl<'a> Run<'a> {
             return Ok(Waiting::new("OrderersNotReady", message).into());
         };
         let bundle = current.bundle.clone();
+        let seatable = self.seatable(&standings);
         if self.consenters_only {
-            return self.order(&bundle, &standings, ConfigState::InSync).await;
+            return self.order(&bundle, &seatable, ConfigState::InSync).await;
         }
         let last = self.review.as_ref().map(|review| &review.record).or(self.input.record);
         let review = Review::of(&bundle, desired, &self.admins(), last, now())?;
@@ -333,11 +340,11 @@ impl<'a> Run<'a> {
             Edited::Withheld(waiting) => Some(ConfigState::Waiting(waiting)),
             Edited::Nothing => None,
         };
-        let shared = match self.consult(&bundle, &review, &standings).await? {
+        let shared = match self.consult(&bundle, &review, &seatable).await? {
             Progress::Changed => return Ok(Progress::Changed),
             Progress::Settled(state) => state,
         };
-        self.order(&bundle, &standings, own.unwrap_or(shared)).await
+        self.order(&bundle, &seatable, own.unwrap_or(shared)).await
     }
 
     /// Takes the next step of an owner that decides on the orderers alone. `rest` is the state of the
@@ -515,6 +522,7 @@ impl<'a> Run<'a> {
             behind: behind.unwrap_or_default(),
             proposals: self.proposals.iter().map(|open| open.status.clone()).collect(),
             own: review.map(|review| review.own.clone()).unwrap_or_default(),
+            addresses: None,
             bundle: bundle.cloned(),
             config,
             orderers,

@@ -55,7 +55,7 @@ pub(super) fn report(
             ..status_of(object)
         },
         parts,
-        others: fork(outcome).into_iter().collect(),
+        others: fork(outcome).into_iter().chain(addresses(outcome)).collect(),
         ready: format!("is at height {}", height.unwrap_or(0)),
         notes: done.note.clone().into_iter().chain(did).collect(),
         again: if all_well { QUIET } else { SOON },
@@ -87,6 +87,12 @@ fn orderers(outcome: &ChannelOutcome) -> Option<Finding> {
 fn fork(outcome: &ChannelOutcome) -> Option<Finding> {
     let fork = outcome.fork.as_ref()?;
     Some(Finding::no(kind::CONSISTENT, fork.reason, &fork.message))
+}
+
+/// Reported only while an address is pending, or of no use to other owners.
+fn addresses(outcome: &ChannelOutcome) -> Option<Finding> {
+    let notice = outcome.addresses.as_ref()?;
+    Some(Finding::no(kind::ADDRESSES, notice.reason, &notice.message))
 }
 
 fn peers(outcome: &ChannelOutcome) -> Finding {
