@@ -9,13 +9,16 @@ use bytes::Bytes;
 use prost::Message as _;
 use weft_msp::policy::SignedData;
 use weft_protos::board;
-use weft_protos::ext::{DecodeError, decode};
+use weft_protos::ext::{DecodeError, decode_bounded};
 use weft_types::{MspId, SignError, Signer, Timestamp};
 
 use crate::{Bundle, keys};
 
 /// The size of the largest statement, in bytes.
 pub const MAX_BYTES: usize = 1024 * 1024;
+/// The most chaincodes of a channel on which one member has statements. Together these have at most
+/// [`MAX_BYTES`], and the statement on the config has as much for itself.
+pub const MAX_CHAINCODES: usize = 512;
 /// The most votes in a statement.
 pub const MAX_VOTES: usize = 64;
 /// The most signatures in a vote.
@@ -57,6 +60,15 @@ pub enum StatementError {
         /// The author.
         author: MspId,
     },
+    /// Its author has said too much about other chaincodes.
+    #[error(
+        "failed to keep a statement: {author} has more than {MAX_CHAINCODES} statements or \
+         {MAX_BYTES} bytes on chaincodes"
+    )]
+    TooMany {
+        /// The author.
+        author: MspId,
+    },
 }
 
 /// A statement that was verified, or signed here.
@@ -95,8 +107,8 @@ impl Statement {
         now: Timestamp,
     ) -> Result<Statement, StatementError> {
         check_limit("bytes", signed.encoded_len(), MAX_BYTES)?;
-        let body: board::Statement =
-            decode("statement", signed.statement.clone()).map_err(StatementError::Decode)?;
+        let body: board::Statement = decode_bounded("statement", signed.statement.clone())
+            .map_err(StatementError::Decode)?;
         check_limit("votes", body.votes.len(), MAX_VOTES)?;
         check_limit("bytes in its topic", body.topic.len(), MAX_TOPIC_BYTES)?;
         for vote in &body.votes {
@@ -105,8 +117,7 @@ impl Statement {
         if body.channel != bundle.channel_id().as_str() {
             return Err(StatementError::Channel);
         }
-        let latest = now.saturating_add(LIFETIME + CLOCK_SKEW);
-        if body.expires <= now.seconds() || body.expires > latest.seconds() {
+        if !is_current(body.expires, now) {
             return Err(StatementError::Expired);
         }
         let (author, admins) = admins_of(bundle, &body.author).ok_or(StatementError::NotAMember)?;
@@ -119,6 +130,27 @@ impl Statement {
             Ok(_) => Ok(Statement { author, body, signed }),
             Err(_) => Err(StatementError::Signature { author }),
         }
+    }
+
+    /// Checks that it fits beside its author's statements, which are given by topic and size.
+    ///
+    /// # Errors
+    /// [`StatementError::TooMany`].
+    pub fn check_room<'a>(
+        &self,
+        kept: impl Iterator<Item = (&'a str, usize)>,
+    ) -> Result<(), StatementError> {
+        let own_topic = self.body.topic.as_str();
+        if own_topic.is_empty() {
+            return Ok(());
+        }
+        let others = kept.filter(|(topic, _)| !topic.is_empty() && *topic != own_topic);
+        let sizes: Vec<usize> = others.map(|(_, bytes)| bytes).collect();
+        let bytes = sizes.iter().sum::<usize>() + self.signed.encoded_len();
+        if sizes.len() >= MAX_CHAINCODES || bytes > MAX_BYTES {
+            return Err(StatementError::TooMany { author: self.author.clone() });
+        }
+        Ok(())
     }
 
     /// The organization that speaks.
@@ -148,6 +180,12 @@ impl Statement {
             serial: self.body.serial,
         }
     }
+}
+
+/// Whether a statement counts at `now` if it `expires` at that second since 1970.
+#[must_use]
+pub fn is_current(expires: i64, now: Timestamp) -> bool {
+    now.seconds() < expires && expires <= now.saturating_add(LIFETIME + CLOCK_SKEW).seconds()
 }
 
 fn check_limit(what: &'static str, found: usize, limit: usize) -> Result<(), StatementError> {

@@ -14,6 +14,7 @@ mod inspect;
 mod listed;
 mod properties;
 mod stake;
+mod statement;
 mod suite;
 mod transition;
 mod update;

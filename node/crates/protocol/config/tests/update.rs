@@ -458,3 +458,50 @@ fn elements_of_old_tools_get_a_mod_policy() {
     assert_eq!(root.values[keys::HASHING_ALGORITHM].mod_policy, "Admins");
     assert_eq!(root.policies[keys::READERS].mod_policy, "Admins");
 }
+
+#[test]
+fn a_preview_has_the_result_and_the_policies_of_an_update() {
+    let (network, bundle) = network();
+    let update = computed(&bundle, |config| {
+        larger_batches(config);
+        edit::remove_application_org(config, "Org2MSP").unwrap();
+    });
+    let preview = bundle.preview(&update).unwrap();
+    let policies = Vec::from_iter(preview.policies);
+    assert_eq!(policies, ["/Channel/Application/Admins", "/Channel/Orderer/Admins"]);
+    let admins = network.admins();
+    let signers: Vec<&dyn Signer> = admins.iter().map(|admin| *admin as &dyn Signer).collect();
+    let next = bundle.propose(&sent(&update, &signers), NOW).unwrap().next;
+    assert_eq!(preview.config, *next.config());
+
+    let stale = next.preview(&update).unwrap_err();
+    let is_stale = matches!(stale, UpdateError::ReadVersion { .. });
+    assert!(is_stale, "{stale}");
+    let elsewhere = network.bundle("other").preview(&update);
+    assert!(matches!(elsewhere, Err(UpdateError::Channel { .. })));
+}
+
+/// Owners record seats and companies in such policies.
+#[test]
+fn a_config_may_have_policies_that_nobody_satisfies() {
+    let (network, bundle) = network();
+    let of_nobody = weft_msp::policy::any_of(Vec::new());
+    let former = weft_msp::Principal::role("FormerMSP", weft_msp::PrincipalRole::Admin);
+    let of_former = weft_msp::policy::any_of(vec![former]);
+    let policies = [
+        ("/Channel/Orderer", "WeftSeats.OrdererMSP", of_nobody),
+        ("/Channel/Orderer/OrdererMSP", "WeftOwner", of_former),
+    ];
+    let update = computed(&bundle, |config| {
+        for (group, name, policy) in &policies {
+            let rule = weft_config::genesis::PolicyRule::Signature(policy.clone());
+            edit::set_policy(config, group, name, &rule).unwrap();
+        }
+    });
+    let next = bundle.propose(&sent(&update, &[&network.orderer_org.admin]), NOW).unwrap().next;
+    weft_config::transition::check_consensus(&bundle, &next, NOW).unwrap();
+    for (group, name, _) in policies {
+        let policy = next.policies().get(&format!("{group}/{name}")).unwrap();
+        policy.evaluate(&[], NOW).unwrap_err();
+    }
+}

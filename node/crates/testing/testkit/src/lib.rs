@@ -4,6 +4,7 @@
 //!   and the folders a node reads;
 //! - [`Network`]: organizations and orderers with a channel profile, genesis block and bundle;
 //! - [`tx`]: signed proposals, transactions, configuration updates and blocks;
+//! - [`board`]: signed statements of members;
 //! - [`draft`]: transactions that can be spoilt in one place before they are signed;
 //! - [`idemix`]: an Idemix MSP and a member, as far as Weft reads them;
 //! - [`definition()`]: chaincode definitions, and how they lie in the state;
@@ -19,6 +20,7 @@
 #![allow(clippy::expect_used, clippy::panic, clippy::unwrap_used)]
 
 pub mod agreement;
+pub mod board;
 pub mod clock;
 pub mod definition;
 pub mod draft;
