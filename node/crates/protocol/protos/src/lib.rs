@@ -117,11 +117,12 @@ mod wire {
         package!("weft.backup");
     }
 
-    /// Queries of a peer's state and indexes (package `weft.inspection`).
+    /// What the members of a channel propose and sign (package `weft.board`).
     pub mod board {
         package!("weft.board");
     }
 
+    /// Queries of a peer's state and indexes (package `weft.inspection`).
     pub mod inspection {
         package!("weft.inspection");
     }

@@ -21,6 +21,7 @@ macro_rules! check_name {
 
 #[test]
 fn servers() {
+    check_name!(board::board_server::BoardServer, "weft.board.Board");
     check_name!(discovery::discovery_server::DiscoveryServer, "discovery.Discovery");
     check_name!(gateway::gateway_server::GatewayServer, "gateway.Gateway");
     check_name!(gossip::gossip_server::GossipServer, "gossip.Gossip");
