@@ -81,6 +81,12 @@ impl Size {
         Self { least: bytes, ..self }
     }
 
+    /// The same size, but never more than `bytes`.
+    #[must_use]
+    pub const fn at_most(self, bytes: usize) -> Self {
+        Self { most: bytes, ..self }
+    }
+
     /// The size for a setting: a value that the operator chose, or else this size up to the
     /// default. The value decides, because `weft up` and `--print-config` write every setting.
     #[must_use]

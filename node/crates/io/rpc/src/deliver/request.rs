@@ -39,16 +39,16 @@ impl From<ClientAuth> for TlsBinding {
 #[derive(Debug, thiserror::Error)]
 pub enum RequestError {
     /// The envelope or a header cannot be read.
-    #[error("failed to read a seek request: {0}")]
+    #[error("failed to read a request: {0}")]
     Envelope(#[source] EnvelopeError),
     /// The channel header has no timestamp.
-    #[error("failed to check a seek request: it has no timestamp")]
+    #[error("failed to check a request: it has no timestamp")]
     NoTimestamp,
     /// The timestamp is invalid.
-    #[error("failed to check a seek request: {0}")]
+    #[error("failed to check a request: {0}")]
     Timestamp(#[source] TimestampError),
     /// The timestamp is too far from the node's time.
-    #[error("failed to check a seek request: its time {at} is not within {} s of {now}", window.as_secs())]
+    #[error("failed to check a request: its time {at} is not within {} s of {now}", window.as_secs())]
     Window {
         /// The request's time.
         at: Timestamp,
@@ -58,10 +58,10 @@ pub enum RequestError {
         window: Duration,
     },
     /// The request must hold the hash of the client's TLS certificate.
-    #[error("failed to check a seek request: it has no TLS certificate hash")]
+    #[error("failed to check a request: it has no TLS certificate hash")]
     NoCertificateHash,
     /// The hash is not that of the client's TLS certificate.
-    #[error("failed to check a seek request: its TLS certificate hash is not the client's")]
+    #[error("failed to check a request: its TLS certificate hash is not the client's")]
     CertificateHash,
     /// The content is not a `SeekInfo`.
     #[error("failed to read a seek request: {0}")]

@@ -138,6 +138,12 @@ impl RootSet {
         }
     }
 
+    /// Whether a certificate can be a trust anchor.
+    #[must_use]
+    pub fn is_usable(certificate: &CertificateDer<'_>) -> bool {
+        RootCertStore::empty().add(certificate.clone()).is_ok()
+    }
+
     /// Replaces the certificates of a source, such as `channel/supply`. Those that cannot be trust
     /// anchors are returned instead of added.
     pub fn set(
