@@ -10,6 +10,9 @@
 //! Endpoints are those of the configuration *as of the last block received*, which can be ahead of
 //! what is committed, so that new orderers are known as soon as their block is.
 //!
+//! A peer that is far behind may find none of those any more. So [`Routed`] adds the orderers of a later
+//! configuration that it was [given](Routed::suggest), and they are trusted no more than the others.
+//!
 //! While [`Routed`] names a peer to follow, that peer is the only endpoint.
 //!
 //! # When an endpoint is left for another

@@ -76,7 +76,7 @@ enum Leave {
     Stalled { stalled: Duration, ahead: String },
     #[error("the orderer is no longer in the channel's configuration")]
     Removed,
-    /// No failure: the channel follows another peer now, or none.
+    /// No failure: the channel follows another peer now, or none, or has further orderers.
     #[error("the source of blocks has changed")]
     Rerouted,
     /// The pipeline has stopped.
@@ -370,7 +370,7 @@ async fn share_of_peer(
     }
 }
 
-/// Resolves when the followed peer is another one than was last seen.
+/// Resolves when the source has changed the endpoints since they were last read.
 async fn rerouted(mut followed: Followed) {
     if followed.changed().await.is_err() {
         pending().await

@@ -19,13 +19,39 @@ use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceEr
 pub struct Routed {
     orderers: Orderers,
     followed: Mutex<BTreeMap<ChannelId, watch::Sender<Option<ServerEndpoint>>>>,
+    suggested: Mutex<BTreeMap<ChannelId, Suggested>>,
+}
+
+/// The orderers of the config with this sequence.
+#[derive(PartialEq, Eq)]
+struct Suggested {
+    sequence: u64,
+    orderers: Vec<ServerEndpoint>,
 }
 
 impl Routed {
     /// All channels begin with the orderers.
     #[must_use]
     pub fn new(orderers: Orderers) -> Self {
-        Self { orderers, followed: Mutex::default() }
+        Self { orderers, followed: Mutex::default(), suggested: Mutex::default() }
+    }
+
+    /// Also asks these orderers, until the channel's config has reached `sequence`. The same
+    /// suggestion again changes nothing.
+    pub fn suggest(&self, channel: &ChannelId, sequence: u64, orderers: Vec<ServerEndpoint>) {
+        let suggested = Suggested { sequence, orderers };
+        let mut all = self.suggested.lock();
+        if all.get(channel) == Some(&suggested) {
+            return;
+        }
+        all.insert(channel.clone(), suggested);
+        drop(all);
+        // A channel that takes its blocks from the orderers chooses among them again.
+        self.followed
+            .lock()
+            .entry(channel.clone())
+            .or_default()
+            .send_if_modified(|peer| peer.is_none());
     }
 
     /// Takes a channel's blocks from this peer from now on; from the orderers without one.
@@ -87,7 +113,13 @@ impl Routed {
 #[async_trait]
 impl BlockSource for Routed {
     fn endpoints(&self, config: &Bundle) -> Vec<ServerEndpoint> {
-        self.orderers.endpoints(config)
+        let mut all = self.orderers.endpoints(config);
+        if let Some(suggested) = self.suggested.lock().get(config.channel_id())
+            && suggested.sequence > config.sequence()
+        {
+            all.extend(suggested.orderers.iter().cloned());
+        }
+        ServerEndpoint::merged(all.into_iter())
     }
 
     fn followed(&self, channel: &ChannelId) -> Followed {

@@ -5,14 +5,15 @@ use futures::stream::BoxStream;
 use tokio::sync::watch;
 use weft_config::Bundle;
 use weft_protos::common::Block;
-use weft_rpc::tls::{CertificateDer, certificates_from_pem};
+use weft_rpc::tls::{CertificateDer, RootSet, certificates_from_pem};
 use weft_types::ChannelId;
 use weft_types::seek::Seek;
 
 /// Blocks in the order of their numbers. The end of the stream is a failure of the endpoint.
 pub type BlockStream = BoxStream<'static, Result<Block, SourceError>>;
 
-/// The peer that a channel takes its blocks from, if any, and its changes.
+/// The peer that a channel takes its blocks from, if any. It notifies of every change of the endpoints
+/// that no config block causes.
 pub type Followed = watch::Receiver<Option<ServerEndpoint>>;
 
 /// Where the blocks of channels come from.
@@ -70,12 +71,8 @@ impl ServerEndpoint {
     /// The orderers of a channel: the organizations' endpoints, else those of the whole channel.
     #[must_use]
     pub fn orderers(bundle: &Bundle) -> Vec<Self> {
-        let mut found: Vec<Self> = Vec::new();
-        for (owner, endpoint) in bundle.orderer_endpoints() {
+        let listed = bundle.orderer_endpoints().into_iter().map(|(owner, endpoint)| {
             let address = endpoint.to_string();
-            if found.iter().any(|known| known.address == address) {
-                continue;
-            }
             let orgs = bundle.orderer().into_iter().flat_map(|orderer| orderer.orgs.values());
             let orgs = orgs.filter(|org| owner.is_none_or(|owner| org.org.msp_id == *owner));
             let roots = orgs.flat_map(|org| {
@@ -86,9 +83,52 @@ impl ServerEndpoint {
                 // cannot use is no root.
                 certificates_from_pem(pem, &address).unwrap_or_default()
             });
-            let roots = roots.collect();
-            found.push(Self { address, roots });
+            let roots = roots.filter(RootSet::is_usable).collect();
+            Self { address, roots }
+        });
+        Self::merged(listed)
+    }
+
+    /// One endpoint for each address, with the CAs of all that have it. Any organization can list
+    /// another's address, and must not cut that orderer off by it.
+    pub(super) fn merged(all: impl Iterator<Item = Self>) -> Vec<Self> {
+        let mut found: Vec<Self> = Vec::new();
+        for endpoint in all {
+            let Some(known) = found.iter_mut().find(|known| known.address == endpoint.address)
+            else {
+                found.push(endpoint);
+                continue;
+            };
+            for root in endpoint.roots {
+                if !known.roots.contains(&root) {
+                    known.roots.push(root);
+                }
+            }
         }
         found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_config::genesis::OrgProfile;
+    use weft_testkit::network::bundle;
+    use weft_testkit::{Network, Org};
+
+    use super::*;
+
+    #[test]
+    fn an_organization_that_lists_anothers_address_does_not_hide_its_ca() {
+        let network = Network::new(1, 1);
+        let address = network.orderers[0].endpoint.clone();
+        let rival = Org::new("AnotherMSP");
+        let mut profile = network.profile("supply");
+        let listing =
+            OrgProfile::ordering(&rival.msp_id, rival.msp_config(), vec![address.clone()]);
+        profile.orderer.orgs.push(listing);
+        let root = |org: &Org| CertificateDer::from(org.tls_ca.certificate().der().to_vec());
+        let roots = vec![root(&rival), root(&network.orderer_org)];
+        let expected = ServerEndpoint { address: address.to_string(), roots };
+        assert_eq!(ServerEndpoint::orderers(&bundle(&profile)), [expected]);
     }
 }

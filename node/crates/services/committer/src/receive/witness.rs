@@ -3,17 +3,19 @@
 //! They show when there is a block that the first endpoint withholds, delays or does not have (Fabric:
 //! `BFTCensorshipMonitor` in internal/pkg/peer/blocksprovider, for BFT channels only). The stream is
 //! opened after a moment of silence; an endpoint that sends blocks without pause needs no witness.
-//! Witnesses are not trusted either: a header counts with the signatures that a block needs.
+//! Witnesses are not trusted either: a header counts with the signatures that a block needs. Only
+//! the next block is sure to have those under this peer's configuration, so a witness whose newest header
+//! is refused may still show that one.
 
 use std::time::Duration;
 
 use futures::StreamExt;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 use weft_base::report;
 use weft_config::block as config_block;
 use weft_msp::ValidAt;
 use weft_protos::common::Block;
-use weft_types::seek::Seek;
+use weft_types::seek::{Position, Seek};
 use weft_types::{BlockNumber, ChannelId, block};
 use weft_validation::Progress;
 
@@ -25,6 +27,8 @@ use crate::metrics::field;
 const BEHIND: Duration = Duration::from_secs(1);
 /// Every witness is replaced after this time: it may be no better than the first endpoint.
 const TURN: Duration = Duration::from_secs(30);
+/// The time for a witness to show the header of the next block.
+const NEXT_HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The headers of another endpoint than the one that sends blocks.
 #[derive(Default)]
@@ -68,8 +72,14 @@ impl Witness {
                     Ok(()) => return open.endpoint.address.clone(),
                     Err(useless) => useless,
                 };
-                note(&open.endpoint.address, &useless);
+                let endpoint = open.endpoint.clone();
                 self.stream = None;
+                if matches!(useless, Useless::False(_))
+                    && shows_next(source, &endpoint, progress).await
+                {
+                    return endpoint.address;
+                }
+                note(&endpoint.address, &useless);
                 // On a shared connection, no handshake slows down the next attempt.
                 if !matches!(useless, Useless::Quiet) {
                     sleep_until(Instant::now() + pause).await;
@@ -136,6 +146,23 @@ impl Open {
         self.shown = self.shown.max(Some(number));
         Ok(())
     }
+}
+
+/// Whether an endpoint shows the next block's header with valid signatures.
+async fn shows_next(
+    (source, channel): (&dyn BlockSource, &ChannelId),
+    endpoint: &ServerEndpoint,
+    progress: &Progress,
+) -> bool {
+    let next = Position::Block(progress.next());
+    let seek = Seek { start: next, stop: next, ..Seek::headers() };
+    let asked = async {
+        let mut headers = source.open(channel, endpoint, seek).await.ok()?;
+        headers.next().await?.ok()
+    };
+    let Ok(Some(header)) = timeout(NEXT_HEADER_TIMEOUT, asked).await else { return false };
+    block::header(&header).is_ok_and(|header| header.number == progress.next())
+        && config_block::verify_signatures(progress.bundle(), &header, ValidAt::Issuance).is_ok()
 }
 
 fn note(orderer: &str, useless: &Useless) {

@@ -9,13 +9,15 @@ use tokio::sync::watch;
 use weft_channels::memory::MemoryStores;
 use weft_committer::receive::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
 use weft_committer::{Channel, Channels};
-use weft_config::Bundle;
+use weft_config::genesis::OrgProfile;
+use weft_config::{Bundle, Endpoint, edit};
 use weft_protos::common::{Block, BlockMetadataIndex};
+use weft_testkit::{Org, tx};
 use weft_types::ChannelId;
 use weft_types::block::metadata;
 use weft_types::seek::{Position, Seek};
 
-use crate::world::{World, define, reaches, source_error};
+use crate::world::{SOON, World, define, reaches, source_error};
 
 /// Two endpoints in memory, each with blocks of its own; one without blocks is not available. Then
 /// the one that is followed as a peer.
@@ -91,6 +93,25 @@ async fn an_endpoint_that_is_behind_is_left_for_one_that_is_ahead() {
         Arc::new(MemorySource([behind, ahead].map(watch::Sender::new), Default::default()));
     let (channels, channel) = join(&world, &source).await;
     reaches(&channel, 4).await;
+    channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_silent_endpoint_is_left_although_unknown_orderers_have_signed_the_newest_block() {
+    let mut world = World::new(1).await;
+    let later = Org::new("LaterMSP");
+    let addresses = vec![Endpoint::new("127.0.0.1", 7050)];
+    let profile = OrgProfile::ordering(&later.msp_id, later.msp_config(), addresses);
+    let admission = world.configure(|config| edit::add_orderer_org(config, &profile).unwrap());
+    let newest = tx::next_block(&admission, 1, &[world.draft("a").envelope()], &later.orderer);
+    let blocks = [world.chain[..1].to_vec(), Vec::new()];
+    let source = Arc::new(MemorySource(blocks.map(watch::Sender::new), Default::default()));
+    let (channels, channel) = join(&world, &source).await;
+    let mut status = channel.source_watch();
+    let is_asking = status.wait_for(|status| status.endpoint.is_some());
+    assert!(tokio::time::timeout(SOON, is_asking).await.is_ok());
+    source.0[1].send_replace(vec![world.chain[0].clone(), admission, newest]);
+    reaches(&channel, 3).await;
     channels.shutdown().await;
 }
 
