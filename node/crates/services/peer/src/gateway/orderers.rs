@@ -10,7 +10,7 @@ use tokio::sync::{Semaphore, SemaphorePermit, watch};
 use tokio::time::sleep;
 use weft_committer::receive::ServerEndpoint;
 use weft_config::Bundle;
-use weft_config::consensus::bft_quorum;
+use weft_config::consensus::{StakeConfig, bft_quorum};
 use weft_protos::gateway::ErrorDetail;
 use weft_types::ChannelId;
 
@@ -87,19 +87,27 @@ impl Orderers {
     }
 }
 
-/// The votes of each orderer, and those of a quorum. Stakes count if they are known: consenters may
-/// have other addresses for clients than for each other.
+/// The votes of each orderer, and those of a quorum. Only consenters accept a transaction: a newcomer's
+/// orderer is listed before it is one. Where consenters have other addresses for clients than for each
+/// other, every orderer may be one.
 fn votes(bundle: &Bundle, endpoints: &[ServerEndpoint]) -> (Vec<u64>, u64) {
-    let by_stake = bundle.orderer().and_then(|config| {
-        let (stake, mut votes) = (config.consensus.stake()?, vec![0; endpoints.len()]);
+    let Some(config) = bundle.orderer() else { return (vec![1; endpoints.len()], 1) };
+    let stake = config.consensus.stake();
+    let by_address = || {
+        let mut votes = vec![0; endpoints.len()];
         for consenter in &config.consenters {
             let address = consenter.endpoint.to_string();
             let at = endpoints.iter().position(|endpoint| endpoint.address == address)?;
-            *votes.get_mut(at)? += stake.stakes.get(&consenter.id)?;
+            *votes.get_mut(at)? += match stake {
+                Some(stake) => *stake.stakes.get(&consenter.id)?,
+                None => 1,
+            };
         }
-        Some((votes, stake.quorum()))
-    });
-    by_stake.unwrap_or_else(|| (vec![1; endpoints.len()], bft_quorum(endpoints.len()) as u64))
+        let by_number = bft_quorum(config.consenters.len()) as u64;
+        Some((votes, stake.map_or(by_number, StakeConfig::quorum)))
+    };
+    let voters = endpoints.len().min(config.consenters.len());
+    by_address().unwrap_or_else(|| (vec![1; endpoints.len()], bft_quorum(voters) as u64))
 }
 
 /// An orderer with the organization that it belongs to.
@@ -151,6 +159,8 @@ impl Gate {
 
 #[cfg(test)]
 mod tests {
+    use weft_config::Endpoint;
+    use weft_config::genesis::ChannelProfile;
     use weft_testkit::Network;
     use weft_testkit::network::bundle;
 
@@ -166,5 +176,19 @@ mod tests {
         assert_eq!(votes(network.bft_profile("supply")), (vec![1; 5], 4));
         let stakes = vec![30, 30, 30, 5, 5];
         assert_eq!(votes(network.stake_profile("supply", &stakes)), (stakes, 67));
+    }
+
+    #[test]
+    fn an_orderer_that_is_no_consenter_does_not_raise_the_quorum() {
+        let network = Network::new(1, 3);
+        let mut profile = network.bft_profile("supply");
+        profile.orderer.consenters.truncate(1);
+        let votes = |profile: &ChannelProfile| {
+            let orderers = Orderers::new(&bundle(profile), 0);
+            (orderers.list.iter().map(|orderer| orderer.votes).collect::<Vec<_>>(), orderers.quorum)
+        };
+        assert_eq!(votes(&profile), (vec![1, 0, 0], 1));
+        profile.orderer.consenters[0].endpoint = Endpoint::new("localhost", 7055);
+        assert_eq!(votes(&profile), (vec![1, 1, 1], 1));
     }
 }

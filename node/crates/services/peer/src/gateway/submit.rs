@@ -265,10 +265,11 @@ impl Inner {
         }
     }
 
-    /// Sends a transaction to all orderers: as any of them may be faulty, a quorum has to accept it.
+    /// Sends a transaction to all consenters: as any of them may be faulty, a quorum has to accept it.
     async fn submit_to_all(&self, orderers: &Orderers, envelope: &Envelope) -> Result<(), Status> {
         let quorum = orderers.quorum;
         let mut attempts: FuturesUnordered<_> = (orderers.list.iter())
+            .filter(|orderer| orderer.votes > 0)
             .map(|one| async move { (one.votes, self.attempt_bft(one, envelope).await) })
             .collect();
         let mut open: u64 = orderers.list.iter().map(|one| one.votes).sum();
