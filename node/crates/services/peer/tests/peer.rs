@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
+#[path = "peer/board.rs"]
+mod board;
 #[path = "../../committer/tests/support/mod.rs"]
 mod support;
 

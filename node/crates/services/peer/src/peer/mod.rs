@@ -12,6 +12,7 @@
 
 mod absent;
 mod blocks;
+mod board;
 mod chaincodes;
 mod copies;
 mod error;

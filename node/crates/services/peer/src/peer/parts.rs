@@ -10,6 +10,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 use weft_base::memory::PROCESS;
+use weft_board::{BoardParts, BoardService};
 use weft_channels::Stores;
 use weft_committer::private::LateBound;
 use weft_committer::receive::Routed;
@@ -18,7 +19,7 @@ use weft_endorsing::acl::Acl;
 use weft_endorsing::gossip::table::PeerAddress;
 use weft_endorsing::lifecycle::Sources;
 use weft_ledger::simulator::QueryLimits;
-use weft_msp::CurrentIdentity;
+use weft_msp::{CurrentIdentity, CurrentMsps};
 use weft_protos::discovery::discovery_server::DiscoveryServer;
 use weft_protos::gateway::gateway_server::GatewayServer;
 use weft_protos::gossip::gossip_server::GossipServer;
@@ -41,6 +42,7 @@ use weft_runtime::{
 use weft_settings::{ClientAuth, EncryptionScope, PeerSettings};
 use weft_types::MspId;
 
+use super::board::PeerHost;
 use super::chaincodes::Runnable;
 use super::copies::OtherCopies;
 use super::error::StartError;
@@ -184,6 +186,7 @@ pub(super) struct Parts {
     gateway: Gateway,
     discovery: Discovery,
     snapshots: SnapshotRequests,
+    board: BoardService,
     block_source: Arc<Routed>,
     stop: CancellationToken,
 }
@@ -226,7 +229,7 @@ impl Parts {
         });
         let common = Common {
             settings: &settings,
-            acl: Acl::new(local_msp, msp_id),
+            acl: Acl::new(local_msp.clone(), msp_id),
             identity,
             tls,
             registry: &registry,
@@ -251,6 +254,7 @@ impl Parts {
         let gateway = common.gateway(&channels, &endorsers, &endorser, pool);
         let discovery = common.discovery(&channels, endorsers);
         let snapshots = SnapshotRequests::new(Arc::clone(&channels), common.acl.clone());
+        let board = common.board(&channels, &block_source, local_msp)?;
         let holdings = holdings::Gauges::register(&registry).map_err(StartError::Metrics)?;
         let identity = common.identity.clone();
         Ok(Self {
@@ -267,6 +271,7 @@ impl Parts {
             gateway,
             discovery,
             snapshots,
+            board,
             block_source,
             stop,
         })
@@ -346,6 +351,7 @@ impl Parts {
         let mut routes = Routes::new(deliver)
             .add_service(endorser)
             .add_service(gossip)
+            .add_service(self.board.clone().into_server(refusals))
             .add_service(SnapshotServer::new(self.snapshots.clone()));
         if self.settings.discovery.enabled {
             let discovery = DiscoveryServer::new(self.discovery.clone().counted(refusals))
@@ -409,6 +415,22 @@ impl Common<'_> {
         options.metrics = Some(metrics);
         let blocks = PeerBlocks::new(Arc::clone(channels), Arc::new(self.acl.clone()));
         Ok(DeliverService::new(Arc::new(blocks), options))
+    }
+
+    fn board(
+        &self,
+        channels: &Arc<Channels>,
+        source: &Arc<Routed>,
+        local_msp: CurrentMsps,
+    ) -> Result<BoardService, StartError> {
+        let host = PeerHost { channels: Arc::clone(channels), source: Arc::clone(source) };
+        let parts = BoardParts {
+            host: Arc::new(host),
+            msp_id: self.acl.msp_id().clone(),
+            local_msp,
+            binding: self.settings.tls.client_auth.into(),
+        };
+        BoardService::new(parts, &self.settings.limits, self.registry).map_err(StartError::Metrics)
     }
 
     fn endorser(
