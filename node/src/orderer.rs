@@ -36,6 +36,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
     let identity = folder.msp().identity().clone();
+    let local_msp = folder.msp().msps().clone();
     let tls = setup::tls(&settings.tls)?;
     show_expiry(&registry, folder.msp(), &tls)?;
     // Renewed certificates are picked up while the node runs.
@@ -60,6 +61,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     open_files::warn_if_short(&settings.limits, &settings.storage, channels);
     let parts = OrdererParts {
         identity,
+        local_msp,
         tls,
         admin_roots: admins.client_roots().clone(),
         stores: Arc::new(stores),

@@ -255,8 +255,14 @@ impl BroadcastService {
         record.channel = channel.id().as_str().to_owned();
         record.kind = header.header_type().map_or("UNKNOWN", |kind| HeaderType::as_str_name(&kind));
         let class = msgprocessor::classify(&parsed)?;
-        let checked = channel.check(parsed, class)?;
-        Ok((channel, checked))
+        match channel.check(parsed, class) {
+            Ok(checked) => Ok((channel, checked)),
+            // Gateways take a refusal as final, and a consenter may accept the envelope.
+            Err(_) if channel.only_follows() => {
+                Err(Rejection::OutOfService { channel: record.channel.clone() })
+            }
+            Err(rejection) => Err(rejection),
+        }
     }
 }
 

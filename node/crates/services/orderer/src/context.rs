@@ -10,6 +10,7 @@ use weft_settings::OrdererSettings;
 use weft_types::{Nonce, SignError, Signer as _};
 
 use crate::budgets::Budgets;
+use crate::later::LaterOrderers;
 use crate::metrics::Metrics;
 
 /// What all channels of an orderer share.
@@ -22,6 +23,8 @@ pub struct Context {
     pub tls: ReloadingTls,
     /// Connections to other orderers.
     pub pool: ChannelPool,
+    /// The orderers of later configs than the ledgers have.
+    pub later: LaterOrderers,
     /// The memory that the channels share.
     pub budgets: Arc<Budgets>,
     /// The metrics.

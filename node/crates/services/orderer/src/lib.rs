@@ -6,8 +6,9 @@
 //! | [`links`] | connections to the other consenters |
 //! | [`auth`] | how a consenter that signs proves its identity to another one |
 //! | [`replication`] | verified blocks from other orderers |
+//! | [`later`] | further orderers to ask, for a ledger whose config is old |
 //! | [`registrar`] | all channels: join, open, reopen, remove, as `weft_channels` decides |
-//! | [`broadcast`], [`deliver`], [`cluster`], [`participation`] | the services |
+//! | [`broadcast`], [`deliver`], `board`, [`cluster`], [`participation`] | the services |
 //! | [`reconfigure`] | config updates from administrators of this orderer |
 //! | [`context`], [`budgets`], [`metrics`], [`answer`] | what these share |
 //! | [`node`] | all of it on sockets |
@@ -17,12 +18,14 @@
 
 pub mod answer;
 pub mod auth;
+mod board;
 pub mod broadcast;
 pub mod budgets;
 pub mod chain;
 pub mod cluster;
 pub mod context;
 pub mod deliver;
+pub mod later;
 pub mod links;
 pub mod metrics;
 pub mod node;

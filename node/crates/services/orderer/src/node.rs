@@ -8,9 +8,10 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 use tracing::{error, info};
+use weft_board::{BoardParts, BoardService};
 use weft_channels::{State, Stores};
 use weft_ledger::kv::KvError;
-use weft_msp::CurrentIdentity;
+use weft_msp::{CurrentIdentity, CurrentMsps};
 use weft_ops::channel_states::ChannelStates;
 use weft_ops::health::Health;
 use weft_protos::orderer::atomic_broadcast_server::AtomicBroadcastServer;
@@ -31,6 +32,7 @@ use crate::budgets::{Budgets, RECEIVED};
 use crate::cluster::keyed::ClusterService;
 use crate::cluster::signed::NodeService;
 use crate::context::Context;
+use crate::later::LaterOrderers;
 use crate::metrics::Metrics;
 use crate::participation;
 use crate::registrar::Registrar;
@@ -67,6 +69,8 @@ pub struct OrdererParts {
     pub settings: OrdererSettings,
     /// The signing identity for blocks and requests; each signature uses its present certificate.
     pub identity: CurrentIdentity,
+    /// The MSP of the orderer's organization, as its own directory defines it.
+    pub local_msp: CurrentMsps,
     /// The TLS certificate, and the trusted roots, to which channels add their own.
     pub tls: ReloadingTls,
     /// The CAs of clients of the participation API: the client roots of [`admin_tls`], not those of
@@ -125,6 +129,7 @@ impl Orderer {
         let context = Arc::new(Context {
             budgets,
             pool: ChannelPool::new(connector.overriding(&settings.address_overrides), CONNECTIONS),
+            later: LaterOrderers::new(parts.tls.clone()),
             settings: settings.clone(),
             identity: parts.identity.clone(),
             tls: parts.tls.clone(),
@@ -134,6 +139,7 @@ impl Orderer {
         let states = ChannelStates::register(&parts.registry, &State::WORDS);
         let states = states.map_err(StartError::Metrics)?;
         let registrar = Arc::new(Registrar::new(context, parts.stores.clone(), states));
+        let board = board(&parts, &registrar)?;
         let shutdown = CancellationToken::new();
         let budget = Budget::of_node(&settings.limits, RECEIVED, grpc_metrics.refusals().clone());
         let server = bind_grpc(&parts, grpc_metrics).await?.with_budget(&budget);
@@ -144,6 +150,7 @@ impl Orderer {
         let shown = registrar.clone();
         parts.health.register_parts("channels", move || shown.failures());
         let routes = routes(&parts, &registrar, deliver_metrics, metrics, (&budget, &shutdown));
+        let routes = routes.add_service(board.into_server(budget.refusals()));
         let (grpc, mut tasks) = (server.local_addr(), Vec::new());
         let stopped = shutdown.clone();
         tasks.push(tokio::spawn(async move {
@@ -189,6 +196,16 @@ async fn bind_participation(parts: &OrdererParts) -> Result<Option<HttpsServer>,
         .await
         .map(Some)
         .map_err(|error| StartError::Listen { listener: "participation", source: Box::new(error) })
+}
+
+fn board(parts: &OrdererParts, registrar: &Arc<Registrar>) -> Result<BoardService, StartError> {
+    let board = BoardParts {
+        host: registrar.clone(),
+        msp_id: parts.identity.current().msp_id().clone(),
+        local_msp: parts.local_msp.clone(),
+        binding: parts.settings.tls.client_auth.into(),
+    };
+    BoardService::new(board, &parts.settings.limits, &parts.registry).map_err(StartError::Metrics)
 }
 
 fn routes(

@@ -144,6 +144,11 @@ impl Registrar {
         self.slots.read().get(name)?.channel.clone()
     }
 
+    /// What the channels share.
+    pub(crate) fn context(&self) -> &Context {
+        &self.context
+    }
+
     /// The address of each other orderer of a channel, with its unverified copy of these blocks.
     pub fn other_copies(
         &self,

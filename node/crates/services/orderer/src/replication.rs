@@ -1,8 +1,8 @@
 //! Verified blocks from other orderers: each continues the chain and has the signatures that the
 //! configuration before it requires, and a config block follows that configuration.
 //!
-//! The genesis block has no signatures. One from another orderer is trusted until the chain reaches
-//! the join block, whose hash then confirms it.
+//! The genesis block has no signatures. The one that most consenters show is trusted until the chain
+//! reaches the join block, whose hash then confirms it.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use tonic::transport::Channel as Transport;
 use tracing::{debug, info, warn};
 use weft_config::Bundle;
 use weft_ordering::pull::{
-    Ahead, ChainEnd, Fork, Next, Pull, Pulled, RefusedBlock, Source, sources,
+    Ahead, ChainEnd, Fork, Next, Pull, Pulled, RefusedBlock, Source, sources, sources_after,
 };
 use weft_protos::common::{Block, Status};
 use weft_protos::orderer::DeliverResponse;
@@ -124,8 +124,15 @@ enum Left {
 
 impl Work {
     async fn run(mut self) {
+        if self.pull.height() == 0
+            && let Some(genesis) = self.compare_genesis().await
+            && self.sender.send(Ok(genesis)).await.is_err()
+        {
+            return;
+        }
         let mut quiet = false;
         loop {
+            self.pull.set_later(self.context.later.sources(self.pull.channel()));
             match self.pull.next_step() {
                 Next::Done => return,
                 Next::Forked(fork) => return self.sender.send(Err(fork)).await.unwrap_or(()),
@@ -145,6 +152,19 @@ impl Work {
         }
     }
 
+    /// `None` if no consenter answers; the first source with a genesis block counts then.
+    async fn compare_genesis(&mut self) -> Option<Pulled> {
+        let limit = self.context.settings.cluster.replication.pull_timeout;
+        let consenters = self.pull.consenters();
+        let mut asked = Vec::new();
+        for source in &consenters {
+            let copy = one(&self.context, self.pull.channel(), source, Position::Block(0));
+            asked.push(timeout(limit, copy));
+        }
+        let copies: Vec<Block> = join_all(asked).await.into_iter().flatten().flatten().collect();
+        self.pull.take_genesis(&copies)
+    }
+
     fn log(&self, source: &Source, error: &PullError) {
         let (channel, address) = (self.pull.channel(), &source.address);
         debug!(%channel, address, %error, "got no more blocks");
@@ -154,7 +174,11 @@ impl Work {
     }
 
     async fn pull(&mut self, source: &Source) -> Left {
-        let mut blocks = match self.open(source).await {
+        let behavior = match self.pull.waits_at(source) {
+            true => SeekBehavior::BlockUntilReady,
+            false => SeekBehavior::FailIfNotReady,
+        };
+        let mut blocks = match self.open(source, behavior).await {
             Ok(blocks) => blocks,
             Err(error) => return Left::Failed(error),
         };
@@ -172,10 +196,14 @@ impl Work {
         Left::Done
     }
 
-    async fn open(&self, source: &Source) -> Result<Streaming<DeliverResponse>, PullError> {
+    async fn open(
+        &self,
+        source: &Source,
+        behavior: SeekBehavior,
+    ) -> Result<Streaming<DeliverResponse>, PullError> {
         let stop = self.pull.until().map_or(u64::MAX, |until| until.saturating_sub(1));
         let (start, stop) = (Position::Block(self.pull.height()), Position::Block(stop));
-        let mut seek = Seek::range(start, stop, SeekBehavior::BlockUntilReady);
+        let mut seek = Seek::range(start, stop, behavior);
         seek.error_response = SeekErrorResponse::BestEffort;
         let opening = open(&self.context, self.pull.channel(), source, seek);
         let limit = self.context.settings.cluster.replication.pull_timeout;
@@ -287,6 +315,12 @@ fn blocks_of(responses: Streaming<DeliverResponse>) -> BlockStream {
     responses.map(|response| block_of(Some(response?))).boxed()
 }
 
+/// The other orderers of a config, after those of later ones.
+fn all_sources(context: &Context, bundle: &Bundle) -> Vec<Source> {
+    let later = context.later.sources(bundle.channel_id());
+    sources_after(&later, &context.settings.external_address, bundle)
+}
+
 /// Whether any other orderer has a valid block behind `from`.
 pub async fn is_behind(
     context: Arc<Context>,
@@ -295,7 +329,7 @@ pub async fn is_behind(
     trusted: Bundle,
 ) -> bool {
     let (own, next) = (&context.settings.external_address, Position::Block(from.height));
-    let probes = sources(own, &trusted).into_iter().map(|source| {
+    let probes = all_sources(&context, &trusted).into_iter().map(|source| {
         let (channel, from, trusted) = (channel.clone(), from.clone(), trusted.clone());
         let (context, mut pull) = (&context, Pull::new(channel, own.clone(), from, None, trusted));
         async move {
@@ -328,7 +362,7 @@ pub async fn look_ahead(
 ) -> Option<Ahead> {
     let limit = context.settings.cluster.replication.pull_timeout;
     let mut height = 0;
-    for source in sources(&context.settings.external_address, &trusted) {
+    for source in all_sources(&context, &trusted) {
         let asked = timeout(limit, newest(&context, &channel, &source)).await;
         let number = asked.ok().and_then(Result::ok);
         height = height.max(number.map_or(0, |number| number.saturating_add(1)));
@@ -337,11 +371,13 @@ pub async fn look_ahead(
         return None;
     }
     let mut bundle = from.bundle.clone().unwrap_or_else(|| trusted.clone());
-    let mut puller = Puller::start(context, channel, from, Some(height), trusted);
+    let mut puller = Puller::start(Arc::clone(&context), channel, from, Some(height), trusted);
     let mut last = None;
     while let Ok(Some(Ok(pulled))) = timeout(limit * 2, puller.next()).await {
         last = Some(pulled.block);
         if let Some(next) = pulled.next {
+            // The next source may be an orderer that this config has added.
+            context.later.learn(&next);
             bundle = next;
         }
     }

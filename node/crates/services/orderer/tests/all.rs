@@ -4,9 +4,11 @@
 mod support;
 
 mod bft;
+mod board;
 mod capacity;
 mod channels;
 mod cluster;
+mod companies;
 mod fabric;
 mod failover;
 mod forward;

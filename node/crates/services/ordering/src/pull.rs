@@ -1,6 +1,7 @@
 //! Fetching a chain from other orderers: the choice of sources and the verification of blocks.
 //! Pure.
 
+use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use bytes::Bytes;
@@ -94,6 +95,8 @@ pub struct Pull {
     chain: ChainEnd,
     until: Option<BlockNumber>,
     trusted: Bundle,
+    /// The orderers of later configurations than the chain's.
+    later: Vec<Source>,
     /// The remaining sources of this round; `None` between rounds.
     round: Option<VecDeque<Source>>,
     began_at: BlockNumber,
@@ -112,7 +115,30 @@ impl Pull {
         trusted: Bundle,
     ) -> Self {
         let began_at = from.height;
-        Self { channel, own, chain: from, until, trusted, round: None, began_at, fork: None }
+        Self {
+            channel,
+            own,
+            chain: from,
+            until,
+            trusted,
+            later: Vec::new(),
+            round: None,
+            began_at,
+            fork: None,
+        }
+    }
+
+    /// Sets the orderers of later configurations, which are asked first from the next round on. Those
+    /// of the chain's own configuration may have left.
+    pub fn set_later(&mut self, later: Vec<Source>) {
+        self.later = later;
+    }
+
+    /// Whether to wait at a source for blocks that it does not have yet. Only consenters are sure to get
+    /// them: two followers could wait for each other.
+    pub fn waits_at(&self, source: &Source) -> bool {
+        let consenters = consenter_addresses(self.chain.bundle.as_ref().unwrap_or(&self.trusted));
+        consenters.is_empty() || consenters.contains(&source.address)
     }
 
     /// The channel.
@@ -135,6 +161,22 @@ impl Pull {
         self.until.is_none_or(|until| self.chain.height < until)
     }
 
+    /// The other consenters, whose copies of the genesis block [`Self::take_genesis`] compares.
+    pub fn consenters(&self) -> Vec<Source> {
+        let addresses = consenter_addresses(&self.trusted).into_iter();
+        addresses.filter(|address| *address != self.own).map(|address| Source { address }).collect()
+    }
+
+    /// Begins the chain with the genesis block that most consenters show; `None` if no copy is one. The
+    /// block has no signatures, and after a forged one no honest orderer's block would fit.
+    pub fn take_genesis(&mut self, copies: &[Block]) -> Option<Pulled> {
+        let shown =
+            |copy: &Block| copies.iter().filter(|other| other.header == copy.header).count();
+        let mut ranked: Vec<&Block> = copies.iter().collect();
+        ranked.sort_by_key(|copy| Reverse(shown(copy)));
+        ranked.into_iter().find_map(|copy| self.take(copy.clone()).ok())
+    }
+
     /// The next step after the last source has no more blocks.
     pub fn next_step(&mut self) -> Next {
         if !self.wants_more() {
@@ -142,7 +184,8 @@ impl Pull {
         }
         let round = self.round.get_or_insert_with(|| {
             self.began_at = self.chain.height;
-            sources(&self.own, self.chain.bundle.as_ref().unwrap_or(&self.trusted)).into()
+            let bundle = self.chain.bundle.as_ref().unwrap_or(&self.trusted);
+            sources_after(&self.later, &self.own, bundle).into()
         });
         if let Some(source) = round.pop_front() {
             return Next::Ask(source);
@@ -213,16 +256,25 @@ fn verify_next(bundle: &Bundle, block: &Block) -> Result<Option<Bundle>, Refused
 /// Addresses of all orderers that should have the channel's blocks, consenters first, without
 /// `own`.
 pub fn sources(own: &str, bundle: &Bundle) -> Vec<Source> {
-    let consenters = consenters::listed(bundle).into_iter().filter_map(|c| c.link);
-    let consenters = consenters.map(|link| link.endpoint.to_string());
+    sources_after(&[], own, bundle)
+}
+
+/// The `later` sources, and then the other [`sources`].
+pub fn sources_after(later: &[Source], own: &str, bundle: &Bundle) -> Vec<Source> {
+    let later = later.iter().map(|source| source.address.clone());
     let endpoints = bundle.orderer_endpoints().into_iter().map(|(_, at)| at.to_string());
     let mut addresses: Vec<String> = Vec::new();
-    for address in consenters.chain(endpoints) {
+    for address in later.chain(consenter_addresses(bundle)).chain(endpoints) {
         if address != own && !addresses.contains(&address) {
             addresses.push(address);
         }
     }
     addresses.into_iter().map(|address| Source { address }).collect()
+}
+
+fn consenter_addresses(bundle: &Bundle) -> Vec<String> {
+    let links = consenters::listed(bundle).into_iter().filter_map(|consenter| consenter.link);
+    links.map(|link| link.endpoint.to_string()).collect()
 }
 
 #[cfg(test)]
@@ -342,5 +394,35 @@ mod tests {
         assert_eq!(pull.next_step(), source(1));
         pull.take(genesis_of(&network, "supply")).unwrap();
         assert_eq!(pull.next_step(), Next::Done);
+    }
+
+    #[test]
+    fn later_orderers_are_asked_first_and_only_consenters_are_waited_for() {
+        let network = Network::new(1, 2);
+        let source = |address: String| Source { address };
+        let own = source(network.orderers[0].endpoint.to_string());
+        let consenter = source(network.orderers[1].endpoint.to_string());
+        let newcomer = source("localhost:7050".to_owned());
+        let mut pull = pull(&network, None);
+        pull.set_later(vec![own, newcomer.clone(), consenter.clone()]);
+        assert_eq!(pull.next_step(), Next::Ask(newcomer.clone()));
+        assert_eq!(pull.next_step(), Next::Ask(consenter.clone()));
+        assert_eq!(pull.next_step(), Next::Rest { grew: false });
+        assert!(pull.waits_at(&consenter));
+        assert!(!pull.waits_at(&newcomer));
+    }
+
+    #[test]
+    fn the_genesis_block_is_the_one_that_most_consenters_show() {
+        let network = Network::new(1, 4);
+        let genesis = genesis_of(&network, "supply");
+        let forged = genesis_of(&Network::new(1, 1), "supply");
+        let hollow = Block { data: forged.data.clone(), ..genesis.clone() };
+        let mut pull = pull(&network, None);
+        assert_eq!(pull.consenters().len(), 3);
+        assert!(pull.take_genesis(std::slice::from_ref(&hollow)).is_none());
+        let taken = pull.take_genesis(&[forged, hollow, genesis.clone(), genesis.clone()]);
+        assert_eq!(taken.map(|pulled| pulled.block), Some(genesis));
+        assert_eq!(pull.height(), 1);
     }
 }

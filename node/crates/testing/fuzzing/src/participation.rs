@@ -14,6 +14,7 @@ use weft_ledger::kv::KvError;
 use weft_msp::NodeMsp;
 use weft_ops::channel_states::ChannelStates;
 use weft_orderer::context::Context;
+use weft_orderer::later::LaterOrderers;
 use weft_orderer::metrics::Metrics;
 use weft_orderer::participation;
 use weft_orderer::registrar::Registrar;
@@ -69,6 +70,7 @@ static ORDERER: LazyLock<Orderer> = LazyLock::new(|| {
         identity: msp.identity().clone(),
         tls: no_tls(),
         pool: ChannelPool::new(connector(), 1),
+        later: LaterOrderers::new(no_tls()),
         metrics: Metrics::register(&registry).expect("an empty registry"),
         runtime: PEER.handle.clone(),
     };

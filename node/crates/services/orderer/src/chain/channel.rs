@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use tracing::warn;
 use weft_blocking::blocking;
 use weft_config::Bundle;
+use weft_config::block::bundle_from_block;
 use weft_engine::NodeId;
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::ChannelStatus;
@@ -50,6 +51,12 @@ impl Channel {
         let (bundle, identity) = (stored.first_bundle()?.clone(), context.node_identity());
         let relation = Relation::of(&bundle, &identity);
         let status = ChannelStatus::new(relation, stored.join_block.is_some());
+        if let Some(present) = &stored.bundle {
+            context.later.reach(&id, present.sequence());
+        }
+        if let Some(Ok(joined)) = stored.join_block.as_ref().map(bundle_from_block) {
+            context.later.learn(&joined);
+        }
         let clock = Clock::start();
         let core = Core::new(id.clone(), &context.settings, stored, &identity, clock.now())?;
         let (queue, inbox, unreachable) = Queue::new(&context.settings.orderer_limits);
@@ -88,6 +95,14 @@ impl Channel {
     /// The present status.
     pub fn status(&self) -> ChannelStatus {
         self.published.status.borrow().clone()
+    }
+
+    /// Whether this orderer only copies the channel's blocks, so that its config may be long outdated.
+    pub(crate) fn only_follows(&self) -> bool {
+        let ChannelStatus { relation, onboarding, .. } = self.status();
+        // A consenter also counts as a follower while its engine starts.
+        let by_config = || Relation::of(&self.bundle(), &self.published.context.node_identity());
+        onboarding || (relation == Relation::Follower && by_config() == Relation::Follower)
     }
 
     /// The engine's role and term, as the metrics show them.

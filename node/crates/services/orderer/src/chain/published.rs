@@ -120,6 +120,7 @@ impl Published {
         let sequence = bundle.sequence();
         self.bundle.store(bundle);
         self.publish_roots();
+        self.context.later.reach(&self.id, sequence);
         if let Some(watches) = &*self.watches.read() {
             watches.sequence.send_replace(sequence);
         }
@@ -164,6 +165,7 @@ impl Published {
         let source = root_source(id);
         context.tls.server_roots().remove(&source);
         context.tls.client_roots().remove(&source);
+        context.later.forget(id);
         context.metrics.forget(id.as_str());
     }
 }

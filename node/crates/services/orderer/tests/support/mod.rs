@@ -239,6 +239,7 @@ impl Node {
         let parts = OrdererParts {
             settings,
             identity: self.msp.identity().clone(),
+            local_msp: self.msp.msps().clone(),
             tls,
             admin_roots: roots(network),
             stores: self.stores.clone(),
@@ -302,6 +303,11 @@ impl Node {
     pub fn client(&self, signer: &SigningIdentity) -> weft_client::Orderer {
         let connection = Connection::new(&self.spec(None)).unwrap();
         weft_client::Orderer::new(connection, Arc::new(signer.clone()))
+    }
+
+    pub fn board(&self, signer: &SigningIdentity) -> weft_client::Board {
+        let connection = Connection::new(&self.spec(None)).unwrap();
+        weft_client::Board::new(connection, Arc::new(signer.clone()))
     }
 
     pub fn admin(&self, network: &Network) -> Participation {
