@@ -3,11 +3,14 @@
 //! The rules of [`consenters`] hold for the whole channel. But an owner changes only its own consenters,
 //! within its seats, and removes another's only when a vote has left that one no seat.
 
+use bytes::Bytes;
+use prost::Message as _;
 use weft_config::{Bundle, Consensus};
 use weft_crypto::Certificate;
 use weft_model::Quorum;
 use weft_model::channel_config::seats::{self, Consenter};
 use weft_model::channel_config::{DesiredChannel, DesiredOrderer, Edit, shared, succession};
+use weft_protos::msp::SerializedIdentity;
 
 use super::change::Change;
 use crate::consenters::{self, Chain, Standing, Step};
@@ -98,7 +101,8 @@ fn within_seats(
         let is_unseated = owner.is_some_and(|owner| seats::granted(bundle, owner) == Some(0));
         let described = desired.orderers.iter().find(|it| it.endpoint == orderer.endpoint);
         let described = described.filter(|_| owner.is_none_or(|owner| owner == own));
-        orderer.current_certificates = described.is_none_or(|it| has_same_keys(consenter, it));
+        orderer.current_certificates = described
+            .is_none_or(|it| has_same_keys(consenter, it) && has_same_chain(bundle, consenter, it));
         orderer.wanted = !is_unseated && (described.is_some() || owner != Some(own) || !needs_seat);
         // Another company's orderer that lags counts as down, so that it cannot delay a change.
         let keeps_up = matches!(&orderer.chain, Chain::Has(chain) if chain.keeps_up(height));
@@ -123,4 +127,16 @@ fn has_same_keys(listed: &Consenter, orderer: &DesiredOrderer) -> bool {
     is_same(&listed.client_tls_cert, &orderer.tls_cert)
         && is_same(&listed.server_tls_cert, &orderer.tls_cert)
         && listed.identity.as_ref().is_none_or(|pinned| is_same(pinned, &orderer.identity))
+}
+
+/// Whether the pinned identity depends on the same CA certificates as the present one. After a renewal
+/// of its CA, it counts only until the earlier certificate of the CA leaves the MSP.
+fn has_same_chain(bundle: &Bundle, listed: &Consenter, orderer: &DesiredOrderer) -> bool {
+    let (Some(pinned), Some(owner)) = (&listed.identity, &listed.owner) else { return true };
+    let chain_of = |pem: &Bytes| {
+        let identity = SerializedIdentity { mspid: owner.to_string(), id_bytes: pem.clone() };
+        let identity = bundle.msps().deserialize_identity(&identity.encode_to_vec()).ok()?;
+        Some(*identity.certifiers_identifier())
+    };
+    chain_of(&orderer.identity).is_none_or(|present| chain_of(pinned) == Some(present))
 }

@@ -29,7 +29,8 @@ impl Statements {
         }
     }
 
-    /// Keeps those of a node's statements that verify. Returns what the node has.
+    /// Keeps those of a node's statements that verify, as far as a node would keep them: another
+    /// member's node may return any number. Returns what the node has.
     pub fn receive(
         &mut self,
         received: Vec<board::SignedStatement>,
@@ -41,7 +42,12 @@ impl Statements {
             let kept = self.0.values().find(|kept| *kept.signed() == signed).cloned();
             if let Some(statement) = kept.or_else(|| Statement::verify(signed, bundle, now).ok()) {
                 known.push(statement.known());
-                self.insert(statement);
+                let others = self.iter().filter(|other| other.author() == statement.author());
+                let sizes =
+                    others.map(|other| (other.body().topic.as_str(), other.signed().encoded_len()));
+                if statement.check_room(sizes).is_ok() {
+                    self.insert(statement);
+                }
             }
         }
         known
