@@ -18,6 +18,7 @@ use cap::Cap;
 
 mod backup;
 pub mod bft;
+mod board;
 mod ca;
 mod certificates;
 pub mod chaincode;
@@ -48,6 +49,7 @@ pub const TARGETS: &[Target] = &[
     ("backup", backup::backup),
     ("bft_step", bft::step),
     ("block", channel::block),
+    ("board", board::board),
     ("ca_request", ca::requests),
     ("certificate", certificates::certificate),
     ("chaincode", chaincode::chaincode),
@@ -73,6 +75,7 @@ pub const TARGETS: &[Target] = &[
     ("proposal", messages::proposal),
     ("query", query::query),
     ("snapshot", snapshot::snapshot),
+    ("statement", board::statement),
     ("work", engines::work),
 ];
 

@@ -1,4 +1,4 @@
-//! The inputs that the corpora of engines, proofs, snapshots, coins and backups begin with.
+//! The inputs that the corpora of engines, proofs, snapshots, coins, backups and boards begin with.
 
 use prost::Message as _;
 use weft_coin::{
@@ -9,6 +9,9 @@ use weft_crypto::{Suite, Timestamp, sha256};
 use weft_fuzzing::parts::join;
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record, Store};
+use weft_protos::board::{Known, Request, SignedStatement, Source, Sources, Statement, Vote};
+use weft_testkit::board::body;
+use weft_testkit::clock::NOW;
 use weft_types::block;
 
 use crate::streams::Seed;
@@ -18,7 +21,7 @@ pub fn seeds() -> Vec<Seed> {
     let edited = ["paxos", "kafka", "work", "proof", "snapshot"]
         .into_iter()
         .flat_map(|target| [(target, "whole", join(0, &[])), (target, "edited", join(1, &edits))]);
-    edited.chain(coins()).chain(backups()).collect()
+    edited.chain(coins()).chain(backups()).chain(boards()).collect()
 }
 
 fn coins() -> [Seed; 4] {
@@ -54,5 +57,25 @@ fn backups() -> [Seed; 4] {
         ("backup", "compressed", [vec![1], lz4_flex::compress_prepend_size(&records)].concat()),
         ("backup", "copy", [vec![2], records].concat()),
         ("backup", "index", [&[2], &index[..]].concat()),
+    ]
+}
+
+fn boards() -> [Seed; 4] {
+    let votes = vec![Vote { stance: 1, update: "\n\x06supply".into(), ..Vote::default() }];
+    let own = Statement { author: "Org1MSP".to_owned(), votes, ..body("", 1, NOW) };
+    let others = Statement { author: "Org2MSP".to_owned(), expires: 0, ..body("asset", 2, NOW) };
+    let statement = others.encode_to_vec().into();
+    let source = Source { endpoints: vec!["127.0.0.1:7050".to_owned()], ..Source::default() };
+    let request = Request {
+        post: vec![SignedStatement { statement, ..SignedStatement::default() }],
+        known: vec![Known { author: "Org2MSP".to_owned(), topic: "asset".to_owned(), serial: 1 }],
+        sources: Some(Sources { sequence: 1, organizations: vec![source] }),
+    };
+    let after = |first: u8, message: Vec<u8>| [vec![first], message].concat();
+    [
+        ("statement", "admin", after(1, own.encode_to_vec())),
+        ("statement", "client", after(2, own.encode_to_vec())),
+        ("board", "post", after(1, request.encode_to_vec())),
+        ("board", "foreign-post", after(2, request.encode_to_vec())),
     ]
 }
