@@ -15,6 +15,7 @@ mod inspect;
 mod listed;
 mod properties;
 mod stake;
+mod statement;
 mod suite;
 mod transition;
 mod update;
