@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::patterns::{HOST_PORT, MSP_ID};
+use crate::patterns::{BLOCK_HASH, HOST_PORT, MSP_ID, PROPOSAL_ID};
+use crate::rules::rule;
 
 /// A channel that another owner has founded. `weft member join` writes this.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
@@ -13,7 +14,7 @@ use crate::patterns::{HOST_PORT, MSP_ID};
 #[schemars(deny_unknown_fields)]
 pub struct InvitationSpec {
     /// Hash of the genesis block's header, hexadecimal. No other block is accepted.
-    #[schemars(regex(pattern = "^[0-9a-f]{64}$"))]
+    #[schemars(regex(pattern = BLOCK_HASH))]
     pub genesis_hash: String,
     /// `host:port` of orderers to ask first. Later the channel's config names them.
     #[schemars(length(min = 1, max = 100), inner(regex(pattern = HOST_PORT)))]
@@ -36,6 +37,8 @@ pub enum StandingConsent {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
+#[schemars(transform = rule("[has(self.approve), has(self.reject), has(self.admit), has(self.remove), has(self.carry)].filter(x, x).size() == 1", "set exactly one of approve, reject, admit, remove and carry"))]
+#[schemars(transform = rule("has(self.at) == (has(self.admit) || has(self.remove))", "at must be set with admit and remove, and only then"))]
 pub struct DecisionSpec {
     /// Signs the proposal with this id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,8 +66,6 @@ pub struct DecisionSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<u32>,
 }
-
-const PROPOSAL_ID: &str = "^[a-z2-7]{20}$";
 
 /// What the manifest said when it was last read. It tells an edit from a manifest that lags.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use crate::ca::CaSpec;
 use crate::destination::RestoreFrom;
 use crate::engines::{KafkaOptions, PaxosOptions, WorkOptions};
 use crate::patterns::{DURATION, HOST_PORT, MSP_ID};
-use crate::rules::{FIXED_ENGINE, fixed, numbers, rule};
+use crate::rules::{FIXED_ENGINE, FIXED_ORDERER_MSP, fixed, numbers, rule, rule_about};
 use crate::shared::{
     BatchSpec, CertificateSpec, ConfigMapRef, CryptoSuite, DeletionPolicy, NodeSpec,
 };
@@ -129,15 +129,19 @@ impl std::fmt::Display for ConsensusType {
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 #[schemars(transform = rule("self.consensus != 'Solo' || self.replicas <= 1", "Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft"))]
-#[schemars(transform = rule("self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0", "BFT needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
-#[schemars(transform = rule("self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0", "ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
+#[schemars(transform = rule("self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)", "BFT needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
+#[schemars(transform = rule("self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)", "ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4"))]
 #[schemars(transform = rule("(self.consensus == 'Kafka') == has(self.kafka)", "kafka must be set if consensus is Kafka, and only then"))]
-#[schemars(transform = rule("self.replicas > 0 || has(self.external)", "replicas must be at least 1, unless external is set"))]
-#[schemars(transform = rule("!has(self.external) || self.replicas == 0 || (has(self.external.handOver) && self.external.handOver)", "an external ordering service runs its own orderers: set replicas to 0"))]
+#[schemars(transform = rule("self.replicas > 0 || has(self.external) || (has(self.shared) && self.shared)", "replicas must be at least 1, unless external or shared is set"))]
+#[schemars(transform = rule("!has(self.external) || self.replicas == 0 || (has(self.external.handOver) && self.external.handOver) || (has(self.shared) && self.shared)", "an external ordering service runs its own orderers: set replicas to 0, or set shared"))]
+#[schemars(transform = rule("!(has(self.shared) && self.shared) || self.replicas == 0 || self.consensus in ['Raft', 'BFT', 'ProofOfStake']", "only Raft, BFT and ProofOfStake can have consenters of several owners: leave out shared, or set replicas to 0"))]
+#[schemars(transform = rule("!(has(self.shared) && self.shared) || !has(self.external) || !(has(self.external.handOver) && self.external.handOver)", "a hand-over leaves no consenter here: leave out shared or external.handOver"))]
+#[schemars(transform = rule("!(has(self.shared) && self.shared) || !has(self.external) || self.external.mspId != self.mspId", "each owner's orderers need an MSP id of their own: set mspId to another than external.mspId"))]
+#[schemars(transform = rule_about(".consensus", FIXED_ENGINE, "the consensus type can change only between BFT and ProofOfStake"))]
+#[schemars(transform = rule_about(".mspId", FIXED_ORDERER_MSP, "an MSP id cannot change"))]
 pub struct OrderingSpec {
     /// How the orderers agree. Paxos and ProofOfWork are for learning and comparing.
     #[serde(default)]
-    #[schemars(transform = rule(FIXED_ENGINE, "the consensus type can change only between BFT and ProofOfStake"))]
     pub consensus: ConsensusType,
     /// Number of orderers. With Raft and Paxos, three survive the loss of one, five of two. With BFT,
     /// four survive one that is Byzantine, seven two. With Kafka and ProofOfWork, one has to run.
@@ -147,7 +151,6 @@ pub struct OrderingSpec {
     /// MSP id of the organization that runs the orderers.
     #[serde(default = "default_orderer_msp")]
     #[schemars(regex(pattern = MSP_ID), length(min = 1, max = 253))]
-    #[schemars(transform = fixed("an MSP id cannot change"))]
     pub msp_id: String,
     /// Timing of Raft; written into each channel's config.
     #[serde(default)]
@@ -176,10 +179,11 @@ pub struct OrderingSpec {
     #[serde(default)]
     pub node: NodeSpec,
     /// Whether other owners run consenters of the same channels. `replicas` then counts this owner's
-    /// alone, and may be lower than the consensus type needs, or 0.
+    /// alone, and may be lower than the consensus type needs, or 0. An owner whose channels `external`
+    /// alone has ordered may choose `consensus` and `mspId` when it sets this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
-    /// Set where another owner runs the orderers and manages the channels' configs.
+    /// Set where another owner runs the orderers, and its bundle is here. For clusters only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalOrdering>,
 }
@@ -353,7 +357,8 @@ impl Default for BftOptions {
 #[schemars(deny_unknown_fields)]
 pub struct StakeOptions {
     /// The stake of each orderer, that of the first one first. Orderers beyond the list have 100.
-    /// Each has to have less than a third of the sum, so that ordering continues without it.
+    /// Each has to have less than a third of the sum, so that ordering continues without it. With
+    /// `shared`, the list has this owner's orderers alone, and the sum is not checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 25), inner(range(min = 1)))]
     pub orderers: Vec<u32>,

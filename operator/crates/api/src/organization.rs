@@ -50,8 +50,9 @@ use crate::status::OrganizationStatus;
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 #[schemars(transform = numbers)]
-#[schemars(transform = rule("!has(self.external) || self.peers.replicas == 0", "an external organization runs its own peers: set peers.replicas to 0"))]
-#[schemars(transform = rule("!has(self.console) || self.peers.replicas > 0", "a console reads from the organization's own peers: remove console, or run a peer"))]
+// An API server sets `peers.replicas` to 1 where it is absent, before it checks the rules.
+#[schemars(transform = rule("!has(self.external) || self.peers.replicas <= 1", "an external organization runs its own peers: leave out peers.replicas"))]
+#[schemars(transform = rule("!has(self.console) || (self.peers.replicas > 0 && !has(self.external))", "a console reads from the organization's own peers: remove console, or run a peer"))]
 pub struct OrganizationSpec {
     /// Name of the LedgerNetwork, in the same namespace.
     #[schemars(transform = fixed("an organization cannot move to another network"))]
@@ -73,7 +74,8 @@ pub struct OrganizationSpec {
     /// Lifetimes of certificates; the network's when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificates: Option<CertificateSpec>,
-    /// Set for an organization that runs elsewhere and takes part by its public bundle.
+    /// Set for an organization that runs elsewhere. `{}` is enough for a member of the channels: their
+    /// configs have its MSP and its anchor peers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalOrganization>,
     /// Runs a console in the cluster: web pages, an HTTP API and a SQL index of the organization's
@@ -93,7 +95,7 @@ pub struct OrganizationSpec {
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 pub struct PeersSpec {
-    /// Number of peers.
+    /// Number of peers. An external organization has none here.
     #[serde(default = "default_peers")]
     #[schemars(range(min = 0, max = 50))]
     pub replicas: u32,
@@ -237,13 +239,16 @@ impl UserSpec {
 }
 
 /// An organization whose nodes and keys are elsewhere.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
+#[schemars(transform = rule("has(self.bundleRef) || !has(self.anchorPeers) || size(self.anchorPeers) == 0", "anchorPeers go with bundleRef: leave them out, and the channel's config names them"))]
 pub struct ExternalOrganization {
-    /// ConfigMap with the organization's public bundle: its MSP without keys.
-    pub bundle_ref: ConfigMapRef,
-    /// Addresses `host:port` of its anchor peers.
+    /// ConfigMap with the organization's public bundle: its MSP without keys. With it, a Channel can
+    /// add the organization without an invitation. For clusters only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bundle_ref: Option<ConfigMapRef>,
+    /// Addresses `host:port` of its anchor peers. Needs `bundleRef`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50), inner(regex(pattern = HOST_PORT)))]
     pub anchor_peers: Vec<String>,

@@ -12,9 +12,14 @@ use crate::patterns;
 pub const RULES: &str = "x-kubernetes-validations";
 /// The rule of a field that keeps its first value.
 const FIXED: &str = "self == oldSelf";
-/// The rule of the consensus type, which stays or changes within [`INTERCHANGEABLE`].
-pub(crate) const FIXED_ENGINE: &str =
-    "self == oldSelf || [self, oldSelf].all(one, one in ['BFT', 'ProofOfStake'])";
+/// The rule of an ordering service whose consensus type stays, or changes within [`INTERCHANGEABLE`].
+/// An owner that [has no orderers yet](is_ordered_elsewhere) is free to choose.
+pub(crate) const FIXED_ENGINE: &str = "self.consensus == oldSelf.consensus || \
+    [self.consensus, oldSelf.consensus].all(one, one in ['BFT', 'ProofOfStake']) || \
+    (has(oldSelf.external) && oldSelf.replicas == 0 && !(has(oldSelf.shared) && oldSelf.shared))";
+/// The rule of an ordering service whose MSP id stays, with the same exception.
+pub(crate) const FIXED_ORDERER_MSP: &str = "self.mspId == oldSelf.mspId || \
+    (has(oldSelf.external) && oldSelf.replicas == 0 && !(has(oldSelf.shared) && oldSelf.shared))";
 /// The consensus types that may become each other.
 const INTERCHANGEABLE: [&str; 2] = ["BFT", "ProofOfStake"];
 /// Keyword of a value that is a number or text.
@@ -30,20 +35,41 @@ pub fn transition(cel: &Value) -> Option<Transition> {
         FIXED => Some(|old, new| old == new),
         FIXED_ENGINE => Some(|old, new| {
             let is_named = |value: &Value| INTERCHANGEABLE.iter().any(|name| value == name);
-            old == new || is_named(old) && is_named(new)
+            let (was, wanted) = (&old["consensus"], &new["consensus"]);
+            was == wanted || is_named(was) && is_named(wanted) || is_ordered_elsewhere(old)
         }),
+        FIXED_ORDERER_MSP => {
+            Some(|old, new| old["mspId"] == new["mspId"] || is_ordered_elsewhere(old))
+        }
         _ => None,
     }
 }
 
+/// Whether an ordering service only names another owner's, so that nothing has used its own fields.
+fn is_ordered_elsewhere(ordering: &Value) -> bool {
+    ordering["external"].is_object() && ordering["replicas"] == 0 && ordering["shared"] != true
+}
+
 /// A rule in CEL, and what to say when it is broken.
 pub(crate) fn rule(cel: &'static str, message: &'static str) -> impl Transform {
+    move |schema: &mut Schema| add_rule(schema, json!({"rule": cel, "message": message}))
+}
+
+/// A rule of an object that is reported at one of its fields, such as `.mspId`.
+pub(crate) fn rule_about(
+    field: &'static str,
+    cel: &'static str,
+    message: &'static str,
+) -> impl Transform {
     move |schema: &mut Schema| {
-        let rule = json!({"rule": cel, "message": message});
-        match schema.get_mut(RULES).and_then(Value::as_array_mut) {
-            Some(rules) => rules.push(rule),
-            None => drop(schema.insert(RULES.to_owned(), json!([rule]))),
-        }
+        add_rule(schema, json!({"rule": cel, "message": message, "fieldPath": field}));
+    }
+}
+
+fn add_rule(schema: &mut Schema, rule: Value) {
+    match schema.get_mut(RULES).and_then(Value::as_array_mut) {
+        Some(rules) => rules.push(rule),
+        None => drop(schema.insert(RULES.to_owned(), json!([rule]))),
     }
 }
 

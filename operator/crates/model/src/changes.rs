@@ -95,26 +95,28 @@ fn compare_spec(
     spec: &Value,
     problems: &mut Vec<Problem>,
 ) {
-    walk(schema, spec, "spec", &mut |field, value, (may_follow, message)| {
-        if let Some(was) = before.get(field).filter(|was| !may_follow(was, value)) {
-            let message = format!("{message} (it was {was}, and is {value} now)");
-            problems.push(Problem::new(id, field, message));
-        }
+    walk(schema, spec, "spec", &mut |field, value, (may_follow, message, about)| {
+        let Some(was) = before.get(field).filter(|was| !may_follow(was, value)) else { return };
+        let (field, was, value) = match about {
+            Some(name) => (format!("{field}.{name}"), &was[name], &value[name]),
+            None => (field.to_owned(), was, value),
+        };
+        let message = format!("{message} (it was {was}, and is {value} now)");
+        problems.push(Problem::new(id, field, message));
     });
 }
 
-/// The changes that a field permits, and what to say of another one.
-type Rule<'a> = (Transition, &'a str);
+/// The changes that a field permits, what to say of another one, and the part of the field that the
+/// rule is about.
+type Rule<'a> = (Transition, &'a str, Option<&'a str>);
 
 /// Calls `found` with each fixed field: its path, its value, and its rule.
 fn walk(schema: &Value, value: &Value, field: &str, found: &mut impl FnMut(&str, &Value, Rule)) {
     for rule in schema[RULES].as_array().into_iter().flatten() {
         if let Some(may_follow) = transition(&rule["rule"]) {
-            found(
-                field,
-                value,
-                (may_follow, rule["message"].as_str().unwrap_or("it cannot change")),
-            );
+            let message = rule["message"].as_str().unwrap_or("it cannot change");
+            let about = rule["fieldPath"].as_str().and_then(|path| path.strip_prefix('.'));
+            found(field, value, (may_follow, message, about));
         }
     }
     for (name, schema) in schema["properties"].as_object().into_iter().flatten() {
@@ -232,6 +234,24 @@ mod tests {
         let may = |from, to| changes(&with(from), &BTreeMap::new(), &with(to)).is_empty();
         assert!(may("BFT", "ProofOfStake") && may("ProofOfStake", "BFT"));
         assert!(!may("Raft", "BFT") && !may("ProofOfStake", "Raft"));
+    }
+
+    #[test]
+    fn an_owner_without_orderers_chooses_their_type_and_msp_id_once() {
+        let partner = include_str!("../../../../examples/cluster/partner.yaml");
+        let with = |fields: &str| {
+            let ordering = format!("  ordering:\n    {}\n", fields.replace(", ", "\n    "));
+            Manifest::parse(&partner.replace("  ordering:\n    replicas: 0\n", &ordering)).unwrap()
+        };
+        let refused = |was: &str, wanted: &str| -> Vec<String> {
+            let problems = changes(&with(was), &BTreeMap::new(), &with(wanted));
+            problems.into_iter().map(|problem| problem.field).collect()
+        };
+        let own = "replicas: 1, shared: true, consensus: BFT, mspId: PartnerOrdererMSP";
+        assert_eq!(refused("replicas: 0", own), [""; 0]);
+        let mut found = refused(own, "replicas: 1, shared: true, mspId: OtherMSP");
+        found.sort();
+        assert_eq!(found, ["spec.ordering.consensus", "spec.ordering.mspId"]);
     }
 
     #[test]

@@ -49,6 +49,7 @@ fn desired(network: &Network) -> DesiredChannel {
             .collect(),
         policies: PolicyOverrides::default(),
         acls: BTreeMap::new(),
+        sharing: Default::default(),
     }
 }
 
@@ -85,6 +86,10 @@ fn anchor(port: i32) -> AnchorPeer {
 
 fn genesis_config(desired: &DesiredChannel) -> Config {
     genesis::config(&desired.profile(clock::NOW).unwrap()).unwrap()
+}
+
+fn parsed(config: &Config) -> Bundle {
+    Bundle::new(ChannelId::new("supply").unwrap(), config.clone()).unwrap()
 }
 
 /// Applies steps until there is none left, each through the rules of a real channel.
@@ -150,7 +155,8 @@ fn kafka_paxos_and_mining_change_their_consenters_one_at_a_time() {
         let consensus =
             |config| bundle(&config, &after).unwrap().orderer().unwrap().consensus.clone();
         assert_eq!((consensus(config), taken), (consensus(genesis_config(&after)), 3));
-        assert!(differences(&genesis_config(&desired(&network)), &after).is_err(), "was Raft");
+        let raft = parsed(&genesis_config(&desired(&network)));
+        assert!(differences(&raft, &after).is_err(), "was Raft");
     }
 }
 
@@ -190,10 +196,10 @@ fn a_policy_that_the_spec_does_not_set_any_more_is_the_default_again() {
     let mut any = plain.clone();
     any.policies.endorsement = Some("ANY Endorsement".to_owned());
     let (config, _) = settle(&network, genesis_config(&plain), &any);
-    assert_eq!(differences(&config, &plain).unwrap(), [Edit::Policy(keys::ENDORSEMENT)]);
+    assert_eq!(differences(&parsed(&config), &plain).unwrap(), [Edit::Policy(keys::ENDORSEMENT)]);
     let (config, steps) = settle(&network, config, &plain);
     assert_eq!(steps, 1);
-    assert!(differences(&config, &plain).unwrap().is_empty());
+    assert!(differences(&parsed(&config), &plain).unwrap().is_empty());
 }
 
 #[test]
@@ -206,7 +212,7 @@ fn the_validation_marker_is_added_on_request_and_stays() {
     assert_eq!(rules(genesis_config(&plain)), weft_msp::Rules::V0);
     assert_eq!(rules(genesis_config(&marked)), weft_msp::Rules::V1);
     let (config, _) = settle(&network, genesis_config(&plain), &marked);
-    assert!(differences(&config, &plain).unwrap().is_empty());
+    assert!(differences(&parsed(&config), &plain).unwrap().is_empty());
     assert_eq!(rules(config), weft_msp::Rules::V1);
 }
 
@@ -216,11 +222,11 @@ fn a_consenter_goes_and_comes_back_with_its_endpoint() {
     let three = desired(&network);
     let config = genesis_config(&three);
     let lost = three.orderers[1].endpoint.clone();
-    let without = apply(&config, &three, &[Edit::RemoveConsenter(lost.clone())]).unwrap();
+    let without = apply(&parsed(&config), &three, &[Edit::RemoveConsenter(lost.clone())]).unwrap();
     let bundle = Bundle::new(three.id.clone(), without.clone()).unwrap();
     assert!(bundle.orderer_endpoints().iter().all(|(_, at)| **at != lost));
-    assert!(differences(&without, &three).unwrap().is_empty(), "endpoints follow consenters");
-    let missing = consenter_differences(&without, &three).unwrap();
+    assert!(differences(&bundle, &three).unwrap().is_empty(), "endpoints follow consenters");
+    let missing = consenter_differences(&bundle, &three);
     assert_eq!(missing, [Edit::AddConsenter(lost)]);
 }
 
@@ -274,7 +280,7 @@ fn a_bft_consenter_keeps_its_id_with_new_certificates_and_gets_another_when_it_r
     network.orderers[3] = weft_testkit::network::OrdererNode::new(&org, 3);
     let renewed = wanted(&network);
     let at = renewed.orderers[3].endpoint.clone();
-    let edits = consenter_differences(&config, &renewed).unwrap();
+    let edits = consenter_differences(&parsed(&config), &renewed);
     assert_eq!(edits, [Edit::ReplaceConsenter(at.clone())]);
     let (config, _) = settle(&network, config, &renewed);
     let last = bft_consenters(&renewed, config.clone()).remove(3);
@@ -284,7 +290,7 @@ fn a_bft_consenter_keeps_its_id_with_new_certificates_and_gets_another_when_it_r
     let mut config = config;
     let mut ids = vec![4];
     for _ in 0..2 {
-        config = apply(&config, &renewed, &[Edit::RemoveConsenter(at.clone())]).unwrap();
+        config = apply(&parsed(&config), &renewed, &[Edit::RemoveConsenter(at.clone())]).unwrap();
         assert_eq!(bft_consenters(&renewed, config.clone()).len(), 3);
         config.sequence += 1;
         (config, _) = settle(&network, config, &renewed);

@@ -26,6 +26,7 @@ mod yaml;
 pub use error::ManifestError;
 use objects::Sorted;
 pub use objects::{LeftOut, Raw};
+pub use yaml::flow;
 
 /// An object: its name and what its user wants of it.
 #[derive(Clone, Debug, PartialEq)]

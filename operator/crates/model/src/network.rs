@@ -110,7 +110,7 @@ pub struct Organization {
     pub name: String,
     /// Its MSP.
     pub msp_id: MspId,
-    /// How many peers it runs here.
+    /// How many peers it runs here; none if it is external.
     pub peers: u32,
     /// Its users, each with an identity; `admin` is always the first.
     pub users: Vec<UserSpec>,
@@ -310,9 +310,11 @@ impl Network {
         self.organizations.iter().filter(runs_peers).map(Some).collect()
     }
 
-    /// The MSP id of a channel's member, where it has a single one.
+    /// The MSP id of a channel's member, where a single one runs here. Partners run their own programs.
     pub fn only_member(&self, channel: &Channel) -> Option<&MspId> {
-        let [name] = channel.organizations.as_slice() else { return None };
-        self.organization(name).map(|organization| &organization.msp_id)
+        let members = channel.organizations.iter().filter_map(|name| self.organization(name));
+        let mut own = members.filter(|member| member.external.is_none());
+        let first = own.next()?;
+        own.next().is_none().then_some(&first.msp_id)
     }
 }

@@ -77,9 +77,10 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
     };
     for organization in &manifest.organizations {
         let object = ObjectId::new(ORGANIZATION, &organization.name);
-        if organization.spec.external.is_some() {
-            let instead = "run the other organization's network beside this one";
-            refuse(&object, "spec.external", instead);
+        let external = organization.spec.external.as_ref();
+        if external.is_some_and(|external| external.bundle_ref.is_some()) {
+            let instead = "write `external: {}`, and add the member with `weft member invite`";
+            refuse(&object, "spec.external.bundleRef", instead);
         }
     }
     for (object, field, name, ca) in cas(manifest) {
@@ -98,14 +99,12 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
     }
     for network in &manifest.networks {
         let (object, spec) = (ObjectId::new(NETWORK, &network.name), &network.spec);
-        for (field, is_set) in [
-            ("spec.ordering.external", spec.ordering.external.is_some()),
-            ("spec.addresses", !spec.addresses.is_empty()),
-            ("spec.restoreFrom", spec.restore_from.is_some()),
-        ] {
-            if is_set {
-                refuse(&object, field, "leave it out to run the network here");
-            }
+        if spec.ordering.external.is_some() {
+            let instead = "join another owner's channel with `weft member join`";
+            refuse(&object, "spec.ordering.external", instead);
+        }
+        if spec.restore_from.is_some() {
+            refuse(&object, "spec.restoreFrom", "leave it out to run the network here");
         }
         let Some(kafka) = &network.spec.ordering.kafka else { continue };
         for (part, is_set, settings) in [
@@ -184,7 +183,7 @@ mod tests {
         let fields: Vec<_> =
             misplaced(&manifest, Place::Machine).into_iter().map(|one| one.field).collect();
         let expected = [
-            "spec.external",
+            "spec.external.bundleRef",
             "spec.ordering.ca.identitySecretRef",
             "spec.ca.tlsSecretRef",
             "spec.ordering.kafka.sasl",
@@ -193,6 +192,17 @@ mod tests {
         ];
         assert_eq!(fields, expected);
         assert_eq!(misplaced(&manifest, Place::Cluster), []);
+    }
+
+    #[test]
+    fn a_machine_has_partners_without_bundles_and_dials_them_at_other_addresses() {
+        let manifest = Manifest::parse(
+            "apiVersion: weft.dev/v1alpha1\nkind: Organization\nmetadata: {name: org2}\nspec:\n  \
+             {networkRef: net, mspId: B, external: {}}\n\
+             ---\napiVersion: weft.dev/v1alpha1\nkind: LedgerNetwork\nmetadata: {name: net}\nspec:\n  \
+             {ordering: {shared: true}, addresses: [{from: b.example.com, to: '127.0.0.1:7050'}]}\n",
+        );
+        assert_eq!(misplaced(&manifest.unwrap(), Place::Machine), []);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! How a channel is shared with other owners, parsed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
@@ -25,6 +25,17 @@ pub struct Sharing {
     pub consents_to_consenters: bool,
     /// This owner's decisions, the latest last.
     pub decisions: Vec<Decision>,
+    /// The names by which a manifest that lags is told what to change.
+    pub names: ObjectNames,
+}
+
+/// The names of the objects around a channel.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ObjectNames {
+    /// The name of its `LedgerNetwork`.
+    pub network: String,
+    /// The names of that network's `Organization`s, by MSP id.
+    pub organizations: BTreeMap<MspId, String>,
 }
 
 impl Sharing {

@@ -34,6 +34,7 @@ mod nodes;
 mod ordering;
 mod policies;
 mod program;
+mod sharing;
 mod storage;
 
 use checker::Checker;
@@ -270,10 +271,7 @@ impl Checker {
             let message = format!("{RESERVED_NAME:?} is the organization of the orderers");
             self.problem(&object, "metadata.name", message);
         }
-        if spec.external.is_some() && spec.peers.replicas != 0 {
-            let message = "an external organization runs its own peers: set it to 0";
-            self.problem(&object, "spec.peers.replicas", message);
-        }
+        let peers = self.peers_here(&object, spec);
         let certificates = match &spec.certificates {
             Some(own) => self.certificates(&object, &network.spec, own),
             None => inherited,
@@ -295,7 +293,7 @@ impl Checker {
             block_source: spec.peers.block_source.unwrap_or_default(),
             name,
             msp_id: msp_id?,
-            peers: spec.peers.replicas,
+            peers,
             users,
             certificates: certificates?,
             node,
@@ -374,7 +372,8 @@ impl Checker {
         if let Some(batch) = batch {
             self.message_limits(network, (&object, &channel.spec), members, batch);
         }
-        let members = ChannelMembers::new(channel, &network.spec.ordering.msp_id, members);
+        let sharing = self.sharing(&object, &channel.spec, network, members);
+        let members = ChannelMembers::new(channel, &network.spec.ordering, members);
         self.policies(&object, &channel.spec, &members);
         let chaincodes = self.chaincodes(manifest, &name, &members, suite_of(network.spec.crypto));
         Some(Channel {
@@ -384,7 +383,7 @@ impl Checker {
             batch: batch?,
             policies: channel.spec.policies.clone(),
             acls: channel.spec.acls.clone(),
-            sharing: Default::default(),
+            sharing: sharing?,
             chaincodes: chaincodes?,
         })
     }

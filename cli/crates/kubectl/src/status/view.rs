@@ -237,7 +237,8 @@ fn nodes(
         let ledgers = orderer_ledgers(&name, &parts.channels);
         node(name, component::ORDERER, leads, ledgers, pods)
     });
-    let peers = parts.organizations.iter().flat_map(|organization| {
+    let own = parts.organizations.iter().filter(|member| member.spec.external.is_none());
+    let peers = own.flat_map(|organization| {
         let group = Group::Organization(organization.name_any());
         (0..organization.spec.peers.replicas).map(move |index| {
             let name = group.node(index);

@@ -13,6 +13,22 @@ pub(super) fn document(value: &Value) -> String {
     format!("---{}\n", block(value, 0))
 }
 
+/// A value on one line, in flow style. Its text cannot act on a terminal.
+pub fn flow(value: &Value) -> String {
+    match value {
+        Value::Object(fields) => {
+            let field =
+                |(name, value): (&String, &Value)| format!("{}: {}", scalar(name), flow(value));
+            format!("{{{}}}", fields.iter().map(field).collect::<Vec<_>>().join(", "))
+        }
+        Value::Array(items) => {
+            format!("[{}]", items.iter().map(flow).collect::<Vec<_>>().join(", "))
+        }
+        Value::String(text) => scalar(text),
+        other => other.to_string(),
+    }
+}
+
 /// What follows a key's colon: a space and a scalar, or indented lines.
 fn block(value: &Value, depth: usize) -> String {
     let begin = format!("\n{}", "  ".repeat(depth));
@@ -40,9 +56,15 @@ fn scalar(text: &str) -> String {
     if is_word {
         return text.to_owned();
     }
-    // JSON leaves these as they are; YAML forbids them or reads them as line breaks.
+    // JSON leaves these as they are. YAML forbids them or reads them as line breaks, or they reorder
+    // the text on a screen.
     let escape = |c: char| match c {
-        '\u{7f}'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}' => {
+        '\u{7f}'..='\u{9f}'
+        | '\u{2028}'..='\u{202e}'
+        | '\u{2066}'..='\u{2069}'
+        | '\u{feff}'
+        | '\u{fffe}'
+        | '\u{ffff}' => {
             format!("\\u{:04x}", u32::from(c))
         }
         _ => c.to_string(),

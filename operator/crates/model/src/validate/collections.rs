@@ -118,8 +118,11 @@ impl Checker {
             match members.msp_id(name) {
                 Some(msp_id) => drop(msp_ids.insert(msp_id)),
                 None => {
-                    let message =
-                        format!("{name:?} is not a member of Channel {:?}", members.channel);
+                    let message = format!(
+                        "{name:?} is not a member of Channel {:?}: {}",
+                        members.channel,
+                        members.remedy_for_name(name)
+                    );
                     self.waits(object, field, message);
                     complete = false;
                 }

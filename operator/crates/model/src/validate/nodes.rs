@@ -65,6 +65,7 @@ impl Checker {
         let inherited = &network.spec.node;
         let orderers = ("the orderers".to_owned(), &network.spec.ordering.node);
         let members = members.iter().filter(|one| channel.1.organizations.contains(&one.name));
+        let members = members.filter(|member| member.spec.external.is_none());
         let peers = members.map(|one| (format!("the peers of {}", one.name), &one.spec.peers.node));
         let limits = std::iter::once(orderers).chain(peers).map(|(whose, own)| {
             (node_settings::max_message_bytes(&merge(inherited, own).config), whose)

@@ -18,6 +18,10 @@ const USUAL_STAKE: u32 = 100;
 /// Fewer cannot outvote one that lies: n = 3f + 1 orderers survive f such.
 const LEAST_BFT: u32 = 4;
 
+/// The consensus types whose consenters several owners can run.
+const SHAREABLE: [ConsensusType; 3] =
+    [ConsensusType::Raft, ConsensusType::Bft, ConsensusType::ProofOfStake];
+
 impl Checker {
     pub(super) fn ordering(
         &mut self,
@@ -39,6 +43,7 @@ impl Checker {
             let message = "is that of the orderers here: a successor needs an MSP id of its own";
             self.problem(object, format!("{field}.external.mspId"), message);
         }
+        self.shared_ordering(object, ordering);
         let (raft, bft) = (self.raft(object, &ordering.raft), self.bft(object, &ordering.bft));
         let (paxos, work) =
             (self.paxos(object, &ordering.paxos), self.work(object, &ordering.work));
@@ -73,12 +78,40 @@ impl Checker {
         })
     }
 
+    /// The rules of an owner whose orderers are not a channel's only ones.
+    fn shared_ordering(&mut self, object: &ObjectId, ordering: &api::OrderingSpec) {
+        if !ordering.shared {
+            return;
+        }
+        if ordering.replicas > 0 && !SHAREABLE.contains(&ordering.consensus) {
+            let message = format!(
+                "only Raft, BFT and ProofOfStake can have consenters of several owners, not {}: \
+                 leave it out, or set replicas to 0",
+                ordering.consensus
+            );
+            self.problem(object, "spec.ordering.shared", message);
+        }
+        let Some(external) = &ordering.external else { return };
+        if external.hand_over {
+            let message = "a hand-over leaves no consenter here: leave it out, or leave out shared";
+            self.problem(object, "spec.ordering.external.handOver", message);
+        } else if external.msp_id == ordering.msp_id {
+            let message = format!(
+                "{:?} is the MSP id of the external orderers: give the orderers here one of their own",
+                ordering.msp_id
+            );
+            self.problem(object, "spec.ordering.mspId", message);
+        }
+    }
+
     /// The stake of each orderer.
     fn stakes(&mut self, object: &ObjectId, ordering: &api::OrderingSpec) -> Vec<u64> {
         let named = ordering.stake.orderers.iter().copied().chain(std::iter::repeat(USUAL_STAKE));
         let stakes: Vec<u64> = named.take(ordering.replicas as usize).map(u64::from).collect();
         let total: u64 = stakes.iter().sum();
-        if ordering.consensus != ConsensusType::ProofOfStake || ordering.replicas < LEAST_BFT {
+        // Only the channel knows the stakes of other owners.
+        let has_all = !ordering.shared && ordering.replicas >= LEAST_BFT;
+        if ordering.consensus != ConsensusType::ProofOfStake || !has_all {
             return stakes;
         }
         for (at, stake) in stakes.iter().enumerate().filter(|(_, stake)| **stake * 3 >= total) {
@@ -194,13 +227,19 @@ impl Checker {
 
 /// What is wrong with the number of orderers for their consensus type.
 fn wrong_number(ordering: &api::OrderingSpec) -> Option<String> {
+    if ordering.shared {
+        return None;
+    }
     let name = ordering.consensus;
     match (&ordering.external, ordering.replicas) {
-        (None, 0) => return Some("must be at least 1, unless external is set".to_owned()),
+        (None, 0) => {
+            return Some("must be at least 1, unless external or shared is set".to_owned());
+        }
         (Some(_), 0) => return None,
         (Some(external), _) if !external.hand_over => {
             return Some(
-                "an external ordering service runs its own orderers: set it to 0".to_owned(),
+                "an external ordering service runs its own orderers: set it to 0, or set shared"
+                    .to_owned(),
             );
         }
         _ => {}

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use weft_api::{ChannelSpec, OrganizationSpec};
+use weft_api::{ChannelSpec, OrderingSpec, OrganizationSpec};
 use weft_config::genesis::{
     ApplicationProfile, OrdererProfile, PolicyRule, ordering_policies, transacting_policies,
 };
@@ -22,8 +22,10 @@ use crate::problem::ObjectId;
 /// The organizations of a channel, as its policies name them.
 pub(super) struct ChannelMembers<'a> {
     pub(super) channel: &'a str,
-    /// The organization of the orderers.
-    orderer: &'a str,
+    /// The ordering service.
+    ordering: &'a OrderingSpec,
+    /// All organizations of the network, members or not.
+    known: Vec<&'a Object<OrganizationSpec>>,
     /// Members by name of their object.
     members: BTreeMap<&'a str, &'a OrganizationSpec>,
     /// Whether every organization that the channel names is there.
@@ -34,14 +36,41 @@ impl<'a> ChannelMembers<'a> {
     /// Those of `organizations` that the channel names.
     pub(super) fn new(
         channel: &'a Object<ChannelSpec>,
-        orderer: &'a str,
+        ordering: &'a OrderingSpec,
         organizations: &[&'a Object<OrganizationSpec>],
     ) -> ChannelMembers<'a> {
         let named = &channel.spec.organizations;
         let members = organizations.iter().filter(|one| named.contains(&one.name));
         let members: BTreeMap<_, _> = members.map(|one| (one.name.as_str(), &one.spec)).collect();
         let is_complete = named.iter().all(|name| members.contains_key(name.as_str()));
-        ChannelMembers { channel: &channel.name, orderer, members, is_complete }
+        let known = organizations.to_vec();
+        ChannelMembers { channel: &channel.name, ordering, known, members, is_complete }
+    }
+
+    /// Whether the manifest names an organization of orderers with this MSP id.
+    fn is_orderer(&self, msp_id: &str) -> bool {
+        let external = self.ordering.external.as_ref();
+        self.ordering.msp_id == msp_id || external.is_some_and(|it| it.msp_id == msp_id)
+    }
+
+    /// How the `Organization` of that name becomes a member.
+    pub(super) fn remedy_for_name(&self, name: &str) -> String {
+        let list = format!("add {name:?} to spec.organizations of the Channel");
+        if self.known.iter().any(|known| known.name == name) {
+            return list;
+        }
+        format!("if another owner runs it, add an Organization with `external: {{}}`, and {list}")
+    }
+
+    /// How the organization with that MSP id becomes a member.
+    fn remedy_for_id(&self, msp_id: &str) -> String {
+        match self.known.iter().find(|known| known.spec.msp_id == msp_id) {
+            Some(known) => self.remedy_for_name(&known.name),
+            None => format!(
+                "if another owner runs it, add an Organization with `mspId: {msp_id}` and \
+                 `external: {{}}`, and add its name to spec.organizations of the Channel"
+            ),
+        }
     }
 
     /// MSP id of the member whose object has that name.
@@ -63,6 +92,13 @@ impl<'a> ChannelMembers<'a> {
         organizations(policy).into_iter().filter(|id| !is_member(id)).collect()
     }
 
+    /// The MSP id in the path of a member's policy, if no member has it.
+    fn stranger_in<'p>(&self, path: &'p str) -> Option<&'p str> {
+        let (msp_id, _) = path.strip_prefix("/Channel/Application/")?.split_once('/')?;
+        let is_member = self.members.values().any(|member| member.msp_id == msp_id);
+        (!is_member && MspId::new(msp_id).is_ok()).then_some(msp_id)
+    }
+
     /// Whether the channel's config has a policy at that path.
     fn has_policy(&self, path: &str) -> bool {
         let application = ApplicationProfile::new(Vec::new()).policies;
@@ -79,7 +115,9 @@ impl<'a> ChannelMembers<'a> {
                 msp_id.is_some_and(|id| transacting_policies(&id).contains_key(*name))
             }
             [keys::CHANNEL, keys::ORDERER, id, name] => {
-                let msp_id = MspId::new(id).ok().filter(|_| *id == self.orderer);
+                // No manifest lists the organizations of other owners' consenters.
+                let may_order = self.ordering.shared || self.is_orderer(id);
+                let msp_id = MspId::new(id).ok().filter(|_| may_order);
                 msp_id.is_some_and(|id| ordering_policies(&id).contains_key(*name))
             }
             _ => false,
@@ -112,7 +150,7 @@ impl Checker {
             match rule {
                 Some(PolicyRule::Signature(policy)) => {
                     let strangers = members.strangers(&policy).into_iter();
-                    let strangers = strangers.filter(|id| id != members.orderer).collect();
+                    let strangers = strangers.filter(|id| !members.is_orderer(id)).collect();
                     self.strangers(object, field, members, strangers);
                 }
                 Some(PolicyRule::ImplicitMeta { sub_policy, .. }) => {
@@ -202,7 +240,9 @@ impl Checker {
                 keys::APPLICATION,
                 known.join(", ")
             );
-            self.problem(object, field, message);
+            let remedy = members.stranger_in(path).map(|id| members.remedy_for_id(id));
+            let remedy = remedy.map(|remedy| format!(": {remedy}")).unwrap_or_default();
+            self.problem(object, field, message + &remedy);
         }
         is_known
     }
@@ -219,8 +259,9 @@ impl Checker {
             let channel = members.channel;
             let known: Vec<_> = members.members.values().map(|one| one.msp_id.as_str()).collect();
             let message = format!(
-                "{id} is not the MSP id of a member of Channel {channel:?}; those are {}",
-                known.join(", ")
+                "{id} is not the MSP id of a member of Channel {channel:?}; those are {}: {}",
+                known.join(", "),
+                members.remedy_for_id(id)
             );
             self.waits(object, field, message);
         }

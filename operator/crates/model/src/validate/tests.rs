@@ -344,8 +344,27 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
         (
             "an external organization",
             "mspId: Org2MSP",
-            "mspId: Org2MSP\n  external: {bundleRef: {name: a}}",
+            "mspId: Org2MSP\n  external: {}\n  peers: {replicas: 2}",
         ),
+        (
+            "anchorPeers go with",
+            "mspId: Org2MSP",
+            "mspId: Org2MSP\n  external: {anchorPeers: ['a:1']}",
+        ),
+        ("only Raft, BFT and", "consensus: Raft", "consensus: Paxos\n    shared: true"),
+        (
+            "a hand-over leaves",
+            "replicas: 3",
+            "shared: true\n    external: {mspId: A, bundleRef: {name: a}, endpoints: ['a:1'], \
+             handOver: true}",
+        ),
+        (
+            "each owner's orderers",
+            "replicas: 3",
+            "shared: true\n    external: {mspId: OrdererMSP, bundleRef: {name: a}, endpoints: ['a:1']}",
+        ),
+        ("set exactly one of approve", "[org1, org2]", "[org1, org2]\n  decisions: [{}]"),
+        ("at must be set", "[org1, org2]", "[org1, org2]\n  decisions: [{remove: Org2MSP}]"),
         ("a console needs a login", "mspId: Org2MSP", "mspId: Org2MSP\n  console: {}"),
         (
             "a console reads from",
