@@ -4,23 +4,52 @@
 //! not read at all; version 0 is that of a new one. A group that is written loses what the update does
 //! not list (Fabric: `common/configtx/update.go`, `computeDeltaSet`).
 
+mod headlines;
+
 use std::collections::BTreeMap;
 
 use prost::Message as _;
 use serde_json::Value;
 use weft_config::inspect::{self, GroupView};
-use weft_config::keys;
+use weft_config::{Bundle, keys};
+use weft_model::text::counted;
 use weft_protos::common::{Config, ConfigGroup, ConfigUpdate};
 use weft_protos::msp::{FabricMspConfig, MspConfig};
 use weft_types::ChannelId;
 
-/// Every change, one a line, organizations first. Without the `current` config it is unknown what a group
-/// loses: then the line says what it keeps.
+/// The update's [`purposes`], and then every change, one a line, organizations first. Without the
+/// `current` config there are no purposes, and it is unknown what a group loses: then the line says what
+/// it keeps.
 pub fn describe(
     channel: &ChannelId,
     update: &ConfigUpdate,
     current: Option<&Config>,
 ) -> Vec<String> {
+    let before = current.and_then(|config| Bundle::new(channel.clone(), config.clone()).ok());
+    let mut lines = before
+        .and_then(|before| Some(purposes(&before, &before.preview(update).ok()?.config)))
+        .unwrap_or_default();
+    let others = and_more(lines.len().saturating_sub(1));
+    if let Some(first) = lines.first_mut() {
+        first.push_str(&others);
+    }
+    lines.extend(details(channel, update, current));
+    lines
+}
+
+/// What the change of a config to `after` is for, in plain words, a line for each purpose. There is
+/// none if `after` is not valid.
+pub fn purposes(before: &Bundle, after: &Config) -> Vec<String> {
+    let after = Bundle::new(before.channel_id().clone(), after.clone());
+    after.map(|after| headlines::between(before, &after)).unwrap_or_default()
+}
+
+/// The end of a first line, which lists show alone.
+pub(crate) fn and_more(changes: usize) -> String {
+    if changes == 0 { String::new() } else { format!(" (and {})", counted(changes, "more change")) }
+}
+
+fn details(channel: &ChannelId, update: &ConfigUpdate, current: Option<&Config>) -> Vec<String> {
     let view = |group: &Option<ConfigGroup>| {
         let config = Config { channel_group: group.clone(), ..Config::default() };
         let mut view = inspect::view(channel, &config).channel?;
@@ -193,10 +222,12 @@ mod tests {
             edit::remove_application_org(config, "Org3MSP").unwrap();
         });
         let lines = describe(&channel, &update, Some(&before));
-        assert_eq!(lines.len(), 2, "{lines:?}");
-        assert_eq!(lines[0], "remove member organization Org3MSP");
+        assert_eq!(lines.len(), 4, "{lines:?}");
+        assert_eq!(lines[0], "remove member Org3MSP (and 1 more change)");
+        assert!(lines[1].starts_with("set the batch to a timeout of 7s"), "{lines:?}");
+        assert_eq!(lines[2], "remove member organization Org3MSP");
         assert!(
-            lines[1].starts_with("set /Channel/Orderer/BatchTimeout") && lines[1].contains("7s")
+            lines[3].starts_with("set /Channel/Orderer/BatchTimeout") && lines[3].contains("7s")
         );
         let blind = describe(&channel, &update, None);
         assert!(
@@ -219,12 +250,29 @@ mod tests {
             outer.config = msp.encode_to_vec().into();
             value.value = outer.encode_to_vec().into();
         });
-        let mut lines = describe(&channel, &update, Some(&before));
+        let mut lines = details(&channel, &update, Some(&before));
         lines.sort();
         let said: Vec<&str> =
             lines.iter().filter_map(|line| Some(line.split_once(':')?.0)).collect();
         let added = |field| format!("add to /Channel/Application/Org2MSP/MSP.{field}");
         assert_eq!(said, ["revocationLists", "tlsRootCerts"].map(added));
+    }
+
+    #[test]
+    fn a_change_of_roles_beside_a_revocation_is_not_hidden() {
+        let network = Network::new(1, 1);
+        let bundle = network.bundle("supply");
+        let mut org = network.org(1).clone();
+        org.revoke(&[network.org(1).client.certificate().clone()]);
+        let mut msp = org.msp_config();
+        let roles = msp.fabric_node_ous.as_mut().unwrap();
+        roles.admin_ou_identifier.as_mut().unwrap().certificate = org.ca.certificate().pem().into();
+        let mut after = bundle.config().clone();
+        edit::set_msp(&mut after, &org.msp_id, &msp).unwrap();
+        assert_eq!(
+            purposes(&bundle, &after),
+            ["change the revocation lists and the administrators, roles or other rules of Org1MSP"]
+        );
     }
 
     #[test]
@@ -235,7 +283,10 @@ mod tests {
         });
         assert_eq!(
             describe(&channel, &update, Some(&before)),
-            ["let policy Org1MSP/Admins decide on changes of /Channel/Application"]
+            [
+                "change who may change /Channel/Application",
+                "let policy Org1MSP/Admins decide on changes of /Channel/Application"
+            ]
         );
     }
 

@@ -56,7 +56,10 @@ pub fn same(
     by_name(one) == by_name(other)
 }
 
-fn by_name(package: Option<&CollectionConfigPackage>) -> BTreeMap<&str, &StaticCollectionConfig> {
+/// The collections of a definition, by name.
+pub(crate) fn by_name(
+    package: Option<&CollectionConfigPackage>,
+) -> BTreeMap<&str, &StaticCollectionConfig> {
     let configs = package.into_iter().flat_map(|package| &package.config);
     let payloads = configs.filter_map(|config| config.payload.as_ref());
     payloads.map(|Payload::StaticCollectionConfig(one)| (one.name.as_str(), one)).collect()

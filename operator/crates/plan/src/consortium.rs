@@ -20,17 +20,23 @@
 //! | [`statements`] | the newest statement of each member, and this owner's next ones |
 //! | [`definitions`] | the same for chaincodes' definitions, which are approved on the ledger |
 //! | [`words`] | what a proposed definition changes |
+//! | [`ledger_spec`] | a config as a manifest would write it |
 //! | [`lines`] | the lines that bring a manifest up to the ledger |
+//! | [`risks`] | changes that leave too few endorsers or administrators |
 //! | [`tolerance`] | whose failure a channel survives |
 
 pub mod change;
 pub mod consent;
 pub mod definitions;
 pub mod docket;
+#[cfg(test)]
+pub(crate) mod fixture;
+pub mod ledger_spec;
 pub mod lines;
 pub mod lockout;
 pub mod record;
 pub mod review;
+pub mod risks;
 pub mod seating;
 pub mod settings;
 pub mod statements;

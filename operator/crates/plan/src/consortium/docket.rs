@@ -101,6 +101,13 @@ pub(super) fn opens(stance: Stance) -> bool {
 }
 
 impl Proposal {
+    /// A change with the valid ones of these signatures, before anybody has a stance on it.
+    pub fn of(bundle: &Bundle, change: Change, signed: SignedUpdate, now: Timestamp) -> Proposal {
+        let mut proposal = Proposal { change, stances: BTreeMap::new(), updates: BTreeMap::new() };
+        proposal.add_signatures(bundle, signed, now);
+        proposal
+    }
+
     /// Its id.
     pub fn id(&self) -> &ProposalId {
         self.change.id()
