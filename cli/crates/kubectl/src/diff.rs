@@ -9,15 +9,17 @@ mod schema_tests;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cluster::{Facts, Ledger};
+use cluster::{Facts, Ledger, Records};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::DynamicObject;
 use kube::core::object::HasSpec;
 use kube::core::{ApiResource, GroupVersionKind};
 use kube::{Api, ResourceExt};
 use serde_json::Value;
+use weft_api::ManifestRecord;
 use weft_cli::call::Wanted;
 use weft_cli::network::DiffArgs;
 use weft_cli::{CommandError, Output, put};
@@ -28,7 +30,7 @@ use weft_model::text::report;
 use weft_model::{Channel, Network, Place, Problem};
 use weft_objects::identity::bundle;
 use weft_objects::names::Group;
-use weft_plan::diff::{compare, compare_written};
+use weft_plan::diff::{LAST_APPLIED, compare, compare_written};
 use weft_plan::preview::{Effect, Plan};
 
 use super::context::Context;
@@ -68,8 +70,9 @@ async fn plan(context: &Context, given: Reading) -> Result<Plan, CommandError> {
     Ok(plan)
 }
 
-async fn plan_networks(context: &Context, given: Manifest) -> Result<Plan, CommandError> {
+async fn plan_networks(context: &Context, mut given: Manifest) -> Result<Plan, CommandError> {
     let objects = Objects::read(context).await?;
+    keep_decisions(&mut given, &objects.channels);
     let live = Manifest {
         networks: specs(&objects.networks),
         organizations: specs(&objects.organizations),
@@ -95,6 +98,18 @@ async fn plan_networks(context: &Context, given: Manifest) -> Result<Plan, Comma
         networks.push(cluster::network(before, &network, &facts));
     }
     Ok(compare(&live, &next, Place::Cluster, &networks))
+}
+
+/// Commands add decisions to a Channel, and `kubectl apply` keeps a field that it has never set.
+fn keep_decisions(given: &mut Manifest, live: &[weft_api::Channel]) {
+    for channel in given.channels.iter_mut().filter(|channel| channel.spec.decisions.is_empty()) {
+        let Some(live) = live.iter().find(|live| live.name_any() == channel.name) else { continue };
+        let applied = live.annotations().get(LAST_APPLIED);
+        let applied = applied.and_then(|text| serde_json::from_str::<Value>(text).ok());
+        if applied.is_none_or(|applied| applied["spec"]["decisions"].is_null()) {
+            channel.spec.decisions.clone_from(&live.spec.decisions);
+        }
+    }
 }
 
 fn refuse(plan: &mut Plan, problems: &[Problem]) {
@@ -177,7 +192,12 @@ async fn facts(
         .iter()
         .map(|one| (Group::Organization(one.name.clone()), &one.msp_id, one.external.as_ref()));
     for (group, msp_id, external) in std::iter::once(ordering).chain(members) {
-        let name = external.map_or_else(|| group.msp(), |one| one.bundle_ref.name.clone());
+        let name = match external.map(|external| &external.bundle_ref) {
+            None => group.msp(),
+            Some(Some(bundle)) => bundle.name.clone(),
+            // Only the ledger has its MSP.
+            Some(None) => continue,
+        };
         let map = context.api::<ConfigMap>().get_opt(&name).await;
         let map = map.map_err(ClusterError::at(format!("read ConfigMap {name}")))?;
         facts.msps.extend(map.and_then(|map| bundle::parse(&map.data?).ok()));
@@ -195,8 +215,24 @@ async fn facts(
             let ledger = ledger(context, channel).await.map_err(|error| report(&*error));
             facts.ledgers.insert(channel.id.clone(), ledger);
         }
+        let records = Records {
+            channel: status.and_then(|status| status.record.clone()),
+            chaincodes: chaincode_records(objects, channel),
+        };
+        facts.records.insert(channel.id.clone(), records);
     }
     Ok(facts)
+}
+
+/// The records of a channel's chaincodes, by their names on the channel.
+fn chaincode_records(objects: &Objects, channel: &Channel) -> BTreeMap<String, ManifestRecord> {
+    let own =
+        objects.chaincodes.iter().filter(|object| object.spec.channel_ref == channel.id.as_str());
+    let records = own.filter_map(|object| {
+        let name = object.spec.name.clone().unwrap_or_else(|| object.name_any());
+        Some((name, object.status.as_ref()?.record.clone()?))
+    });
+    records.collect()
 }
 
 async fn ledger(context: &Context, channel: &Channel) -> Result<Ledger, CommandError> {

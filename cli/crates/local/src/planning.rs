@@ -28,6 +28,7 @@ use super::layout::ORDERING;
 use super::nodes::Node;
 use super::process::Program as Process;
 use super::programs;
+use super::records;
 use super::runner::Runner;
 use super::state::package_name;
 
@@ -59,7 +60,7 @@ impl Runner {
     }
 
     /// The part of a plan that forbids the whole run. Failures of unchanged channels and chaincodes do
-    /// not block the change.
+    /// not block the change, and neither does a proposal that waits for other owners.
     pub(super) fn obstacles(&self, plan: &Plan, recorded: Option<&Recorded>) -> Plan {
         let without_contracts =
             |channel: &Channel| Channel { chaincodes: Vec::new(), ..channel.clone() };
@@ -160,7 +161,11 @@ impl Runner {
         let peers = self.running(self.nodes_of(NodeKind::Peer));
         let access = self.ledger_access();
         let mut definitions = BTreeMap::new();
+        let mut kept = BTreeMap::new();
         for Chaincode { name, .. } in &channel.chaincodes {
+            if let Some(record) = records::chaincode(&self.layout, &channel.id, name) {
+                kept.insert(name.clone(), record);
+            }
             let definition = match chaincode::committed(&access, &peers, &channel.id, name).await {
                 Ok(Some(committed)) => Definition::Committed(Box::new(committed)),
                 Ok(None) => continue,
@@ -171,7 +176,7 @@ impl Runner {
             };
             definitions.insert(name.clone(), definition);
         }
-        Ledger { config, definitions }
+        Ledger { config, definitions, records: kept }
     }
 
     /// Whether the fixed fields of a recorded chaincode were committed. A manifest is recorded before
@@ -186,15 +191,22 @@ impl Runner {
 
     async fn config_facts(&self, channel: &Channel) -> Config {
         let access = self.ledger_access();
-        let orderers = self.running(self.nodes_of(NodeKind::Orderer).chain(&self.leaving));
-        let Ok(current) = channel::current_config(&access, &orderers, &channel.id).await else {
+        let mut nodes = self.running(self.nodes_of(NodeKind::Orderer).chain(&self.leaving));
+        // The orderers here may be none, or no consenters yet.
+        if self.network.ordering.shared {
+            nodes.extend(self.running(self.nodes_of(NodeKind::Peer)));
+        }
+        let Ok(current) = channel::current_config(&access, &nodes, &channel.id).await else {
             return Config::Unknown("no orderer returns its config".to_owned());
         };
         let (access, signers) = self.signers(access, channel, Some(&current));
         let names = std::iter::once(ORDERING).chain(signers.iter().map(String::as_str));
         let admins = names.filter_map(|name| Some(access.admin(name)?.signer.clone())).collect();
+        let record = records::channel(&self.layout, &channel.id);
         match self.desired_channel(channel) {
-            Ok(desired) => Config::Known(Box::new(KnownConfig { current, desired, admins })),
+            Ok(desired) => {
+                Config::Known(Box::new(KnownConfig { current, desired, admins, record }))
+            }
             Err(error) => Config::Refused(report(&error)),
         }
     }

@@ -121,7 +121,8 @@ impl Runner {
                 return Err(LocalError::Impossible(obstacles));
             }
             if recorded.is_some() {
-                let steps = plan.entries.iter().filter(|entry| entry.effect == Effect::Changes);
+                let is_step = |effect| matches!(effect, Effect::Changes | Effect::Proposed);
+                let steps = plan.entries.iter().filter(|entry| is_step(entry.effect));
                 steps.for_each(|step| draft.progress.planned(&step.to_string()));
             }
         }

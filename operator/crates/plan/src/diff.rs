@@ -4,7 +4,7 @@
 //!
 //! | Part | Module | Comes from |
 //! | --- | --- | --- |
-//! | the steps: certificates, nodes, config updates, definitions | `steps` | [`NetworkFacts`] |
+//! | the steps: certificates, nodes, config updates, definitions | `steps`, `updates`, `definitions` | [`NetworkFacts`] |
 //! | warnings about stored data | `warnings` | the two validated networks, and the ledgers |
 //! | a line for every changed field | `objects`, `fields` | the schemas of the kinds |
 //!
@@ -13,13 +13,17 @@
 
 mod consequences;
 mod defaults;
+mod definitions;
 mod fields;
 mod groups;
 mod network_facts;
 mod objects;
+#[cfg(test)]
+mod shared_tests;
 mod steps;
 #[cfg(test)]
 mod tests;
+mod updates;
 mod warnings;
 
 use weft_model::Place;
@@ -29,7 +33,7 @@ pub use network_facts::{
     Config, Definition, KnownConfig, Ledger, NetworkFacts, NodeFacts, NodeState,
 };
 use objects::ObjectChanges;
-pub use objects::compare_written;
+pub use objects::{LAST_APPLIED, compare_written};
 use steps::Steps;
 
 use crate::preview::Plan;

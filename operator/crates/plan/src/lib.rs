@@ -19,7 +19,7 @@
 //! | [`indexes`] | how the peers' indexes differ from each other, and from a package's |
 //! | [`revision`] | the definition that follows the committed one |
 //! | [`restore`] | what tells one request for a restore from another |
-//! | [`preview`] | a plan's lines, and those of config updates and definitions |
+//! | [`preview`] | a plan's lines |
 //! | [`diff`] | the plan of a change from one manifest to another |
 
 pub mod chaincode;

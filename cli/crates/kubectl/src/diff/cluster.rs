@@ -6,13 +6,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use weft_api::ManifestRecord;
 use weft_config::Bundle;
 use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::pki::{self, RootUse};
 use weft_model::text::report;
 use weft_model::{
-    self as model, Channel, Fixed, Network, Organization, Place, Problem, RESERVED_NAME, quantity,
+    self as model, Certificates, Channel, Fixed, Network, Organization, Place, Problem,
+    RESERVED_NAME, quantity,
 };
 use weft_msp::SigningIdentity;
 use weft_objects::names::Group;
@@ -35,6 +37,16 @@ pub(super) struct Facts {
     pub admins: BTreeMap<MspId, Arc<SigningIdentity>>,
     /// The channels that were created, or why they cannot be read.
     pub ledgers: BTreeMap<ChannelId, Result<Ledger, String>>,
+    /// What the operator has recorded of each channel's objects.
+    pub records: BTreeMap<ChannelId, Records>,
+}
+
+/// The records in the status of a Channel and of its Chaincodes.
+#[derive(Clone, Default)]
+pub(super) struct Records {
+    pub channel: Option<ManifestRecord>,
+    /// By the name on the channel.
+    pub chaincodes: BTreeMap<String, ManifestRecord>,
 }
 
 /// A channel as a peer has it.
@@ -46,8 +58,8 @@ pub(super) struct Ledger {
 
 impl Facts {
     pub(super) fn at(namespace: &str, now: Timestamp) -> Facts {
-        let (msps, admins, ledgers) = Default::default();
-        Facts { namespace: namespace.to_owned(), now, msps, admins, ledgers }
+        let (msps, admins, ledgers, records) = Default::default();
+        Facts { namespace: namespace.to_owned(), now, msps, admins, ledgers, records }
     }
 }
 
@@ -166,13 +178,14 @@ fn with_plain_amounts(node: &Node) -> Node {
 /// `None` for a channel that is not created yet.
 fn ledger(network: &Network, channel: &Channel, facts: &Facts) -> Option<diff::Ledger> {
     let mut definitions = BTreeMap::new();
+    let records = facts.records.get(&channel.id).cloned().unwrap_or_default();
     let config = match facts.ledgers.get(&channel.id)? {
         Ok(ledger) => {
             for (name, committed) in &ledger.definitions {
                 let definition = Definition::Committed(Box::new(committed.clone()));
                 definitions.insert(name.clone(), definition);
             }
-            config(network, channel, &ledger.config, facts)
+            config(network, channel, &ledger.config, records.channel, facts)
         }
         Err(why) => {
             for chaincode in &channel.chaincodes {
@@ -182,20 +195,29 @@ fn ledger(network: &Network, channel: &Channel, facts: &Facts) -> Option<diff::L
             Config::Unknown(why.clone())
         }
     };
-    Some(diff::Ledger { config, definitions })
+    Some(diff::Ledger { config, definitions, records: records.chaincodes })
 }
 
-fn config(network: &Network, channel: &Channel, current: &Bundle, facts: &Facts) -> Config {
-    if network.ordering.external.is_some() {
-        return Config::Foreign;
-    }
+fn config(
+    network: &Network,
+    channel: &Channel,
+    current: &Bundle,
+    record: Option<ManifestRecord>,
+    facts: &Facts,
+) -> Config {
     let desired = match desired(network, channel, facts) {
         Ok(desired) => desired,
         Err(msp_id) => return Config::Unknown(format!("there is no MSP of {msp_id} yet")),
     };
-    let signers = std::iter::once(&network.ordering.msp_id).chain(desired.members.keys());
+    // A member that the manifest no longer lists signs its removal.
+    let is_member = |msp_id: &&MspId| {
+        desired.members.contains_key(*msp_id)
+            || current.application().is_some_and(|group| group.org_of(msp_id).is_some())
+    };
+    let signers =
+        std::iter::once(&network.ordering.msp_id).chain(facts.admins.keys().filter(is_member));
     let admins = signers.filter_map(|msp_id| facts.admins.get(msp_id).cloned()).collect();
-    Config::Known(Box::new(KnownConfig { current: current.clone(), desired, admins }))
+    Config::Known(Box::new(KnownConfig { current: current.clone(), desired, admins, record }))
 }
 
 /// The channel as it should be, without the certificates of its orderers: a manifest changes none.
@@ -210,7 +232,12 @@ pub(super) fn desired(
     let ordering = &network.ordering;
     let mut members = BTreeMap::new();
     for one in channel.organizations.iter().filter_map(|name| network.organization(name)) {
-        let msp = facts.msps.get(&one.msp_id).cloned().or_else(|| stand_in(one, facts.now));
+        let msp = facts.msps.get(&one.msp_id).cloned();
+        let msp = match &one.external {
+            None => msp.or_else(|| stand_in(&one.msp_id, &one.certificates, facts.now)),
+            Some(external) if external.bundle_ref.is_some() => msp,
+            Some(_) => continue,
+        };
         let msp = msp.ok_or_else(|| one.msp_id.clone())?;
         let own = peers(network, one, facts);
         let member = DesiredMember::new(msp, own.iter().map(Node::endpoint), one.external.as_ref());
@@ -228,16 +255,25 @@ pub(super) fn desired(
         }
         _ => orderer(node),
     };
-    let orderer_msp = facts.msps.get(&ordering.msp_id).ok_or_else(|| ordering.msp_id.clone())?;
+    let orderer_msp = match facts.msps.get(&ordering.msp_id) {
+        Some(published) => Some(published.clone()),
+        // An owner that has had no orderers so far has no CAs for them.
+        None if ordering.shared || ordering.external.is_some() => {
+            stand_in(&ordering.msp_id, &ordering.certificates, facts.now)
+        }
+        None => None,
+    };
+    let orderer_msp = orderer_msp.ok_or_else(|| ordering.msp_id.clone())?;
     let orderers = orderers(network, facts).iter().map(orderer).collect();
-    Ok(DesiredChannel::new(ordering, channel, orderer_msp.clone(), orderers, members))
+    Ok(DesiredChannel::new(ordering, channel, orderer_msp, orderers, members))
 }
 
 /// An MSP in place of the one that the operator will make for a new organization.
-fn stand_in(organization: &Organization, now: Timestamp) -> Option<FabricMspConfig> {
-    let Organization { msp_id, certificates, external: None, .. } = organization else {
-        return None;
-    };
+fn stand_in(
+    msp_id: &MspId,
+    certificates: &Certificates,
+    now: Timestamp,
+) -> Option<FabricMspConfig> {
     let root = |use_| pki::make_root(pki::ca_name(msp_id, use_, 0), use_, now, certificates).ok();
     pki::define_msp(msp_id, &pki::msp_parts(&root(RootUse::Identity)?, &root(RootUse::Tls)?)).ok()
 }

@@ -97,7 +97,7 @@ fn the_plan_names_restarts_updates_signers_and_refusals() {
     check(
         &LIVE.replace("[org1, org2]", "[org1]"),
         &[
-            "channel supply: config update: remove member Org2MSP; needs signatures of Org2MSP",
+            "channel supply: config update: remove member Org2MSP; signed by Org1MSP, Org2MSP",
             "channel supply: remove \"org2\" from spec.organizations; it can no longer read or write the channel",
         ],
     );
@@ -140,6 +140,21 @@ fn the_plan_names_restarts_updates_signers_and_refusals() {
              peers get the private values, also earlier ones",
         ],
     );
+}
+
+#[test]
+fn a_change_that_a_partner_has_to_sign_is_proposed() {
+    let shared = LIVE.replace("mspId: Org2MSP", "mspId: Org2MSP, external: {}");
+    let edited = shared.replace("[org1, org2]", "[org1, org2], policies: {admins: ANY Admins}");
+    let mut facts = running();
+    facts.admins.retain(|msp_id, _| msp_id.as_str() != "Org2MSP");
+    let found = cluster::network(Some(&network_of(&shared)), &network_of(&edited), &facts);
+    let [live, next] = [&shared, &edited].map(|text| Manifest::parse(text).unwrap());
+    let plan = compare(&live, &next, Place::Cluster, &[found]);
+    let expected = "channel supply: config update: set the policy Admins to ANY Admins; proposed here, \
+                    needs signatures of Org2MSP";
+    assert_eq!(plan.entries[0].to_string(), expected);
+    assert_eq!(plan.to_json()["steps"][0]["effect"], "unsigned");
 }
 
 #[test]
@@ -187,6 +202,17 @@ async fn one_object_is_compared_among_those_of_the_cluster_and_nothing_is_writte
     let renamed = told(&server, &second.replace("Org2MSP", "OtherMSP")).await;
     assert!(renamed.starts_with("Organization \"org2\": refused: spec.mspId: "), "{renamed}");
     assert_eq!(server.writes().len(), written);
+}
+
+#[tokio::test]
+async fn a_file_without_decisions_keeps_those_that_commands_have_added() {
+    let decided = "[org1, org2], decisions: [{approve: abcdefghijklmnopqrst}]";
+    let server = serving(&LIVE.replace("[org1, org2]", decided));
+    let plan = told(&server, LIVE).await;
+    assert!(!plan.contains("spec.decisions"), "{plan}");
+    let plan =
+        told(&server, &LIVE.replace("[org1, org2]", &decided.replace("approve", "reject"))).await;
+    assert!(plan.contains("set spec.decisions[0].reject"), "{plan}");
 }
 
 #[tokio::test]

@@ -74,6 +74,19 @@ fn on_ledgers(change: &FieldChange) -> Option<&'static str> {
         }
         ("spec.organizations", Include(_)) => "it can read the channel's whole ledger",
         ("spec.organizations", Exclude(_)) => "it can no longer read or write the channel",
+        ("spec.external", Add) => "its peers here stop, and its administrator no longer signs here",
+        ("spec.standingConsent", Set { value, .. }) if value.is_null() => {
+            "other owners' changes of their consenters wait for an approval here"
+        }
+        ("spec.standingConsent", _) => {
+            "other owners' changes of their consenters are signed here without a question"
+        }
+        ("spec.decisions.approve", Set { value, .. }) if !value.is_null() => {
+            "the administrators here sign that proposal"
+        }
+        ("spec.decisions.reject", Set { value, .. }) if !value.is_null() => {
+            "that proposal is rejected, or withdrawn if it is this owner's"
+        }
         ("spec.policies.weftValidationV1", Set { value, .. }) if *value == true => {
             "this cannot be undone"
         }

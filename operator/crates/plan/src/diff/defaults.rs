@@ -76,6 +76,9 @@ fn inherited(manifest: &Manifest) -> Manifest {
         if let Some(console) = &mut spec.console {
             console.limits.get_or_insert_default();
         }
+        if spec.external.is_some() {
+            spec.peers.replicas = 0;
+        }
         let Some(network) = network_of(&spec.network_ref) else { continue };
         spec.peers.node = inherit_node(&network.spec.node, &spec.peers.node);
         spec.certificates.get_or_insert_with(|| network.spec.certificates.clone());

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use weft_api::ManifestRecord;
 use weft_config::Bundle;
 use weft_model::Network;
 use weft_model::channel_config::DesiredChannel;
@@ -96,14 +97,14 @@ pub struct Ledger {
     pub config: Config,
     /// The definitions of its chaincodes, by name. A chaincode that was never committed is absent.
     pub definitions: BTreeMap<String, Definition>,
+    /// The records of its chaincodes' manifests, by name.
+    pub records: BTreeMap<String, ManifestRecord>,
 }
 
 /// The config of a channel.
 pub enum Config {
     /// A node has returned it.
     Known(Box<KnownConfig>),
-    /// Another owner manages it.
-    Foreign,
     /// The present or the wanted config is not known, for this reason.
     Unknown(String),
     /// The wanted config cannot be made, for this reason.
@@ -118,6 +119,8 @@ pub struct KnownConfig {
     pub desired: DesiredChannel,
     /// The administrators who sign here, the orderers' first.
     pub admins: Vec<Arc<SigningIdentity>>,
+    /// The record of the channel's manifest, which tells an edit from a manifest that lags.
+    pub record: Option<ManifestRecord>,
 }
 
 /// The definition of a chaincode.

@@ -13,7 +13,7 @@ use super::fields::{FieldChange, FieldEdit, changes};
 use crate::preview::Plan;
 
 /// The annotation in which `kubectl apply` keeps the object that it last applied.
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The schemas of the specs in a manifest, by kind.
 static SCHEMAS: LazyLock<Value> = LazyLock::new(|| {

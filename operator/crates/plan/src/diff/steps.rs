@@ -1,24 +1,26 @@
 //! The steps by which a network follows its new manifest, in the order in which they are taken.
 
-use std::sync::Arc;
-
+use weft_api::ExternalOrganization;
 use weft_model::channel_config::Edit;
 use weft_model::{Chaincode, Channel, Network, Place, Program};
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_types::MspId;
 
+use super::definitions::Defining;
 use super::fields::{FieldEdit, shown};
 use super::groups::{Group, groups};
-use super::network_facts::{Config, Definition, NetworkFacts, NodeFacts, NodeState};
+use super::network_facts::{Config, Definition, Ledger, NetworkFacts, NodeFacts, NodeState};
 use super::objects::ObjectChanges;
+use super::updates;
 use crate::error::PlanError;
 use crate::indexes::left_out_between;
 use crate::preview::{Effect, Plan};
 use crate::revision::{Revision, revision};
-use crate::signatures::Signatories;
 
 /// The fields of a chaincode that make another program in a cluster.
 const PROGRAM_FIELDS: [&str; 4] = ["spec.version", "spec.image", "spec.package", "spec.shared"];
+/// The fields that name a chaincode's code.
+const CODE_FIELDS: [&str; 4] = ["spec.command", "spec.image", "spec.package", "spec.source"];
 /// The fields that make other pods of the same program.
 const POD_FIELDS: [&str; 4] = ["spec.env", "spec.resources", "spec.pod", "spec.indexes"];
 
@@ -120,23 +122,69 @@ impl Steps<'_> {
 
     fn channel(&self, plan: &mut Plan, channel: &Channel) {
         let subject = format!("channel {}", channel.id);
-        match self.facts.ledgers.get(&channel.id).map(|ledger| &ledger.config) {
-            None => {
-                plan.change(&subject, format!("create it for {}", channel.organizations.join(", ")))
-            }
-            Some(Config::Known(config)) => {
-                let admins = config.admins.iter().map(Arc::as_ref).collect();
-                let signatories = Signatories { admins, now: self.facts.now };
-                plan.update_channel(&config.current, &config.desired, &signatories);
-            }
-            Some(Config::Foreign) => {}
-            Some(Config::Refused(why)) => plan.add(&subject, Effect::Refused, why),
-            Some(Config::Unknown(why)) => {
-                plan.add(&subject, Effect::Unknown, why);
+        match self.facts.ledgers.get(&channel.id) {
+            None => self.new_channel(plan, &subject, channel),
+            Some(ledger) => self.update_channel(plan, &subject, channel, ledger),
+        }
+        let ordering = &self.facts.after.ordering;
+        if ordering.shared && ordering.replicas > 0 && !channel.sharing.consents_to_consenters {
+            let text = "warning: spec.standingConsent is not set, so another owner's new consenter, \
+                        key or CA waits for an approval here: set it to Consenters";
+            plan.change(&subject, text);
+        }
+    }
+
+    fn new_channel(&self, plan: &mut Plan, subject: &str, channel: &Channel) {
+        let network = &self.facts.after;
+        let names = |is_meant: fn(Option<&ExternalOrganization>) -> bool| {
+            let members =
+                channel.organizations.iter().filter_map(|name| network.organization(name));
+            let members = members.filter(|member| is_meant(member.external.as_ref()));
+            members.map(|member| member.name.as_str()).collect::<Vec<_>>().join(", ")
+        };
+        if !channel.sharing.is_founder() {
+            let own = names(|external| external.is_none());
+            return plan.change(subject, format!("join it once its members have admitted {own}"));
+        }
+        // The MSP of a partner without a bundle comes with its answer to an invitation.
+        let founders = names(|external| external.is_none_or(|found| found.bundle_ref.is_some()));
+        let invited = names(|external| external.is_some_and(|found| found.bundle_ref.is_none()));
+        if founders.is_empty() || network.ordering.replicas == 0 {
+            let text = "a new channel needs a member and an orderer here; to join another owner's \
+                        channel, use `weft member join`";
+            plan.add(subject, Effect::Refused, text);
+        } else if invited.is_empty() {
+            plan.change(subject, format!("create it for {founders}"));
+        } else {
+            let text = format!("create it for {founders}; `weft member invite` adds {invited}");
+            plan.change(subject, text);
+        }
+    }
+
+    fn update_channel(&self, plan: &mut Plan, subject: &str, channel: &Channel, ledger: &Ledger) {
+        match &ledger.config {
+            Config::Known(config) => updates::add(plan, subject, config, ledger, self.facts.now),
+            Config::Refused(why) => plan.add(subject, Effect::Refused, why),
+            Config::Unknown(why) => {
+                plan.add(subject, Effect::Unknown, why);
                 for edit in self.member_edits(channel) {
-                    plan.change(&subject, format!("config update: {edit}"));
+                    self.add_presumed(plan, subject, channel, format!("config update: {edit}"));
                 }
             }
+        }
+    }
+
+    /// Adds a step that follows from the two manifests alone. With other owners, the new manifest may
+    /// only be catching up with the ledger.
+    fn add_presumed(&self, plan: &mut Plan, subject: &str, channel: &Channel, step: String) {
+        let earlier = self.earlier_channel(channel);
+        if channel.sharing.names_others()
+            || earlier.is_some_and(|(_, earlier)| earlier.sharing.names_others())
+        {
+            let text = format!("{step}; proposed here if the channel still has the earlier value");
+            plan.add(subject, Effect::Proposed, text);
+        } else {
+            plan.change(subject, step);
         }
     }
 
@@ -149,9 +197,6 @@ impl Steps<'_> {
     /// The members that come and go by the two manifests.
     fn member_edits(&self, channel: &Channel) -> Vec<Edit> {
         let Some((network, earlier)) = self.earlier_channel(channel) else { return Vec::new() };
-        if self.facts.after.ordering.external.is_some() {
-            return Vec::new();
-        }
         let was = msp_ids(network, earlier);
         let wanted = msp_ids(&self.facts.after, channel);
         let added = wanted.iter().filter(|msp_id| !was.contains(msp_id)).cloned();
@@ -173,11 +218,13 @@ impl Steps<'_> {
         });
         let ledger = self.facts.ledgers.get(&channel.id);
         let definition = ledger.and_then(|ledger| ledger.definitions.get(&chaincode.name));
+        let has_other_code = earlier.is_some_and(|earlier| earlier.version == chaincode.version)
+            && CODE_FIELDS.into_iter().any(|field| self.objects.touches(&subject, field));
+        let defining =
+            Defining { subject: &subject, facts: self.facts, channel, chaincode, has_other_code };
         match definition {
-            None => plan.define_chaincode(&subject, chaincode, None),
-            Some(Definition::Committed(committed)) => {
-                plan.define_chaincode(&subject, chaincode, Some(&**committed));
-            }
+            None => defining.add_to(plan, None),
+            Some(Definition::Committed(committed)) => defining.add_to(plan, Some(&**committed)),
             Some(Definition::Unknown { has_earlier_collections }) => {
                 plan.add(&subject, Effect::Unknown, "no peer returns its definition");
                 match revision_after(earlier, chaincode) {
@@ -187,7 +234,7 @@ impl Steps<'_> {
                     }
                     _ => {
                         let text = format!("approve and commit version {}", chaincode.version);
-                        plan.change(&subject, text);
+                        self.add_presumed(plan, &subject, channel, text);
                     }
                 }
             }

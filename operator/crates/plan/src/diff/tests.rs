@@ -56,6 +56,7 @@ fn planned(before: &Manifest, after: &Manifest, place: Place) -> Vec<String> {
     let ledger = Ledger {
         config: Config::Unknown("it is stopped".to_owned()),
         definitions: [("asset".to_owned(), definition)].into(),
+        records: Default::default(),
     };
     facts.ledgers.insert(network_of(before).channels[0].id.clone(), ledger);
     let mut all = lines(&compare(before, after, place, &[facts]));
@@ -132,6 +133,7 @@ fn another_spelling_changes_nothing() {
         ),
         ("org1", "", "certificates: {}, peers: {blockSource: Orderers, join: {from: Genesis}}"),
         ("org1", "users: [{name: a}, {name: b}]", "users: [{name: b, role: Client}, {name: a}]"),
+        ("org2", "external: {}, peers: {replicas: 0}", "external: {}"),
         ("org1", "ca: {revoked: [a1, b2]}", "ca: {revoked: [b2, a1]}"),
         ("supply", "", "crypto: P256, batch: {}, policies: {admins: MAJORITY Admins}"),
         ("asset", "", "name: asset, endorsementPolicy: /Channel/Application/Endorsement"),
