@@ -33,6 +33,8 @@ const COVERED: &[(&str, u64, &str, &str)] = &[
     ("Proof", 1, "5e2aab0c/applications", "./proof.json"),
     ("Trust file", 1, "d2ff55d7/applications", "./trust.json"),
     ("Offline transaction", 1, "5e2aab0c/applications", "./transaction.json"),
+    ("Invitation", 1, "unreleased/membership", "./supply.invitation"),
+    ("Answer", 1, "unreleased/membership", "./acme.answer"),
     ("Wallet", 1, "5e2aab0c/applications", "./wallet.json"),
     ("Prepared payment", 1, "5e2aab0c/applications", "./payment.json"),
     ("Backup", 1, "5e2aab0c/backup", "./backups/*/index"),

@@ -2,6 +2,7 @@
 
 mod console;
 mod formats;
+mod membership;
 mod operator;
 mod pruned;
 
@@ -62,6 +63,7 @@ fixtures! {
     gm: check_network,
     encrypted: check_network,
     applications: check_applications,
+    membership: membership::check,
     pruned: pruned::check,
     backup: check_backup,
     operator: operator::check,

@@ -8,6 +8,7 @@
 //! - [`pki`]: which certificates a network needs, and when each is renewed.
 //! - [`channel_config`]: a channel's genesis block, and the next change of its config.
 //! - [`sharing`]: what a manifest says about a channel's other owners.
+//! - [`membership`]: the invitation and the answer by which a company joins a channel.
 //! - [`node_settings`]: a node's settings file with the manifest's overrides.
 //! - [`console`]: the settings file of a console.
 //! - [`text`]: pieces of user-facing sentences.
@@ -20,6 +21,7 @@ pub mod console;
 mod console_spec;
 pub mod manifest;
 mod member;
+pub mod membership;
 mod network;
 pub mod node_settings;
 pub mod pki;

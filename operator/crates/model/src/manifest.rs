@@ -198,6 +198,11 @@ impl Manifest {
     }
 }
 
+/// A value as a YAML document, which begins with a line `---`.
+pub fn to_document(value: &Value) -> String {
+    yaml::document(value)
+}
+
 fn append<S: Serialize>(
     all: &mut Vec<Value>,
     kind: &str,

@@ -32,6 +32,7 @@ pub mod fixture;
 mod gm;
 mod gossip;
 mod grpc;
+mod membership;
 mod messages;
 mod participation;
 pub mod parts;
@@ -64,6 +65,7 @@ pub const TARGETS: &[Target] = &[
     ("gossip", gossip::gossip),
     ("identity", certificates::identity),
     ("kafka", engines::kafka),
+    ("membership", membership::membership),
     ("msp", certificates::msp),
     ("msp_folder", files::msp_folder),
     ("package", messages::package),

@@ -27,9 +27,23 @@ fn block(value: &Value, depth: usize) -> String {
             let item = |item| format!("{begin}- {}", block(item, depth + 1).trim_start());
             items.iter().map(item).collect()
         }
+        Value::String(text) if is_pem(text) => {
+            let lines: String = text.lines().map(|line| format!("{begin}{line}")).collect();
+            format!(" |{lines}")
+        }
         Value::String(text) => format!(" {}", scalar(text)),
         other => format!(" {other}"),
     }
+}
+
+/// Whether a text is lines as certificates have them, which a literal block keeps exactly.
+fn is_pem(text: &str) -> bool {
+    let is_plain = |line: &str| {
+        let is_printable = line.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ');
+        is_printable && !line.is_empty() && line.trim() == line
+    };
+    text.starts_with("-----BEGIN ")
+        && text.strip_suffix('\n').is_some_and(|lines| lines.split('\n').all(is_plain))
 }
 
 /// A word as it is; any other text in quotes.
