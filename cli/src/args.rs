@@ -11,6 +11,7 @@ use crate::block::{BlockArgs, TxArgs};
 use crate::ca::CaCommand;
 use crate::channel::InspectArgs;
 use crate::console::ConsoleArgs;
+use crate::consortium::{MemberCommand, ProposalCommand};
 use crate::genesis::GenesisArgs;
 use crate::help;
 use crate::identity::IdentityCommand;
@@ -173,6 +174,12 @@ pub enum Command {
     /// Show a channel's config, sign a change of it, or have a peer join.
     #[command(subcommand)]
     Channel(ChannelCommand),
+    /// Invite, admit, list and remove the companies of a channel; join or leave one.
+    #[command(subcommand)]
+    Member(MemberCommand),
+    /// List, approve and reject the changes that a channel's members propose.
+    #[command(subcommand)]
+    Proposal(ProposalCommand),
     /// Write, list, check and compare snapshots of a ledger.
     #[command(subcommand)]
     Snapshot(SnapshotCommand),
@@ -439,6 +446,15 @@ mod tests {
             "approve supply-1a2b3c4d --org org2",
             "channel export-update supply-1a2b3c4d",
             "rollover ordering org1 --overlap 1h",
+            "member invite --channel supply --out a.invitation",
+            "member join supply.invitation -f own.yaml --name acme --orderers 1 --answer a.answer",
+            "member join supply.invitation --name acme --manifest-only --out acme.yaml",
+            "member admit acme.answer --dry-run -o json",
+            "member remove Org2MSP --channel supply",
+            "member leave --dry-run",
+            "proposal approve abcd --channel supply",
+            "proposal export abcd --out update.pb",
+            "proposal import update.pb",
             "completions fish",
         ];
         for line in lines {
@@ -452,6 +468,7 @@ mod tests {
             "identity issue org1 ada --role owner",
             "logs a --since soon",
             "top --interval 0",
+            "member join supply.invitation --manifest-only --answer-only",
             "invoke --transient price Sell a",
         ];
         for line in refused {

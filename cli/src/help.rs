@@ -3,7 +3,7 @@
 use clap::Command;
 
 /// The headings, each with its commands in the order in which a user needs them.
-const GROUPS: [(&str, &[&str]); 9] = [
+const GROUPS: [(&str, &[&str]); 10] = [
     ("Start a project", &["init", "validate", "schema"]),
     ("Run a network on this machine", &["up", "down", "bench"]),
     ("Call contracts", &["invoke", "query", "wallet", "connection-profile"]),
@@ -23,6 +23,7 @@ const GROUPS: [(&str, &[&str]); 9] = [
         ],
     ),
     ("Manage channels and chaincodes", &["channel", "approve", "chaincode", "genesis", "snapshot"]),
+    ("Share a channel with other companies", &["member", "proposal"]),
     ("Manage identities and keys", &["identity", "key", "ca", "rollover"]),
     (
         "Operate a network in a cluster",

@@ -22,6 +22,7 @@ pub mod channel;
 pub mod choice;
 pub mod cluster;
 mod console;
+pub mod consortium;
 pub mod genesis;
 mod help;
 pub mod identity;
@@ -160,6 +161,12 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Channel(ChannelCommand::List) => peer::list(output).await,
         Command::Chaincode(command) => peer::chaincode(command).await,
         Command::Identity(command) => amend::identity(&dir, command, output).await,
+        Command::Member(command) => {
+            consortium::member(&consortium::Machine::new(&dir)?, command, output).await
+        }
+        Command::Proposal(command) => {
+            consortium::proposal(&consortium::Machine::new(&dir)?, command, output).await
+        }
         Command::Wallet(args) => wallet::run(*args, output, reach).await,
         Command::Ca(command) => amend::ca(&dir, command).await,
         Command::Bench(args) => bench::bench(&dir, args, output).await,

@@ -82,7 +82,7 @@ pub(super) fn members(dir: &Path, channel: &ChannelId) -> Result<Vec<Member>, Co
 }
 
 /// Adds to the error of a call that the network is stopped, if none of its processes runs.
-fn explain_if_stopped(dir: &Path, error: String) -> String {
+pub(super) fn explain_if_stopped(dir: &Path, error: String) -> String {
     let state = State::load(&Layout::new(dir.to_owned())).ok().flatten();
     let is_stopped =
         state.is_some_and(|state| !state.processes.values().any(|process| process.is_running()));

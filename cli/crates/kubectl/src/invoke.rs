@@ -72,7 +72,7 @@ pub(super) async fn reach_pod(
 }
 
 /// An error in terms of the pod, not of this end of the port-forward, and with what happened to that.
-fn explain(text: &str, forward: &Forward) -> String {
+pub(super) fn explain(text: &str, forward: &Forward) -> String {
     let text = text.replace(&forward.address(), forward.pod());
     match forward.problem() {
         Some(problem) => format!("{text}; {problem}"),

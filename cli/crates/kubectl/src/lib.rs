@@ -14,6 +14,7 @@ extern crate weft_ops;
 mod backup;
 mod ca;
 mod channel;
+mod consortium;
 mod context;
 mod deploy;
 mod diff;
@@ -39,9 +40,11 @@ mod verbs;
 
 use std::process::ExitCode;
 
+use consortium::Cluster;
 use context::Context;
 use weft_cli::args::{ChaincodeCommand, ChannelCommand, Cli, Command, Name, completions};
 use weft_cli::call::{Member, Reached, Wanted};
+use weft_cli::consortium::MemberCommand;
 use weft_cli::{CommandError, block, invoke as call, network, put};
 use weft_model::Place;
 use weft_types::ChannelId;
@@ -117,6 +120,16 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Verb(verb) => verbs::run(&open().await?, verb).await,
         Command::ConnectionProfile(args) => profile::profile(&open().await?, args, output).await,
         Command::Identity(command) => identity::run(&open().await?, command, output).await,
+        // A manifest alone needs no cluster.
+        Command::Member(MemberCommand::Join(args)) if args.manifest_only => {
+            weft_cli::consortium::write_manifest(&args, Place::Cluster, output)
+        }
+        Command::Member(command) => {
+            weft_cli::consortium::member(&Cluster(open().await?), command, output).await
+        }
+        Command::Proposal(command) => {
+            weft_cli::consortium::proposal(&Cluster(open().await?), command, output).await
+        }
         Command::Logs(args) => logs::logs(&open().await?, args, output).await,
         Command::Top(args) => top::top(&open().await?, args, output).await,
         Command::Report(args) => report::report(&open().await?, args, output).await,

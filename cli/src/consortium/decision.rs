@@ -1,0 +1,321 @@
+//! A decision of this company: recorded in its Channel, and followed until its effect shows.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+use serde_json::json;
+use weft_api::{DecisionSpec, ProposalStatus};
+use weft_converge::proposals::{Open, Subject};
+use weft_model::manifest::to_document;
+use weft_model::sharing::ProposalId;
+use weft_model::text::report;
+use weft_plan::consortium::change::Change;
+use weft_plan::consortium::definitions::{self, Definition};
+use weft_plan::consortium::lockout;
+use weft_protos::board::Step;
+use weft_protos::board::step::Action;
+use weft_protos::common::{Config, ConfigGroup};
+
+use super::description::{Description, as_text, warn};
+use super::session::Session;
+use super::site::{OwnChannel, Site};
+use crate::answer::{CommandError, Output, patiently, put};
+
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a decision may take to show at the company's own node.
+const EFFECT_LIMIT: Duration = Duration::from_secs(30);
+/// How long a definition that waits is watched: a majority may commit it without the others.
+const COMMIT_WAIT: Duration = Duration::from_secs(3);
+/// How long a proposal that waits for nobody is watched.
+const ORDERING_WAIT: Duration = Duration::from_secs(15);
+
+/// A decision that is about to be made.
+pub(super) struct Decision {
+    pub(super) spec: DecisionSpec,
+    pub(super) target: Target,
+    pub(super) intent: Intent,
+    pub(super) description: Description,
+}
+
+/// What a decision is about.
+pub(super) enum Target {
+    Config(Box<Change>),
+    Definition(Box<Definition>),
+}
+
+/// What a decision does to a proposal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Intent {
+    Sign,
+    Reject,
+    Withdraw,
+    /// Adds the signatures of these organizations.
+    Carry(BTreeSet<String>),
+}
+
+/// What has become of a proposal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum State {
+    /// Nothing was decided: a dry run.
+    Planned,
+    /// The ledger has it.
+    Applied,
+    /// The ledger has moved on without it.
+    Overtaken,
+    Waiting,
+    Rejected,
+    Withdrawn,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Outcome<'a> {
+    id: String,
+    state: State,
+    awaited: Vec<String>,
+    #[serde(flatten)]
+    description: &'a Description,
+    /// What a dry run leaves to the manifest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    decision: Option<&'a DecisionSpec>,
+}
+
+/// A state, with the proposal's present id and who is awaited.
+struct Effect {
+    id: ProposalId,
+    state: State,
+    awaited: Vec<String>,
+}
+
+impl Target {
+    pub(super) fn of(open: &Open) -> Target {
+        match &open.subject {
+            Subject::Config(proposal) => Target::Config(Box::new(proposal.change.clone())),
+            Subject::Definition(open) => {
+                Target::Definition(Box::new(open.proposed.definition.clone()))
+            }
+        }
+    }
+
+    fn id(&self) -> ProposalId {
+        match self {
+            Target::Config(change) => change.id().clone(),
+            Target::Definition(definition) => definitions::id_of(definition),
+        }
+    }
+}
+
+impl Decision {
+    /// Prints the lines with which a manifest makes this decision.
+    pub(super) fn print(&self, session: &Session, output: Output) -> Result<(), CommandError> {
+        self.check(session)?;
+        warn(&self.description.warnings);
+        let outcome = Outcome {
+            id: self.target.id().to_string(),
+            state: State::Planned,
+            awaited: Vec::new(),
+            description: &self.description,
+            decision: Some(&self.spec),
+        };
+        if let Some(text) = output.structured(&outcome)? {
+            return put(&text);
+        }
+        eprint!("{}", self.description.text());
+        eprintln!(
+            "to make proposal {}, add this to the end of spec.decisions of Channel {}:",
+            outcome.id, session.channel.id
+        );
+        let document = to_document(&json!([self.spec]));
+        put(document.trim_start_matches("---\n"))
+    }
+
+    /// Records it, and says what becomes of the proposal.
+    pub(super) async fn make(
+        &self,
+        site: &impl Site,
+        session: &mut Session,
+        output: Output,
+    ) -> Result<(), CommandError> {
+        self.check(session)?;
+        if output == Output::Text {
+            put(&self.description.text())?;
+        }
+        warn(&self.description.warnings);
+        site.decide(&session.channel.id, self.spec.clone()).await?;
+        let Effect { id, state, awaited } =
+            patiently("waiting for the decision's effect", self.follow(session)).await?;
+        let line = match state {
+            State::Planned => "is not made".to_owned(),
+            State::Applied => "is applied".to_owned(),
+            State::Overtaken => "no longer fits: the channel has changed meanwhile".to_owned(),
+            State::Waiting if awaited.is_empty() => format!(
+                "waits for no signature, and is not applied yet; `{} status` says why",
+                session.program
+            ),
+            State::Waiting => format!("waits for {}", awaited.join(", ")),
+            State::Rejected => "is rejected by your company".to_owned(),
+            State::Withdrawn => "is withdrawn by your company".to_owned(),
+        };
+        let line = format!("proposal {id} {line}");
+        let description = &self.description;
+        let outcome = Outcome { id: id.to_string(), state, awaited, description, decision: None };
+        put(&output.structured(&outcome)?.unwrap_or_else(|| format!("{line}\n")))?;
+        match (&self.intent, state) {
+            (Intent::Reject | Intent::Withdraw, State::Applied) => {
+                Err(format!("the decision came too late: {line}").into())
+            }
+            (Intent::Sign | Intent::Carry(_), State::Overtaken) => {
+                Err("the decision has no effect; repeat it if it is still wanted".into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// No owner signs a change that locks everybody out, so nobody should wait for that.
+    fn check(&self, session: &Session) -> Result<(), CommandError> {
+        let (Intent::Sign, Target::Config(change)) = (&self.intent, &self.target) else {
+            return Ok(());
+        };
+        match lockout::of(session.bundle.config(), change.after()) {
+            Some(why) => Err(format!("refused to sign proposal {}: {why}", change.id()).into()),
+            None => Ok(()),
+        }
+    }
+
+    async fn follow(&self, session: &mut Session) -> Result<Effect, CommandError> {
+        let deadline = Instant::now() + EFFECT_LIMIT;
+        let mut held: Option<(State, Instant)> = None;
+        loop {
+            let is_late = Instant::now() >= deadline;
+            let why = match self.observe(session).await {
+                Ok(Some(effect)) => {
+                    let since = held.filter(|(state, _)| *state == effect.state);
+                    let since = since.map_or_else(Instant::now, |(_, since)| since);
+                    if is_late || since.elapsed() >= self.hold(&effect) {
+                        return Ok(effect);
+                    }
+                    held = Some((effect.state, since));
+                    String::new()
+                }
+                Ok(None) => {
+                    held = None;
+                    format!("`{} status` says why", session.program)
+                }
+                Err(error) => report(&*error),
+            };
+            if is_late {
+                return Err(format!(
+                    "the decision is in spec.decisions of Channel {}, but shows no effect on \
+                     proposal {} after {} s; {why}",
+                    session.channel.id,
+                    self.target.id(),
+                    EFFECT_LIMIT.as_secs()
+                )
+                .into());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// How long an effect must last. A proposal also leaves the board when it is applied.
+    fn hold(&self, effect: &Effect) -> Duration {
+        match (effect.state, &self.target) {
+            (State::Applied | State::Overtaken, _) => Duration::ZERO,
+            (State::Waiting, _) if effect.awaited.is_empty() => ORDERING_WAIT,
+            (State::Waiting, Target::Definition(_)) => COMMIT_WAIT,
+            _ => POLL_INTERVAL,
+        }
+    }
+
+    /// `None` while the decision does not show.
+    async fn observe(&self, session: &mut Session) -> Result<Option<Effect>, CommandError> {
+        session.refresh().await?;
+        let ended = |is_applied: bool| {
+            let state = if is_applied { State::Applied } else { State::Overtaken };
+            Some(Effect { id: self.target.id(), state, awaited: Vec::new() })
+        };
+        let id = match &self.target {
+            Target::Config(change) if is_made(change, session.bundle.config()) => {
+                return Ok(ended(true));
+            }
+            Target::Config(change) => match Change::follow(&session.bundle, change.steps()) {
+                Some(present) => present.id().clone(),
+                None => return Ok(ended(false)),
+            },
+            Target::Definition(proposed) => {
+                let committed = session.definition(&proposed.name).await?;
+                if let Some(committed) = committed.filter(|it| it.sequence >= proposed.sequence) {
+                    let committed = definitions::of_committed(&proposed.name, &committed);
+                    return Ok(ended(is_same(&committed, proposed)));
+                }
+                self.target.id()
+            }
+        };
+        let mut listed = session.proposals().await?.into_iter().map(|open| open.status);
+        let status = listed.find(|status| status.id == id.as_str());
+        let state = self.intent.state(status.as_ref(), &session.channel);
+        let awaited = status.map(|status| as_text(&status.awaited)).unwrap_or_default();
+        Ok(state.map(|state| Effect { id, state, awaited }))
+    }
+}
+
+impl Intent {
+    /// The state of a proposal that the ledger does not have, once the board shows this intent.
+    pub(super) fn state(&self, open: Option<&ProposalStatus>, own: &OwnChannel) -> Option<State> {
+        let (shows, state) = match self {
+            Intent::Sign => (open.is_some_and(|open| own.is_among(&open.signed)), State::Waiting),
+            Intent::Carry(signers) => {
+                let has_all = |open: &ProposalStatus| {
+                    signers.iter().all(|signer| open.signed.contains(signer))
+                };
+                (open.is_some_and(has_all), State::Waiting)
+            }
+            Intent::Reject => {
+                (open.is_none_or(|open| own.is_among(&open.rejected)), State::Rejected)
+            }
+            Intent::Withdraw => {
+                (open.is_none_or(|open| !own.is_among(&open.proposers)), State::Withdrawn)
+            }
+        };
+        shows.then_some(state)
+    }
+}
+
+/// A peer returns a definition without collections as one with an empty list.
+fn is_same(committed: &Definition, proposed: &Definition) -> bool {
+    let plain = |definition: &Definition| Definition {
+        collections: definition.collections.clone().filter(|package| !package.config.is_empty()),
+        ..definition.clone()
+    };
+    plain(committed) == plain(proposed)
+}
+
+/// Whether a config has all that a change writes.
+pub(super) fn is_made(change: &Change, config: &Config) -> bool {
+    change.steps().steps.iter().all(|step| {
+        let root = config.channel_group.as_ref();
+        let group = step.group.iter().fold(root, |group, name| group?.groups.get(name));
+        group.is_some_and(|group| is_taken(step, group))
+    })
+}
+
+fn is_taken(step: &Step, group: &ConfigGroup) -> bool {
+    let value = group.values.get(&step.name);
+    let policy = group.policies.get(&step.name);
+    match &step.action {
+        Some(Action::Value(next)) => {
+            value.is_some_and(|it| it.value == next.value && it.mod_policy == next.mod_policy)
+        }
+        Some(Action::Policy(next)) => {
+            policy.is_some_and(|it| it.policy == next.policy && it.mod_policy == next.mod_policy)
+        }
+        Some(Action::AddGroup(_)) => group.groups.contains_key(&step.name),
+        Some(Action::RemoveValue(_)) => value.is_none(),
+        Some(Action::RemovePolicy(_)) => policy.is_none(),
+        Some(Action::RemoveGroup(_)) => !group.groups.contains_key(&step.name),
+        Some(Action::ModPolicy(next)) => group.mod_policy == *next,
+        None => false,
+    }
+}

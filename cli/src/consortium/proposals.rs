@@ -1,0 +1,330 @@
+//! `weft proposal`.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use prost::Message as _;
+use serde_json::json;
+use weft_api::{DecisionSpec, ProposalStatus};
+use weft_config::{Bundle, update};
+use weft_converge::proposals::{Open, Subject};
+use weft_crypto::random_bytes;
+use weft_model::sharing::ProposalId;
+use weft_model::text::{escaped, report};
+use weft_msp::SigningIdentity;
+use weft_plan::consortium::change::Change;
+use weft_plan::signatures::SignedUpdate;
+use weft_protos::common::{ConfigUpdate, ConfigUpdateEnvelope, Envelope};
+use weft_protos::ext::decode;
+use weft_rpc::clock::now;
+use weft_types::Timestamp;
+
+use super::args::{ProposalArgs, ProposalCommand};
+use super::decision::{Decision, Intent, POLL_INTERVAL, Target};
+use super::description::{Description, as_text};
+use super::files;
+use super::session::Session;
+use super::site::Site;
+use crate::answer::{CommandError, Output, patiently, put, save};
+use crate::table::Table;
+
+/// How long a new proposal may take to arrive from its proposer's nodes.
+const ARRIVAL_WAIT: Duration = Duration::from_secs(15);
+/// A decision has room for 200,000 digits of base64.
+const MAX_UPDATE_BYTES: usize = 150_000;
+/// How much of a proposal's first line a list shows, in characters.
+const SUMMARY_LENGTH: usize = 80;
+
+/// Carries out a command on proposals.
+///
+/// # Errors
+/// What went wrong, and what to do.
+pub async fn proposal<S: Site>(
+    site: &S,
+    command: ProposalCommand,
+    output: Output,
+) -> Result<(), CommandError> {
+    match command {
+        ProposalCommand::List(on) => {
+            list(&Session::open(site, on.channel.as_deref()).await?, output).await
+        }
+        ProposalCommand::Show(which) => {
+            let (session, open) = find(site, &which).await?;
+            show(&session, &open, output).await
+        }
+        ProposalCommand::Approve(which) => decide(site, &which, Intent::Sign, output).await,
+        ProposalCommand::Reject(which) => decide(site, &which, Intent::Reject, output).await,
+        ProposalCommand::Withdraw(which) => decide(site, &which, Intent::Withdraw, output).await,
+        ProposalCommand::Export { which, out } => {
+            let (session, open) = find(site, &which).await?;
+            export(&session, &open, out, output)
+        }
+        ProposalCommand::Import { file, on } => {
+            import(site, &file, on.channel.as_deref(), output).await
+        }
+    }
+}
+
+async fn list(session: &Session, output: Output) -> Result<(), CommandError> {
+    let all: Vec<ProposalStatus> =
+        session.proposals().await?.iter().map(|open| shown(&open.status)).collect();
+    if !session.has_peer() {
+        eprintln!(
+            "warning: no peer of your company answers, so chaincodes' definitions are missing"
+        );
+    }
+    if let Some(text) = output.structured(&all)? {
+        return put(&text);
+    }
+    if all.is_empty() {
+        eprintln!("channel {} has no open proposal", session.channel.id);
+    }
+    let mut table = Table::new(&["ID", "PROPOSED BY", "WAITS FOR", "CHANGE"]);
+    for status in &all {
+        let proposers = names(session, &status.proposers);
+        table.row(vec![
+            status.id.clone(),
+            proposers,
+            names(session, &status.awaited),
+            summary(status),
+        ]);
+    }
+    put(&table.render())
+}
+
+/// The first change, and a sign of whatever else there is to read.
+fn summary(status: &ProposalStatus) -> String {
+    let first = status.changes.first().map_or("", String::as_str);
+    let mut text: String = first.chars().take(SUMMARY_LENGTH).collect();
+    if text.len() < first.len() {
+        text.push('…');
+    }
+    if status.changes.len() > 1 {
+        text += &format!(" (and {} more)", status.changes.len() - 1);
+    }
+    text
+}
+
+fn names(session: &Session, msp_ids: &[String]) -> String {
+    let name = |msp_id: &String| match session.channel.is_own(msp_id) {
+        true => format!("{msp_id} (you)"),
+        false => msp_id.clone(),
+    };
+    match msp_ids {
+        [] => "-".to_owned(),
+        _ => msp_ids.iter().map(name).collect::<Vec<_>>().join(", "),
+    }
+}
+
+fn shown(status: &ProposalStatus) -> ProposalStatus {
+    let chaincode = status.chaincode.as_deref().map(escaped);
+    ProposalStatus { chaincode, changes: as_text(&status.changes), ..status.clone() }
+}
+
+async fn show(session: &Session, open: &Open, output: Output) -> Result<(), CommandError> {
+    let status = shown(&open.status);
+    let description = Description::of_open(session, open).await;
+    let mut whole = serde_json::to_value(&status)?;
+    whole["mspFingerprints"] = json!(description.msp_fingerprints);
+    whole["warnings"] = json!(description.warnings);
+    if let Some(text) = output.structured(&whole)? {
+        return put(&text);
+    }
+    let mut text = format!("proposal {}\n{}", status.id, description.text());
+    for (label, msp_ids) in [
+        ("proposed by", &status.proposers),
+        ("signed by", &status.signed),
+        ("rejected by", &status.rejected),
+        ("waits for", &status.awaited),
+    ] {
+        text += &format!("{label}: {}\n", names(session, msp_ids));
+    }
+    for warning in &description.warnings {
+        text += &format!("! {warning}\n");
+    }
+    put(&text)
+}
+
+/// The open proposal with an id. A whole id may be one that has not arrived here yet.
+async fn find(site: &impl Site, which: &ProposalArgs) -> Result<(Session, Open), CommandError> {
+    let mut session = Session::open(site, which.channel.as_deref()).await?;
+    let id = which.id.trim().to_ascii_lowercase();
+    let wait = if id.parse::<ProposalId>().is_ok() { ARRIVAL_WAIT } else { Duration::ZERO };
+    let found = patiently("looking for the proposal", arrival(&mut session, &id, wait)).await?;
+    let Some(open) = found else {
+        return Err(format!(
+            "channel {} has no open proposal {id:?}: it may be applied or withdrawn, or have another \
+             id since the members changed; `{} proposal list` shows the open ones",
+            session.channel.id, session.program
+        )
+        .into());
+    };
+    Ok((session, open))
+}
+
+async fn arrival(
+    session: &mut Session,
+    id: &str,
+    wait: Duration,
+) -> Result<Option<Open>, CommandError> {
+    let deadline = Instant::now() + wait;
+    loop {
+        let mut all = session.proposals().await?;
+        all.retain(|open| !id.is_empty() && open.status.id.starts_with(id));
+        if all.len() > 1 {
+            let ids: Vec<&str> = all.iter().map(|open| open.status.id.as_str()).collect();
+            return Err(format!("several ids begin with {id}: {}; name one", ids.join(", ")).into());
+        }
+        if !all.is_empty() || Instant::now() >= deadline {
+            return Ok(all.pop());
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+        session.refresh().await?;
+    }
+}
+
+async fn decide(
+    site: &impl Site,
+    which: &ProposalArgs,
+    intent: Intent,
+    output: Output,
+) -> Result<(), CommandError> {
+    let (mut session, open) = find(site, which).await?;
+    let ProposalStatus { id, proposers, signed, .. } = &open.status;
+    let is_own = session.channel.is_among(proposers);
+    if intent == Intent::Withdraw && !is_own {
+        return Err(format!(
+            "failed to withdraw proposal {id}: {} made it; `{} proposal reject {id}` says that you \
+             do not sign",
+            proposers.join(", "),
+            session.program
+        )
+        .into());
+    }
+    let mut spec = DecisionSpec::default();
+    let mut description = Description::of_open(&session, &open).await;
+    if intent == Intent::Sign {
+        spec.approve = Some(id.clone());
+    } else {
+        spec.reject = Some(id.clone());
+        description.warnings.clear();
+        if session.channel.is_among(signed) {
+            let warning = "your company has signed it already: a member who has kept that \
+                           signature may still be able to use it";
+            description.warnings.push(warning.to_owned());
+        }
+    }
+    let decision = Decision { spec, target: Target::of(&open), intent, description };
+    decision.make(site, &mut session, output).await
+}
+
+fn export(
+    session: &Session,
+    open: &Open,
+    out: Option<PathBuf>,
+    output: Output,
+) -> Result<(), CommandError> {
+    let id = &open.status.id;
+    let Subject::Config(proposal) = &open.subject else {
+        return Err(format!(
+            "failed to export proposal {id}: it defines a chaincode, which a member on Fabric \
+             approves with `peer lifecycle chaincode approveformyorg`; `{} proposal show {id}` has \
+             the values",
+            session.program
+        )
+        .into());
+    };
+    let path = out.unwrap_or_else(|| format!("{id}.pb").into());
+    files::check_replaceable(&path, "--out", |bytes| {
+        Envelope::decode(bytes).is_ok_and(|envelope| update::update_of(&envelope).is_ok())
+    })?;
+    save(&path, &to_file(&session.bundle, proposal.signed(), session.admin(), now())?, true)?;
+    eprintln!(
+        "the member on Fabric signs it with `peer channel signconfigtx -f FILE`; then `{} proposal \
+         import FILE`",
+        session.program
+    );
+    let path = path.display().to_string();
+    let written = json!({"id": id, "file": path, "signed": open.status.signed});
+    put(&output.structured(&written)?.unwrap_or_else(|| format!("{path}\n")))
+}
+
+/// An update in the envelope that Fabric's commands take. `sender` signs that, which approves nothing.
+pub(super) fn to_file(
+    bundle: &Bundle,
+    signed: SignedUpdate,
+    sender: &SigningIdentity,
+    now: Timestamp,
+) -> Result<Vec<u8>, CommandError> {
+    let inner =
+        ConfigUpdateEnvelope { config_update: signed.update, signatures: signed.signatures };
+    let envelope =
+        update::update_envelope(bundle.channel_id(), inner, sender, now, random_bytes()?)?;
+    Ok(envelope.encode_to_vec())
+}
+
+async fn import(
+    site: &impl Site,
+    path: &Path,
+    channel: Option<&str>,
+    output: Output,
+) -> Result<(), CommandError> {
+    let file = files::read(path, MAX_UPDATE_BYTES)?;
+    let mut session = Session::open(site, channel).await?;
+    let (change, signers) = from_file(&session.bundle, &file, now())?;
+    let mut decisions = session.channel.spec.decisions.iter().rev();
+    let id = Some(change.id().to_string());
+    let last = decisions.find(|decision| decision.approve == id || decision.reject == id);
+    if last.is_some_and(|decision| decision.reject.is_some()) {
+        return Err(format!(
+            "failed to import the update: your company has rejected proposal {}; remove that from \
+             spec.decisions of the Channel, or have another member import it",
+            change.id()
+        )
+        .into());
+    }
+    let decision = Decision {
+        spec: DecisionSpec { carry: Some(STANDARD.encode(&file)), ..DecisionSpec::default() },
+        description: Description::of_change(&session, &change).await?,
+        target: Target::Config(Box::new(change)),
+        intent: Intent::Carry(signers),
+    };
+    decision.make(site, &mut session, output).await
+}
+
+/// The change in a signed update that fits the config, and the organizations that have signed.
+pub(super) fn from_file(
+    bundle: &Bundle,
+    file: &[u8],
+    now: Timestamp,
+) -> Result<(Change, BTreeSet<String>), CommandError> {
+    let refuse = |why: &str| -> CommandError {
+        format!("failed to import the update: {}", escaped(why)).into()
+    };
+    let signed = SignedUpdate::read(file).map_err(|_| {
+        refuse("the file is no config update with a signature, as `peer channel signconfigtx` leaves one")
+    })?;
+    let content: ConfigUpdate = decode("config update", signed.update.clone())?;
+    if content.channel_id != bundle.channel_id().as_str() {
+        let other = &content.channel_id;
+        return Err(refuse(&format!(
+            "it is for the channel {other:?}; choose that with --channel"
+        )));
+    }
+    let after = bundle.preview(&content).map_err(|error| {
+        refuse(&format!(
+            "it does not fit the channel's present config ({}); export or compute it again, and \
+             have that signed",
+            report(&error)
+        ))
+    })?;
+    let change = Change::to(bundle, after.config).ok_or_else(|| refuse("it changes nothing"))?;
+    let signers = signed.signers(bundle, now);
+    if signers.is_empty() {
+        return Err(refuse("no administrator of a member has signed it; have one sign it"));
+    }
+    Ok((change, signers))
+}

@@ -1,0 +1,171 @@
+//! A channel as one node of this company has it: its config, its definitions and its open proposals.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use prost::Message as _;
+use weft_client::{ClientError, Peer, lifecycle};
+use weft_config::{Bundle, block};
+use weft_converge::proposals::{self, Open};
+use weft_model::text::report;
+use weft_msp::SigningIdentity;
+use weft_protos::lifecycle::{QueryChaincodeDefinitionResult, QueryChaincodeDefinitionsResult};
+use weft_protos::names::LIFECYCLE;
+use weft_types::ChannelId;
+
+use super::site::{OwnChannel, OwnNode, Service, Site, program};
+use crate::answer::{CommandError, patiently};
+
+/// How long a node may take for an answer.
+const CALL_LIMIT: Duration = Duration::from_secs(10);
+
+/// A committed definition, with the chaincode's name.
+pub(super) type Committed = (String, QueryChaincodeDefinitionResult);
+
+pub(super) struct Session {
+    pub(super) channel: OwnChannel,
+    pub(super) genesis_hash: String,
+    /// The config when it was last read.
+    pub(super) bundle: Bundle,
+    /// How this program is called, for the commands that messages suggest.
+    pub(super) program: &'static str,
+    node: OwnNode,
+}
+
+impl Session {
+    /// Chooses the peer with the newest config, or an orderer if no peer answers.
+    pub(super) async fn open<S: Site>(
+        site: &S,
+        name: Option<&str>,
+    ) -> Result<Session, CommandError> {
+        let program = program(S::PLACE);
+        let present = site.present().await?;
+        if present.manifest.channels.is_empty() {
+            return Err(site.no_channel());
+        }
+        let channel = present.channel(name)?;
+        let id = channel.id.clone();
+        let Some(genesis_hash) = present.genesis_hashes.get(id.as_str()).cloned() else {
+            return Err(format!(
+                "failed to read channel {id}: no node here has joined it yet; `{program} status` \
+                 says what it waits for"
+            )
+            .into());
+        };
+        let is_peer = |node: &OwnNode| matches!(node.service, Service::Peer(_));
+        let (peers, orderers): (Vec<OwnNode>, Vec<OwnNode>) =
+            site.nodes(&channel).await?.into_iter().partition(is_peer);
+        let mut failure = None;
+        for nodes in [peers, orderers] {
+            let asked = join_all(nodes.iter().map(|node| config(node, &id)));
+            let answers = patiently("reading the channel's config", asked).await;
+            let mut found = Vec::new();
+            for (node, answer) in nodes.into_iter().zip(answers) {
+                match answer {
+                    Ok(bundle) => found.push((node, bundle)),
+                    Err(error) => failure = failure.or(Some(error)),
+                }
+            }
+            let newest = found.into_iter().rev().max_by_key(|(_, bundle)| bundle.sequence());
+            if let Some((node, bundle)) = newest {
+                return Ok(Session { channel, genesis_hash, bundle, program, node });
+            }
+        }
+        Err(failure.unwrap_or_else(|| {
+            format!("failed to read channel {id}: your company runs no node of it; add a peer")
+                .into()
+        }))
+    }
+
+    /// Reads the config again.
+    pub(super) async fn refresh(&mut self) -> Result<(), CommandError> {
+        self.bundle = config(&self.node, &self.channel.id).await?;
+        Ok(())
+    }
+
+    /// The administrator in whose name the node is asked.
+    pub(super) fn admin(&self) -> &SigningIdentity {
+        &self.node.admin
+    }
+
+    /// Whether the node knows the chaincodes.
+    pub(super) fn has_peer(&self) -> bool {
+        self.peer().is_ok()
+    }
+
+    /// The open proposals; without a peer, only those for the config.
+    pub(super) async fn proposals(&self) -> Result<Vec<Open>, CommandError> {
+        let listed = proposals::list(&self.node.board, self.peer().ok(), &self.bundle);
+        ask(&self.node, "the proposals", listed).await
+    }
+
+    /// The committed definition of a chaincode.
+    pub(super) async fn definition(
+        &self,
+        name: &str,
+    ) -> Result<Option<QueryChaincodeDefinitionResult>, CommandError> {
+        let asked = lifecycle::committed(self.peer()?, &self.channel.id, name);
+        ask(&self.node, "a chaincode's definition", asked).await
+    }
+
+    /// All committed definitions.
+    pub(super) async fn definitions(&self) -> Result<Vec<Committed>, CommandError> {
+        let channel = Some(&self.channel.id);
+        let asked =
+            self.peer()?.call(channel, LIFECYCLE, "QueryChaincodeDefinitions", Bytes::new());
+        let answer = ask(&self.node, "the chaincodes' definitions", asked).await?;
+        let listed = QueryChaincodeDefinitionsResult::decode(answer)?.chaincode_definitions;
+        let named = listed.into_iter().map(|listed| {
+            let definition = QueryChaincodeDefinitionResult {
+                sequence: listed.sequence,
+                version: listed.version,
+                endorsement_plugin: listed.endorsement_plugin,
+                validation_plugin: listed.validation_plugin,
+                validation_parameter: listed.validation_parameter,
+                collections: listed.collections,
+                init_required: listed.init_required,
+                ..QueryChaincodeDefinitionResult::default()
+            };
+            (listed.name, definition)
+        });
+        Ok(named.collect())
+    }
+
+    fn peer(&self) -> Result<&Peer, CommandError> {
+        match &self.node.service {
+            Service::Peer(peer) => Ok(peer),
+            Service::Orderer(_) => Err(format!(
+                "failed to read the chaincodes of channel {}: no peer of your company answers; `{} \
+                 status` says why",
+                self.channel.id, self.program
+            )
+            .into()),
+        }
+    }
+}
+
+async fn config(node: &OwnNode, channel: &ChannelId) -> Result<Bundle, CommandError> {
+    let what = "the channel's config";
+    match &node.service {
+        Service::Peer(peer) => {
+            Ok(Bundle::new(channel.clone(), ask(node, what, peer.config(channel)).await?)?)
+        }
+        Service::Orderer(orderer) => {
+            Ok(block::bundle_from_block(&ask(node, what, orderer.config_block(channel)).await?)?)
+        }
+    }
+}
+
+async fn ask<T>(
+    node: &OwnNode,
+    what: &str,
+    call: impl Future<Output = Result<T, ClientError>>,
+) -> Result<T, CommandError> {
+    let why = match tokio::time::timeout(CALL_LIMIT, call).await {
+        Ok(Ok(answer)) => return Ok(answer),
+        Ok(Err(error)) => report(&error),
+        Err(_) => format!("the node gave no answer in {} s", CALL_LIMIT.as_secs()),
+    };
+    Err((node.explain)(format!("failed to read {what}: {why}")).into())
+}
