@@ -10,7 +10,7 @@ use weft_plan::consortium::definitions::{self, Proposed};
 use weft_plan::consortium::docket::{Docket, Proposal};
 use weft_plan::consortium::statements::{CONFIG_TOPIC, Statements};
 use weft_plan::consortium::words;
-use weft_protos::board::Request;
+use weft_protos::board::{Request, SignedStatement};
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_rpc::clock::now;
 use weft_types::ChannelId;
@@ -60,8 +60,21 @@ pub async fn list(
         what: "the node has no board for proposals: it is Fabric's, or of an earlier release"
             .to_owned(),
     })?;
+    of_statements(answer.statements, peer, bundle).await
+}
+
+/// The open proposals in the statements that a board gave. Those that do not verify are left out.
+///
+/// # Errors
+/// [`ClientError`] when the peer does not answer.
+pub async fn of_statements(
+    received: Vec<SignedStatement>,
+    peer: Option<&Peer>,
+    bundle: &Bundle,
+) -> Result<Vec<Open>, ClientError> {
+    let channel = bundle.channel_id();
     let mut statements = Statements::default();
-    statements.receive(answer.statements, bundle, now());
+    statements.receive(received, bundle, now());
     let changes = Docket::read(bundle, statements.on(CONFIG_TOPIC), now()).into_open();
     let mut all = of_changes(bundle, changes);
     if let Some(peer) = peer {
