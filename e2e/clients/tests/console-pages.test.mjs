@@ -159,6 +159,7 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         await shows('set policy /Channel/Application/Endorsement: ANY Endorsement', pending);
         assert.equal(await fact(pending, 'Signed by').innerText(), 'Org1MSP');
         assert.equal(await fact(pending, 'Not signed by').innerText(), 'Org2MSP');
+        assert.deepEqual(await api.get('/proposals'), { items: [] });
     });
 
     await context.test(

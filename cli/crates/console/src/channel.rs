@@ -7,10 +7,12 @@ use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::{Notify, watch};
+use weft_api::ProposalStatus;
 use weft_crypto::Certificate;
 use weft_types::ChannelId;
 
 use crate::network::Network;
+use crate::problem::Problem;
 use crate::profile::Node;
 
 /// A channel that the console follows.
@@ -24,6 +26,8 @@ pub(crate) struct Channel {
     pub survey: watch::Sender<Option<Arc<Survey>>>,
     /// Somebody looks at the nodes, so they are asked more often.
     pub viewed: Notify,
+    /// The open proposals, or why no peer gave them; `None` until the peers were asked.
+    pub proposals: watch::Sender<Option<Result<Vec<ProposalStatus>, Problem>>>,
     pub webhooks_changed: Notify,
     /// The metadata of each contract, with the sequence of the definition that it was read under.
     pub metadata: Mutex<HashMap<String, (i64, Arc<serde_json::Value>)>>,
@@ -96,6 +100,7 @@ impl Channel {
             failure: Mutex::default(),
             survey: watch::Sender::new(None),
             viewed: Notify::new(),
+            proposals: watch::Sender::new(None),
             webhooks_changed: Notify::new(),
             metadata: Mutex::default(),
         }

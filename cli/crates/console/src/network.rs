@@ -5,7 +5,7 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
-use weft_client::{ClientError, Connection, ConnectionSpec, Peer};
+use weft_client::{Board, ClientError, Connection, ConnectionSpec, Peer};
 use weft_crypto::{Certificate, PrivateKey};
 use weft_model::console::Settings;
 use weft_msp::SigningIdentity;
@@ -43,6 +43,8 @@ pub(crate) struct Actor {
     tls: Option<TlsIdentity>,
     /// By the peers' names.
     peers: BTreeMap<String, Peer>,
+    /// The same peers' boards, on the same connections.
+    boards: BTreeMap<String, Board>,
 }
 
 impl Description {
@@ -106,11 +108,15 @@ impl Actor {
                 &origin,
             )?)
         });
-        let mut actor = Self { signer, tls: tls.transpose()?, peers: BTreeMap::new() };
+        let mut actor =
+            Self { signer, tls: tls.transpose()?, peers: BTreeMap::new(), boards: BTreeMap::new() };
         for node in &profile.peers {
-            let peer = actor
-                .dial(node)
+            let connection = actor
+                .connect(node)
                 .map_err(ConsoleError::step(format!("connect to {}", node.name)))?;
+            let board = Board::new(connection.clone(), actor.signer.clone());
+            let peer = Peer::new(connection, actor.signer.clone());
+            actor.boards.insert(node.name.clone(), board);
             actor.peers.insert(node.name.clone(), peer);
         }
         Ok(actor)
@@ -121,9 +127,18 @@ impl Actor {
         self.peers.get(&node.name)
     }
 
+    /// The board of a peer of the profile.
+    pub(crate) fn board(&self, node: &Node) -> Option<&Board> {
+        self.boards.get(&node.name)
+    }
+
     /// A peer on a connection of its own.
     pub(crate) fn dial(&self, node: &Node) -> Result<Peer, Cause> {
-        Ok(Peer::new(Connection::new(&self.spec(node)?)?, self.signer.clone()))
+        Ok(Peer::new(self.connect(node)?, self.signer.clone()))
+    }
+
+    fn connect(&self, node: &Node) -> Result<Connection, Cause> {
+        Ok(Connection::new(&self.spec(node)?)?)
     }
 
     pub(crate) fn spec(&self, node: &Node) -> Result<ConnectionSpec, Cause> {

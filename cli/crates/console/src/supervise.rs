@@ -15,7 +15,7 @@ use crate::app::App;
 use crate::channel::Channel;
 use crate::error::ConsoleError;
 use crate::network::{Description, Network, ProfileSource, within};
-use crate::status::survey;
+use crate::status::{proposals, survey};
 use crate::{deliveries, follow, retention};
 
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -117,6 +117,7 @@ impl Supervisor {
         app.channels.write().insert(channel.id.to_string(), channel.clone());
         self.tasks.spawn(follow::run(app.clone(), channel.clone()));
         self.tasks.spawn(survey::run(app.clone(), channel.clone()));
+        self.tasks.spawn(proposals::run(app.clone(), channel.clone()));
         self.tasks.spawn(retention::run(app.clone(), channel.clone()));
         self.tasks.spawn(deliveries::run(app.clone(), channel, self.client.clone()));
     }

@@ -286,6 +286,17 @@ With version {sequence}: 与版本 {sequence} 比较
 The whole config: 完整配置
 Changes that are still being signed appear here if the setting pendingUpdates names their directory.: 在 pendingUpdates 设置中指定目录后，仍在收集签名的变更会显示在这里。
 
+# Proposals
+Proposal: 提案
+Open proposals: 待决提案
+Your signature is awaited: 等待您的签名
+The open proposals are not known: 无法获知待决提案
+Proposed by: 提案方
+Rejected by: 已拒绝
+Waiting for: 正在等待
+To approve: 批准命令
+In a cluster, put kubectl before the command.: 在集群中，请在命令前加上 kubectl。
+
 # Certificates and identities
 The first to expire comes first. The timeline compresses the far future.: 最早过期的排在最前。时间轴对较远的将来做了压缩。
 Use: 用途

@@ -12,8 +12,8 @@ use axum::Router;
 use self::routes::Routes;
 use crate::app::App;
 use crate::operations::{
-    calls, certificates, config, contracts, ledger, metadata, overview, pending, search, state,
-    webhooks,
+    calls, certificates, config, contracts, ledger, metadata, overview, pending, proposals, search,
+    state, webhooks,
 };
 
 pub(crate) use self::streams::heights;
@@ -105,6 +105,12 @@ fn table() -> Routes {
         "listPendingUpdates",
         "Config updates that are being signed",
         pending::pending,
+    );
+    routes.get(
+        "/proposals",
+        "listProposals",
+        "What the channel's owners propose, and whom each proposal waits for",
+        proposals::proposals,
     );
 
     routes.get(

@@ -13,6 +13,7 @@ pub(crate) mod metadata;
 pub(crate) mod overview;
 pub(crate) mod parameters;
 pub(crate) mod pending;
+pub(crate) mod proposals;
 pub(crate) mod search;
 pub(crate) mod state;
 mod submission;

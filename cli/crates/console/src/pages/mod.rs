@@ -8,6 +8,7 @@ mod form;
 mod frame;
 mod language;
 mod plot;
+mod proposals;
 mod templates;
 mod views;
 

@@ -28,8 +28,8 @@ macro_rules! templates {
 
 const TEMPLATES: &[(&str, &str)] = templates!(
     "audit" "block" "blocks" "certificates" "config" "contract" "contracts" "home" "icons" "identities"
-    "identity" "key" "layout" "login" "overview" "parts" "problem" "search" "state" "transaction"
-    "transactions"
+    "identity" "key" "layout" "login" "overview" "parts" "problem" "proposals" "proposals-hint" "search"
+    "state" "transaction" "transactions"
 );
 
 /// One for each language.

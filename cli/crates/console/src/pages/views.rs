@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use weft_index::read::{Change, Paging, Period, Space};
 use weft_index::{Key, Time};
 
-use super::{display, plot};
+use super::{display, plot, proposals};
 use crate::app::now;
 use crate::operations::parameters::{Answer, Nothing};
 use crate::operations::{
@@ -51,13 +51,14 @@ pub(super) async fn overview(scope: Scope) -> Answer<Value> {
             .await?;
     let config = config::config(scope.clone(), config::AtBlock { block: None }).await.ok();
     let health = overview::health(scope.clone(), Nothing {}).await?;
-    let channel = overview::channel(scope, Nothing {}).await?;
+    let channel = overview::channel(scope.clone(), Nothing {}).await?;
     let plots = json!({"rate": rate, "latency": latency, "invalid": invalid});
     let (members, ordering) =
         config.map(|config| (config.members, config.ordering)).unwrap_or_default();
+    let proposals = proposals::view(&scope, &members, ordering.as_ref()).await;
     Ok(json!({
         "channel": channel, "health": health, "plots": plots, "window": window, "recent": recent,
-        "members": members, "ordering": ordering,
+        "members": members, "ordering": ordering, "proposals": proposals,
     }))
 }
 
@@ -194,9 +195,10 @@ pub(super) async fn config(mut scope: Scope) -> Answer<Value> {
     let versions = run(&scope, config::versions).await?;
     let pending = attempt(pending::pending(scope.clone(), Nothing {}).await);
     let knows_pending = scope.app.settings.pending_updates.is_some();
+    let proposals = proposals::view(&scope, &shown.members, shown.ordering.as_ref()).await;
     Ok(json!({
         "config": shown, "yaml": yaml, "differences": differences.items, "from": from, "list": versions,
-        "pending": pending, "knowsPending": knows_pending,
+        "pending": pending, "knowsPending": knows_pending, "proposals": proposals,
     }))
 }
 

@@ -1,5 +1,7 @@
 //! How a channel's nodes are: [`survey`] asks them, and [`health`] says what follows from that.
+//! [`proposals`] reads what the channel's owners propose.
 
 pub(crate) mod health;
 mod history;
+pub(crate) mod proposals;
 pub(crate) mod survey;
