@@ -8,6 +8,7 @@ mod allocator;
 mod args;
 mod backup;
 mod ca;
+mod chain;
 mod contract;
 mod encryption;
 mod identity;
@@ -49,6 +50,9 @@ enum Command {
     /// The steps of a pod that builds and runs a source package. The operator calls them.
     #[command(subcommand, hide = true)]
     Contract(contract::Step),
+    /// Read or continue a chain of an orderer that does not run. `weft up` calls it.
+    #[command(hide = true)]
+    Chain(chain::ChainArgs),
 }
 
 /// Runs `weft-node` with the arguments of this process.
@@ -78,6 +82,7 @@ fn start(command: Command) -> anyhow::Result<()> {
             Command::Ca(args) => ca::run(args).await,
             Command::Signer(args) => signer::run(args).await,
             Command::Contract(step) => contract::run(step).await,
+            Command::Chain(args) => chain::run(args).await,
         }
     })
 }

@@ -26,7 +26,11 @@ pub fn export(shelf: &Shelf, send: &impl Fn(Kind) -> anyhow::Result<()>) -> anyh
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             read => read.with_context(|| format!("failed to read the data key of {name}"))?,
         };
-        send(Kind::Store(Store { name: name.clone(), data_key: data_key.into() }))?;
+        send(Kind::Store(Store {
+            name: name.clone(),
+            data_key: data_key.into(),
+            ..Store::default()
+        }))?;
         for column in shelf.columns.iter().filter(|column| !DERIVED_COLUMNS.contains(column)) {
             entries(&*snapshot, *column, send).with_context(|| format!("failed to copy {name}"))?;
         }

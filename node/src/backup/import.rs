@@ -11,10 +11,10 @@ use weft_files::{PRIVATE, durable};
 use weft_ledger::kv::{Batch, Durability, Kv};
 use weft_ledger::pruning::Pruner;
 use weft_ledger_rocks::RocksKv;
-use weft_ordering::store::ChainStore;
+use weft_ordering::store::{ChainStore, Restored};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{Entries, Store};
-use weft_protos::common::{Block, BlockMetadataIndex};
+use weft_protos::common::Block;
 use weft_types::ChannelId;
 use weft_types::block::{metadata, transactions};
 
@@ -65,6 +65,7 @@ enum Target {
 struct Chain {
     name: String,
     store: Arc<ChainStore>,
+    restored: Restored,
     pruner: Option<Pruner>,
     unpruned_bytes: usize,
 }
@@ -72,7 +73,7 @@ struct Chain {
 impl Chain {
     fn append(&mut self, shelf: &Shelf, block: Block) -> anyhow::Result<()> {
         self.unpruned_bytes += transactions(&block).iter().map(Bytes::len).sum::<usize>();
-        self.store.append(as_ordered(block), Durability::Buffered)?;
+        self.store.append(metadata::as_ordered(block), Durability::Buffered)?;
         if let Some(pruning) =
             shelf.pruning.get().filter(|_| self.unpruned_bytes >= PRUNE_EVERY_BYTES)
         {
@@ -93,12 +94,19 @@ impl Target {
             false => durable::replace(&folder.join(HEADER), &store.data_key, PRIVATE),
         };
         let name = store.name.clone();
+        let restored = Restored::new(store.beside_others);
         let store = RocksKv::open_marked(path, shelf.columns, shelf.options.clone(), data_key)?;
         Ok(match shelf.content {
             Content::Entries => Self::Entries(store, Batch::new()),
             Content::Blocks => {
                 let store = Arc::new(ChainStore::open(store)?);
-                Self::Blocks(Box::new(Chain { name, store, pruner: None, unpruned_bytes: 0 }))
+                Self::Blocks(Box::new(Chain {
+                    name,
+                    store,
+                    restored,
+                    pruner: None,
+                    unpruned_bytes: 0,
+                }))
             }
         })
     }
@@ -106,7 +114,7 @@ impl Target {
     fn finish(self) -> anyhow::Result<()> {
         match self {
             Self::Entries(store, last) => Ok(store.write(last, Durability::Synced)?),
-            Self::Blocks(chain) => Ok(chain.store.set_restored()?),
+            Self::Blocks(chain) => Ok(chain.store.set_restored(chain.restored)?),
         }
     }
 }
@@ -121,14 +129,6 @@ fn batch(shelf: &Shelf, Entries { column, entries }: Entries) -> anyhow::Result<
         batch.put(*known, entry.key, entry.value);
     }
     Ok(batch)
-}
-
-/// A block without what a peer has added to it.
-fn as_ordered(mut block: Block) -> Block {
-    for slot in [BlockMetadataIndex::TransactionsFilter, BlockMetadataIndex::CommitHash] {
-        metadata::set_slot(&mut block, slot, Bytes::new());
-    }
-    block
 }
 
 #[cfg(test)]

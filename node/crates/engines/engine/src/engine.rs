@@ -175,7 +175,8 @@ pub enum Start {
     /// The channel is new: the ledger holds the genesis block only. If other consenters already run
     /// the channel and have more blocks, this is a [`Start::Rejoin`].
     Bootstrap,
-    /// This node was added to a running channel under an id that was never active.
+    /// This node was added to a running channel under an id that was never active. Or it is
+    /// restored from blocks, and every quorum includes all the consenters that have kept their logs.
     Join,
     /// This node's id may have been active before and its log is lost, with the promises in it.
     Rejoin,

@@ -5,7 +5,8 @@
 //! until the chain has reached it; `node`, the id (u64, big-endian) under which this node last
 //! wrote a log, and the consensus type of that; `equivocation` with a consenter's id (u32,
 //! big-endian), the proof against it; `flushed`, empty, written at a shutdown; `restored`, the height
-//! (u64, big-endian) at which all consenters began again from a copy.
+//! (u64, big-endian) at which all consenters began again from a copy; `resumed`, the same where other
+//! consenters kept their logs.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -28,6 +29,7 @@ const JOIN_BLOCK: &[u8] = b"join_block";
 const NODE: &[u8] = b"node";
 const EQUIVOCATION: &[u8] = b"equivocation";
 const RESTORED: &[u8] = b"restored";
+const RESUMED: &[u8] = b"resumed";
 const FLUSHED: &[u8] = b"flushed";
 /// Records of the engine per read.
 const CHUNK: usize = 256;
@@ -58,6 +60,30 @@ impl LogOwner {
         let (node, protocol) = stored.split_first_chunk()?;
         let protocol = String::from_utf8_lossy(protocol).into_owned();
         Some(Self { node: NodeId::from_be_bytes(*node), protocol })
+    }
+}
+
+/// How a consenter continues from a copy of the blocks, without its log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Restored {
+    /// Every consenter begins again from the same blocks.
+    Together,
+    /// Other consenters have kept their logs. The restore has made sure that every quorum includes
+    /// them, so their promises make up for the forgotten ones.
+    BesideOthers,
+}
+
+impl Restored {
+    /// One of the two.
+    pub fn new(beside_others: bool) -> Self {
+        if beside_others { Self::BesideOthers } else { Self::Together }
+    }
+
+    fn key(self) -> &'static [u8] {
+        match self {
+            Self::Together => RESTORED,
+            Self::BesideOthers => RESUMED,
+        }
     }
 }
 
@@ -305,25 +331,36 @@ impl ChainStore {
         self.kv.write(batch, Durability::Synced).map_err(kv("write the proof against a consenter"))
     }
 
-    /// Records that the blocks are a copy from which every consenter begins again, and makes them
-    /// durable.
+    /// Records that the blocks are a copy from which this consenter begins again, and makes them
+    /// durable. The same write deletes the consensus state of the time when the copy was made.
     ///
     /// # Errors
     /// [`StoreError::Kv`].
-    pub fn set_restored(&self) -> Result<(), StoreError> {
+    pub fn set_restored(&self, restored: Restored) -> Result<(), StoreError> {
         let mut batch = Batch::new();
-        batch.put(CONSENSUS_STATE, RESTORED, self.height().to_be_bytes().to_vec());
+        batch.delete_range(CONSENSUS_LOG, Bytes::new(), Bytes::from_static(&LAST_KEY));
+        for key in [NODE, JOIN_BLOCK, RESTORED, RESUMED] {
+            if key != restored.key() {
+                batch.delete(CONSENSUS_STATE, key);
+            }
+        }
+        batch.put(CONSENSUS_STATE, restored.key(), self.height().to_be_bytes().to_vec());
         self.kv.write(batch, Durability::Synced).map_err(kv("finish the copy"))
     }
 
-    /// Whether the blocks are such a copy, and nothing was added to it.
+    /// Set if the blocks are such a copy, and nothing was added to it.
     ///
     /// # Errors
     /// [`StoreError::Kv`].
-    pub fn is_restored(&self) -> Result<bool, StoreError> {
-        let stored =
-            self.kv.get(CONSENSUS_STATE, RESTORED).map_err(kv("read the copy's height"))?;
-        Ok(stored.is_some_and(|height| *height == self.height().to_be_bytes()))
+    pub fn restored(&self) -> Result<Option<Restored>, StoreError> {
+        for restored in [Restored::Together, Restored::BesideOthers] {
+            let stored = self.kv.get(CONSENSUS_STATE, restored.key());
+            let stored = stored.map_err(kv("read the copy's height"))?;
+            if stored.is_some_and(|height| *height == self.height().to_be_bytes()) {
+                return Ok(Some(restored));
+            }
+        }
+        Ok(None)
     }
 
     /// Makes all writes durable.

@@ -117,6 +117,15 @@ pub fn set_commit_hash(block: &mut Block, hash: &[u8]) {
     set_slot(block, BlockMetadataIndex::CommitHash, metadata.encode_to_vec().into());
 }
 
+/// The block without what a peer adds when it commits: the validation codes and the commit hash.
+#[must_use]
+pub fn as_ordered(mut block: Block) -> Block {
+    for slot in [BlockMetadataIndex::TransactionsFilter, BlockMetadataIndex::CommitHash] {
+        set_slot(&mut block, slot, Bytes::new());
+    }
+    block
+}
+
 /// The statement about a block that orderers sign. The default is a genesis block's.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct OrdererMetadata {

@@ -76,7 +76,7 @@ pub fn load(store: &ChainStore, identity: NodeIdentity, seed: u64) -> Result<Loa
     let read = || {
         let (owner, records) = (store.log_owner()?, store.engine_records()?);
         let genesis = if records.is_empty() { store.block(0)? } else { None };
-        Ok(Loaded { owner, records, genesis, restored: store.is_restored()?, identity, seed })
+        Ok(Loaded { owner, records, genesis, restored: store.restored()?, identity, seed })
     };
     read().map_err(ChainError::Store)
 }

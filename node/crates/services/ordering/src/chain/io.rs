@@ -16,7 +16,7 @@ use crate::consenters::ClusterView;
 use crate::outcome::{Loss, Outcome};
 use crate::protocol::NodeIdentity;
 use crate::pull::{Ahead, ChainEnd, Fork, Pulled};
-use crate::store::LogOwner;
+use crate::store::{LogOwner, Restored};
 
 /// Identifies a request, so that its answer can be matched.
 pub type Ticket = u64;
@@ -51,8 +51,8 @@ pub struct Loaded {
     pub records: Vec<(Bytes, Bytes)>,
     /// The genesis block, if the chain has it and there are no records.
     pub genesis: Option<Block>,
-    /// Whether the chain is a copy from which every consenter begins again.
-    pub restored: bool,
+    /// Set if the chain is a copy from which this consenter begins again.
+    pub restored: Option<Restored>,
     /// This node's present identity.
     pub identity: NodeIdentity,
     /// Seeds the engine's random choices.

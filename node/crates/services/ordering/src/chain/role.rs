@@ -15,7 +15,7 @@ use super::stored::consenter_metadata;
 use crate::consenters::{self, ClusterView, Relation};
 use crate::protocol::{self, millis};
 use crate::pull::Ahead;
-use crate::store::LogOwner;
+use crate::store::{LogOwner, Restored};
 
 /// Number of election timeouts without a leader or a message after which a node checks whether it was
 /// removed, and the shortest such time in milliseconds.
@@ -138,10 +138,13 @@ impl Core {
             records.clear();
         }
         self.stop_pulling();
+        let is_copy = restored.is_some() && known.is_none() && applied.height > 1;
         let start = match records.is_empty() {
             // Since the channel changed its type, this node has promised nothing.
             true if of_other_type => Some(Start::Join),
-            true if restored && known.is_none() && applied.height > 1 => Some(Start::Restore),
+            true if is_copy && restored == Some(Restored::Together) => Some(Start::Restore),
+            // It takes the others' log, as a new consenter does, and votes at once.
+            true if is_copy => Some(Start::Join),
             true => first_start(node, &applied, founded || known == Some(node)),
             false => Some(Start::Restart),
         };

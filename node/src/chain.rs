@@ -1,0 +1,119 @@
+//! `weft-node chain`: reads or continues one chain of an orderer that does not run. `weft up` needs
+//! that for a copy of a ledger, because an orderer votes as soon as it starts.
+//!
+//! Blocks travel on the standard streams, each behind its length as a varint.
+
+use std::io::{self, BufRead, BufWriter, Read, Write};
+use std::path::PathBuf;
+
+use anyhow::{Context, bail, ensure};
+use bytes::Bytes;
+use clap::{Args, Subcommand};
+use prost::Message as _;
+use weft_channels::{Opened, Stores as _};
+use weft_ledger::kv::Durability;
+use weft_ledger::kv::column::ORDERER_COLUMNS;
+use weft_ordering::store::{ChainStore, Restored};
+use weft_protos::common::Block;
+use weft_settings::Storage;
+use weft_types::ChannelId;
+
+use crate::stores::{CHANNELS, RocksStores};
+
+/// The longest varint.
+const LENGTH_BYTES: usize = 10;
+
+/// The arguments of `chain`.
+#[derive(Args)]
+pub struct ChainArgs {
+    /// The orderer's data directory.
+    #[arg(long, value_name = "DIR")]
+    data_dir: PathBuf,
+    /// The channel.
+    #[arg(long)]
+    channel: String,
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Subcommand)]
+enum Action {
+    /// Write the newest config block and the newest block; nothing if the chain has no block.
+    End,
+    /// Write the blocks from one on.
+    Blocks {
+        /// The number of the first.
+        from: u64,
+    },
+    /// Append those blocks of the input that the chain lacks, and discard the consensus log.
+    Resume {
+        /// Other consenters keep their logs.
+        #[arg(long)]
+        beside_others: bool,
+    },
+}
+
+/// Takes the action.
+pub async fn run(args: ChainArgs) -> anyhow::Result<()> {
+    tokio::task::spawn_blocking(move || act(&args)).await?
+}
+
+fn act(args: &ChainArgs) -> anyhow::Result<()> {
+    let store = open(args)?;
+    let mut output = BufWriter::new(io::stdout().lock());
+    match args.action {
+        Action::End => {
+            for block in [store.last_config_block()?, store.newest()?].into_iter().flatten() {
+                output.write_all(&block.encode_length_delimited_to_vec())?;
+            }
+        }
+        Action::Blocks { from } => {
+            for number in from..store.height() {
+                let block = store.block(number)?;
+                let block = block.with_context(|| format!("block {number} is pruned"))?;
+                output.write_all(&block.encode_length_delimited_to_vec())?;
+            }
+        }
+        Action::Resume { beside_others } => {
+            let mut input = io::stdin().lock();
+            while let Some(block) = read_block(&mut input)? {
+                if weft_types::block::header(&block)?.number >= store.height() {
+                    store.append(block, Durability::Buffered)?;
+                }
+            }
+            store.set_restored(Restored::new(beside_others))?;
+        }
+    }
+    Ok(output.flush()?)
+}
+
+fn open(args: &ChainArgs) -> anyhow::Result<ChainStore> {
+    let channel = ChannelId::new(&args.channel)?;
+    // Opening would create it.
+    let directory = args.data_dir.join(CHANNELS).join(channel.as_str());
+    ensure!(directory.is_dir(), "there is no ledger in {}", directory.display());
+    let stores = RocksStores::new(&args.data_dir, ORDERER_COLUMNS, &Storage::default());
+    let Opened::Found(store) = stores.open(&channel)? else {
+        bail!("the ledger in {} is of a join that did not finish", directory.display());
+    };
+    Ok(ChainStore::open(store)?)
+}
+
+fn read_block(input: &mut impl BufRead) -> anyhow::Result<Option<Block>> {
+    let mut prefix = Vec::new();
+    for byte in Read::by_ref(input).bytes().take(LENGTH_BYTES) {
+        let byte = byte?;
+        prefix.push(byte);
+        if byte < 0x80 {
+            break;
+        }
+    }
+    if prefix.is_empty() {
+        return Ok(None);
+    }
+    let length = prost::decode_length_delimiter(prefix.as_slice())?;
+    let mut encoded = Vec::new();
+    Read::by_ref(input).take(length as u64).read_to_end(&mut encoded)?;
+    ensure!(encoded.len() == length, "the input breaks off");
+    Ok(Some(Block::decode(Bytes::from(encoded))?))
+}
