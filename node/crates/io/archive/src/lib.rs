@@ -17,6 +17,7 @@ mod bucket;
 mod check;
 mod cutter;
 mod error;
+mod lookup;
 mod pruned;
 mod registry;
 mod remote;

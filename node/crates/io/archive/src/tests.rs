@@ -92,6 +92,22 @@ async fn a_backup_is_read_with_any_of_its_keys_and_with_no_other() {
 }
 
 #[tokio::test]
+async fn one_block_is_found_with_or_without_the_names_of_stores() {
+    let top = tempfile::tempdir().unwrap();
+    let backup = backup(top.path(), ID, KEY);
+    let records = chain();
+    let named = write(&backup, records.clone()).await.unwrap().copies.remove("all").unwrap();
+    let unnamed: Vec<Segment> =
+        named.iter().map(|segment| Segment { store: None, ..segment.clone() }).collect();
+    for (segments, number) in [(&named, 3), (&named, 4), (&named, 8), (&unnamed, 4)] {
+        let block = backup.block(segments, "", number).await.unwrap();
+        assert!(records[number as usize + 1].kind == Some(Kind::Block(block)), "{number}");
+    }
+    assert!(backup.block(&named, "", 9).await.is_err());
+    assert!(backup.block(&named, "other", 0).await.is_err());
+}
+
+#[tokio::test]
 async fn damage_to_any_file_is_found() {
     let top = tempfile::tempdir().unwrap();
     let backup = backup(top.path(), ID, KEY);

@@ -15,6 +15,7 @@ use crate::backup::{Backup, Index};
 use crate::check::CopyCheck;
 use crate::cutter::{Cutter, Piece};
 use crate::error::ArchiveError;
+use crate::lookup::of_store;
 use crate::segment::{MOST_SEGMENTS, Segment};
 
 /// A copy that is being written. Every segment is read back and checked.
@@ -77,8 +78,7 @@ impl<'a> CopyWriter<'a> {
     pub async fn resume_chain(&mut self, channel: &str) -> Result<u64, ArchiveError> {
         self.cutter.cut();
         self.write_full().await?;
-        let mut stores = self.earlier.chunk_by(|_, next| next.store.is_none());
-        let own = stores.find(|segments| segments[0].store.as_deref() == Some(channel));
+        let own = of_store(self.earlier, channel);
         // The last one is not full, and may have the copy's end.
         let full = own.and_then(<[Segment]>::split_last).map(|(_, full)| full).unwrap_or_default();
         let mut height = 0;
