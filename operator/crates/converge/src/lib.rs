@@ -19,6 +19,7 @@
 //! | [`proposals`] | the open proposals of a channel with several owners |
 //! | [`update`] | a config update that several owners sign |
 //! | [`copies`] | ledgers as streams, out of nodes |
+//! | [`restore`] | the blocks that a channel's nodes have beyond a backup |
 //! | [`rollover`] | whether channels and nodes have followed a change of CAs |
 //! | [`revoked`] | what a CA server has revoked |
 //! | [`init`] | the first call of a contract that requires one |
@@ -38,6 +39,7 @@ pub mod init;
 pub mod observe;
 pub mod packages;
 pub mod proposals;
+pub mod restore;
 pub mod revoked;
 pub mod rollover;
 mod served;

@@ -97,6 +97,12 @@ impl Observation {
             || self.peers.get(node).is_some_and(|facts| facts.heights.is_some())
     }
 
+    /// Whether a peer has reported the height of each of its ledgers.
+    pub fn has_all_heights(&self, peer: &str) -> bool {
+        let facts = self.peers.get(peer);
+        facts.is_some_and(|facts| facts.heights.is_some() && facts.failures.is_empty())
+    }
+
     /// The orderer that leads a channel. Of several that claim to, the one with the latest term.
     pub fn leader(&self, channel: &str) -> Option<&str> {
         let leaders = self.of_channel(channel).filter(|(_, facts)| facts.is_leader);

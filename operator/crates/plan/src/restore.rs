@@ -1,7 +1,19 @@
-//! What tells one request for a restore from another.
+//! What tells one request for a restore from another, and how restored orderers return to a channel.
+//!
+//! A [`ChainEnd`] takes the blocks that follow the backup, from the nodes that [`Others`] finds in each
+//! config. [`decide`] then says which orderers get the ledger, or what they wait for.
+
+mod chain;
+mod others;
+mod restart;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 
+pub use chain::ChainEnd;
+pub use others::{Others, Source};
+pub use restart::{Findings, Obstacle, Owner, Restart, decide, usual_lead};
 use serde_json::{Value, json};
 
 /// The fields of a `restoreFrom` that say where backups are, as JSON pointers.
@@ -13,8 +25,8 @@ const PLACE: [&str; 5] = [
     "/destination/volume/folder",
 ];
 
-/// What a `restoreFrom` asks for: which backup, which volumes, and when. Another order of `replace`
-/// or other Secrets must not have the volumes deleted again.
+/// What a `restoreFrom` asks for: which backup, which volumes, and when. Another order of `replace`,
+/// other Secrets or an accepted loss must not have the volumes deleted again.
 pub fn request(from: &Value) -> Value {
     let names = from["replace"].as_array().into_iter().flatten();
     let replace: BTreeSet<&str> = names.filter_map(Value::as_str).collect();

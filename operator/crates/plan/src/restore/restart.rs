@@ -1,0 +1,310 @@
+//! Which restored orderers get the ledger of a channel, and whether they may begin.
+//!
+//! A restored orderer has forgotten its votes. A *survivor* is a consenter of another owner that
+//! answers, and so has kept its own.
+//!
+//! 1. If the survivors have a quorum, no restored orderer gets the ledger. Each is removed from the
+//!    consenters, and returns under a new id. No block can be lost, so no answer is awaited.
+//! 2. Otherwise the channel stands still, and the restored orderers continue its chain. They need every
+//!    block that any node has. Each other member must answer, or a person accepts the loss.
+//! 3. Without survivors, all restored orderers begin again together.
+//! 4. With survivors, only as many get the ledger as a quorum needs besides them. Every quorum then
+//!    includes all survivors, and nothing is decided against a promise that one of them made. The
+//!    other restored orderers return as in rule 1.
+//!
+//! In rule 4, Raft and Paxos continue a survivor's log. That log must have the newest block, and only
+//! the survivor's ledger can show it. No survivor may have a leader, which would count on what the lost
+//! orderers acknowledged. A consenter of BFT fetches the blocks that it lacks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use weft_config::Bundle;
+use weft_crypto::Certificate;
+use weft_model::Quorum;
+use weft_model::channel_config::seats::{self, Consenter};
+use weft_model::sharing::Sharing;
+use weft_model::text::escaped;
+use weft_types::{ChannelId, MspId};
+
+use super::chain::ChainEnd;
+use super::others::{Others, Source};
+use crate::consortium::seating::quorum_of;
+use crate::facts::OrdererChannel;
+
+/// The most characters of another node's error that are shown.
+const MAX_REASON: usize = 200;
+
+/// What asking the nodes of a channel has shown.
+#[derive(Clone, Debug)]
+pub struct Findings {
+    /// The MSP ids of the restored owner.
+    pub own: BTreeSet<MspId>,
+    /// The end of the backup's chain with all later blocks that were verified.
+    pub end: ChainEnd,
+    /// The greatest height at the owner's peers.
+    pub at_own_peers: u64,
+    /// The heights that the others' nodes report.
+    pub heights: BTreeMap<Source, u64>,
+    /// Their orderers that have a leader.
+    pub led: BTreeSet<Source>,
+    /// Why a node reported no height, or why its next block was not taken.
+    pub failures: BTreeMap<Source, String>,
+}
+
+/// What the restored owner brings.
+#[derive(Clone, Copy)]
+pub struct Owner<'a> {
+    /// The TLS certificates of its restored orderers, by their names.
+    pub orderers: &'a BTreeMap<String, Certificate>,
+    /// What its manifest says about the other owners.
+    pub sharing: &'a Sharing,
+    /// The MSP ids whose blocks a person has given up.
+    pub accept_loss_at: &'a [String],
+}
+
+/// How the restored orderers return to a channel.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Restart {
+    /// None gets the ledger.
+    WithoutLedger,
+    /// All get the ledger, and begin again together.
+    Together,
+    /// These get the ledger, and continue beside the survivors.
+    BesideOthers(BTreeSet<String>),
+}
+
+/// Why they may not return yet.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Obstacle {
+    /// Members may have later blocks.
+    #[error(
+        "failed to ask {} for later blocks of {channel}: their transactions from block {height} on \
+         may be lost, which would leave their nodes on a fork",
+        names(.members)
+    )]
+    Unheard {
+        /// The channel.
+        channel: ChannelId,
+        /// The height from which the orderers would continue.
+        height: u64,
+        /// The members, each with the reason.
+        members: BTreeMap<MspId, String>,
+    },
+    /// A peer of the owner has blocks that the orderers cannot get.
+    #[error("no peer has all blocks of {channel} from {first} to {last}")]
+    Gap {
+        /// The channel.
+        channel: ChannelId,
+        /// The first block that is missing.
+        first: u64,
+        /// The last one.
+        last: u64,
+    },
+    /// A leader has not noticed the loss yet, or consenters run that were taken for lost.
+    #[error("orderer {} still has a leader of {channel}", .orderer.endpoint)]
+    Led {
+        /// The channel.
+        channel: ChannelId,
+        /// A survivor.
+        orderer: Source,
+    },
+    /// No survivor has the newest block, so the next leader could replace it.
+    #[error(
+        "{channel} has {height} blocks, but orderer {} has only {has} and would order others: its \
+         owner must stop it and set its ledger aside, and then the loss at {} must be accepted",
+        .orderer.endpoint, .orderer.msp_id
+    )]
+    Lagging {
+        /// The channel.
+        channel: ChannelId,
+        /// Its number of blocks.
+        height: u64,
+        /// The survivor with most blocks.
+        orderer: Source,
+        /// Its number of blocks.
+        has: u64,
+    },
+}
+
+impl Obstacle {
+    /// The obstacle with its remedy and its causes. `consent` says how a person accepts a loss.
+    pub fn explain(&self, consent: &str) -> String {
+        match self {
+            Obstacle::Unheard { members, .. } => {
+                let reasons: Vec<&str> = members.values().map(String::as_str).collect();
+                let reasons = reasons.join("; ");
+                format!("{self}; wait for them, or accept the loss with {consent} ({reasons})")
+            }
+            Obstacle::Gap { .. } => format!("{self}: use a newer backup, or replace the peers too"),
+            Obstacle::Led { .. } => format!("{self}: if that lasts, stop the earlier orderers"),
+            Obstacle::Lagging { .. } => format!("{self} with {consent}"),
+        }
+    }
+}
+
+fn names(members: &BTreeMap<MspId, String>) -> String {
+    members.keys().map(MspId::as_str).collect::<Vec<_>>().join(", ")
+}
+
+/// Decides by the rules of this module.
+///
+/// # Errors
+/// [`Obstacle`].
+pub fn decide(findings: &Findings, owner: Owner<'_>) -> Result<Restart, Obstacle> {
+    let bundle = findings.end.bundle();
+    let others = findings.others();
+    let consenters = seats::consenters(bundle);
+    let survivors: Vec<&Consenter> =
+        consenters.iter().filter(|consenter| findings.height_of(consenter).is_some()).collect();
+    if has_quorum(bundle, &consenters, &survivors) {
+        return Ok(Restart::WithoutLedger);
+    }
+    findings.check_complete(owner)?;
+    let own: Vec<&Consenter> =
+        consenters.iter().filter(|consenter| others.source_of(consenter).is_none()).collect();
+    if own.is_empty() && !orders_solo(others, &consenters) {
+        return Ok(Restart::WithoutLedger);
+    }
+    if survivors.is_empty() {
+        return Ok(Restart::Together);
+    }
+    findings.check_survivors(&survivors)?;
+    Ok(Restart::BesideOthers(complete_quorum(bundle, &consenters, survivors, own, owner)))
+}
+
+/// How many blocks the others can have beyond an orderer that was only stopped. With more, its ledger
+/// is an old copy. `None` if they can order without it.
+pub fn usual_lead(others: Others<'_>) -> Option<u64> {
+    let consenters = seats::consenters(others.bundle);
+    let theirs: Vec<&Consenter> =
+        consenters.iter().filter(|consenter| others.source_of(consenter).is_some()).collect();
+    if theirs.is_empty() {
+        return Some(0);
+    }
+    // It may have voted for blocks that it has not written yet.
+    (!has_quorum(others.bundle, &consenters, &theirs)).then_some(OrdererChannel::LAG)
+}
+
+impl Findings {
+    fn others(&self) -> Others<'_> {
+        Others { bundle: self.end.bundle(), own: &self.own }
+    }
+
+    /// A survivor with its height.
+    fn height_of(&self, consenter: &Consenter) -> Option<(u64, Source)> {
+        let source = self.others().source_of(consenter)?;
+        let height = *self.heights.get(&source)?;
+        Some((height, source))
+    }
+
+    /// Checks that no node has a later block, but for those whose loss is accepted.
+    fn check_complete(&self, owner: Owner<'_>) -> Result<(), Obstacle> {
+        let channel = self.end.bundle().channel_id().clone();
+        let height = self.end.height();
+        let mut members = self.unheard(owner.sharing);
+        members.retain(|msp_id, _| owner.accept_loss_at.iter().all(|id| id != msp_id.as_str()));
+        if !members.is_empty() {
+            return Err(Obstacle::Unheard { channel, height, members });
+        }
+        if self.at_own_peers > height {
+            return Err(Obstacle::Gap { channel, first: height, last: self.at_own_peers - 1 });
+        }
+        Ok(())
+    }
+
+    /// The members that may have later blocks, each with the reason.
+    fn unheard(&self, sharing: &Sharing) -> BTreeMap<MspId, String> {
+        let others = self.others();
+        let mut members = BTreeMap::new();
+        for msp_id in others.admitted_later(sharing) {
+            let reason = format!("the backup is older than the admission of {msp_id}");
+            members.insert(msp_id, reason);
+        }
+        for msp_id in others.without_address() {
+            let reason = format!("{msp_id} has no anchor peer");
+            members.insert(msp_id, reason);
+        }
+        let witnesses = others.witnesses();
+        for source in others.sources() {
+            let what = match self.heights.get(&source) {
+                Some(height) if *height > self.end.height() => format!("reports {height} blocks"),
+                None if witnesses.contains(&source) => "reports no height".to_owned(),
+                _ => continue,
+            };
+            let mut reason = format!("{} {what}", source.endpoint);
+            if let Some(failure) = self.failures.get(&source) {
+                reason.push_str(": ");
+                reason.extend(failure.chars().take(MAX_REASON));
+            }
+            members.entry(source.msp_id).or_insert_with(|| escaped(&reason));
+        }
+        members
+    }
+
+    fn check_survivors(&self, survivors: &[&Consenter]) -> Result<(), Obstacle> {
+        let bundle = self.end.bundle();
+        if quorum_of(bundle) != Quorum::Majority {
+            return Ok(());
+        }
+        let channel = bundle.channel_id().clone();
+        let height = self.end.height();
+        let survivors: BTreeSet<(u64, Source)> =
+            survivors.iter().filter_map(|survivor| self.height_of(survivor)).collect();
+        if let Some((_, orderer)) = survivors.iter().find(|(_, source)| self.led.contains(source)) {
+            return Err(Obstacle::Led { channel, orderer: orderer.clone() });
+        }
+        match survivors.last().cloned() {
+            Some((has, orderer)) if has < height => {
+                Err(Obstacle::Lagging { channel, height, orderer, has })
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// The config of Solo names no consenter.
+fn orders_solo(others: Others<'_>, consenters: &[Consenter]) -> bool {
+    let mut orgs = others.bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
+    consenters.is_empty() && orgs.any(|found| others.own.contains(&found.org.msp_id))
+}
+
+fn has_quorum(bundle: &Bundle, all: &[Consenter], voters: &[&Consenter]) -> bool {
+    match bundle.orderer().and_then(|orderer| orderer.consensus.stake()) {
+        Some(stake) => voters.iter().map(|voter| voter.weight).sum::<u64>() >= stake.quorum(),
+        None => voters.len() >= quorum_of(bundle).of(all.len()),
+    }
+}
+
+/// The names of the fewest orderers with which the `voters` can change the consenters; all of them if
+/// more owners have to return for that.
+fn complete_quorum<'a>(
+    bundle: &Bundle,
+    all: &[Consenter],
+    mut voters: Vec<&'a Consenter>,
+    mut own: Vec<&'a Consenter>,
+    owner: Owner<'_>,
+) -> BTreeSet<String> {
+    own.sort_by_key(|consenter| std::cmp::Reverse(consenter.weight));
+    let mut chosen = BTreeSet::new();
+    for consenter in own {
+        // A lost consenter is removed by the count of votes, also where they have weights.
+        if has_quorum(bundle, all, &voters) && voters.len() >= quorum_of(bundle).of(all.len()) {
+            break;
+        }
+        if let Some(name) = name_of(consenter, owner.orderers) {
+            chosen.insert(name.clone());
+            voters.push(consenter);
+        }
+    }
+    chosen
+}
+
+/// Nodes recognize a consenter by its key, whatever its address is now.
+fn name_of<'a>(
+    consenter: &Consenter,
+    orderers: &'a BTreeMap<String, Certificate>,
+) -> Option<&'a String> {
+    let pinned = Certificate::from_channel_pem(&consenter.client_tls_cert).ok()?;
+    let found = orderers.iter().find(|(_, tls)| tls.public_key() == pinned.public_key());
+    found.map(|(name, _)| name)
+}

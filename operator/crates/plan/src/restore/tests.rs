@@ -1,0 +1,230 @@
+//! Restores of the company with `OrdererMSP` and `Org1MSP`, beside one with `TheirsMSP` and `Org2MSP`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use weft_config::genesis::{self, ChannelProfile, OrgProfile};
+use weft_config::{AnchorPeer, edit};
+use weft_model::NodeKind;
+use weft_model::sharing::Sharing;
+use weft_protos::common::{Block, Envelope};
+use weft_testkit::{Network, OrdererNode, Org, tx};
+use weft_types::block::metadata;
+use weft_types::{MspId, Signer};
+
+use super::*;
+
+const CHANNEL: &str = "supply";
+
+fn own() -> BTreeSet<MspId> {
+    ["OrdererMSP", "Org1MSP"].map(|msp_id| MspId::new(msp_id).unwrap()).into()
+}
+
+fn anchor(port: i32) -> AnchorPeer {
+    AnchorPeer { host: "127.0.0.1".to_owned(), port }
+}
+
+fn envelopes() -> [Envelope; 1] {
+    [Envelope { payload: "payload".into(), signature: "signature".into() }]
+}
+
+/// A channel of two companies, and what a restore finds of it.
+struct Scene {
+    network: Network,
+    findings: Findings,
+    accepted: Vec<String>,
+}
+
+impl Scene {
+    /// The channel has 10 blocks, and all nodes report them.
+    fn new(ours: u16, theirs: u16, profile: fn(&Network) -> ChannelProfile) -> Scene {
+        let mut network = Network::new(2, ours);
+        let own_profile = network.orderer_org_profile();
+        let other = Org::new("TheirsMSP");
+        let orderers: Vec<OrdererNode> =
+            (ours..ours + theirs).map(|number| OrdererNode::new(&other, number)).collect();
+        let endpoints = orderers.iter().map(|orderer| orderer.endpoint.clone()).collect();
+        network.orderers.extend(orderers);
+        let mut profile = profile(&network);
+        profile.orderer.orgs = vec![own_profile];
+        if theirs > 0 {
+            let msp = other.msp_config();
+            profile.orderer.orgs.push(OrgProfile::ordering(&other.msp_id, msp, endpoints));
+        }
+        profile.application.as_mut().unwrap().orgs[1].anchor_peers = vec![anchor(7151)];
+        let first = genesis::block(&profile).unwrap();
+        let mut last = first.clone();
+        last.header.as_mut().unwrap().number = 9;
+        let end = ChainEnd::new(&first, &last).unwrap();
+        let own = own();
+        let sources = Others { bundle: end.bundle(), own: &own }.sources();
+        let heights = sources.into_iter().map(|source| (source, 10)).collect();
+        let findings = Findings {
+            own,
+            end,
+            at_own_peers: 0,
+            heights,
+            led: BTreeSet::new(),
+            failures: BTreeMap::new(),
+        };
+        Scene { network, findings, accepted: Vec::new() }
+    }
+
+    fn raft(ours: u16, theirs: u16) -> Scene {
+        Scene::new(ours, theirs, |network| network.profile(CHANNEL))
+    }
+
+    fn bft(ours: u16, theirs: u16) -> Scene {
+        Scene::new(ours, theirs, |network| network.bft_profile(CHANNEL))
+    }
+
+    /// The first of their nodes of this kind reports another height, or none.
+    fn reporting(mut self, kind: NodeKind, height: Option<u64>) -> Scene {
+        let heights = &mut self.findings.heights;
+        let source = heights.keys().find(|source| source.kind == kind).unwrap().clone();
+        heights.remove(&source);
+        heights.extend(height.map(|height| (source, height)));
+        self
+    }
+
+    fn accepting(mut self, msp_id: &str) -> Scene {
+        self.accepted.push(msp_id.to_owned());
+        self
+    }
+
+    fn decide(&self) -> Result<Restart, Obstacle> {
+        let orderers = self.network.orderers.iter();
+        let orderers: BTreeMap<_, _> =
+            orderers.map(|node| (node.name.clone(), node.tls.certificate.clone())).collect();
+        let sharing = Sharing::default();
+        let owner =
+            Owner { orderers: &orderers, sharing: &sharing, accept_loss_at: &self.accepted };
+        decide(&self.findings, owner)
+    }
+
+    fn unheard(&self) -> Vec<String> {
+        let Err(Obstacle::Unheard { members, .. }) = self.decide() else {
+            panic!("{:?}", self.decide());
+        };
+        members.keys().map(ToString::to_string).collect()
+    }
+}
+
+fn beside(names: &[&str]) -> Result<Restart, Obstacle> {
+    Ok(Restart::BesideOthers(names.iter().map(|name| (*name).to_owned()).collect()))
+}
+
+#[test]
+fn the_only_owner_of_orderers_waits_for_every_member_or_for_consent() {
+    assert_eq!(Scene::raft(1, 0).decide(), Ok(Restart::Together));
+    // It is silent, or has blocks that it does not prove.
+    for height in [None, Some(11)] {
+        let scene = Scene::raft(1, 0).reporting(NodeKind::Peer, height).accepting("OtherMSP");
+        assert_eq!(scene.unheard(), ["Org2MSP"]);
+        let text = scene.decide().unwrap_err().explain("the flag");
+        assert!(text.contains("from block 10 on") && text.contains("127.0.0.1:7151"), "{text}");
+        assert_eq!(scene.accepting("Org2MSP").decide(), Ok(Restart::Together));
+    }
+    let mut scene = Scene::raft(1, 0);
+    scene.findings.at_own_peers = 12;
+    assert!(matches!(scene.decide(), Err(Obstacle::Gap { first: 10, last: 11, .. })));
+}
+
+#[test]
+fn no_orderer_returns_under_its_old_id_where_the_others_can_order() {
+    for scene in [Scene::raft(1, 2), Scene::bft(1, 3)] {
+        let scene = scene.reporting(NodeKind::Peer, None).accepting("TheirsMSP");
+        assert_eq!(scene.decide(), Ok(Restart::WithoutLedger));
+        let scene = Scene { accepted: Vec::new(), ..scene }.accepting("Org2MSP");
+        let scene = scene.reporting(NodeKind::Orderer, None);
+        assert_eq!(scene.unheard(), ["TheirsMSP"], "a silent consenter may return");
+        assert_eq!(scene.accepting("TheirsMSP").decide(), beside(&["orderer0"]));
+    }
+}
+
+#[test]
+fn every_quorum_includes_all_consenters_that_kept_their_votes() {
+    assert_eq!(Scene::raft(1, 1).decide(), beside(&["orderer0"]));
+    assert_eq!(Scene::raft(2, 1).decide(), beside(&["orderer0"]));
+    assert_eq!(Scene::bft(3, 1).decide(), beside(&["orderer0", "orderer1"]));
+    let heavy = |network: &Network| network.stake_profile(CHANNEL, &[20, 30, 25, 25]);
+    assert_eq!(Scene::new(2, 2, heavy).decide(), beside(&["orderer1"]));
+}
+
+#[test]
+fn a_log_is_continued_only_with_the_newest_block_and_without_a_leader() {
+    let lagging = |scene: Scene| scene.reporting(NodeKind::Orderer, Some(9));
+    let scene = lagging(Scene::raft(2, 1)).accepting("TheirsMSP");
+    assert!(matches!(scene.decide(), Err(Obstacle::Lagging { has: 9, height: 10, .. })));
+    assert_eq!(scene.reporting(NodeKind::Orderer, None).decide(), Ok(Restart::Together));
+    assert_eq!(lagging(Scene::bft(2, 2)).decide(), beside(&["orderer0"]));
+
+    let mut scene = Scene::raft(1, 1);
+    scene.findings.led = scene.findings.heights.keys().cloned().collect();
+    assert!(matches!(scene.decide(), Err(Obstacle::Led { .. })));
+}
+
+#[test]
+fn later_blocks_show_an_old_copy_only_where_the_others_cannot_order() {
+    let lead = |scene: Scene| {
+        usual_lead(Others { bundle: scene.findings.end.bundle(), own: &scene.findings.own })
+    };
+    let scenes = [Scene::raft(1, 0), Scene::raft(1, 1), Scene::raft(1, 2)];
+    assert_eq!(scenes.map(lead), [Some(0), Some(16), None]);
+}
+
+#[test]
+fn a_member_without_a_known_address_counts_as_silent() {
+    let network = Network::new(2, 1);
+    let first = network.genesis(CHANNEL);
+    let mut scene = Scene::raft(1, 0);
+    scene.findings.end = ChainEnd::new(&first, &first).unwrap();
+    assert_eq!(scene.unheard(), ["Org2MSP"]);
+
+    scene.findings.own.insert(network.org(2).msp_id.clone());
+    assert_eq!(scene.decide(), Ok(Restart::Together), "one owner asks nobody");
+    let partners = [MspId::new("LaterMSP").unwrap()].into();
+    let sharing = Sharing { partners, ..Sharing::default() };
+    let owner = Owner { orderers: &BTreeMap::new(), sharing: &sharing, accept_loss_at: &[] };
+    let text = decide(&scene.findings, owner).unwrap_err().explain("the flag");
+    assert!(text.contains("older than the admission of LaterMSP"), "{text}");
+}
+
+#[test]
+fn only_verified_blocks_extend_a_chain_and_their_configs_name_the_next_sources() {
+    let network = Network::new(2, 1);
+    let orderer = &network.orderers[0].identity;
+    let first = network.genesis(CHANNEL);
+    let mut end = ChainEnd::new(&first, &first).unwrap();
+
+    let ordered = tx::next_block(&first, 0, &envelopes(), orderer);
+    let mut altered = ordered.clone();
+    altered.data.as_mut().unwrap().data.push("more".into());
+    let foreign = Network::new(1, 1).genesis(CHANNEL);
+    let refused: [Block; 4] = [
+        altered,
+        tx::next_block(&first, 0, &envelopes(), &network.org(2).peer),
+        tx::next_block(&foreign, 0, &envelopes(), orderer),
+        tx::next_block(&ordered, 0, &envelopes(), orderer),
+    ];
+    for block in refused {
+        assert!(end.extend(block).is_err() && end.height() == 1);
+    }
+    let mut committed = ordered.clone();
+    metadata::set_commit_hash(&mut committed, b"hash");
+    assert_eq!(end.extend(committed).unwrap(), ordered);
+
+    let mut config = end.bundle().config().clone();
+    edit::set_anchor_peers(&mut config, "Org2MSP", &[anchor(7251)]).unwrap();
+    let admin: &dyn Signer = &network.org(2).admin;
+    let update = tx::config_update(end.bundle(), &config, &[admin]);
+    let (moved, _) = tx::config_block(end.bundle(), &ordered, &update, orderer);
+    end.extend(moved.clone()).unwrap();
+    let sources = Others { bundle: end.bundle(), own: &own() }.sources();
+    let addresses: Vec<String> = sources.iter().map(|found| found.endpoint.to_string()).collect();
+    assert_eq!(addresses, ["127.0.0.1:7251"]);
+
+    // The orderer's signature does not make up for an update that does not apply.
+    let replayed: Envelope =
+        weft_protos::ext::decode("envelope", moved.data.as_ref().unwrap().data[0].clone()).unwrap();
+    assert!(end.extend(tx::next_block(&moved, 3, &[replayed], orderer)).is_err());
+}
