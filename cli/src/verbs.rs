@@ -54,11 +54,16 @@ pub struct NetworkArg {
 /// Arguments of `restore`.
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
-    /// Name of the LedgerBackup.
-    pub backup: String,
+    /// Name of the LedgerBackup. Leave it out to accept a loss for the restore that is under way.
+    #[arg(required_unless_present = "accept_loss_at")]
+    pub backup: Option<String>,
     /// DELETES these volumes and fills new ones: a peer or CA server, or `ordering` for all orderers.
-    #[arg(long, value_name = "NODE")]
+    #[arg(long, value_name = "NODE", requires = "backup")]
     pub replace: Vec<String>,
+    /// Go on although this member cannot be asked for later blocks. Transactions that only its nodes
+    /// have are LOST. A restore that is under way continues, and does not begin again.
+    #[arg(long, value_name = "MSPID")]
+    pub accept_loss_at: Vec<String>,
     /// Bring the whole network up in this namespace, which has to exist. It gets copies of the
     /// LedgerNetwork and of the destination's Secrets.
     #[arg(long, value_name = "NAMESPACE", conflicts_with = "replace")]

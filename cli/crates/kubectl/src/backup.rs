@@ -1,5 +1,7 @@
 //! `kubectl weft backup` and `restore`. The operator does the work, also when the command is ended.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
@@ -10,6 +12,7 @@ use weft_cli::CommandError;
 use weft_cli::verbs::RestoreArgs;
 use weft_client::inspect::printable;
 use weft_objects::conditions::kind;
+use weft_objects::restore::Cause;
 
 use super::context::{Context, MANAGER};
 use super::error::ClusterError;
@@ -69,26 +72,42 @@ async fn backup_to_restore(
 
 /// Asks for a restore, and waits for it.
 pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), CommandError> {
-    let backup = backup_to_restore(context, &args.backup).await?;
+    let target = Context {
+        namespace: args.into.clone().unwrap_or_else(|| context.namespace.clone()),
+        ..context.clone()
+    };
+    let Some(backup_name) = &args.backup else {
+        let networks = being_restored(&target).await?;
+        let here = Objects { namespace: target.namespace.clone(), ..Objects::default() };
+        let all = networks.iter().collect();
+        let network = here.only("unfinished restore", "the name of its backup", all)?;
+        return accept_loss(&target, network, &args.accept_loss_at).await;
+    };
+    let backup = backup_to_restore(context, backup_name).await?;
     let LedgerBackup { spec, status, .. } = backup.object;
     for lack in status.iter().flat_map(|status| &status.lacks) {
         eprintln!("warning: the backup is incomplete: {}", printable(lack));
     }
     let id = status.filter(|status| status.taken_at.is_some()).and_then(|status| status.id);
     let from = RestoreFrom {
-        backup: Some(id.ok_or_else(|| format!("backup {} is not whole", args.backup))?),
+        backup: Some(id.ok_or_else(|| format!("backup {backup_name} is not whole"))?),
         destination: spec.destination,
         replace: args.replace,
+        accept_loss_at: BTreeSet::from_iter(args.accept_loss_at).into_iter().collect(),
         requested_at: Some(Timestamp::now().to_string()),
     };
+    if !from.accept_loss_at.is_empty() {
+        // A new request would replace the volumes once more.
+        let networks = being_restored(&target).await?;
+        let network = networks.iter().find(|network| network.name_any() == spec.network_ref);
+        if let Some(network) = network.filter(|network| asks_for(network, &from)) {
+            return accept_loss(&target, network, &from.accept_loss_at).await;
+        }
+    }
     let mut request = json!(from);
     request["destination"] = backup.spec["destination"].clone();
     let name = &spec.network_ref;
     let mut network: Stored<LedgerNetwork> = context.get(name).await?;
-    let target = Context {
-        namespace: args.into.clone().unwrap_or_else(|| context.namespace.clone()),
-        ..context.clone()
-    };
     let asked = if args.into.is_some() {
         for secret in from.destination.secrets() {
             let Secret { data, type_, .. } = context.get(&secret.name).await?;
@@ -117,6 +136,52 @@ pub(crate) async fn restore(context: &Context, args: RestoreArgs) -> Result<(), 
         .object
         .metadata
         .generation;
+    await_restored(&target, name, generation).await
+}
+
+/// The networks whose restore has neither ended nor been declined.
+async fn being_restored(context: &Context) -> Result<Vec<LedgerNetwork>, ClusterError> {
+    let mut networks: Vec<LedgerNetwork> = list(context, "ledgernetworks").await?;
+    networks.retain(|network| {
+        let conditions = network.status.iter().flat_map(|status| &status.conditions);
+        let mut restored = conditions.filter(|condition| condition.type_ == kind::RESTORED);
+        let is_over = restored.any(|condition| {
+            condition.status == "True" || condition.reason == Cause::Refused.reason()
+        });
+        network.spec.restore_from.is_some() && !is_over
+    });
+    Ok(networks)
+}
+
+/// Whether a network already asks for this backup and these volumes.
+fn asks_for(network: &LedgerNetwork, wanted: &RestoreFrom) -> bool {
+    network.spec.restore_from.as_ref().is_some_and(|from| {
+        (from.backup.is_none() || from.backup == wanted.backup)
+            && BTreeSet::from_iter(&from.replace) == BTreeSet::from_iter(&wanted.replace)
+    })
+}
+
+/// Adds to `acceptLossAt` of a restore that is under way, and waits for that restore.
+async fn accept_loss(
+    context: &Context,
+    network: &LedgerNetwork,
+    msp_ids: &[String],
+) -> Result<(), CommandError> {
+    let name = network.name_any();
+    let earlier = network.spec.restore_from.iter().flat_map(|from| &from.accept_loss_at);
+    let accepted: BTreeSet<&String> = earlier.chain(msp_ids).collect();
+    let patch = Patch::Merge(json!({"spec": {"restoreFrom": {"acceptLossAt": accepted}}}));
+    let networks = context.api::<Stored<LedgerNetwork>>();
+    let patched = networks.patch(&name, &PatchParams::default(), &patch).await;
+    let patched = patched.map_err(ClusterError::at(format!("change LedgerNetwork {name}")))?;
+    await_restored(context, &name, patched.object.metadata.generation).await
+}
+
+async fn await_restored(
+    target: &Context,
+    name: &str,
+    generation: Option<i64>,
+) -> Result<(), CommandError> {
     follow(&format!("network {name}"), kind::RESTORED, &UNDER_WAY, async || {
         let mut conditions =
             target.get::<LedgerNetwork>(name).await?.status.unwrap_or_default().conditions;
@@ -136,7 +201,12 @@ mod tests {
     async fn a_restore_without_its_ledger_backup_names_the_other_way() {
         let server = ApiServer::new();
         let context = Context { client: server.client(), namespace: "empty".to_owned() };
-        let args = RestoreArgs { backup: "last".to_owned(), replace: Vec::new(), into: None };
+        let args = RestoreArgs {
+            backup: Some("last".to_owned()),
+            replace: Vec::new(),
+            accept_loss_at: Vec::new(),
+            into: None,
+        };
         let error = restore(&context, args).await.unwrap_err().to_string();
         assert!(error.starts_with("failed to read LedgerBackup last: "), "{error}");
         assert!(error.ends_with("apply a LedgerNetwork with spec.restoreFrom"), "{error}");

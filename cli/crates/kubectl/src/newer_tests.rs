@@ -173,3 +173,30 @@ async fn a_restore_copies_the_whole_network() {
     assert_eq!(copy["restoreFrom"]["destination"], destination);
     assert_eq!(copy["restoreFrom"]["backup"], "basic_1");
 }
+
+#[tokio::test]
+async fn consent_to_a_loss_changes_nothing_else_of_a_restore_that_is_under_way() {
+    let destination = json!({"keySecretRef": {"name": "keys"}, "newer": 1});
+    let mut from = json!({"destination": destination, "backup": "basic_1", "replace": ["ordering"],
+        "requestedAt": "then", "acceptLossAt": ["AMSP"]});
+    let waiting = from.clone();
+    from["acceptLossAt"] = json!(["AMSP", "BMSP"]);
+    for line in
+        ["restore --accept-loss-at BMSP", "restore once --replace ordering --accept-loss-at BMSP"]
+    {
+        let (server, context) = cluster();
+        server.edit("LedgerNetwork", NAMESPACE, "basic", |network| {
+            network["spec"]["restoreFrom"] = waiting.clone();
+        });
+        let request = || spec(&server, "LedgerNetwork", "basic")["restoreFrom"].take();
+        let changed = async {
+            while request() == waiting {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        tokio::select! {
+            ended = run_line(&context, line) => panic!("{line}: {ended:?}"),
+            () = changed => assert_eq!(request(), from, "{line}"),
+        }
+    }
+}

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::patterns::{BACKUP_ID, OBJECT_NAME, PATH, REPOSITORY, URL};
+use crate::patterns::{BACKUP_ID, MSP_ID, OBJECT_NAME, PATH, REPOSITORY, URL};
 use crate::rules::{rule, set};
 use crate::shared::SecretRef;
 
@@ -115,6 +115,11 @@ pub struct RestoreFrom {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(max = 63)), transform = set)]
     pub replace: Vec<String>,
+    /// MSP ids of other members without whose answer the restore goes on. Transactions that only their
+    /// nodes have are lost. A change of this list does not ask for another restore.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 200), inner(regex(pattern = MSP_ID), length(max = 253)), transform = set)]
+    pub accept_loss_at: Vec<String>,
     /// Any text, such as the time. A restore is made once; another text, another backup or other names
     /// in `replace` ask for another.
     #[serde(default, skip_serializing_if = "Option::is_none")]

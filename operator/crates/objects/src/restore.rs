@@ -22,11 +22,15 @@ use serde::{Deserialize, Serialize};
 use weft_api::RestoreFrom;
 use weft_base::format::{Format, FormatError, JsonError};
 use weft_model::NodeKind;
+use weft_plan::restore::{ChainEnd, Restart};
 use weft_settings::AddressOverride;
 
 use crate::conditions::{Finding, kind};
 use crate::names::{self, Group, annotation, component, key};
 use crate::resources::{hash, labels};
+
+/// The reason of a restore that waits for other members, or for a person who accepts their loss.
+pub const CONSENT_NEEDED: &str = "ConsentNeeded";
 
 /// What was asked for, and how far it has come.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
@@ -42,6 +46,10 @@ pub struct Record {
     pub phase: Phase,
     /// Why it does not get further.
     pub problem: Option<(Cause, String)>,
+    /// Whether that problem ends when a person accepts a loss. It is no [`Cause`], because earlier
+    /// releases could not read the record then, and would make the restore again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_consent: bool,
     /// Id of the backup.
     pub backup: String,
     /// What the claims that it fills are annotated with.
@@ -54,8 +62,15 @@ pub struct Record {
     pub filled: BTreeSet<String>,
     /// The organizations that the backup has.
     pub organizations: BTreeSet<String>,
-    /// The blocks that the orderers get. It is set once: all begin from the same.
+    /// The blocks that the orderers get. It is set once: all begin from the same. They get no ledger of
+    /// a channel that is absent.
     pub heights: Option<BTreeMap<String, u64>>,
+    /// The hash of the last of those blocks. Releases before 0.2.0 record none.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub hashes: BTreeMap<String, String>,
+    /// The only orderers that get a channel, where other owners' consenters have kept their logs.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub beside_others: BTreeMap<String, BTreeSet<String>>,
     /// Namespaces that the network was in before. Its old blocks name the nodes there.
     pub formerly: BTreeSet<String>,
 }
@@ -216,16 +231,56 @@ impl Record {
         self.filled.insert(node.to_owned());
     }
 
+    /// Records, for each channel, the end of its chain and how the orderers return to it.
+    pub fn note_chains(&mut self, chains: Vec<(String, ChainEnd, Restart)>) {
+        debug_assert!(self.heights.is_none(), "an orderer may have begun from the earlier ones");
+        let heights = self.heights.insert(BTreeMap::new());
+        for (channel, end, restart) in chains {
+            match restart {
+                Restart::WithoutLedger => continue,
+                Restart::Together => {}
+                Restart::BesideOthers(orderers) => {
+                    self.beside_others.insert(channel.clone(), orderers);
+                }
+            }
+            heights.insert(channel.clone(), end.height());
+            self.hashes.insert(channel, end.hash());
+        }
+    }
+
+    /// Whether a chain is the one that the orderers get.
+    pub fn has_decided(&self, channel: &str, end: &ChainEnd) -> bool {
+        self.height(channel) == Some(end.height())
+            && self.hashes.get(channel).is_none_or(|hash| *hash == end.hash())
+    }
+
+    /// How the orderers return to a channel.
+    pub fn restart(&self, channel: &str) -> Restart {
+        match (self.height(channel), self.beside_others.get(channel)) {
+            (None, _) => Restart::WithoutLedger,
+            (Some(_), None) => Restart::Together,
+            (Some(_), Some(orderers)) => Restart::BesideOthers(orderers.clone()),
+        }
+    }
+
+    fn height(&self, channel: &str) -> Option<u64> {
+        self.heights.as_ref()?.get(channel).copied()
+    }
+
     /// The condition of that restore.
     pub fn condition(&self, from: Option<&RestoreFrom>) -> Option<Finding> {
         let no = |reason, text: &str| Finding::no(kind::RESTORED, reason, text);
         let backup = &self.backup;
-        Some(match (self.phase_of(from)?, self.problem.as_ref().filter(|_| self.holds(from))) {
+        // An edit of the request that is not noted yet may be the consent.
+        let is_answered = self.needs_consent && self.is_of(from) && self.asked != asked(from);
+        let problem = self.problem.as_ref().filter(|_| self.holds(from) && !is_answered);
+        Some(match (self.phase_of(from)?, problem) {
             (Phase::Done, _) => Finding::yes(
                 kind::RESTORED,
                 "Restored",
                 format!("is restored from backup {backup}"),
             ),
+            (_, Some((Cause::Waiting, text))) if self.needs_consent => no(CONSENT_NEEDED, text),
             (_, Some((cause, text))) => no(cause.reason(), text),
             (Phase::Declined, None) => no(Cause::Refused.reason(), "it is declined"),
             (Phase::Reading, None) => no("Restoring", "the backup is being read"),
@@ -342,6 +397,25 @@ mod tests {
             record.phase = Phase::Done;
             assert!(!record.holds(Some(&next)), "a request that had to wait is still to be made");
         }
+    }
+
+    #[test]
+    fn consent_to_a_loss_is_no_other_restore() {
+        let destination = json!({"keySecretRef": {"name": "k"}, "volume": {"folder": "f"}});
+        let from = json!({"destination": destination, "replace": ["ordering"]});
+        let first: RestoreFrom = serde_json::from_value(from).unwrap();
+        let mut record = Record {
+            asked: asked(Some(&first)),
+            problem: Some((Cause::Waiting, "failed to ask Org2MSP".to_owned())),
+            needs_consent: true,
+            ..Record::default()
+        };
+        record.note_request(Some(&first));
+        assert_eq!(record.condition(Some(&first)).unwrap().reason, CONSENT_NEEDED);
+        let consenting = RestoreFrom { accept_loss_at: vec!["Org2MSP".to_owned()], ..first };
+        assert_eq!(record.condition(Some(&consenting)).unwrap().reason, "Restoring");
+        record.phase = Phase::Done;
+        assert_eq!(record.phase_of(Some(&consenting)), Some(Phase::Done));
     }
 
     #[test]

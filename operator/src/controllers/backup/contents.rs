@@ -69,7 +69,7 @@ impl Contents {
             }
         }
         let bundles =
-            organizations.iter().filter_map(|one| Some(&one.spec.external.as_ref()?.bundle_ref));
+            organizations.iter().filter_map(|one| one.spec.external.as_ref()?.bundle_ref.as_ref());
         for bundle in
             bundles.chain(object.spec.ordering.external.as_ref().map(|one| &one.bundle_ref))
         {
@@ -175,6 +175,7 @@ fn portable<K: Object>(object: &Arc<K>) -> K {
 }
 
 /// A cached object with the fields that this version does not know, portable and without its status.
+/// A status has the record of the manifest, by which an old spec could pass for an edit.
 async fn whole<K: Object + HasStatus>(
     context: &Context,
     cached: &K,

@@ -1,5 +1,6 @@
 //! The objects of a backup, from one API server to another.
 
+use serde_json::json;
 use weft_apiserver::ApiServer;
 
 use super::*;
@@ -27,5 +28,51 @@ async fn a_backup_keeps_the_fields_of_newer_definitions() {
     contents.create(&operator.context, NAMESPACE).await.unwrap();
     for (kind, name) in [("Organization", "org1"), ("Channel", "supply"), ("Chaincode", "asset")] {
         assert_eq!(spec(&target, kind, name), spec(&source, kind, name), "{kind}");
+    }
+}
+
+/// A member without orderers, of a channel that another company has founded.
+const MEMBER: &str = r#"
+apiVersion: weft.dev/v1alpha1
+kind: LedgerNetwork
+metadata: {name: basic}
+spec: {ordering: {shared: true, replicas: 0}}
+---
+apiVersion: weft.dev/v1alpha1
+kind: Organization
+metadata: {name: partner}
+spec: {networkRef: basic, mspId: PartnerMSP, external: {}}
+---
+apiVersion: weft.dev/v1alpha1
+kind: Channel
+metadata: {name: supply}
+spec:
+  networkRef: basic
+  organizations: [partner]
+  invitation: {genesisHash: abcd, orderers: ["localhost:7050"], tlsRoots: roots}
+  decisions: [{remove: FormerMSP, at: 3}]
+"#;
+
+#[tokio::test]
+async fn a_backup_keeps_what_a_member_has_decided_and_no_record_of_its_manifest() {
+    let source = ApiServer::new();
+    apply_manifest(&source, MEMBER);
+    let record = json!({"shared": true, "items": {"batch": {"seen": "earlier"}}});
+    source.set_status("Channel", NAMESPACE, "supply", json!({"record": record}));
+    let operator = Operator::start(&source).await;
+    let snapshot = Snapshot::of_network(&operator.context.stores, NAMESPACE, "basic");
+    let network = snapshot.object.as_ref().unwrap();
+    let contents = Contents::collect(&operator.context, &snapshot, network).await.unwrap();
+    let stored = serde_json::to_string(&contents).unwrap();
+    assert!(!stored.contains("earlier"), "{stored}");
+
+    let target = ApiServer::new();
+    let operator = Operator::start(&target).await;
+    let contents: Contents = serde_json::from_str(&stored).unwrap();
+    contents.create(&operator.context, NAMESPACE).await.unwrap();
+    for (kind, name) in [("Organization", "partner"), ("Channel", "supply")] {
+        let [before, after] = [&source, &target]
+            .map(|server| server.object(kind, NAMESPACE, name).unwrap()["spec"].take());
+        assert_eq!(after, before, "{kind}");
     }
 }

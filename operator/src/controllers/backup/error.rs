@@ -22,6 +22,9 @@ pub enum BackupError {
     /// Something is not there yet.
     #[error("{0}")]
     Waiting(String),
+    /// Another member has to answer, or a person has to accept its loss.
+    #[error("{0}")]
+    Consent(String),
     /// It would do harm, or cannot be done.
     #[error("{0}")]
     Refused(String),
@@ -49,7 +52,7 @@ impl BackupError {
             Self::Archive(ArchiveError::Damaged { .. }) => Cause::Damaged,
             Self::Archive(ArchiveError::WrongKey(_) | ArchiveError::Keys) => Cause::Key,
             Self::Node(_) => Cause::Node,
-            Self::Waiting(_) => Cause::Waiting,
+            Self::Waiting(_) | Self::Consent(_) => Cause::Waiting,
             Self::Apply(error) if error.can_retry() => Cause::Waiting,
             Self::Archive(ArchiveError::Format { .. } | ArchiveError::TooLarge(_))
             | Self::Apply(_)

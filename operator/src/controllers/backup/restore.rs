@@ -21,9 +21,11 @@ use weft_plan::facts::Observation;
 use super::LATE;
 use super::contents::Contents;
 use super::error::BackupError;
-use super::fill::{self, Restore};
+use super::fill;
 use super::holders::{self, Holder};
+use super::later::Later;
 use super::packages;
+use super::request::Restore;
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
@@ -93,6 +95,7 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
     if let Err(BackupError::Declined(_)) = stepped {
         record.phase = Phase::Declined;
     }
+    record.needs_consent = matches!(stepped, Err(BackupError::Consent(_)));
     record.problem = stepped.err().map(|error| error.problem());
     if record != snapshot.restore {
         context.applier.apply(&record.config_map(&namespace, &name), None).await?;
@@ -157,17 +160,16 @@ impl Restore<'_> {
         }
         let next = selection.approve(&chains, &seen, record, context.now().seconds())?;
         if selection.replaces_orderers() {
-            let channels = network.channels.iter().map(|channel| channel.id.to_string());
-            let wanted = filling::heights(channels, &summary.heights, &seen);
-            fill::tail_sources(
-                &access,
-                &seen,
-                &witnesses,
-                &summary.heights,
-                &wanted,
-                BackupError::Declined,
-            )
-            .await?;
+            let later = Later {
+                restore: self,
+                backup: &backup,
+                index: &index,
+                access: &access,
+                peers: &witnesses,
+                seen: &seen,
+            };
+            // Only a trial: the nodes are asked again when no earlier orderer runs any more.
+            later.decide(&mut Record::default(), BackupError::Declined).await?;
         }
         if selection.creates_objects() {
             index.contents.create(context, &snapshot.namespace).await?;

@@ -4,18 +4,22 @@
 //! every block that a peer's has: a peer that came back ahead of its orderers would be on another chain.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures::{TryStreamExt, stream};
 use kube::ResourceExt;
+use tokio::time::{Instant, sleep};
 use weft_archive::{Backup, CopyWriter, Index, Segment};
 use weft_converge::observe::observe;
 use weft_converge::{Access, NodeRef, copies, holdings};
 use weft_model::storage::discards_blocks;
 use weft_model::{Network, NodeKind, Organization};
 use weft_objects::names::Group;
+use weft_plan::facts::Observation;
 use weft_plan::holdings::Needs;
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record};
+use weft_types::ChannelId;
 
 use super::contents::Contents;
 use super::earlier::Earlier;
@@ -25,6 +29,11 @@ use super::packages;
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
 use crate::controllers::snapshot::Snapshot;
+
+/// How long the orderers here may take for blocks that peers have from other owners' orderers.
+const CATCH_UP: Duration = Duration::from_secs(5);
+/// How often they are asked meanwhile.
+const POLL: Duration = Duration::from_millis(200);
 
 /// Writes everything, reads it back, and returns the index with what the copies lack.
 /// `before_writing` is awaited once the network is found ready.
@@ -56,9 +65,11 @@ pub(super) async fn take(
     let (access, holders) =
         (endpoints::access(context, snapshot, network), holders::of(context, snapshot, network));
     let orderers = holders::nodes(&holders, NodeKind::Orderer);
-    let begun = copies::highest(&observe(&access, &orderers).await, &orderers);
+    let at_orderers = observe(&access, &orderers).await;
+    let begun = copies::highest(&at_orderers, &orderers);
+    let ordered_here = ordered_here(network, &at_orderers);
     // Before any ledger is moved in vain.
-    ordered(network, &begun, &BTreeMap::new())?;
+    ordered(&ordered_here, &begun, &BTreeMap::new())?;
     let earlier = if is_incremental {
         Earlier::find(backup, &network.name).await
     } else {
@@ -68,7 +79,8 @@ pub(super) async fn take(
     let mut lacks = Vec::new();
     for organization in &network.organizations {
         if organization.peers > 0 {
-            let source = source(&access, network, organization, &holders, &earlier, &mut lacks);
+            let channels = channels_of(context, snapshot, network, organization);
+            let source = source(&access, &channels, organization, &holders, &earlier, &mut lacks);
             let source = source.await?;
             index.contents.sources.insert(source.copy.clone(), source.node.name.clone());
             sources.push(source);
@@ -111,8 +123,13 @@ pub(super) async fn take(
     if orderers.is_empty() {
         index.contents.heights = committed;
     } else {
-        let highest = chain_sources(&access, &orderers, &begun, &committed).await;
-        ordered(network, &highest, &committed)?;
+        let deadline = Instant::now() + CATCH_UP;
+        let mut highest = chain_sources(&access, &orderers, &begun, &committed).await;
+        while ordered(&ordered_here, &highest, &committed).is_err() && Instant::now() < deadline {
+            sleep(POLL).await;
+            highest = chain_sources(&access, &orderers, &begun, &committed).await;
+        }
+        ordered(&ordered_here, &highest, &committed)?;
         let copy = Group::Ordering(object.name_any()).service();
         let writer = earlier.under(&copy, backup.writer(&index));
         index.copies.insert(copy, write_chains(&access, &highest, &earlier, writer).await?);
@@ -164,10 +181,30 @@ async fn write_chains(
     Ok(writer.finish().await?)
 }
 
+/// The channels that an organization's peers must have. An owner that is not admitted to a channel
+/// yet, or no longer, still needs backups of its keys and of its other channels.
+fn channels_of(
+    context: &Context,
+    snapshot: &Snapshot,
+    network: &Network,
+    organization: &Organization,
+) -> Vec<String> {
+    let mut refusing = context.stores.channels_of(&snapshot.namespace, &network.name);
+    refusing.retain(|channel| {
+        let mut conditions = channel.status.iter().flat_map(|status| &status.conditions);
+        conditions.any(|condition| condition.reason == "NotAMember")
+    });
+    (network.channels.iter())
+        .filter(|channel| channel.organizations.contains(&organization.name))
+        .map(|channel| channel.id.to_string())
+        .filter(|name| refusing.iter().all(|channel| channel.name_any() != *name))
+        .collect()
+}
+
 /// The peer of an organization to copy. What it lacks is added to `lacks`.
 async fn source<'a>(
     access: &Access,
-    network: &Network,
+    channels: &[String],
     organization: &Organization,
     holders: &'a [Holder],
     earlier: &Earlier,
@@ -177,12 +214,8 @@ async fn source<'a>(
     let copy = Group::Organization(name.clone()).service();
     let peers = peers_of(holders, &copy);
     let nodes: Vec<NodeRef> = peers.iter().map(|peer| peer.node.clone()).collect();
-    let channels: Vec<String> = (network.channels.iter())
-        .filter(|channel| channel.organizations.contains(name))
-        .map(|channel| channel.id.to_string())
-        .collect();
     let discards = discards_blocks(&organization.node);
-    let found = holdings::source(access, &nodes, &channels, discards, earlier.source(&copy)).await;
+    let found = holdings::source(access, &nodes, channels, discards, earlier.source(&copy)).await;
     let none = || BackupError::Waiting(format!("no peer of {name} serves all its channels"));
     let found = found.ok_or_else(none)?;
     lacks.extend(found.shortfalls.iter().map(ToString::to_string));
@@ -218,19 +251,30 @@ async fn chain_sources(
     sources
 }
 
-/// Checks that the orderers here, if there are any, have every channel, with the blocks that peers have.
+/// The channels that the orderers here must have. Where other owners order too, they may lack one: it
+/// is left out if each of them reports that.
+fn ordered_here(network: &Network, seen: &Observation) -> Vec<ChannelId> {
+    let ordering = &network.ordering;
+    let orders_alone = !ordering.shared && ordering.external.is_none();
+    let may_have = |channel: &ChannelId| {
+        seen.orderers.values().any(|facts| {
+            facts.channels.as_ref().is_none_or(|joined| joined.contains_key(channel.as_str()))
+        })
+    };
+    let channels = network.channels.iter().map(|channel| channel.id.clone());
+    channels.filter(|id| ordering.replicas > 0 && (orders_alone || may_have(id))).collect()
+}
+
+/// Checks that the orderers here have these channels, with the blocks that peers have.
 fn ordered(
-    network: &Network,
+    channels: &[ChannelId],
     highest: &copies::Highest,
     committed: &BTreeMap<String, u64>,
 ) -> Result<(), BackupError> {
-    for channel in network.channels.iter().filter(|_| network.ordering.replicas > 0) {
-        let least = committed.get(channel.id.as_str()).copied().unwrap_or(1);
-        if highest.get(&channel.id).is_none_or(|(_, height)| *height < least) {
-            return Err(BackupError::Waiting(format!(
-                "no orderer serves all blocks of {}",
-                channel.id
-            )));
+    for channel in channels {
+        let least = committed.get(channel.as_str()).copied().unwrap_or(1);
+        if highest.get(channel).is_none_or(|(_, height)| *height < least) {
+            return Err(BackupError::Waiting(format!("no orderer serves all blocks of {channel}")));
         }
     }
     Ok(())

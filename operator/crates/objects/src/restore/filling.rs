@@ -1,7 +1,5 @@
 //! The second phase of a restore: which volumes are deleted next, and who gets a copy. Pure.
 
-use std::collections::BTreeMap;
-
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt;
 use weft_model::NodeKind;
@@ -119,28 +117,10 @@ pub fn is_released(record: &Record, claim: &PersistentVolumeClaim) -> bool {
 /// # Errors
 /// [`Stop::Waiting`].
 pub fn check_peers(peers: &[String], seen: &Observation) -> Result<(), Stop> {
-    let has_told = |name: &&String| {
-        seen.peers.get(*name).is_some_and(|peer| peer.heights.is_some() && peer.failures.is_empty())
-    };
-    match peers.iter().find(|name| !has_told(name)) {
+    match peers.iter().find(|name| !seen.has_all_heights(name)) {
         Some(name) => Err(Stop::Waiting(format!(
             "{name} does not say which blocks it has: start it, or replace it too"
         ))),
         None => Ok(()),
     }
-}
-
-/// The blocks that the orderers begin with: those of the backup, and the later ones of the peers.
-/// `wanted` are the network's channels: peers also keep the ledgers of those that were deleted.
-pub fn heights(
-    wanted: impl Iterator<Item = String>,
-    in_backup: &BTreeMap<String, u64>,
-    seen: &Observation,
-) -> BTreeMap<String, u64> {
-    let height = |channel: String| {
-        let at_peers = Some(seen.height_at_peers(&channel)).filter(|height| *height > 0);
-        let most = in_backup.get(&channel).copied().max(at_peers)?;
-        Some((channel, most))
-    };
-    in_backup.keys().cloned().chain(wanted).filter_map(height).collect()
 }

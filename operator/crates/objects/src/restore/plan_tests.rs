@@ -1,8 +1,6 @@
 //! The decisions of a restore, for a network `n` with orderers `o0` to `o2`, peers `p0` and `p1`, a CA
 //! server `ca`, and a backup with 100 blocks of the channel `c`.
 
-use std::collections::BTreeSet;
-
 use serde_json::{Value, json};
 use weft_model::Quorum;
 use weft_plan::facts::{Observation, OrdererChannel, OrdererFacts, PeerFacts};
@@ -266,10 +264,10 @@ fn a_claim_with_the_mark_is_never_deleted_and_loses_it_only_while_volumes_are_fi
 }
 
 #[test]
-fn orderers_begin_with_every_block_that_a_peer_has() {
+fn orderers_wait_for_every_peer_that_may_have_later_blocks() {
     let failures = [("c".to_owned(), "damaged".to_owned())].into();
     let peers = [
-        ("p0", peer(&[("c", 120), ("d", 3), ("later", 2), ("deleted", 9), ("joining", 0)])),
+        ("p0", peer(&[("c", 120), ("joining", 0)])),
         ("silent", PeerFacts::default()),
         ("failed", PeerFacts { failures, ..peer(&[]) }),
     ];
@@ -277,8 +275,4 @@ fn orderers_begin_with_every_block_that_a_peer_has() {
     let seen = Observation { peers, ..Observation::default() };
     let have_told = |names| filling::check_peers(&words::<Vec<_>>(names), &seen).is_ok();
     assert_eq!(["p0", "p0 silent", "failed", "absent"].map(have_told), [true, false, false, false]);
-    let in_backup = [("c".to_owned(), 100), ("d".to_owned(), 5)].into();
-    let wanted: BTreeSet<String> = words("d later joining");
-    let heights = filling::heights(wanted.into_iter(), &in_backup, &seen);
-    assert_eq!(json!(heights), json!({"c": 120, "d": 5, "later": 2}));
 }
