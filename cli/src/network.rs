@@ -66,6 +66,10 @@ pub struct UpArgs {
     /// anything is refused.
     #[arg(long)]
     dry_run: bool,
+    /// Start orderers from a copy of their data although this member cannot be asked for later blocks.
+    /// Transactions that only its nodes have are LOST. Repeat the flag for several members.
+    #[arg(long, value_name = "MSPID", conflicts_with = "dry_run")]
+    accept_loss_at: Vec<String>,
     /// Do not say what to try next.
     #[arg(short, long)]
     quiet: bool,
@@ -142,7 +146,7 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
         format!("{}\nthe rest runs; `weft down --dir {dir}` stops it", report(&error)).into()
     };
     if args.detach {
-        let done = start(&options, &progress, args.detach).await;
+        let done = start(&options, &progress, args.detach, &args.accept_loss_at).await;
         // Ready or not, running programs are supervised.
         if !matches!(done, Err(LocalError::Impossible(_))) {
             local::leave_supervisor(dir, &weft).await?;
@@ -151,7 +155,7 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
     }
     let mut signals = Signals::new()?;
     let done = tokio::select! {
-        done = start(&options, &progress, args.detach) => done,
+        done = start(&options, &progress, args.detach, &args.accept_loss_at) => done,
         () = signals.asked_to_end() => return stop(dir).await,
     };
     let all_ready = match &done {
@@ -209,10 +213,14 @@ async fn start(
     options: &UpOptions,
     progress: &Arc<dyn Progress>,
     detach: bool,
+    accept_loss_at: &[String],
 ) -> Result<ConnectionFile, LocalError> {
     let mut runner = Runner::planned(options, progress.clone()).await?;
     if !detach {
         runner.supervise()?;
+    }
+    if !accept_loss_at.is_empty() {
+        runner.resume_copies(accept_loss_at).await?;
     }
     runner.bring_up().await
 }

@@ -1,20 +1,31 @@
 //! Nodes that are filled through their port for copies: peers with another's stores, and all orderers with
-//! blocks alone, of each consensus type that orders on its own.
+//! blocks alone, of each consensus type that orders on its own. And orderers of a shared channel, which
+//! first take the blocks that their copy lacks.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 
+use crate::ledger_converge::access;
 use crate::support::faults::{check, loaded};
-use crate::support::{BASIC, Node, authority, eventually, nodes, orderer, spawn, user_tls};
+use crate::support::{
+    BASIC, Node, authority, eventually, node_named, nodes, orderer, spawn, user_tls,
+};
 use futures::{TryStreamExt, stream};
 use tokio::process::Child;
 use weft_client::{Connection, ConnectionSpec, Copies};
 use weft_converge::copies::heading;
+use weft_converge::restore::Restoring;
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::Load;
+use weft_local::layout::ORDERING;
 use weft_model::pki::RootUse;
+use weft_model::sharing::Sharing;
+use weft_plan::facts::Observation;
+use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, decide};
 use weft_protos::backup::record::Kind;
-use weft_protos::backup::{End, Record};
+use weft_protos::backup::{End, Record, Store};
+use weft_protos::common::Block;
 use weft_types::seek::Position;
 
 /// Starts a node that was killed again, with its port for copies open. Returns the port's address.
@@ -105,26 +116,122 @@ async fn a_peer_gets_its_stores_back_from_its_administrator_alone() {
     check(&network, &load.finish().await.unwrap()).await;
 }
 
+/// Commits some transactions, and returns their keys.
+async fn write_some(network: &LocalNetwork) -> Vec<String> {
+    let load = Load::start(vec![network.gateway(0).unwrap()]);
+    load.progress(1).await.unwrap();
+    load.finish().await.unwrap()
+}
+
+/// The blocks of `orderer0`, once the peers have them all.
+async fn chain(network: &LocalNetwork) -> Vec<Block> {
+    let (height, _) = network.settled().await.unwrap();
+    let channel = network.channel().unwrap();
+    let mut delivered =
+        orderer(network, "orderer0").blocks(&channel, Position::Block(0)).await.unwrap();
+    let mut blocks = Vec::new();
+    for _ in 0..height {
+        blocks.push(delivered.next().await.unwrap());
+    }
+    blocks
+}
+
+/// An orderer's copy of one channel.
+fn copy_of(heading: Record, blocks: Vec<Block>) -> Vec<Record> {
+    let kinds = blocks.into_iter().map(Kind::Block).chain([Kind::End(End {})]);
+    std::iter::once(heading).chain(kinds.map(|kind| Record { kind: Some(kind) })).collect()
+}
+
+/// `org2` stands for a partner: the restoring owner has none of its keys.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_takes_later_blocks_from_a_partners_peer_or_waits_for_consent() {
+    let manifest = BASIC.replacen("replicas: 3", "replicas: 1", 1);
+    let network = LocalNetwork::start(&manifest).await.unwrap();
+    write_some(&network).await;
+    let blocks = chain(&network).await;
+    let mut own = network.nodes().unwrap();
+    own.retain(|node| node.organization != "org2");
+    for node in &own {
+        network.kill(&node.name).await.unwrap();
+    }
+    let access = access(&network, &own, &[ORDERING, "org1"]);
+    let organizations = [ORDERING, "org1"].map(str::to_owned);
+    let seen = Observation::default();
+    let restoring =
+        Restoring { access: &access, organizations: &organizations, peers: &[], seen: &seen };
+    let backup = ChainEnd::new(&blocks[0], &blocks[0]).unwrap();
+    let orderers = BTreeMap::new();
+    let sharing = Sharing::default();
+    let owner = Owner { orderers: &orderers, sharing: &sharing, accept_loss_at: &[] };
+
+    let survey = restoring.survey(backup.clone(), None).await;
+    assert_eq!(decide(&survey.findings, owner), Ok(Restart::Together));
+    let later: Vec<Block> = survey.blocks().try_collect().await.unwrap();
+    assert!(later[..blocks.len() - 1] == blocks[1..], "they are the orderer's own blocks");
+    assert!(restoring.is_overtaken(backup.clone()).await);
+    assert!(!restoring.is_overtaken(survey.findings.end.clone()).await);
+
+    network.kill("peer0.org2").await.unwrap();
+    assert!(!restoring.is_overtaken(backup.clone()).await);
+    let findings = restoring.survey(backup, None).await.findings;
+    assert!(matches!(decide(&findings, owner), Err(Obstacle::Unheard { height: 1, .. })));
+    let accepted = ["Org2MSP".to_owned()];
+    let consenting = Owner { accept_loss_at: &accepted, ..owner };
+    assert_eq!(decide(&findings, consenting), Ok(Restart::Together));
+}
+
+/// `orderer0` stands for another company's, and has no quorum without one of the two that are lost.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restored_raft_orderer_completes_the_quorum_of_one_that_kept_its_log() {
+    let network = LocalNetwork::start(BASIC).await.unwrap();
+    let mut keys = write_some(&network).await;
+    let blocks = chain(&network).await;
+    for name in ["orderer1", "orderer2"] {
+        network.kill(name).await.unwrap();
+    }
+    // A leader would count on what the lost orderers acknowledged, until it notices their silence.
+    network.kill("orderer0").await.unwrap();
+    let _survivor = spawn(&node_named(&network, "orderer0"), &[]);
+    let node = node_named(&network, "orderer1");
+    let (_restored, address) = with_port(&node, true).await;
+    let name = network.channel().unwrap().to_string();
+    let store = Store { name, beside_others: true, ..Store::default() };
+    let records = copy_of(Record { kind: Some(Kind::Store(store)) }, blocks);
+    let admin = copies(&network, &node, &address, (ORDERING, "admin"));
+    assert!(admin.import(stream::iter(records)).await.unwrap());
+    keys.extend(write_some(&network).await);
+    check(&network, &keys).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn weft_up_gives_a_copied_orderer_of_a_shared_channel_the_later_blocks() {
+    let manifest = BASIC.replacen("replicas: 3", "replicas: 1\n    shared: true", 1);
+    let network = LocalNetwork::start(&manifest).await.unwrap();
+    let data = node_named(&network, "orderer0").folder.join("data");
+    let copy = data.with_extension("copy");
+    network.kill("orderer0").await.unwrap();
+    let copied = std::process::Command::new("cp").arg("-a").arg(&data).arg(&copy).status();
+    assert!(copied.unwrap().success());
+    network.up().await.unwrap();
+    let mut keys = write_some(&network).await;
+    network.settled().await.unwrap();
+
+    network.kill("orderer0").await.unwrap();
+    std::fs::rename(&data, data.with_extension("lost")).unwrap();
+    std::fs::rename(&copy, &data).unwrap();
+    network.up().await.unwrap();
+    keys.extend(write_some(&network).await);
+    check(&network, &keys).await;
+}
+
 async fn orderers_go_on_from_blocks_alone(consensus: &str, replicas: u32) {
     let manifest = BASIC.replace("consensus: Raft", &format!("consensus: {consensus}"));
     let network =
         LocalNetwork::start(&manifest.replacen("replicas: 3", &format!("replicas: {replicas}"), 1))
             .await
             .unwrap();
-    let write = async || {
-        let load = Load::start(vec![network.gateway(0).unwrap()]);
-        load.progress(1).await.unwrap();
-        load.finish().await.unwrap()
-    };
-    let mut keys = write().await;
-    let (channel, (height, _)) = (network.channel().unwrap(), network.settled().await.unwrap());
-    let mut blocks =
-        orderer(&network, "orderer0").blocks(&channel, Position::Block(0)).await.unwrap();
-    let mut records = vec![heading(&channel)];
-    for _ in 0..height {
-        records.push(Record { kind: Some(Kind::Block(blocks.next().await.unwrap())) });
-    }
-    records.push(Record { kind: Some(Kind::End(End {})) });
+    let mut keys = write_some(&network).await;
+    let records = copy_of(heading(&network.channel().unwrap()), chain(&network).await);
 
     let mut orderers = nodes(&network);
     orderers.retain(Node::is_orderer);
@@ -138,13 +245,13 @@ async fn orderers_go_on_from_blocks_alone(consensus: &str, replicas: u32) {
         assert!(admin.import(stream::iter(records.clone())).await.unwrap());
         processes.push(process);
     }
-    keys.extend(write().await);
+    keys.extend(write_some(&network).await);
     // And from what they have written since.
     for mut process in processes {
         process.kill().await.unwrap();
     }
     network.up().await.unwrap();
-    keys.extend(write().await);
+    keys.extend(write_some(&network).await);
     check(&network, &keys).await;
 }
 

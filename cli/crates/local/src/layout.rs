@@ -14,7 +14,8 @@
 //!     ca-server/       ca.yaml, password, data/, ca.log
 //!     secrets/NAME/      the files of a Secret that the manifest names, put there by the user
 //!     users/USER/      msp/ and tls/
-//!     nodes/NODE/      msp/, tls/, node.yaml, data/, node.log
+//!     nodes/NODE/      msp/, tls/, node.yaml, data/, node.log; where other owners share a channel,
+//!                      an orderer's data/INSTANCE, by which a copy of data/ is noticed
 //!     contracts/NAME/  chaincode.log of its own program; certificate of one that registers
 //!   channels/ID.block  the genesis block
 //!   chaincodes/NAME/   chaincode.log of a program that all share; package.tar.gz of one from source

@@ -41,6 +41,7 @@ mod programs;
 pub mod progress;
 mod refused_ca;
 mod replacing;
+mod restore;
 mod rollover;
 mod runner;
 pub mod shell;

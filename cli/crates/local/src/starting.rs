@@ -45,6 +45,7 @@ impl Runner {
 
     /// Starts the nodes, and returns those that do not get ready.
     pub(super) async fn start_nodes(&mut self) -> Result<Vec<Unready>, LocalError> {
+        self.resume_copies(&[]).await?;
         let step_progress = self.progress.clone();
         let step = Step::begin(step_progress.as_ref(), "nodes");
         let mut started = 0;
@@ -73,7 +74,7 @@ impl Runner {
         Ok(unready)
     }
 
-    async fn start_node(&mut self, node: &Node) -> Result<bool, LocalError> {
+    pub(super) async fn start_node(&mut self, node: &Node) -> Result<bool, LocalError> {
         let settings = node
             .settings()
             .map_err(|source| LocalError::Settings { node: node.name.clone(), source })?;
@@ -116,7 +117,7 @@ impl Runner {
     }
 
     /// Waits until a node reports to be well and its second port is open, which may come later.
-    async fn await_ready(&self, node: &Node) -> Result<(), Unready> {
+    pub(super) async fn await_ready(&self, node: &Node) -> Result<(), Unready> {
         let tls = ReloadingTls::from_parts(None, RootSet::new(), RootSet::new());
         let client = Client::new(tls, ClientOptions::default());
         let [_, operations, extra] = node.sockets();

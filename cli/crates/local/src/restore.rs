@@ -1,0 +1,297 @@
+//! Orderers whose data was put back from a copy, in channels that other owners share.
+//!
+//! Such an orderer has forgotten its later votes and blocks. Started as it is, it would order other
+//! blocks than the partners have. So before it starts, each of its ledgers either gets the later blocks
+//! or is set aside, as [`weft_plan::restore`] decides for clusters too.
+//!
+//! A [`marker`] shows a copy. A snapshot of the file system keeps the marker intact; then only the
+//! others' later blocks can show it. A network that never had another owner has no markers.
+
+mod ledger;
+mod marker;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::time::Duration;
+
+use futures::TryStreamExt as _;
+use futures::future::join_all;
+use prost::Message as _;
+use tokio::time::{Instant, sleep};
+use weft_converge::NodeRef;
+use weft_converge::observe::observe;
+use weft_converge::restore::{Restoring, Survey};
+use weft_crypto::Certificate;
+use weft_model::sharing::Sharing;
+use weft_model::text::{counted, report};
+use weft_model::{Channel, NodeKind};
+use weft_plan::facts::Observation;
+use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, decide};
+use weft_types::ChannelId;
+
+use super::channels::node_ref;
+use super::error::LocalError;
+use super::files::{self, FileError};
+use super::nodes::Node;
+use super::runner::Runner;
+use ledger::Ledger;
+use marker::Marker;
+
+/// How a person accepts a loss.
+const CONSENT: &str = "`weft up --accept-loss-at MSPID`";
+/// The file in the network's directory that contains the later blocks until the orderers have them.
+const LATER_BLOCKS: &str = "later-blocks";
+/// How long another owner's leader may take to notice that it has no quorum.
+const LEADER_WAIT: Duration = Duration::from_secs(30);
+/// How often it is asked meanwhile.
+const POLL: Duration = Duration::from_millis(500);
+
+/// A ledger with the end of its chain.
+type Found<'a> = (Ledger<'a>, ChainEnd);
+
+impl Runner {
+    /// Makes the orderers that do not run safe to start, if their data is a copy. `accept_loss_at` has
+    /// the MSP ids of the members whose later blocks a person gives up. [`Runner::bring_up`] calls this
+    /// without any.
+    ///
+    /// # Errors
+    /// [`LocalError::Channel`] if a member may have later blocks and does not give them. The orderers
+    /// stay stopped then, and the peers run.
+    pub async fn resume_copies(&mut self, accept_loss_at: &[String]) -> Result<(), LocalError> {
+        let orderers: Vec<Node> = self.nodes_of(NodeKind::Orderer).cloned().collect();
+        let mut markers = Vec::new();
+        for orderer in &orderers {
+            markers.push(marker::read(&orderer.data_dir())?);
+        }
+        if !self.expects_other_owners() && markers.iter().all(|found| *found == Marker::Absent) {
+            return Ok(());
+        }
+        let mut copied = Vec::new();
+        for (orderer, found) in orderers.iter().zip(&markers) {
+            if *found == Marker::Copied && !self.is_running(&orderer.name) {
+                copied.push(orderer.clone());
+            }
+        }
+        let are_stopped = orderers.iter().all(|orderer| !self.is_running(&orderer.name));
+        if copied.is_empty() && are_stopped && self.is_overtaken(&orderers).await {
+            // The next run must know it too, when the proof may be out of reach.
+            for orderer in &orderers {
+                marker::invalidate(&orderer.data_dir())?;
+            }
+            copied.clone_from(&orderers);
+        }
+        if !copied.is_empty() {
+            self.unrecord_orderers(&copied)?;
+            let seen = self.start_witnesses().await?;
+            for channel in channels_at(&copied) {
+                self.resume_channel(&channel, &copied, &seen, accept_loss_at).await?;
+            }
+        }
+        for (orderer, found) in orderers.iter().zip(markers) {
+            if found != Marker::Original || !self.is_running(&orderer.name) {
+                marker::renew(&orderer.data_dir())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the manifest knows of another owner. After an admission only a decision may name one.
+    fn expects_other_owners(&self) -> bool {
+        let is_shared = |channel: &Channel| {
+            channel.sharing.names_others() || !channel.sharing.decisions.is_empty()
+        };
+        self.network.ordering.shared || self.network.channels.iter().any(is_shared)
+    }
+
+    /// Whether other owners prove blocks that these orderers would have, had they only been stopped.
+    async fn is_overtaken(&self, orderers: &[Node]) -> bool {
+        let access = self.ledger_access();
+        let organizations: Vec<String> = self.organizations.keys().cloned().collect();
+        let seen = Observation::default();
+        let restoring =
+            Restoring { access: &access, organizations: &organizations, peers: &[], seen: &seen };
+        let mut asked = Vec::new();
+        for channel in channels_at(orderers) {
+            // The orderer reports a ledger that cannot be read, and serves its other channels.
+            let Ok(ends) = self.chain_ends(&channel, orderers).await else { continue };
+            if let Some((_, end)) = longest(&ends) {
+                asked.push(restoring.is_overtaken(end.clone()));
+            }
+        }
+        join_all(asked).await.contains(&true)
+    }
+
+    /// Keeps a supervisor from starting these orderers as they are.
+    fn unrecord_orderers(&mut self, orderers: &[Node]) -> Result<(), LocalError> {
+        for orderer in orderers {
+            self.state.programs.remove(&orderer.name);
+            self.state.processes.remove(&orderer.name);
+        }
+        Ok(self.state.save(&self.layout)?)
+    }
+
+    /// Starts the peers, which may be newer than the orderers, and returns what they have.
+    async fn start_witnesses(&mut self) -> Result<Observation, LocalError> {
+        let peers: Vec<Node> = self.nodes_of(NodeKind::Peer).cloned().collect();
+        for peer in &peers {
+            if !self.is_running(&peer.name) {
+                self.start_node(peer).await?;
+            }
+        }
+        for peer in &peers {
+            // The caller reports a peer that does not serve, where its blocks matter.
+            let _ = self.await_ready(peer).await;
+        }
+        let peers: Vec<NodeRef> = peers.iter().map(node_ref).collect();
+        Ok(observe(&self.ledger_access(), &peers).await)
+    }
+
+    async fn resume_channel(
+        &self,
+        channel: &ChannelId,
+        copied: &[Node],
+        seen: &Observation,
+        accept_loss_at: &[String],
+    ) -> Result<(), LocalError> {
+        let mut holders: Vec<&Node> = self.nodes_of(NodeKind::Orderer).collect();
+        holders.retain(|orderer| ledger::channels(orderer).contains(channel));
+        // Beside an orderer that has kept its votes, a copy is like a lost ledger.
+        let are_copies = holders.iter().all(|orderer| copied.contains(*orderer));
+        let ends = if are_copies { self.chain_ends(channel, copied).await? } else { Vec::new() };
+        let mut resumed = BTreeSet::new();
+        if let Some((source, end)) = longest(&ends) {
+            let (survey, restart) = self.await_restart(end, &ends, seen, accept_loss_at).await?;
+            let beside_others = matches!(restart, Restart::BesideOthers(_));
+            let mut chosen = ends.clone();
+            chosen.retain(|(ledger, _)| match &restart {
+                Restart::WithoutLedger => false,
+                Restart::Together => true,
+                Restart::BesideOthers(names) => names.contains(&ledger.orderer.name),
+            });
+            self.continue_ledgers(&chosen, *source, &survey, beside_others).await?;
+            for (ledger, end) in &chosen {
+                let name = &ledger.orderer.name;
+                let later = survey.findings.end.height() - end.height();
+                let later = counted(usize::try_from(later).unwrap_or(usize::MAX), "later block");
+                self.note(&format!("{name} starts from a copy of {channel}, with {later}"));
+                resumed.insert(name.clone());
+            }
+        }
+        for orderer in holders {
+            if copied.contains(orderer) && !resumed.contains(&orderer.name) {
+                let kept = Ledger { weft: &self.weft, orderer, channel }.set_aside(self.now)?;
+                self.note(&format!(
+                    "{} returns to {channel} as a new consenter; its copied ledger is now in {}",
+                    orderer.name,
+                    kept.display()
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    async fn chain_ends<'a>(
+        &'a self,
+        channel: &'a ChannelId,
+        orderers: &'a [Node],
+    ) -> Result<Vec<Found<'a>>, LocalError> {
+        let mut ends = Vec::new();
+        for orderer in orderers {
+            let found = Ledger { weft: &self.weft, orderer, channel };
+            if ledger::channels(orderer).contains(channel)
+                && let Some(end) = found.end().await?
+            {
+                ends.push((found, end));
+            }
+        }
+        Ok(ends)
+    }
+
+    /// Asks the channel's nodes for the blocks after `start`, and decides how the orderers of these
+    /// ledgers return.
+    async fn await_restart(
+        &self,
+        start: &ChainEnd,
+        ends: &[Found<'_>],
+        seen: &Observation,
+        accept_loss_at: &[String],
+    ) -> Result<(Survey, Restart), LocalError> {
+        let channel = start.bundle().channel_id();
+        let failed = |what: String| LocalError::Channel {
+            channel: channel.clone(),
+            what: format!("the orderers' data is a copy, so they do not start yet: {what}"),
+        };
+        let mut orderers = BTreeMap::new();
+        for (Ledger { orderer, .. }, _) in ends {
+            let pem = files::read_text(&orderer.tls_cert())?.unwrap_or_default();
+            let tls = Certificate::from_pem(&pem).map_err(|error| failed(report(&error)))?;
+            orderers.insert(orderer.name.clone(), tls);
+        }
+        let undescribed = Sharing::default();
+        let described = self.network.channels.iter().find(|found| found.id == *channel);
+        let sharing = described.map_or(&undescribed, |found| &found.sharing);
+        let owner = Owner { orderers: &orderers, sharing, accept_loss_at };
+        let access = self.ledger_access();
+        let organizations: Vec<String> = self.organizations.keys().cloned().collect();
+        let peers: Vec<NodeRef> = self.nodes_of(NodeKind::Peer).map(node_ref).collect();
+        let restoring =
+            Restoring { access: &access, organizations: &organizations, peers: &peers, seen };
+        let silent = peers.iter().find(|peer| !seen.has_all_heights(&peer.name));
+        let deadline = Instant::now() + LEADER_WAIT;
+        loop {
+            let survey = restoring.survey(start.clone(), None).await;
+            match (decide(&survey.findings, owner), silent) {
+                (Ok(restart @ Restart::WithoutLedger), _) | (Ok(restart), None) => {
+                    return Ok((survey, restart));
+                }
+                (Ok(_), Some(NodeRef { name, .. })) => {
+                    return Err(failed(format!("{name} does not report which blocks it has")));
+                }
+                (Err(Obstacle::Led { .. }), _) if Instant::now() < deadline => {}
+                (Err(obstacle), _) => {
+                    let trouble = survey.own_trouble().map(|why| format!("; {why}"));
+                    let text = obstacle.explain(CONSENT);
+                    return Err(failed(format!("{text}{}", trouble.unwrap_or_default())));
+                }
+            }
+            sleep(POLL).await;
+        }
+    }
+
+    /// Brings ledgers to the end that a survey has found. It began at the end of `source`.
+    async fn continue_ledgers(
+        &self,
+        ledgers: &[Found<'_>],
+        source: Ledger<'_>,
+        survey: &Survey,
+        beside_others: bool,
+    ) -> Result<(), LocalError> {
+        let Some(lowest) = ledgers.iter().map(|(_, end)| end.height()).min() else { return Ok(()) };
+        let path = self.layout.root().join(LATER_BLOCKS);
+        let output = File::create(&path).map_err(FileError::at("write", &path))?;
+        source.export(lowest, output).await?;
+        let mut file =
+            File::options().append(true).open(&path).map_err(FileError::at("write", &path))?;
+        let mut blocks = survey.blocks();
+        let step = format!("fetch the later blocks of {}", source.channel);
+        while let Some(block) = blocks.try_next().await.map_err(LocalError::step(step.clone()))? {
+            let encoded = block.encode_length_delimited_to_vec();
+            file.write_all(&encoded).map_err(FileError::at("write", &path))?;
+        }
+        for (ledger, _) in ledgers {
+            let input = File::open(&path).map_err(FileError::at("read", &path))?;
+            ledger.resume(input, beside_others).await?;
+        }
+        Ok(fs::remove_file(&path).map_err(FileError::at("delete", &path))?)
+    }
+}
+
+/// The channels of which any of these orderers has a ledger.
+fn channels_at(orderers: &[Node]) -> BTreeSet<ChannelId> {
+    orderers.iter().flat_map(ledger::channels).collect()
+}
+
+fn longest<'a, 'b>(ends: &'b [Found<'a>]) -> Option<&'b Found<'a>> {
+    ends.iter().max_by_key(|(_, end)| end.height())
+}
