@@ -42,6 +42,7 @@ pub mod progress;
 mod quorum;
 mod refused_ca;
 mod replacing;
+mod restore;
 mod rollover;
 mod runner;
 pub mod shell;

@@ -20,6 +20,7 @@
 //! | [`update`] | a config update that several owners sign |
 //! | [`copies`] | ledgers as streams, out of nodes |
 //! | [`quorum`] | whether an orderer may stop |
+//! | [`restore`] | the blocks that a channel's nodes have beyond a backup |
 //! | [`rollover`] | whether channels and nodes have followed a change of CAs |
 //! | [`revoked`] | what a CA server has revoked |
 //! | [`init`] | the first call of a contract that requires one |
@@ -40,6 +41,7 @@ pub mod observe;
 pub mod packages;
 pub mod proposals;
 pub mod quorum;
+pub mod restore;
 pub mod revoked;
 pub mod rollover;
 mod served;
