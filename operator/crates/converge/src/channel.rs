@@ -4,6 +4,7 @@
 //! config is changed update by update, peers of members join. It reads the state of the nodes first,
 //! and may be interrupted anywhere. Its caller keeps one thing between calls: the record of the manifest.
 
+mod collected;
 mod consortium;
 mod definitions;
 mod elsewhere;
@@ -18,9 +19,10 @@ mod updates;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-pub use elsewhere::{anchor_peers, invited_genesis};
+pub(crate) use elsewhere::config_orderers;
+pub use elsewhere::{anchor_peers, invited_genesis, is_genesis};
 use futures::future::join_all;
-pub(crate) use newest::read_config;
+pub(crate) use newest::{read_config, read_later};
 use peers::first_blocks;
 pub use run::{ChannelInput, ChannelOutcome, ConfigState};
 use run::{Progress, Run, hash_of, members_of};
@@ -29,6 +31,7 @@ use tokio::time::Instant;
 use updates::Edited;
 use weft_config::{Bundle, Endpoint, block as config_block};
 use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, succession};
+use weft_model::sharing::Sharing;
 use weft_protos::common::Block;
 use weft_types::ChannelId;
 
@@ -55,7 +58,21 @@ pub async fn converge(
     access: &Access,
     input: &ChannelInput<'_>,
 ) -> Result<ChannelOutcome, LedgerError> {
+    converge_with(access, input, &[]).await
+}
+
+/// The same with signatures that the caller has `collected` by other means. They travel with the
+/// proposal that they sign, for as long as somebody makes it.
+///
+/// # Errors
+/// As [`converge`].
+pub async fn converge_with(
+    access: &Access,
+    input: &ChannelInput<'_>,
+    collected: &[SignedUpdate],
+) -> Result<ChannelOutcome, LedgerError> {
     let mut run = Run::start(access, *input).await?;
+    run.collected = collected;
     let config = run.change().await?;
     run.follow_definitions().await;
     let peers = run.join_peers().await;
@@ -80,7 +97,8 @@ pub struct Retained<'a> {
 }
 
 /// Has the orderers of a retained channel follow those of its network: new ones join, certificates
-/// are exchanged, surplus ones leave the consenters. The rest of its config stays as it is.
+/// are exchanged, surplus ones leave the consenters. The rest of its config stays as it is. Where
+/// other owners run consenters too, it proposes that for its own.
 ///
 /// # Errors
 /// As [`converge`].
@@ -143,7 +161,10 @@ fn with_orderers(channel: &Retained<'_>, genesis: &Bundle) -> DesiredChannel {
         members: BTreeMap::new(),
         policies: Default::default(),
         acls: BTreeMap::new(),
-        sharing: Default::default(),
+        sharing: Sharing {
+            ordering_elsewhere: service.external.is_some() && !service.shared,
+            ..Sharing::default()
+        },
     }
 }
 
@@ -229,6 +250,8 @@ impl<'a> Run<'a> {
             review: None,
             boards: None,
             proposals: Vec::new(),
+            proposed: None,
+            collected: &[],
             trouble: None,
             did: Vec::new(),
             newly_joined: Vec::new(),
@@ -309,6 +332,9 @@ impl<'a> Run<'a> {
         };
         let bundle = current.bundle.clone();
         if self.consenters_only {
+            if !orders_alone {
+                return self.consult_on_consenters(&bundle, &standings).await;
+            }
             return self.order(&bundle, &standings, ConfigState::InSync).await;
         }
         let last = self.review.as_ref().map(|review| &review.record).or(self.input.record);
@@ -496,6 +522,7 @@ impl<'a> Run<'a> {
             joined: heights.keys().cloned().collect(),
             heights,
             removable: removable.map(|node| node.name.clone()).collect(),
+            proposed: self.proposed,
             did: self.did,
             newly_joined: self.newly_joined,
             observation: self.seen,

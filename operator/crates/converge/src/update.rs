@@ -3,6 +3,9 @@
 
 use futures::future::join_all;
 use prost::Message as _;
+use weft_client::ClientError;
+use weft_config::Bundle;
+use weft_model::NodeKind;
 use weft_model::text::report;
 use weft_plan::signatures::{SignedUpdate, Verdict};
 use weft_plan::{PlanError, changes};
@@ -11,8 +14,8 @@ use weft_rpc::clock::now;
 use weft_types::ChannelId;
 
 use crate::LedgerError;
-use crate::access::{Access, NodeRef};
-use crate::channel::read_config;
+use crate::access::{Access, ELSEWHERE, NodeRef};
+use crate::channel::{config_orderers, read_config, read_later};
 
 /// What has become of an update.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,13 +36,14 @@ pub enum UpdateState {
 }
 
 /// Checks an update, and sends it if it has enough signatures. `sender` is the organization whose
-/// administrator asks and sends; that approves nothing.
+/// administrator asks and sends; that approves nothing. The config of one of the `nodes`, which may be
+/// peers, names further orderers.
 ///
 /// # Errors
-/// [`LedgerError::Node`] when no orderer returns the config, or takes the update.
+/// [`LedgerError::Node`] when no node returns the config, or no orderer takes the update.
 pub async fn advance(
     access: &Access,
-    (orderers, sender): (&[NodeRef], &str),
+    (nodes, sender): (&[NodeRef], &str),
     channel: &ChannelId,
     signed: SignedUpdate,
 ) -> Result<UpdateState, LedgerError> {
@@ -49,9 +53,17 @@ pub async fn advance(
     let Ok(update) = ConfigUpdate::decode(signed.update.clone()) else {
         return Ok(UpdateState::Unfit("it is no config update".to_owned()));
     };
-    let current = read_config(access, &Vec::from_iter(orderers), channel).await;
-    let bundle =
-        current.map_err(LedgerError::node(format!("read the config of {channel}")))?.bundle;
+    let known = known_config(access, nodes, channel).await;
+    let mut bundle = known.map_err(LedgerError::node(format!("read the config of {channel}")))?;
+    let access = &access.trusting(sender, &bundle);
+    let orderers = orderers_of(access, nodes, &bundle);
+    // The update may be for a config that the nodes here have yet to receive.
+    if bundle.preview(&update).is_err() && !changes::is_applied(&update, bundle.config()) {
+        let asked: Vec<&NodeRef> = orderers.iter().collect();
+        if let Some(later) = read_later(access, &asked, &bundle).await {
+            bundle = later.bundle;
+        }
+    }
     let changes = changes::describe(channel, &update, Some(bundle.config()));
     let signers = signed.signers(&bundle, now()).into_iter().collect();
     let missing = match signed.check(&bundle, &admin.signer, now()) {
@@ -74,4 +86,30 @@ pub async fn advance(
         }
     };
     Ok(UpdateState::Open { changes, signed: signers, missing })
+}
+
+/// The config of the nodes here, which have validated it. Without one, that of the other nodes.
+async fn known_config(
+    access: &Access,
+    nodes: &[NodeRef],
+    channel: &ChannelId,
+) -> Result<Bundle, ClientError> {
+    let (here, others): (Vec<&NodeRef>, Vec<&NodeRef>) =
+        nodes.iter().partition(|node| node.organization != ELSEWHERE);
+    match read_config(access, &here, channel).await {
+        Err(_) if !others.is_empty() => Ok(read_config(access, &others, channel).await?.bundle),
+        read => Ok(read?.bundle),
+    }
+}
+
+/// The orderers among these nodes, and the others that a config names.
+fn orderers_of(access: &Access, nodes: &[NodeRef], bundle: &Bundle) -> Vec<NodeRef> {
+    let given = nodes.iter().filter(|node| node.kind == NodeKind::Orderer);
+    let mut orderers: Vec<NodeRef> = given.cloned().collect();
+    for named in config_orderers(access, bundle) {
+        if orderers.iter().all(|orderer| orderer.endpoint != named.endpoint) {
+            orderers.push(named);
+        }
+    }
+    orderers
 }

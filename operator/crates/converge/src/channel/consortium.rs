@@ -1,16 +1,24 @@
 //! The turn of one of a channel's several owners: statements are read and posted, and a proposal that
 //! has enough signatures is sent. [`weft_plan::consortium`] decides.
 
+use std::collections::BTreeMap;
+
+use weft_api::ManifestRecord;
 use weft_config::Bundle;
+use weft_model::channel_config::{seats, shared};
 use weft_model::sharing::Decision;
 use weft_plan::consenters::Standing;
+use weft_plan::consortium::change::Change;
 use weft_plan::consortium::docket::Proposal;
+use weft_plan::consortium::review::{Wish, is_known};
+use weft_plan::consortium::settings::Setting;
 use weft_plan::consortium::{Decided, Review, Turn, decide};
 use weft_plan::signatures::NeedsSignatures;
 use weft_plan::{Refused, Waiting};
 use weft_rpc::clock::now;
 use weft_types::MspId;
 
+use super::collected;
 use super::elsewhere::anchor_peers;
 use super::run::{ConfigState, Progress, Run};
 use crate::LedgerError;
@@ -29,16 +37,21 @@ impl Run<'_> {
         let decisions = &self.input.desired.sharing.decisions;
         let carries = decisions.iter().any(|decision| matches!(decision, Decision::Carry(_)));
         if !review.is_shared() && review.wishes.is_empty() && !carries {
+            self.proposed = Some(BTreeMap::new());
             return Ok(Progress::Settled(obstacle(review).unwrap_or(ConfigState::InSync)));
         }
         let mut boards = match self.boards.take() {
             Some(boards) => boards,
             None => self.read_boards(bundle, review).await,
         };
+        self.proposed = None;
+        let mut desired = self.input.desired.clone();
+        let carried = collected::to_carry(self.collected, bundle, &boards.statements, now());
+        desired.sharing.decisions.extend(carried);
         let turn = Turn {
             bundle,
             genesis: &self.genesis_hash,
-            desired: self.input.desired,
+            desired: &desired,
             review,
             admins: &self.admins(),
             statements: &boards.statements,
@@ -67,8 +80,41 @@ impl Run<'_> {
             }
         }
         self.proposals = of_changes(bundle, decided.proposals.clone());
+        let own = decided.proposals.iter().filter(|proposal| decided.own.contains(proposal.id()));
+        let own = own.map(|proposal| (proposal.id().clone(), self.needs(proposal, 0, None)));
+        self.proposed = Some(own.collect());
         let state = sent.or_else(|| obstacle(review));
         Ok(Progress::Settled(state.unwrap_or_else(|| self.state(bundle, review, decided, unheard))))
+    }
+
+    /// The turn of an owner that has no manifest of the channel any more. It asks only for changes of
+    /// its own consenters, and gives up the seats of the orderers that it removes.
+    pub(super) async fn consult_on_consenters(
+        &mut self,
+        bundle: &Bundle,
+        orderers: &[Standing],
+    ) -> Result<Progress, LedgerError> {
+        let desired = self.input.desired;
+        if desired.own_ordering(bundle).is_none() {
+            return Ok(Progress::Settled(ConfigState::InSync));
+        }
+        let is_surplus = |orderer: &Standing| orderer.here && orderer.listed && !orderer.wanted;
+        let granted = seats::seats(bundle, &seats::consenters(bundle), &desired.orderer_msp_id);
+        let mut wishes = Vec::new();
+        if orderers.iter().any(is_surplus) && granted > desired.orderers.len() {
+            let change = Change::to(bundle, shared::set_own_seats(bundle, desired)?);
+            wishes.extend(change.map(|change| Wish { setting: Setting::Seats, change }));
+        }
+        let known = self.admins().into_iter().filter(|admin| is_known(bundle, admin));
+        let review = Review {
+            record: ManifestRecord { shared: true, ..ManifestRecord::default() },
+            own: known.map(|admin| admin.msp_id().clone()).collect(),
+            direct: Vec::new(),
+            wishes,
+            behind: Vec::new(),
+            obstacles: Vec::new(),
+        };
+        self.consult(bundle, &review, orderers).await
     }
 
     async fn read_boards(&self, bundle: &Bundle, review: &Review) -> Boards {

@@ -12,7 +12,7 @@ use weft_protos::common::Block;
 use weft_types::ChannelId;
 use weft_types::seek::Position;
 
-use super::run::{Run, hash_of};
+use super::run::{ChannelOutcome, ConfigState, Run, hash_of};
 use crate::access::{Access, NodeRef};
 use crate::observe::refresh;
 
@@ -93,6 +93,23 @@ impl Run<'_> {
     }
 }
 
+impl ChannelOutcome {
+    /// Whether the other owners' orderers refuse this one. Its own nodes then have an earlier config.
+    pub fn is_excluded(&self) -> bool {
+        self.config == ConfigState::Waiting(not_a_member())
+    }
+}
+
+/// The orderers that the organizations of a config name. [`Access::trusting`] reaches them.
+pub(crate) fn config_orderers(access: &Access, bundle: &Bundle) -> Vec<NodeRef> {
+    let orgs = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
+    let orderers = orgs.flat_map(|found| {
+        let endpoints = found.endpoints.iter().take(MAX_ADDRESSES);
+        endpoints.map(move |at| access.elsewhere(at.clone(), found.org.msp_id.clone()))
+    });
+    orderers.collect()
+}
+
 /// The state of an owner that the channel does not have.
 pub(super) fn not_a_member() -> Waiting {
     let message = "the channel's orderers refuse this owner: the members have not admitted it yet, \
@@ -159,7 +176,7 @@ pub async fn invited_genesis(
 }
 
 /// Whether a block has this header, and the content that the header names.
-fn is_genesis(block: &Block, hash: &str) -> bool {
+pub fn is_genesis(block: &Block, hash: &str) -> bool {
     let bundle = weft_config::block::bundle_from_block(block);
     hash_of(block) == hash
         && bundle.is_ok_and(|bundle| weft_types::block::check(bundle.suite(), block).is_ok())

@@ -38,7 +38,7 @@ pub(crate) async fn read_config(
 }
 
 /// The newest config of these orderers that is later than `trusted` and follows from it.
-pub(super) async fn read_later(
+pub(crate) async fn read_later(
     access: &Access,
     orderers: &[&NodeRef],
     trusted: &Bundle,

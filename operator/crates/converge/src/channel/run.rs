@@ -10,10 +10,11 @@ use weft_config::{Bundle, Endpoint};
 use weft_model::SnapshotJoin;
 use weft_model::channel_config::DesiredChannel;
 use weft_model::channel_config::succession::Successor;
+use weft_model::sharing::ProposalId;
 use weft_model::text::report;
 use weft_plan::consortium::Review;
 use weft_plan::facts::{Observation, OrdererChannel};
-use weft_plan::signatures::NeedsSignatures;
+use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
 use weft_plan::{Refused, Waiting};
 use weft_protos::common::Block;
 use weft_types::{ChannelId, MspId};
@@ -46,7 +47,7 @@ pub struct ChannelInput<'a> {
     /// Name of the ordering service, as [`Access`] has it.
     pub ordering: &'a str,
     /// Organizations whose administrators sign: the ordering service, and all that run here and that
-    /// the manifest or the ledger has as members.
+    /// the manifest or the ledger has as members. One that the config does not have signs nothing.
     pub signers: &'a [String],
     /// The greatest height that was ever reported, 0 for none. A channel that had blocks is not
     /// created a second time when no orderer has it.
@@ -109,6 +110,9 @@ pub struct ChannelOutcome {
     pub behind: Vec<String>,
     /// The open proposals of all owners.
     pub proposals: Vec<ProposalStatus>,
+    /// The updates of the open proposals that this owner makes. `None` if it did not get to its turn:
+    /// then `behind` and `proposals` may be incomplete.
+    pub proposed: Option<BTreeMap<ProposalId, NeedsSignatures>>,
     /// MSP ids of the config's organizations whose administrators sign here.
     pub own: BTreeSet<MspId>,
     /// The config on the ledger.
@@ -153,6 +157,9 @@ pub(super) struct Run<'a> {
     pub(super) review: Option<Review>,
     pub(super) boards: Option<Boards>,
     pub(super) proposals: Vec<Open>,
+    pub(super) proposed: Option<BTreeMap<ProposalId, NeedsSignatures>>,
+    /// Signatures that the caller has collected.
+    pub(super) collected: &'a [SignedUpdate],
     /// A failure that the state of the config does not show yet.
     pub(super) trouble: Option<String>,
     pub(super) did: Vec<String>,

@@ -8,6 +8,7 @@ use weft_model::channel_config::{self, Edit};
 use weft_model::text::report;
 use weft_msp::SigningIdentity;
 use weft_plan::consenters::{self, Standing};
+use weft_plan::consortium::review::is_known;
 use weft_plan::signatures::{NeedsSignatures, Signatories, Verdict};
 use weft_plan::{PlanError, Waiting};
 use weft_protos::common::{Config, Envelope, Status};
@@ -41,10 +42,12 @@ impl Run<'_> {
                 names.push(name);
             }
         }
-        names
-            .into_iter()
-            .filter_map(|name| Some(self.access.admin(name)?.signer.as_ref()))
-            .collect()
+        // The certificate of an organization that is no member stays out of the channel's blocks.
+        let admins = names.into_iter().filter_map(|name| {
+            let signer = self.access.admin(name)?.signer.as_ref();
+            (name == self.asking || is_known(self.bundle(), signer)).then_some(signer)
+        });
+        admins.collect()
     }
 
     fn check(&self, bundle: &Bundle, edits: &[Edit]) -> Result<Verdict, LedgerError> {
