@@ -33,6 +33,8 @@ pub mod field {
     pub const NETWORK: &str = "network";
     /// Name of a channel.
     pub const CHANNEL: &str = "channel";
+    /// MSP id of another owner's organization.
+    pub const MSP_ID: &str = "msp_id";
     /// Name of a node.
     pub const NODE: &str = "node";
     /// `orderer` or `peer`.
@@ -50,6 +52,17 @@ pub struct Expiry {
     pub ends: Timestamp,
     /// How long it is valid in all.
     pub life: Duration,
+}
+
+/// The consenters of a channel, of all owners.
+#[derive(Clone, Copy, Debug)]
+pub struct Consenters {
+    /// How many the config has.
+    pub all: usize,
+    /// How many it takes to order transactions.
+    pub needed: usize,
+    /// How many answer.
+    pub up: usize,
 }
 
 /// The metrics of the operator. Clones share them.
@@ -126,6 +139,70 @@ impl Metrics {
                     "weft_operator_orderers_needed",
                     "How many orderers of a network have to run for it to order transactions.",
                     &[field::NAMESPACE, field::NETWORK],
+                )?,
+            ),
+            (
+                Gauge::Consenters,
+                gauge(
+                    "weft_operator_consenters",
+                    "Number of consenters of a channel with shared ordering, of all owners.",
+                    &[field::NAMESPACE, field::NETWORK, field::CHANNEL],
+                )?,
+            ),
+            (
+                Gauge::ConsentersNeeded,
+                gauge(
+                    "weft_operator_consenters_needed",
+                    "How many of them have to run for the channel to order transactions.",
+                    &[field::NAMESPACE, field::NETWORK, field::CHANNEL],
+                )?,
+            ),
+            (
+                Gauge::ConsentersUp,
+                gauge(
+                    "weft_operator_consenters_up",
+                    "How many of them answer the operator.",
+                    &[field::NAMESPACE, field::NETWORK, field::CHANNEL],
+                )?,
+            ),
+            (
+                Gauge::Awaiting,
+                gauge(
+                    "weft_operator_proposals_awaiting",
+                    "Number of open proposals that wait for a signature of this owner.",
+                    &[field::NAMESPACE, field::NETWORK, field::CHANNEL],
+                )?,
+            ),
+            (
+                Gauge::Behind,
+                gauge(
+                    "weft_operator_manifest_behind",
+                    "1 for an object whose condition ManifestCurrent is False, 0 if it is True.",
+                    &[field::NAMESPACE, field::KIND, field::NAME],
+                )?,
+            ),
+            (
+                Gauge::Tolerant,
+                gauge(
+                    "weft_operator_fault_tolerant",
+                    "1 for a channel that no company can stop or fork alone, 0 for another shared one.",
+                    &[field::NAMESPACE, field::NETWORK, field::CHANNEL],
+                )?,
+            ),
+            (
+                Gauge::PartnerExpiry,
+                gauge(
+                    "weft_operator_partner_ca_expiry_seconds",
+                    "When the CAs of another owner in the config of a channel expire, in seconds since 1970.",
+                    &[field::NAMESPACE, field::CHANNEL, field::MSP_ID, field::CERTIFICATE],
+                )?,
+            ),
+            (
+                Gauge::PartnerLifetime,
+                gauge(
+                    "weft_operator_partner_ca_lifetime_seconds",
+                    "How long such a CA is valid in all.",
+                    &[field::NAMESPACE, field::CHANNEL, field::MSP_ID, field::CERTIFICATE],
                 )?,
             ),
             (
@@ -236,10 +313,11 @@ impl Metrics {
         let role = group.node_group().kind().word();
         self.series.edit(&ObjectKey::from(group), |values| {
             values.remove(Gauge::Wanted, |_| true);
+            values.remove(Gauge::Needed, |_| true);
             for node in group.nodes.iter().filter(|_| !group.hibernated) {
                 values.set(Gauge::Wanted, &[network, role, node.name.as_str()], 1);
             }
-            if let Some(quorum) = group.quorum {
+            if let Some(quorum) = group.quorum.filter(|_| !group.nodes.is_empty()) {
                 let needed = quorum.of(group.nodes.len());
                 values.set(Gauge::Needed, &[network], saturated(needed));
             }
@@ -268,6 +346,52 @@ impl Metrics {
             for (node, height) in heights {
                 let labels = [network, channel.name.as_str(), node.as_str()];
                 values.set(Gauge::Height, &labels, saturated(*height));
+            }
+        });
+    }
+
+    /// The consenters of a channel; `None` unless its network shares the ordering.
+    pub fn consenters(&self, channel: &ObjectKey, network: &str, found: Option<Consenters>) {
+        self.of_channel(Gauge::Consenters, channel, network, found.map(|found| found.all));
+        self.of_channel(Gauge::ConsentersNeeded, channel, network, found.map(|found| found.needed));
+        self.of_channel(Gauge::ConsentersUp, channel, network, found.map(|found| found.up));
+    }
+
+    /// How many proposals wait for this owner; `None` for a channel without others.
+    pub fn awaiting(&self, channel: &ObjectKey, network: &str, count: Option<usize>) {
+        self.of_channel(Gauge::Awaiting, channel, network, count);
+    }
+
+    /// Whether no company can stop or fork a channel alone; `None` where that is not asked.
+    pub fn fault_tolerant(&self, channel: &ObjectKey, network: &str, is_tolerant: Option<bool>) {
+        self.of_channel(Gauge::Tolerant, channel, network, is_tolerant.map(usize::from));
+    }
+
+    fn of_channel(&self, gauge: Gauge, channel: &ObjectKey, network: &str, value: Option<usize>) {
+        self.series.edit(channel, |values| match value {
+            Some(value) => values.set(gauge, &[network, channel.name.as_str()], saturated(value)),
+            None => values.remove(gauge, |_| true),
+        });
+    }
+
+    /// Whether the manifest of an object lags; `None` where that is not known.
+    pub fn behind(&self, object: &ObjectKey, kind: &str, is_behind: Option<bool>) {
+        self.series.edit(object, |values| match is_behind {
+            Some(lags) => values.set(Gauge::Behind, &[kind, object.name.as_str()], i64::from(lags)),
+            None => values.remove(Gauge::Behind, |_| true),
+        });
+    }
+
+    /// The CAs of all other owners of a channel, each with its MSP id.
+    pub fn partner_cas(&self, channel: &ObjectKey, all: &[(String, Expiry)]) {
+        self.series.edit(channel, |values| {
+            for gauge in [Gauge::PartnerExpiry, Gauge::PartnerLifetime] {
+                values.remove(gauge, |_| true);
+            }
+            for (msp_id, Expiry { which, ends, life }) in all {
+                let labels = [channel.name.as_str(), msp_id.as_str(), which.as_str()];
+                values.set(Gauge::PartnerExpiry, &labels, ends.seconds());
+                values.set(Gauge::PartnerLifetime, &labels, saturated(life.as_secs()));
             }
         });
     }

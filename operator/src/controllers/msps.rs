@@ -58,8 +58,8 @@ pub fn of_group(
     read(name, map.as_deref(), msp_id, [])
 }
 
-/// The MSP of an organization that runs elsewhere. Its TLS has to be the network's, and for a GM
-/// `channel` its identities of SM2.
+/// The MSP of an organization that runs elsewhere; `None` for one without a bundle, whose MSP only
+/// the ledger has. Its TLS has to be the network's, and for a GM `channel` its identities of SM2.
 ///
 /// # Errors
 /// [`ApplyError`] when the API server cannot be asked.
@@ -68,14 +68,14 @@ pub async fn of_external(
     namespace: &str,
     organization: &model::Organization,
     channel: Option<&model::Channel>,
-) -> Result<Result<FabricMspConfig, MspUnusable>, ApplyError> {
-    let external = organization.external.as_ref();
-    let name = external.map(|one| one.bundle_ref.name.clone()).unwrap_or_default();
+) -> Result<Option<Result<FabricMspConfig, MspUnusable>>, ApplyError> {
+    let bundle = organization.external.as_ref().and_then(|external| external.bundle_ref.as_ref());
+    let Some(name) = bundle.map(|bundle| bundle.name.clone()) else { return Ok(None) };
     let map = context.applier.get::<ConfigMap>(namespace, &name).await?;
     let identities = channel.map(|one| one.suite).filter(|suite| *suite == Suite::Sm2Sm3);
     let suites = identities.map(|suite| (RootUse::Identity, suite)).into_iter();
     let suites = suites.chain([(RootUse::Tls, organization.certificates.tls_suite)]);
-    Ok(read(name, map.as_ref(), &organization.msp_id, suites))
+    Ok(Some(read(name, map.as_ref(), &organization.msp_id, suites)))
 }
 
 /// The MSP of an external ordering service, in the ConfigMap of that name.

@@ -8,8 +8,8 @@ use kube::ResourceExt;
 use serde::Serialize;
 use weft_api::{
     Chaincode, ChaincodeStatus, Channel, ChannelStatus, ChannelUpdate, ChannelUpdateStatus,
-    LedgerBackup, LedgerBackupStatus, LedgerNetwork, LedgerNetworkStatus, Organization,
-    OrganizationStatus, ScheduledLedgerBackup, ScheduledLedgerBackupStatus,
+    LedgerBackup, LedgerBackupStatus, LedgerNetwork, LedgerNetworkStatus, ManifestRecord,
+    Organization, OrganizationStatus, ScheduledLedgerBackup, ScheduledLedgerBackupStatus,
 };
 use weft_model::{Problem, Remedy, text};
 use weft_objects::conditions::{self, Finding, kind};
@@ -32,6 +32,10 @@ pub trait Managed: Object {
     fn status(&self) -> Option<&Self::Status>;
     /// The conditions of a status.
     fn conditions(status: &Self::Status) -> &[Condition];
+    /// Where a status has the record of the manifest; `None` for a kind without one.
+    fn record(_status: &mut Self::Status) -> Option<&mut Option<ManifestRecord>> {
+        None
+    }
     /// Sets the fields that every status has.
     fn conclude(
         status: &mut Self::Status,
@@ -42,7 +46,7 @@ pub trait Managed: Object {
 }
 
 macro_rules! managed {
-    ($($kind:ident, $status:ident;)*) => {$(
+    ($($kind:ident, $status:ident $(, $record:ident)?;)*) => {$(
         impl Managed for $kind {
             type Status = $status;
             const KIND: &'static str = stringify!($kind);
@@ -52,6 +56,9 @@ macro_rules! managed {
             fn conditions(status: &$status) -> &[Condition] {
                 &status.conditions
             }
+            $(fn record(status: &mut $status) -> Option<&mut Option<ManifestRecord>> {
+                Some(&mut status.$record)
+            })?
             fn conclude(
                 status: &mut $status,
                 generation: Option<i64>,
@@ -69,8 +76,8 @@ macro_rules! managed {
 managed! {
     LedgerNetwork, LedgerNetworkStatus;
     Organization, OrganizationStatus;
-    Channel, ChannelStatus;
-    Chaincode, ChaincodeStatus;
+    Channel, ChannelStatus, record;
+    Chaincode, ChaincodeStatus, record;
     ChannelUpdate, ChannelUpdateStatus;
     LedgerBackup, LedgerBackupStatus;
     ScheduledLedgerBackup, ScheduledLedgerBackupStatus;
@@ -79,6 +86,15 @@ managed! {
 /// The status of an object as last seen.
 pub fn status_of<K: Managed>(object: &K) -> K::Status {
     object.status().cloned().unwrap_or_default()
+}
+
+/// The latest record of an object's manifest. The status as last seen may have an earlier one.
+pub fn record_of<K: Managed>(context: &Context, object: &K) -> Option<ManifestRecord> {
+    let kept = context.stores.records.get(&context.key(object));
+    kept.or_else(|| {
+        let mut status = status_of(object);
+        K::record(&mut status).and_then(Option::take)
+    })
 }
 
 /// What a controller found and did.
@@ -149,12 +165,18 @@ pub async fn conclude<K: Managed>(
     findings.retain(|part| part.kind != kind::READY);
     findings.insert(0, ready);
     findings.extend(report.others);
+    let manifest = findings.iter().find(|finding| finding.kind == kind::MANIFEST);
+    let is_behind = manifest.map(|finding| finding.status == Some(false));
+    context.metrics.behind(&context.key(object), K::KIND, is_behind);
     let known = K::conditions(&before);
     let new: Vec<&Finding> = conditions::transitions(known, &findings);
     let generation = object.meta().generation;
     let merged = conditions::merge(known, &findings, generation, &now());
     let mut status = report.status;
     K::conclude(&mut status, generation, message, merged);
+    if let Some(record) = K::record(&mut status) {
+        *record = record_of(context, object);
+    }
     if status != before {
         context.applier.patch_status(object, &status).await?;
     }

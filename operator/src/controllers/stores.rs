@@ -19,6 +19,7 @@ use weft_api::{
 use weft_base::address::bracket;
 use weft_objects::names::service_host;
 
+use super::records::Records;
 use crate::apply::Object;
 use crate::metrics::{ObjectKey, Watched};
 
@@ -55,6 +56,8 @@ pub struct Stores {
     pub volumes: Store<PersistentVolumeClaim>,
     /// Of groups and contracts.
     pub policies: Store<NetworkPolicy>,
+    /// The records of manifests, which may be later than those in the cached statuses.
+    pub records: Records,
 }
 
 impl Stores {

@@ -186,6 +186,10 @@ fn channels_with(stores: &Stores, namespace: &str, organization: &str) -> Vec<Ta
 /// A channel changed: its network's status, and its chaincodes.
 pub fn of_channel(channel: &Channel, stores: &Stores, seen: &mut Seen) -> Vec<Target> {
     let status = channel.status.clone().unwrap_or_default();
+    let is_shared = channel.is_recorded_as_shared();
+    // A definition that is no longer proposed may have been committed.
+    let definitions = status.proposals.into_iter().filter(|proposal| proposal.chaincode.is_some());
+    let definitions: Vec<_> = definitions.map(|proposal| (proposal.id, proposal.signed)).collect();
     let (own, others) = seen.changed(
         channel,
         (
@@ -194,6 +198,8 @@ pub fn of_channel(channel: &Channel, stores: &Stores, seen: &mut Seen) -> Vec<Ta
             status.leader,
             status.term,
             status.organizations,
+            is_shared,
+            definitions,
         ),
     );
     let name = channel.name_any();
@@ -201,7 +207,9 @@ pub fn of_channel(channel: &Channel, stores: &Stores, seen: &mut Seen) -> Vec<Ta
     let mut targets = Vec::new();
     if own {
         targets.push(Target::Channel(name.clone()));
-        // Members have certificates for its contracts that register.
+    }
+    // Members have certificates for its contracts that register, and a finalizer while it is shared.
+    if own || (others && is_shared) {
         targets.extend(members(stores, &namespace, &channel.spec.network_ref));
     }
     if others {

@@ -8,7 +8,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use prost::Message as _;
-use weft_api::{ChannelUpdate, ChannelUpdateStatus};
+use weft_api::{Channel, ChannelUpdate, ChannelUpdateStatus};
 use weft_converge::Access;
 use weft_converge::update::{UpdateState, advance};
 use weft_model::text::report as text_of;
@@ -27,14 +27,20 @@ use super::snapshot::Snapshot;
 use super::stores::find;
 use crate::apply::ApplyError;
 
-/// When one that is open is reconciled again: Secrets with signatures and ledgers are not watched.
+/// When one that was sent is reconciled again.
 const SOON: Duration = Duration::from_secs(2);
+
+/// When one is that waits, perhaps for days: Secrets with signatures and ledgers are not watched.
+const WAITING: Duration = Duration::from_secs(5);
 
 /// When one is that cannot be sent.
 const LATE: Duration = Duration::from_secs(300);
 
 /// The reason of an update that no longer fits its channel's config.
 const OUTDATED: &str = "Outdated";
+
+/// The reason of an update that the orderers have got.
+const SENT: &str = "Sent";
 
 /// Whether an update is neither applied nor outdated, as far as its status says.
 pub fn is_pending(object: &ChannelUpdate) -> bool {
@@ -57,7 +63,8 @@ pub async fn reconcile(
         false => follow(context, object, &mut status).await?,
     };
     let is_settled = ready.status == Some(true) || ready.reason == OUTDATED;
-    let report = Report::plain(status, ready, if is_settled { LATE } else { SOON });
+    let pause = if ready.reason == SENT { SOON } else { WAITING };
+    let report = Report::plain(status, ready, if is_settled { LATE } else { pause });
     Ok(report::conclude(context, object.as_ref(), report).await?)
 }
 
@@ -90,14 +97,16 @@ async fn follow(
         update: object.spec.update.0.clone().into(),
         signatures: carried.filter_map(decoded).collect(),
     };
-    let unused = add_from_secrets(context, object, &mut signed).await?;
+    let unused = add_from_secrets(&secrets_of(context, &channel).await?, &mut signed);
 
-    let members = channel.spec.organizations.iter().map(|one| Group::Organization(one.clone()));
-    let mut groups =
-        members.chain([Group::Ordering(network.name.clone())]).map(|group| group.name());
-    let sender = groups.find(|group| access.admin(group).is_some()).unwrap_or_default();
-    let orderers = endpoints::ordering(context, &snapshot, network, &access);
-    match advance(&access, (&orderers, &sender), &id, signed).await {
+    let members = members_of(&channel);
+    let Some(sender) = sender(&members, network, &access) else {
+        return no("Waiting", format!("no member of channel {name} has an administrator here"));
+    };
+    let mut nodes = endpoints::ordering(context, &snapshot, network, &access);
+    let peers = endpoints::peers(&snapshot, network, &members);
+    nodes.extend(peers.iter().map(|peer| endpoints::node_ref(context, peer)));
+    match advance(&access, (&nodes, &sender), &id, signed).await {
         Err(error) => no("OrderersUnreachable", text_of(&error)),
         Ok(UpdateState::Applied) => {
             status.missing.clear();
@@ -111,15 +120,56 @@ async fn follow(
             (status.changes, status.signed) = (changes, signed);
             status.missing = missing.clone().unwrap_or_default();
             match missing {
-                None => {
-                    no("Sent", "has enough signatures, and was sent to the orderers".to_owned())
-                }
+                None => no(SENT, "has enough signatures, and was sent to the orderers".to_owned()),
                 Some(missing) => {
                     no("SignaturesNeeded", format!("waits for {}{unused}", missing.join(" or ")))
                 }
             }
         }
     }
+}
+
+/// Names of a channel's members, those first that the ledger has. The spec may have dropped one of them.
+fn members_of(channel: &Channel) -> Vec<String> {
+    let on_ledger = channel.ledger_members().iter().map(|member| &member.name);
+    on_ledger.chain(&channel.spec.organizations).cloned().collect()
+}
+
+/// The group in whose name the orderers are asked.
+fn sender(members: &[String], network: &Network, access: &Access) -> Option<String> {
+    let members = members.iter().map(|name| Group::Organization(name.clone()));
+    let groups = members.chain([Group::Ordering(network.name.clone())]);
+    groups.map(|group| group.name()).find(|group| access.admin(group).is_some())
+}
+
+/// The signatures that labels and Secrets here have added to the pending updates of a channel. Those
+/// that an update came with are left to whoever added them.
+///
+/// # Errors
+/// [`ApplyError`] when the Secrets cannot be listed.
+pub async fn collected(
+    context: &Context,
+    channel: &Channel,
+) -> Result<Vec<SignedUpdate>, ApplyError> {
+    let name = channel.name_any();
+    let is_open = |update: &ChannelUpdate| update.spec.channel_ref == name && is_pending(update);
+    let updates = context.select(&channel.namespace().unwrap_or_default(), is_open);
+    if updates.is_empty() {
+        return Ok(Vec::new());
+    }
+    let secrets = secrets_of(context, channel).await?;
+    let mut all = Vec::new();
+    for update in &updates {
+        let mut signed = SignedUpdate {
+            update: update.spec.update.0.clone().into(),
+            signatures: status_of(update.as_ref()).signatures.iter().filter_map(decoded).collect(),
+        };
+        add_from_secrets(&secrets, &mut signed);
+        if !signed.signatures.is_empty() {
+            all.push(signed);
+        }
+    }
+    Ok(all)
 }
 
 fn applied() -> Finding {
@@ -165,18 +215,17 @@ fn approvals(
     approving.filter_map(|(name, _)| name.strip_prefix(label::APPROVE)).map(sign).collect()
 }
 
+/// The Secrets with signatures of a channel's updates.
+async fn secrets_of(context: &Context, channel: &Channel) -> Result<Vec<Secret>, ApplyError> {
+    let selector = format!("{}={}", label::CHANNEL_SIGNATURE, channel.name_any());
+    context.applier.list::<Secret>(&channel.namespace().unwrap_or_default(), &selector).await
+}
+
 /// Adds the signatures of those who have no operator. Returns what is wrong with a Secret, as the end of
 /// a sentence.
-async fn add_from_secrets(
-    context: &Context,
-    object: &ChannelUpdate,
-    signed: &mut SignedUpdate,
-) -> Result<String, ApplyError> {
-    let selector = format!("{}={}", label::CHANNEL_SIGNATURE, object.spec.channel_ref);
+fn add_from_secrets(secrets: &[Secret], signed: &mut SignedUpdate) -> String {
     let mut unused = String::new();
-    for secret in
-        context.applier.list::<Secret>(&object.namespace().unwrap_or_default(), &selector).await?
-    {
+    for secret in secrets {
         let bytes = secret.data.as_ref().and_then(|data| data.get(key::SIGNATURE));
         match SignedUpdate::read(bytes.map_or(&[], |bytes| &bytes.0)) {
             Ok(given) if given.update == signed.update => {
@@ -186,5 +235,5 @@ async fn add_from_secrets(
             Err(error) => unused = format!("; Secret {}: {}", secret.name_any(), text_of(&error)),
         }
     }
-    Ok(unused)
+    unused
 }

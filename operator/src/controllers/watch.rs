@@ -24,6 +24,7 @@ use weft_api::{
 };
 use weft_objects::names::{MANAGER, label};
 
+use super::records::Records;
 use super::stores::Stores;
 use super::triggers::{self, Seen, Target};
 use crate::metrics::{Metrics, Watched};
@@ -116,6 +117,7 @@ pub fn start(
         secrets,
         volumes,
         policies,
+        records: Records::default(),
     };
     let (senders, requests) = queues();
     let hub = Hub {
@@ -261,6 +263,7 @@ impl Hub {
                 };
                 if !is_ours && objects.iter().any(|(_, is_gone)| *is_gone) {
                     metrics.drop_deleted();
+                    stores.records.drop_deleted(&stores);
                 }
                 for (object, is_gone) in objects {
                     let namespace = object.namespace().unwrap_or_default();

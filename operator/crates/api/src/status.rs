@@ -167,7 +167,7 @@ pub struct ChannelStatus {
     /// Sequence of the channel's config.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_sequence: Option<u64>,
-    /// The open proposals of all owners.
+    /// The open proposals of all owners: at most 20, with long texts and lists cut short.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub proposals: Vec<ProposalStatus>,
     /// What the spec said when it was last read. It tells an edit from a spec that lags.
@@ -201,8 +201,19 @@ pub struct LedgerMember {
 impl Channel {
     /// The members that the spec no longer has and the ledger still has.
     pub fn leaving(&self) -> impl Iterator<Item = &LedgerMember> {
-        let on_ledger = self.status.iter().flat_map(|status| &status.organizations);
-        on_ledger.filter(|one| !self.spec.organizations.contains(&one.name))
+        let on_ledger = self.ledger_members().iter();
+        on_ledger.filter(|member| !self.spec.organizations.contains(&member.name))
+    }
+
+    /// The members that run here and that the config on the ledger has.
+    pub fn ledger_members(&self) -> &[LedgerMember] {
+        self.status.as_ref().map(|status| status.organizations.as_slice()).unwrap_or_default()
+    }
+
+    /// Whether the status says that the channel has, or had, another owner.
+    pub fn is_recorded_as_shared(&self) -> bool {
+        let record = self.status.as_ref().and_then(|status| status.record.as_ref());
+        record.is_some_and(|record| record.shared)
     }
 
     /// Whether an organization is a member by the spec, or still by the ledger.

@@ -18,6 +18,13 @@ pub mod kind {
     pub const CHAINCODES: &str = "ChaincodesReady";
     /// A channel's config on the ledger is what the spec says.
     pub const CONFIG: &str = "ConfigInSync";
+    /// The spec has what the owners have agreed on. Only on a channel with other owners, and on its
+    /// chaincodes.
+    pub const MANIFEST: &str = "ManifestCurrent";
+    /// No company can stop or fork a channel alone. Only on a channel with other owners.
+    pub const FAULT_TOLERANT: &str = "FaultTolerant";
+    /// The other owners run the same code under a chaincode's definition. Only while they do not.
+    pub const CODE: &str = "CodeInSync";
     /// A chaincode's program runs.
     pub const PROGRAM: &str = "ProgramReady";
     /// The pods of an organization's packages that have no `Chaincode` run. Only while there are any.

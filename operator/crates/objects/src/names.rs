@@ -91,7 +91,8 @@ pub mod annotation {
     pub const PAUSED: &str = "weft.dev/paused";
     /// On a `LedgerNetwork`: `"true"` stops pods and keeps volumes.
     pub const HIBERNATE: &str = "weft.dev/hibernate";
-    /// On a `LedgerNetwork` that is being deleted: `"true"` deletes it although it has channels.
+    /// On an object that is being deleted: `"true"` deletes a `LedgerNetwork` although it has channels,
+    /// and an `Organization` or `Channel` although it has not left the other owners.
     pub const FORCE_DELETE: &str = "weft.dev/force-delete";
     /// On pod templates: hash of the settings, so that a change of them restarts the node.
     pub const SETTINGS_HASH: &str = "weft.dev/settings-hash";
@@ -120,6 +121,8 @@ pub mod annotation {
     pub const PACKAGE_ID: &str = "weft.dev/package-id";
     /// On a claim: the restore that fills it. Its node does not start without ledgers.
     pub const RESTORED_BY: &str = "weft.dev/restored-by";
+    /// On a `ChannelUpdate` that the operator made: the id of its proposal; empty if it has none.
+    pub const PROPOSAL: &str = "weft.dev/proposal";
     /// On a `LedgerBackup`: `"true"` deletes the backup at its destination.
     pub const DISCARD: &str = "weft.dev/discard";
     /// On an object that is written only for older scripts: what to use instead.

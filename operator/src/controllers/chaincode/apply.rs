@@ -17,7 +17,7 @@ use weft_objects::resources::labels::label_of;
 use weft_objects::topology::Node;
 use weft_plan::PlanError;
 use weft_plan::chaincode::Packages;
-use weft_plan::revision::revision;
+use weft_plan::consortium::definitions;
 use weft_types::MspId;
 
 use super::hangs::Reports;
@@ -28,7 +28,7 @@ use crate::apply::{ApplyError, Refusals};
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
 use crate::controllers::programs::{self, Program};
-use crate::controllers::report::refusals as refusals_found;
+use crate::controllers::report::{record_of, refusals as refusals_found};
 
 /// What was found and done.
 pub(super) struct Applied {
@@ -117,8 +117,18 @@ pub(super) async fn refusal(context: &Context, subject: &Subject<'_>) -> Option<
     let peers = endpoints::peers(snapshot, network, &members.organizations);
     let peers: Vec<NodeRef> = peers.iter().map(|node| endpoints::node_ref(context, node)).collect();
     let committed = ledger::committed(&access, &peers, &members.id, &model.name).await.ok()?;
-    let error = revision(model, committed.as_ref()).err()?;
+    // A manifest that merely lags asks for no definition, so the channel refuses none.
+    let record = record_of(context, object);
+    let owners = (has_others(subject), members.sharing.decisions.as_slice());
+    let error =
+        definitions::review(model, committed.as_ref(), record.as_ref(), owners, context.now())
+            .err()?;
     Some(Finding::no(kind::COMMITTED, "InvalidSpec", report(&error)))
+}
+
+/// Whether the channel has, or had, another owner.
+fn has_others(subject: &Subject<'_>) -> bool {
+    subject.channel.is_recorded_as_shared() || subject.members.sharing.names_others()
 }
 
 /// The channel's members.
@@ -169,7 +179,8 @@ async fn converge(
     packages: &Packages,
     msp_ids: &[MspId],
 ) -> Result<ChaincodeOutcome, Finding> {
-    let Subject { snapshot, network, members, model, .. } = *subject;
+    let Subject { object, snapshot, network, members, model, .. } = *subject;
+    let record = record_of(context, object);
     let access = endpoints::access(context, snapshot, network);
     let refs = |nodes: &[Node]| -> Vec<NodeRef> {
         nodes.iter().map(|node| endpoints::node_ref(context, node)).collect()
@@ -181,6 +192,8 @@ async fn converge(
         peers: &refs(&endpoints::peers(snapshot, network, &members.organizations)),
         members: msp_ids,
         orderers: &endpoints::ordering(context, snapshot, network, &access),
+        sharing: &members.sharing,
+        record: record.as_ref(),
     };
     let mut outcome = ledger::converge(&access, &input).await.map_err(|error| {
         let reason = match error {
@@ -190,6 +203,11 @@ async fn converge(
         };
         Finding::no(kind::COMMITTED, reason, report(&error))
     })?;
+    // A member that was deleted has no administrator here either, and is no other owner.
+    if let Some(next) = outcome.record.as_mut().filter(|_| !has_others(subject)) {
+        next.shared = record.as_ref().is_some_and(|last| last.shared);
+    }
+    context.stores.records.keep(context.key(object), outcome.record.as_ref());
     init::complete(&access, &input, &mut outcome).await;
     indexes::complete(&access, &input, &mut outcome).await;
     Ok(outcome)

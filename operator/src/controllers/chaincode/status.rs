@@ -9,8 +9,8 @@ use weft_plan::indexes::{Concern, Warning};
 
 use super::apply::Applied;
 use super::stored;
-use crate::controllers::programs;
 use crate::controllers::report::{Report, and_more, status_of};
+use crate::controllers::{owners, programs};
 use crate::events::Note;
 
 /// When a chaincode that is ready is reconciled again.
@@ -19,6 +19,9 @@ const QUIET: Duration = Duration::from_secs(60);
 const SOON: Duration = Duration::from_millis(500);
 /// When one is reconciled again whose pods do not run, or whose indexes are unsettled.
 const TROUBLED: Duration = Duration::from_secs(10);
+
+/// Another owner may have chosen the committed version.
+const MAX_VERSION_BYTES: usize = 200;
 
 /// The status that follows from what was found and done.
 pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatus> {
@@ -51,7 +54,8 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
     let all_well = parts.iter().all(|part| part.status == Some(true));
     let in_trouble =
         is_unresponsive || done.programs.iter().any(|program| program.trouble.is_some());
-    let version = &object.spec.version;
+    let on_ledger = done.ledger.as_ref().ok().and_then(|outcome| outcome.version.as_ref());
+    let version = owners::bounded(on_ledger.unwrap_or(&object.spec.version), MAX_VERSION_BYTES);
     let is_refused = done.refused.is_some();
     let mut report = Report {
         ready: format!(
@@ -71,8 +75,43 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
     };
     if let Ok(outcome) = &done.ledger {
         add_indexes(&mut report, &outcome.index_warnings);
+        add_owners(&mut report, object, outcome);
     }
     report.with(done.refused)
+}
+
+/// Adds what concerns other owners. `Ready` waits for none of it.
+fn add_owners(
+    report: &mut Report<ChaincodeStatus>,
+    object: &Chaincode,
+    outcome: &ChaincodeOutcome,
+) {
+    if !outcome.record.as_ref().is_some_and(|record| record.shared) {
+        return;
+    }
+    // Their commits stop the peers here from endorsing, and their approvals may take days.
+    if outcome.did.is_empty() {
+        report.again = report.again.max(owners::TURN);
+    }
+    report.again = report.again.min(TROUBLED);
+    let manifest = match &outcome.state {
+        ChaincodeState::Behind { message, .. } => Some(owners::behind(message)),
+        ChaincodeState::Waiting(_) if outcome.behind.is_empty() => {
+            owners::last_manifest(&report.status.conditions, object.metadata.generation)
+        }
+        _ => Some(owners::manifest(&outcome.behind)),
+    };
+    if manifest.as_ref().is_some_and(|finding| finding.status == Some(false)) {
+        report.ready += &format!("; {}", owners::LAGS);
+    }
+    report.others.extend(manifest);
+    if !outcome.other_code.is_empty() {
+        let others: Vec<&str> = outcome.other_code.iter().map(|msp_id| msp_id.as_str()).collect();
+        let text = format!("the code differs from that of {}", others.join(", "));
+        report.ready += &format!("; {text}");
+        let text = format!("{text} under the same definition, so their endorsements may not match");
+        report.others.push(Finding::no(kind::CODE, "CodeDiffers", text));
+    }
 }
 
 /// Adds the gravest warning. `Ready` waits for it only where queries fail or differ today.
@@ -102,6 +141,12 @@ fn committed(outcome: &ChaincodeOutcome) -> Finding {
         ChaincodeState::Waiting(waiting) => {
             Finding::no(kind::COMMITTED, waiting.reason, &waiting.message)
         }
+        ChaincodeState::Behind { serves: true, .. } => {
+            Finding::yes(kind::COMMITTED, "Committed", "the peers endorse the committed definition")
+        }
+        ChaincodeState::Behind { message, serves: false } => {
+            Finding { kind: kind::COMMITTED, ..owners::behind(message) }
+        }
         ChaincodeState::NeedsApprovals { message, .. } => {
             Finding::no(kind::COMMITTED, "ApprovalsNeeded", message)
         }
@@ -110,7 +155,74 @@ fn committed(outcome: &ChaincodeOutcome) -> Finding {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use weft_api::ManifestRecord;
+    use weft_types::MspId;
+
     use super::*;
+
+    /// The report of version 1.0 on a shared channel that has committed 2.0.
+    fn among_owners(state: ChaincodeState, other_code: &[&str]) -> Report<ChaincodeStatus> {
+        let spec = r#"{"channelRef": "supply", "version": "1.0", "image": "asset:1"}"#;
+        let object = Chaincode::new("asset", serde_json::from_str(spec).unwrap());
+        let outcome = ChaincodeOutcome {
+            did: Vec::new(),
+            installed: BTreeSet::new(),
+            newly_installed: Vec::new(),
+            newly_approved: Vec::new(),
+            newly_committed: None,
+            approvals: BTreeMap::new(),
+            sequence: Some(2),
+            version: Some("2.0".to_owned()),
+            index_warnings: Vec::new(),
+            record: Some(ManifestRecord { shared: true, ..ManifestRecord::default() }),
+            behind: Vec::new(),
+            other_code: other_code.iter().map(|name| MspId::new(name).unwrap()).collect(),
+            state,
+        };
+        let done = Applied {
+            programs: Vec::new(),
+            packages: BTreeMap::new(),
+            first_package: None,
+            ledger: Ok(outcome),
+            unresponsive: None,
+            replaced: Vec::new(),
+            refused: None,
+        };
+        report(&object, done)
+    }
+
+    fn others(report: &Report<ChaincodeStatus>) -> Vec<&'static str> {
+        report.others.iter().map(|finding| finding.reason).collect()
+    }
+
+    #[test]
+    fn a_chaincode_that_is_behind_is_ready_only_while_it_serves() {
+        let message = "set spec.version to 2.0".to_owned();
+        let state = ChaincodeState::Behind { message: message.clone(), serves: false };
+        let stopped = among_owners(state, &[]);
+        let ready = Finding::roll_up(&stopped.parts, "");
+        assert_eq!((ready.status, ready.reason), (Some(false), "Behind"));
+        assert_eq!(ready.message, message);
+        assert_eq!(others(&stopped), ["Behind"]);
+        assert_eq!(stopped.again, owners::TURN);
+
+        let serving = among_owners(ChaincodeState::Behind { message, serves: true }, &[]);
+        assert_eq!(Finding::roll_up(&serving.parts, "").status, Some(true));
+        assert_eq!(others(&serving), ["Behind"]);
+        let summary = "version 2.0 is committed with sequence 2; the manifest is behind the ledger";
+        assert_eq!(serving.ready, summary);
+    }
+
+    #[test]
+    fn other_code_under_one_definition_is_reported_beside_ready() {
+        let report = among_owners(ChaincodeState::Ready, &["PartnerMSP"]);
+        assert_eq!(Finding::roll_up(&report.parts, "").status, Some(true));
+        assert_eq!(others(&report), ["Current", "CodeDiffers"]);
+        assert!(report.ready.ends_with("differs from that of PartnerMSP"), "{}", report.ready);
+        assert_eq!(report.again, TROUBLED);
+    }
 
     /// The reason of `Ready`, and those of the conditions that it does not wait for.
     fn reasons(concerns: &[Concern]) -> (&'static str, Vec<&'static str>) {

@@ -1,22 +1,25 @@
 //! Apply: the genesis block, joins and the config updates that are possible now.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use weft_api::{Channel, LedgerMember};
 use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome};
 use weft_converge::holdings;
 use weft_model::Network;
+use weft_model::channel_config::DesiredChannel;
 use weft_model::pki::fingerprint;
 use weft_model::text::report;
 use weft_objects::conditions::{Finding, kind};
+use weft_types::MspId;
 
 use super::dereference::Found;
-use super::plan::{Duty, Planned};
+use super::plan::Planned;
 use super::{genesis, leavers, signatures};
 use crate::apply::Refusals;
 use crate::controllers::context::Context;
 use crate::controllers::error::ReconcileError;
-use crate::controllers::report::{refusals, status_of};
+use crate::controllers::report::{record_of, refusals, status_of};
+use crate::controllers::update;
 use crate::events::Note;
 
 /// What was found and done on the ledger.
@@ -29,6 +32,10 @@ pub(super) struct Applied {
     pub genesis_hash: String,
     /// Fingerprint of the TLS certificate of each orderer: what the config pins once it is in sync.
     pub certificates: BTreeMap<String, String>,
+    /// What the channel should be.
+    pub desired: DesiredChannel,
+    /// MSP ids of the organizations whose administrators are here.
+    pub signers: BTreeSet<MspId>,
     /// The members here that the config on the ledger has.
     pub organizations: Vec<LedgerMember>,
     /// What was done with the genesis block, for Events.
@@ -49,6 +56,8 @@ pub(super) async fn apply(
         Ok(genesis) => genesis,
         Err(finding) => return Ok(Err(finding)),
     };
+    let record = record_of(context, object);
+    let collected = update::collected(context, object).await?;
     let input = ChannelInput {
         desired: &planned.desired,
         genesis: &genesis.block,
@@ -58,27 +67,36 @@ pub(super) async fn apply(
         ordering: &planned.ordering,
         signers: &planned.signers,
         known_height: known_height(object),
-        never_created: never_created(object, &genesis),
+        never_created: planned.desired.sharing.is_founder() && never_created(object, &genesis),
+        record: record.as_ref(),
+        successor: planned.successor.as_ref(),
     };
-    let converged = match &planned.duty {
-        Duty::Ours => ledger::converge(&found.access, &input).await,
-        Duty::Theirs => ledger::follow(&found.access, &input, None).await,
-        Duty::HandOver(to) => ledger::follow(&found.access, &input, Some(to)).await,
-    };
-    let mut outcome = match converged {
+    let mut outcome = match ledger::converge_with(&found.access, &input, &collected).await {
         Ok(outcome) => outcome,
         Err(error) => {
             return Ok(Err(Finding::no(kind::CONFIG, "OrderersUnreachable", report(&error))));
         }
     };
+    // Before any step that can fail: the ledger may have changed by this record.
+    context.stores.records.keep(context.key(object), outcome.record.as_ref());
+    let organizations = if outcome.is_excluded() {
+        // Nobody hears this owner any more.
+        outcome.proposed = Some(BTreeMap::new());
+        Vec::new()
+    } else {
+        leavers::record(context, object, network, &outcome.members)
+    };
     let mut all_refusals = Refusals::default();
-    all_refusals.pass(signatures::publish(context, object, &mut outcome.config).await)?;
+    let proposed = outcome.proposed.as_ref();
+    all_refusals.pass(signatures::publish(context, object, &mut outcome.config, proposed).await)?;
     let nodes = [input.orderers, input.peers].concat();
     let channel = planned.desired.id.as_str();
     let lacks = holdings::summaries(&found.access, &nodes, &outcome.observation, channel).await;
     let certificates = found.orderers.iter();
     Ok(Ok(Applied {
-        organizations: leavers::record(context, object, network, &planned.duty, &outcome.members),
+        organizations,
+        desired: planned.desired.clone(),
+        signers: signers(planned, found),
         outcome,
         lacks,
         genesis_hash: genesis.hash,
@@ -88,6 +106,10 @@ pub(super) async fn apply(
         note: genesis.note,
         refused: refusals(all_refusals)?,
     }))
+}
+
+fn signers(planned: &Planned, found: &Found) -> BTreeSet<MspId> {
+    planned.signers.iter().filter_map(|name| found.access.msp_id(name)).cloned().collect()
 }
 
 /// The greatest height that was ever reported: a channel that had blocks is never started again.

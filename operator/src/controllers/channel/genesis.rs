@@ -6,6 +6,9 @@ use kube::ResourceExt;
 use prost::Message;
 use weft_api::Channel;
 use weft_config::genesis;
+use weft_converge::channel::{invited_genesis, is_genesis};
+use weft_model::NodeKind;
+use weft_model::sharing::Invitation;
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::names::{self, key, label};
 use weft_objects::resources::genesis as build;
@@ -14,12 +17,12 @@ use weft_types::block::config_block_hash;
 use weft_types::seek::Position;
 
 use super::dereference::Found;
-use super::plan::{Duty, Planned};
+use super::plan::Planned;
 use crate::apply::Created;
 use crate::controllers::context::Context;
 use crate::controllers::error::ReconcileError;
-use crate::controllers::report;
 use crate::controllers::stores::find;
+use crate::controllers::{owners, report};
 use crate::events::Note;
 
 /// A channel's genesis block.
@@ -34,9 +37,9 @@ pub struct Genesis {
     pub note: Option<Note>,
 }
 
-/// Reads the genesis block. When there never was one, takes that of the user, or makes it. One that
-/// is gone is taken from an orderer that still has it, and never made again. The condition says why
-/// there is none.
+/// Reads the genesis block. When there never was one, takes that of the user or of an invitation, or
+/// makes it. One that is gone is taken from a node that still has it, and never made again. The
+/// condition says why there is none.
 ///
 /// # Errors
 /// [`ReconcileError`] when the API server did not do its part.
@@ -54,54 +57,71 @@ pub(super) async fn ensure(
         Some(map) => Some(ConfigMap::clone(&map)),
         None => context.applier.get::<ConfigMap>(&namespace, &name).await?,
     };
+    let invitation = planned.desired.sharing.invitation.as_ref();
     if let Some(map) = map {
-        return Ok(read(&map, recorded.as_deref()));
+        return Ok(read(&map, recorded.as_deref(), invitation));
     }
     let given = match &recorded {
-        None => given(context, &namespace, &channel).await?,
+        None => given(context, &namespace, &channel, invitation).await?,
         Some(_) => None,
     };
-    let is_new = recorded.is_none() && given.is_none();
-    let (block, note) = match &recorded {
-        None => match given.unwrap_or_else(|| make(context, planned)) {
-            Ok(made) => made,
-            Err(finding) => return Ok(Err(finding)),
-        },
-        Some(hash) => match restore(planned, found, hash).await {
-            Some(block) => (
-                block,
-                Note::normal("GenesisRestored", "restored the genesis block from an orderer"),
-            ),
-            None => return Ok(Err(gone(&name))),
-        },
+    let is_new = recorded.is_none() && given.is_none() && invitation.is_none();
+    let obtained = match (&recorded, given, invitation) {
+        (Some(hash), ..) => {
+            let note = Note::normal("GenesisRestored", "restored the genesis block from a node");
+            let block = restore(planned, found, hash).await;
+            block.map(|block| (block, note)).ok_or_else(|| gone(&name))
+        }
+        (None, Some(given), _) => given,
+        (None, None, Some(invitation)) => fetch(planned, found, invitation).await,
+        (None, None, None) => make(context, planned),
+    };
+    let (block, note) = match obtained {
+        Ok(obtained) => obtained,
+        Err(finding) => return Ok(Err(finding)),
     };
     let map =
         build::genesis(&channel, &namespace, &object.spec.network_ref, &block.encode_to_vec());
     match context.applier.create(&map).await? {
-        Created::New(map) => Ok(read(&map, recorded.as_deref()).map(|genesis| Genesis {
-            is_new,
-            note: Some(note),
-            ..genesis
-        })),
+        Created::New(map) => Ok(read(&map, recorded.as_deref(), invitation)
+            .map(|genesis| Genesis { is_new, note: Some(note), ..genesis })),
         // Another writer was faster: its block counts.
-        Created::Existing(map) => Ok(read(&map, recorded.as_deref())),
+        Created::Existing(map) => Ok(read(&map, recorded.as_deref(), invitation)),
     }
 }
 
 fn gone(name: &str) -> Finding {
     let text = format!(
-        "the genesis block in ConfigMap {name} is gone, and no orderer returns the block: put \
+        "the genesis block in ConfigMap {name} is gone, and no node returns the block: put \
          the ConfigMap back; the operator does not create another one, because that would be \
          another channel"
     );
     Finding::no(kind::CONFIG, "GenesisGone", text)
 }
 
+/// The genesis block of another founder. Its orderers give it only to members.
+async fn fetch(
+    planned: &Planned,
+    found: &Found,
+    invitation: &Invitation,
+) -> Result<(Block, Note), Finding> {
+    match invited_genesis(&found.access, &planned.desired.id, invitation, &planned.asking).await {
+        Ok(block) => {
+            let text = "fetched the genesis block from an orderer of the invitation";
+            Ok((block, Note::normal("GenesisAdopted", text)))
+        }
+        Err(waiting) => {
+            let message = owners::bounded(&waiting.message, owners::MAX_MESSAGE_BYTES);
+            Err(Finding::no(kind::CONFIG, waiting.reason, message))
+        }
+    }
+}
+
 fn make(context: &Context, planned: &Planned) -> Result<(Block, Note), Finding> {
-    if !matches!(planned.duty, Duty::Ours) {
+    if !planned.desired.sharing.is_founder() || planned.desired.orderers.is_empty() {
         return Err(report::waiting(format!(
-            "its ordering service is external, and has the genesis block: put that as {} into a ConfigMap \
-             with the label {}={}",
+            "other owners order it, and have the genesis block: set spec.invitation, or put the block \
+             as {} into a ConfigMap with the label {}={}",
             key::GENESIS,
             label::CHANNEL_GENESIS,
             planned.desired.id
@@ -119,12 +139,13 @@ async fn given(
     context: &Context,
     namespace: &str,
     channel: &str,
+    invitation: Option<&Invitation>,
 ) -> Result<Option<Result<(Block, Note), Finding>>, ReconcileError> {
     let selector = format!("{}={channel}", label::CHANNEL_GENESIS);
     let maps = context.applier.list::<ConfigMap>(namespace, &selector).await?;
     Ok(maps.first().map(|map| {
         let text = format!("took the genesis block over from ConfigMap {}", map.name_any());
-        Ok((read(map, None)?.block, Note::normal("GenesisAdopted", text)))
+        Ok((read(map, None, invitation)?.block, Note::normal("GenesisAdopted", text)))
     }))
 }
 
@@ -134,7 +155,11 @@ pub fn block_of(map: &ConfigMap) -> Option<Block> {
     Block::decode(Bytes::from(bytes.0.clone())).ok()
 }
 
-fn read(map: &ConfigMap, recorded: Option<&str>) -> Result<Genesis, Finding> {
+fn read(
+    map: &ConfigMap,
+    recorded: Option<&str>,
+    invitation: Option<&Invitation>,
+) -> Result<Genesis, Finding> {
     let block = block_of(map);
     let hash = block.as_ref().and_then(config_block_hash);
     let (Some(block), Some(hash)) = (block, hash) else {
@@ -142,11 +167,19 @@ fn read(map: &ConfigMap, recorded: Option<&str>) -> Result<Genesis, Finding> {
         return Err(Finding::no(kind::CONFIG, "GenesisUnusable", text));
     };
     let hash = hash.to_string();
-    match recorded {
-        Some(expected) if expected != hash => {
+    match (recorded, invitation) {
+        (Some(expected), _) if expected != hash => {
             let text = format!(
                 "ConfigMap {} has another genesis block ({hash}) than the channel was created \
                  with ({expected}): put the original back",
+                map.name_any()
+            );
+            Err(Finding::no(kind::CONFIG, "GenesisAltered", text))
+        }
+        (_, Some(invitation)) if invitation.genesis_hash != hash => {
+            let text = format!(
+                "ConfigMap {} has another genesis block ({hash}) than spec.invitation names: it is \
+                 of another channel of this name",
                 map.name_any()
             );
             Err(Finding::no(kind::CONFIG, "GenesisAltered", text))
@@ -156,17 +189,27 @@ fn read(map: &ConfigMap, recorded: Option<&str>) -> Result<Genesis, Finding> {
 }
 
 async fn restore(planned: &Planned, found: &Found, expected: &str) -> Option<Block> {
-    for node in &found.orderer_refs {
-        let Ok(orderer) = found.access.orderer(node, &planned.ordering) else { continue };
-        let asked = orderer.block(&planned.desired.id, Position::Block(0));
+    let id = &planned.desired.id;
+    let access = found.access.asking_elsewhere(&planned.asking, Vec::new());
+    for node in [found.orderer_refs.as_slice(), found.peer_refs.as_slice()].concat() {
+        let asked = async {
+            match node.kind {
+                NodeKind::Orderer => {
+                    access.orderer(&node, &node.organization)?.block(id, Position::Block(0)).await
+                }
+                NodeKind::Peer => access.peer(&node)?.block(id, 0).await,
+            }
+        };
         let Ok(Ok(block)) = tokio::time::timeout(weft_converge::CALL, asked).await else {
             continue;
         };
-        if config_block_hash(&block).is_some_and(|hash| hash.to_string() == expected) {
+        if is_genesis(&block, expected) {
             return Some(block);
         }
     }
-    None
+    let (block, _) =
+        fetch(planned, found, planned.desired.sharing.invitation.as_ref()?).await.ok()?;
+    is_genesis(&block, expected).then_some(block)
 }
 
 /// Deletes the genesis block, for the deletion policy `Delete`.

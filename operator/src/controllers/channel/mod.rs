@@ -7,13 +7,16 @@
 //! | plan | [`plan`] | the channel's config as it should be, pure |
 //! | | [`leavers`] | members that only the ledger still has |
 //! | apply | [`apply`] | the genesis block, made exactly once ([`genesis`]); joins; config updates |
+//! | | [`signatures`] | a `ChannelUpdate` for each proposal of this owner |
 //! | status | [`status`] | |
+//! | | [`sharing`] | proposals, and what else concerns other owners |
 
 mod apply;
 mod dereference;
 pub mod genesis;
 mod leavers;
 mod plan;
+mod sharing;
 mod signatures;
 mod status;
 
@@ -27,14 +30,15 @@ use weft_converge::channel as ledger;
 use weft_model::text::report as text_of;
 use weft_model::{self as model, Network};
 use weft_objects::conditions::{Finding, kind};
-use weft_objects::names::FINALIZER;
+use weft_objects::names::{FINALIZER, annotation};
+use weft_objects::resources::labels::is_set;
 use weft_types::ChannelId;
 
 use super::context::Context;
-use super::endpoints;
 use super::error::ReconcileError;
 use super::report::{self, Report};
 use super::snapshot::Snapshot;
+use super::{endpoints, owners};
 
 /// When a channel is reconciled again whose spec has to change.
 const LATE: Duration = Duration::from_secs(60);
@@ -52,20 +56,60 @@ pub async fn reconcile(
     if let Some(finding) = snapshot.hindrance(object.as_ref(), object.spec.paused) {
         return hold(context, object, finding).await;
     }
-    if object.meta().deletion_timestamp.is_some() {
+    let kept = kept_for_others(context, object, &snapshot);
+    if object.meta().deletion_timestamp.is_none() {
+        let wanted = object.spec.deletion_policy == DeletionPolicy::Delete;
+        context.applier.set_finalizer(object.as_ref(), FINALIZER, wanted).await?;
+    } else if kept.is_none() {
         return delete(context, object, &snapshot).await;
     }
-    let wanted = object.spec.deletion_policy == DeletionPolicy::Delete;
-    context.applier.set_finalizer(object.as_ref(), FINALIZER, wanted).await?;
     let (network, channel) = match validate(object, &snapshot) {
         Ok(valid) => valid,
         Err(finding) => return hold(context, object, finding).await,
     };
     let report = match converge(context, object, &snapshot, network, channel).await? {
-        Ok(applied) => status::report(context, object, channel.suite, &applied),
+        Ok(applied) => {
+            let mut report = status::report(context, object, channel.suite, &applied);
+            sharing::add_to(&mut report, context, object, network, &applied);
+            report
+        }
+        // It may have asked other owners' nodes, and may wait for days.
+        Err(finding) if finding.kind == kind::CONFIG && has_others(object, channel) => {
+            Report::held(object.as_ref(), finding, owners::TURN)
+        }
         Err(finding) => Report::held(object.as_ref(), finding, status::SOON),
     };
-    conclude(context, object, report).await
+    conclude(context, object, report.with(kept)).await
+}
+
+fn has_others(object: &Channel, channel: &model::Channel) -> bool {
+    object.is_recorded_as_shared() || channel.sharing.names_others()
+}
+
+/// Why a channel that is being deleted with its ledgers is still reconciled: an orderer that dropped
+/// the ledger while it is a consenter would cost the other owners a vote, and perhaps their quorum.
+fn kept_for_others(context: &Context, object: &Channel, snapshot: &Snapshot) -> Option<Finding> {
+    let drops_ledgers = object.meta().deletion_timestamp.is_some()
+        && object.spec.deletion_policy == DeletionPolicy::Delete
+        && object.finalizers().iter().any(|finalizer| finalizer == FINALIZER);
+    if !drops_ledgers || snapshot.is_ending() || is_set(object, annotation::FORCE_DELETE) {
+        return None;
+    }
+    let network = snapshot.network.as_ref().filter(|network| network.ordering.shared)?;
+    let orderers = endpoints::orderers(context, snapshot, network);
+    let here = [orderers.wanted, orderers.surplus].concat();
+    let consenters = object.status.as_ref()?.consenters.keys().map(String::as_str);
+    let (own, others): (Vec<&str>, Vec<&str>) =
+        consenters.partition(|name| here.iter().any(|node| node.name == *name));
+    (!own.is_empty() && !others.is_empty()).then(|| {
+        let text = format!(
+            "is being deleted, and other owners count on the votes of {}: leave with `kubectl weft \
+             member leave`, set deletionPolicy to Retain, or annotate the channel with {}=true",
+            own.join(", "),
+            annotation::FORCE_DELETE
+        );
+        Finding::no(kind::PROGRESSING, "StillConsenter", text)
+    })
 }
 
 async fn conclude(
@@ -116,10 +160,13 @@ async fn converge(
     network: &Network,
     channel: &model::Channel,
 ) -> Result<Result<apply::Applied, Finding>, ReconcileError> {
-    let mut found = match dereference::channel(context, snapshot, network, channel).await? {
-        Ok(found) => found,
-        Err(finding) => return Ok(Err(finding)),
-    };
+    let channel = &leavers::without_deleted(context, object, snapshot, channel);
+    let on_ledger = object.ledger_members();
+    let mut found =
+        match dereference::channel(context, snapshot, network, channel, on_ledger).await? {
+            Ok(found) => found,
+            Err(finding) => return Ok(Err(finding)),
+        };
     let mut planned = plan::channel(network, channel, &found);
     let certificates = &network.ordering.certificates;
     leavers::sign_for_deleted(context, object, certificates, &mut found, &mut planned).await?;

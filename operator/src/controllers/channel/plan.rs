@@ -14,20 +14,12 @@ pub(super) struct Planned {
     pub desired: DesiredChannel,
     /// Name of the ordering service, as connections know it.
     pub ordering: String,
-    /// Groups whose administrators sign config updates here.
+    /// Groups whose administrators sign config updates here, if the config has them.
     pub signers: Vec<String>,
-    /// Who sees to its config.
-    pub duty: Duty,
-}
-
-/// Who sees to a channel's config.
-pub(super) enum Duty {
-    /// This operator.
-    Ours,
-    /// Another owner's.
-    Theirs,
-    /// That of a successor, once it was given the channel.
-    HandOver(Box<Successor>),
+    /// The group that asks other owners for the genesis block: a member, if one runs here.
+    pub asking: String,
+    /// The organization that the orderers here are to give the channel to.
+    pub successor: Option<Successor>,
 }
 
 /// What the channel should be.
@@ -45,23 +37,24 @@ pub(super) fn channel(network: &Network, channel: &model::Channel, found: &Found
         members().filter_map(|one| Some((one.msp_id.clone(), member(one, found)?))).collect(),
     );
     let ordering = Group::Ordering(network.name.clone()).name();
-    let names = members().map(|one| Group::Organization(one.name.clone()).name());
-    let signers = std::iter::once(ordering.clone())
-        .chain(names)
-        .filter(|name| found.access.admin(name).is_some())
-        .collect();
-    let duty = match &network.ordering.external {
-        None => Duty::Ours,
-        Some(external) if external.hand_over && !found.orderers.is_empty() => {
-            Duty::HandOver(Box::new(Successor {
-                msp_id: found.orderer_msp_id.clone(),
-                msp: found.orderer_msp.clone(),
-                endpoints: external.endpoints.iter().filter_map(|at| at.parse().ok()).collect(),
-            }))
-        }
-        Some(_) => Duty::Theirs,
-    };
-    Planned { desired, ordering, signers, duty }
+    let has_admin = |name: &String| found.access.admin(name).is_some();
+    let group = |organization: &model::Organization| Group::Organization(organization.name.clone());
+    let own: Vec<String> = members().map(|member| group(member).name()).filter(has_admin).collect();
+    let asking = own.first().unwrap_or(&ordering).clone();
+    // The ledger may have any of the others, which would else count as another owner.
+    let others = network.organizations.iter().map(|other| group(other).name());
+    let others: Vec<String> = others.filter(|name| !own.contains(name)).collect();
+    let signers = [vec![ordering.clone()], own, others].concat();
+    let signers = signers.into_iter().filter(has_admin).collect();
+    let hands_over = channel.sharing.ordering_elsewhere && !found.orderers.is_empty();
+    let external = network.ordering.external.as_ref();
+    let successor = external.filter(|external| hands_over && external.hand_over);
+    let successor = successor.map(|external| Successor {
+        msp_id: found.orderer_msp_id.clone(),
+        msp: found.orderer_msp.clone(),
+        endpoints: external.endpoints.iter().filter_map(|at| at.parse().ok()).collect(),
+    });
+    Planned { desired, ordering, signers, asking, successor }
 }
 
 /// A member with its anchor peers: its own peers, or those that an external organization names.

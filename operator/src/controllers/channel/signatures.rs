@@ -1,22 +1,30 @@
-//! Config updates that need signatures from elsewhere are published as a `ChannelUpdate`, whose own
-//! controller collects them. The deprecated ConfigMap `CHANNEL-update` has a copy.
+//! Each config update of this owner that needs signatures from elsewhere is published as a
+//! `ChannelUpdate`, whose own controller collects those that come as labels and Secrets. The deprecated
+//! ConfigMap `CHANNEL-update` has a copy of the one that the condition names.
+
+use std::collections::BTreeMap;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 use prost::Message as _;
 use weft_api::{Channel, ChannelUpdate, ChannelUpdateSpec};
-use weft_converge::channel::ConfigState;
-use weft_objects::names::{self, component};
+use weft_converge::channel::{ConfigState, NeedsSignatures};
+use weft_model::sharing::ProposalId;
+use weft_objects::names::{self, annotation, component};
 use weft_objects::resources::{hash, labels, pending_update};
 
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
-use crate::controllers::report;
-use crate::controllers::stores::{find, select};
+use crate::controllers::stores::find;
+use crate::controllers::update::is_pending;
+use crate::controllers::{owners, report};
 
-/// Publishes the update that needs signatures, names it in the state, and deletes earlier ones. While the
-/// channel only waits, they stay with the signatures that they have.
+/// The most signatures that the spec of a `ChannelUpdate` takes.
+const MAX_SIGNATURES: usize = 200;
+
+/// Publishes the updates that need signatures, names the first in the state, and deletes the others.
+/// While it is unknown what is `proposed`, they stay with the signatures that they have.
 ///
 /// # Errors
 /// [`ApplyError`].
@@ -24,71 +32,91 @@ pub async fn publish(
     context: &Context,
     object: &Channel,
     config: &mut ConfigState,
+    proposed: Option<&BTreeMap<ProposalId, NeedsSignatures>>,
 ) -> Result<(), ApplyError> {
-    let (namespace, channel) = (object.namespace().unwrap_or_default(), object.name_any());
+    let namespace = object.namespace().unwrap_or_default();
     let owner = report::owner(object);
-    let pending = match config {
-        ConfigState::Waiting(_) | ConfigState::Refused(_) => return Ok(()),
-        ConfigState::InSync => {
-            let copy = names::pending_update(&channel);
-            let is_copy = |map: &ConfigMap| {
-                map.metadata.name.as_ref() == Some(&copy) && map.owner_references().contains(&owner)
-            };
-            context.delete_where(&namespace, is_copy).await?;
-            None
+    let mut wanted: BTreeMap<String, ChannelUpdate> = BTreeMap::new();
+    for (id, needed) in proposed.into_iter().flatten() {
+        let update = update_of(object, needed, id.as_str());
+        wanted.insert(update.name_any(), update);
+    }
+    if let ConfigState::NeedsSignatures(needed) = config {
+        // A change of this owner's own part is no proposal, and may need others all the same.
+        let update = update_of(object, needed, "");
+        name_in_state(context, object, &update, needed).await?;
+        wanted.entry(update.name_any()).or_insert(update);
+    }
+    for (name, update) in &wanted {
+        if find(&context.stores.updates, &namespace, name).is_none() {
+            context.applier.create(update).await?;
         }
-        ConfigState::NeedsSignatures(needed) => {
-            let name =
-                format!("{}-{}", labels::value(&channel), hash::short(&needed.signed.update));
-            let signatures = needed.signed.signatures.iter();
-            let spec = ChannelUpdateSpec {
-                channel_ref: channel.clone(),
-                update: ByteString(needed.signed.update.to_vec()),
-                signatures: signatures.map(|one| ByteString(one.encode_to_vec())).collect(),
-            };
-            let mut update = ChannelUpdate::new(&name, spec);
-            update.metadata.namespace = Some(namespace.clone());
-            update.metadata.labels =
-                Some(labels::for_channel(&channel, &object.spec.network_ref, component::UPDATE));
-            update.metadata.owner_references = Some(vec![owner.clone()]);
-            let live = find(&context.stores.updates, &namespace, &name);
-            if live.is_none() {
-                context.applier.create(&update).await?;
-            }
-            // Only the update's status knows the signatures that were given meanwhile.
-            let status = live.as_ref().and_then(|live| live.status.as_ref());
-            let missing =
-                status.map(|status| &status.missing).filter(|missing| !missing.is_empty());
-            let missing = missing.unwrap_or(&needed.missing);
-            write_copy(context, &pending_update::config_map(&update, missing, &owner)).await?;
-            let advice = advice(context, object, &name, missing);
-            needed.message += &format!("; see ChannelUpdate {name}{advice}");
-            Some(name)
-        }
+    }
+    if proposed.is_none() {
+        return Ok(());
+    }
+    let is_over = |update: &ChannelUpdate| {
+        // An earlier release kept no record of its edit, so nothing would propose that again.
+        let is_inherited =
+            !update.annotations().contains_key(annotation::PROPOSAL) && is_pending(update);
+        update.owner_references().contains(&owner)
+            && !wanted.contains_key(&update.name_any())
+            && !is_inherited
     };
-    let is_earlier = |one: &ChannelUpdate| {
-        one.owner_references().contains(&owner) && one.metadata.name != pending
+    context.delete_where(&namespace, is_over).await?;
+    let copy = names::pending_update(&object.name_any());
+    let is_stale_copy = |map: &ConfigMap| {
+        wanted.is_empty()
+            && map.metadata.name.as_ref() == Some(&copy)
+            && map.owner_references().contains(&owner)
     };
-    context.delete_where(&namespace, is_earlier).await.map(drop)
+    context.delete_where(&namespace, is_stale_copy).await.map(drop)
 }
 
-/// How the missing organizations that run here can sign, as the end of a sentence.
-fn advice(context: &Context, object: &Channel, update: &str, missing: &[String]) -> String {
-    let namespace = object.namespace().unwrap_or_default();
-    let here = select(&context.stores.organizations, &namespace, |one| {
-        one.spec.network_ref == object.spec.network_ref && one.spec.external.is_none()
-    });
-    let of = |msp_id: &String| {
-        if let Some(one) = here.iter().find(|one| one.spec.msp_id == *msp_id) {
-            let name = one.name_any();
-            return Some(format!(
-                "; {name} signs with `kubectl weft approve {update} --org {name}`"
-            ));
-        }
-        let gone = &object.leaving().find(|one| one.msp_id == *msp_id)?.name;
-        Some(format!("; {gone} is deleted and its CA cannot sign: restore the CA's Secret"))
+fn update_of(object: &Channel, needed: &NeedsSignatures, proposal: &str) -> ChannelUpdate {
+    let channel = object.name_any();
+    let name = format!("{}-{}", labels::value(&channel), hash::short(&needed.signed.update));
+    let signatures = needed.signed.signatures.iter().take(MAX_SIGNATURES);
+    let spec = ChannelUpdateSpec {
+        channel_ref: channel.clone(),
+        update: ByteString(needed.signed.update.to_vec()),
+        signatures: signatures.map(|signature| ByteString(signature.encode_to_vec())).collect(),
     };
-    missing.iter().filter_map(of).collect()
+    let mut update = ChannelUpdate::new(&name, spec);
+    update.metadata.namespace = object.namespace();
+    update.metadata.labels =
+        Some(labels::for_channel(&channel, &object.spec.network_ref, component::UPDATE));
+    update.annotations_mut().insert(annotation::PROPOSAL.to_owned(), proposal.to_owned());
+    update.metadata.owner_references = Some(vec![report::owner(object)]);
+    update
+}
+
+/// Writes the copy of the update that the channel waits for, and ends the message with its name.
+async fn name_in_state(
+    context: &Context,
+    object: &Channel,
+    update: &ChannelUpdate,
+    needed: &mut NeedsSignatures,
+) -> Result<(), ApplyError> {
+    let name = update.name_any();
+    let live = find(&context.stores.updates, &object.namespace().unwrap_or_default(), &name);
+    // The update's status knows the signatures of Secrets first, and the board those of other owners.
+    let by_update = live.as_ref().and_then(|live| live.status.as_ref());
+    let by_update = by_update.map(|status| status.missing.as_slice()).unwrap_or_default();
+    let mut missing = needed.missing.clone();
+    missing.retain(|msp_id| by_update.is_empty() || by_update.contains(msp_id));
+    let copy = pending_update::config_map(update, &missing, &report::owner(object));
+    write_copy(context, &copy).await?;
+    let message = owners::bounded(&needed.message, owners::MAX_MESSAGE_BYTES);
+    needed.message = format!("{message}{}; see ChannelUpdate {name}", advice(object, &missing));
+    Ok(())
+}
+
+/// Why a member that leaves has not signed, as a part of a sentence.
+fn advice(object: &Channel, missing: &[String]) -> String {
+    let silent = object.leaving().filter(|member| missing.contains(&member.msp_id));
+    let advise = |name: &str| format!("; {name} cannot sign: restore the Secret of its CA");
+    silent.map(|member| advise(&member.name)).collect()
 }
 
 /// A name that is taken, or a quota, must not stop a channel for the sake of a deprecated copy.

@@ -1,10 +1,13 @@
-//! The deprecated ConfigMap `CHANNEL-update` follows the channel's `ChannelUpdate`.
+//! A channel's `ChannelUpdate`s follow its proposals, and the deprecated ConfigMap `CHANNEL-update`
+//! follows the first.
 
 use serde_json::{Value, json};
 use weft_apiserver::ApiServer;
-use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
+use weft_plan::signatures::SignedUpdate;
+use weft_protos::common::ConfigSignature;
 
 use super::*;
+use crate::controllers::update::collected;
 use crate::tests::operator::{NAMESPACE, Operator, apply_manifest};
 use crate::tests::runs::SMALL;
 
@@ -14,20 +17,38 @@ fn server() -> ApiServer {
     server
 }
 
-fn needs_signatures(update: &'static [u8]) -> ConfigState {
-    ConfigState::NeedsSignatures(NeedsSignatures {
-        signed: SignedUpdate { update: update.into(), signatures: Vec::new() },
-        missing: vec!["PartnerMSP".to_owned(), "ThirdMSP".to_owned()],
-        message: String::new(),
-    })
+fn signature(text: &'static str) -> ConfigSignature {
+    ConfigSignature { signature: text.into(), ..ConfigSignature::default() }
 }
 
-/// Publishes the state, and returns the ConfigMap.
-async fn published(server: &ApiServer, mut state: ConfigState) -> Option<Value> {
+fn needs(update: &'static str) -> NeedsSignatures {
+    NeedsSignatures {
+        signed: SignedUpdate { update: update.into(), signatures: vec![signature("own")] },
+        missing: vec!["PartnerMSP".to_owned(), "ThirdMSP".to_owned()],
+        message: "it waits".to_owned(),
+    }
+}
+
+/// Publishes the state of an owner that proposes these updates; `None` if that is unknown.
+async fn state_after(server: &ApiServer, updates: Option<&[&'static str]>) -> ConfigState {
     let operator = Operator::start(server).await;
     let channel = find(&operator.context.stores.channels, NAMESPACE, "supply").unwrap();
-    publish(&operator.context, &channel, &mut state).await.unwrap();
+    let first = updates.and_then(|all| all.first().copied()).map(needs);
+    let mut state = first.map_or(ConfigState::InSync, ConfigState::NeedsSignatures);
+    let with_id = |update: &&'static str| (ProposalId::of(update.as_bytes()), needs(update));
+    let proposed: Option<BTreeMap<_, _>> = updates.map(|all| all.iter().map(with_id).collect());
+    publish(&operator.context, &channel, &mut state, proposed.as_ref()).await.unwrap();
+    state
+}
+
+/// Publishes them, and returns the ConfigMap.
+async fn published(server: &ApiServer, updates: &[&'static str]) -> Option<Value> {
+    state_after(server, Some(updates)).await;
     server.object("ConfigMap", NAMESPACE, "supply-update")
+}
+
+fn name_of(update: &str) -> String {
+    format!("supply-{}", hash::short(update.as_bytes()))
 }
 
 fn updates(server: &ApiServer) -> Vec<String> {
@@ -37,7 +58,7 @@ fn updates(server: &ApiServer) -> Vec<String> {
 #[tokio::test]
 async fn the_config_map_has_the_pending_update_until_it_is_applied() {
     let server = server();
-    let map = published(&server, needs_signatures(b"first")).await.unwrap();
+    let map = published(&server, &["first"]).await.unwrap();
     assert_eq!(map["binaryData"], json!({"update.pb": ByteString(b"first".to_vec())}));
     assert_eq!(map["data"], json!({"needed": "PartnerMSP\nThirdMSP"}));
     assert_eq!(map["metadata"]["labels"]["app.kubernetes.io/component"], "update");
@@ -46,14 +67,14 @@ async fn the_config_map_has_the_pending_update_until_it_is_applied() {
     assert_eq!(map["metadata"]["annotations"]["weft.dev/deprecated"], notice);
 
     server.set_status("ChannelUpdate", NAMESPACE, &update, json!({"missing": ["ThirdMSP"]}));
-    let map = published(&server, needs_signatures(b"first")).await.unwrap();
+    let map = published(&server, &["first"]).await.unwrap();
     assert_eq!(map["data"]["needed"], "ThirdMSP");
 
-    let map = published(&server, needs_signatures(b"second")).await.unwrap();
+    let map = published(&server, &["second"]).await.unwrap();
     assert_eq!(map["binaryData"]["update.pb"], json!(ByteString(b"second".to_vec())));
     assert_eq!(map["data"]["needed"], "PartnerMSP\nThirdMSP");
 
-    assert_eq!(published(&server, ConfigState::InSync).await, None);
+    assert_eq!(published(&server, &[]).await, None);
     assert_eq!(updates(&server), [""; 0]);
 }
 
@@ -63,23 +84,56 @@ async fn a_users_config_map_of_that_name_stays_and_delays_no_update() {
     let metadata = json!({"name": "supply-update"});
     let own = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata});
     let own = server.put(&own, NAMESPACE);
-    assert_eq!(published(&server, needs_signatures(b"first")).await.as_ref(), Some(&own));
+    assert_eq!(published(&server, &["first"]).await.as_ref(), Some(&own));
     assert_eq!(updates(&server).len(), 1);
-    assert_eq!(published(&server, ConfigState::InSync).await, Some(own));
+    assert_eq!(published(&server, &[]).await, Some(own));
 }
 
 #[tokio::test]
-async fn the_condition_names_the_command_by_which_an_organization_here_signs() {
+async fn each_proposal_has_an_update_until_it_is_known_to_be_over() {
     let server = server();
+    let state = state_after(&server, Some(["first", "second"].as_slice())).await;
+    let ConfigState::NeedsSignatures(needed) = state else { panic!("{state:?}") };
+    assert_eq!(needed.message, format!("it waits; see ChannelUpdate {}", name_of("first")));
+    let second = server.object("ChannelUpdate", NAMESPACE, &name_of("second")).unwrap();
+    let id = ProposalId::of(b"second");
+    assert_eq!(second["metadata"]["annotations"][annotation::PROPOSAL], id.as_str());
+
+    state_after(&server, None).await;
+    assert_eq!(updates(&server).len(), 2);
+    published(&server, &["second"]).await;
+    assert_eq!(updates(&server), [name_of("second")]);
+}
+
+#[tokio::test]
+async fn the_update_of_an_earlier_release_stays_while_it_is_pending() {
+    let server = server();
+    let name = name_of("first");
+    published(&server, &["first"]).await;
+    server.edit("ChannelUpdate", NAMESPACE, &name, |update| {
+        update["metadata"]["annotations"] = json!({});
+    });
+    published(&server, &[]).await;
+    assert_eq!(updates(&server).len(), 1);
+
+    let ready = json!({
+        "type": "Ready", "status": "True", "reason": "Ready", "message": "",
+        "lastTransitionTime": "2026-01-01T00:00:00Z",
+    });
+    server.set_status("ChannelUpdate", NAMESPACE, &name, json!({"conditions": [ready]}));
+    published(&server, &[]).await;
+    assert_eq!(updates(&server), [""; 0]);
+}
+
+#[tokio::test]
+async fn only_the_signatures_that_were_added_here_are_passed_on() {
+    let server = server();
+    published(&server, &["first", "second"]).await;
+    let added = json!({"signatures": [ByteString(signature("by label").encode_to_vec())]});
+    server.set_status("ChannelUpdate", NAMESPACE, &name_of("second"), added);
     let operator = Operator::start(&server).await;
     let channel = find(&operator.context.stores.channels, NAMESPACE, "supply").unwrap();
-    let ConfigState::NeedsSignatures(needed) = needs_signatures(b"first") else {
-        panic!("in sync")
-    };
-    let missing = vec!["Org1MSP".to_owned(), "PartnerMSP".to_owned()];
-    let mut state = ConfigState::NeedsSignatures(NeedsSignatures { missing, ..needed });
-    publish(&operator.context, &channel, &mut state).await.unwrap();
-    let ConfigState::NeedsSignatures(needed) = state else { panic!("{state:?}") };
-    let command = format!("`kubectl weft approve {} --org org1`", updates(&server)[0]);
-    assert!(needed.message.ends_with(&command), "{}", needed.message);
+    let expected =
+        SignedUpdate { update: "second".into(), signatures: vec![signature("by label")] };
+    assert_eq!(collected(&operator.context, &channel).await.unwrap(), [expected]);
 }

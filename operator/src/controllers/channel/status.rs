@@ -18,6 +18,9 @@ const QUIET: Duration = Duration::from_secs(10);
 /// When one is reconciled again that waits for nodes.
 pub(super) const SOON: Duration = Duration::from_millis(500);
 
+/// The reason of an owner that the channel does not have.
+const NOT_A_MEMBER: &str = "NotAMember";
+
 /// The status that follows from what was found and done.
 pub(super) fn report(
     context: &Context,
@@ -26,7 +29,7 @@ pub(super) fn report(
     done: &Applied,
 ) -> Report<ChannelStatus> {
     let outcome = &done.outcome;
-    let parts = [Some(config(&outcome.config)), orderers(outcome), Some(peers(outcome))];
+    let parts = [Some(config(&outcome.config)), orderers(outcome), Some(peers(done))];
     let parts: Vec<Finding> = parts.into_iter().flatten().collect();
     let all_well = parts.iter().all(|part| part.status == Some(true));
     let (orderer_heights, peer_heights) = heights(outcome);
@@ -81,11 +84,20 @@ fn orderers(outcome: &ChannelOutcome) -> Option<Finding> {
     Some(Finding::no(kind::ORDERERS, waiting.reason, &waiting.message))
 }
 
-fn peers(outcome: &ChannelOutcome) -> Finding {
-    match &outcome.peers {
+fn peers(done: &Applied) -> Finding {
+    match &done.outcome.peers {
+        None if is_outsider(done) => {
+            let text = "the channel has no member that runs here, so the peers receive no blocks";
+            Finding::no(kind::PEERS, NOT_A_MEMBER, text)
+        }
         None => Finding::yes(kind::PEERS, "Joined", "every peer of its members has joined"),
         Some(waiting) => Finding::no(kind::PEERS, waiting.reason, &waiting.message),
     }
+}
+
+fn is_outsider(done: &Applied) -> bool {
+    let ConfigState::Waiting(waiting) = &done.outcome.config else { return false };
+    waiting.reason == NOT_A_MEMBER && done.organizations.is_empty()
 }
 
 fn heights(outcome: &ChannelOutcome) -> (BTreeMap<String, u64>, BTreeMap<String, u64>) {
@@ -102,5 +114,8 @@ fn consenters(object: &Channel, done: &Applied) -> BTreeMap<String, String> {
         let current = done.certificates.get(name).filter(|_| in_sync);
         current.or_else(|| before.get(name)).cloned().unwrap_or_default()
     };
-    done.outcome.consenters.iter().map(|name| (name.clone(), pinned(name))).collect()
+    // The nodes of an owner that was removed while they were down still count themselves in.
+    let is_out = |name: &String| done.outcome.is_excluded() && done.certificates.contains_key(name);
+    let consenters = done.outcome.consenters.iter().filter(|name| !is_out(name));
+    consenters.map(|name| (name.clone(), pinned(name))).collect()
 }

@@ -2,14 +2,16 @@
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::ResourceExt;
 use weft_api::LedgerNetwork;
 use weft_model::Network;
 use weft_objects::conditions::{Finding, kind};
-use weft_objects::names::{self, Group, component};
+use weft_objects::names::{self, Group, annotation, component};
 use weft_objects::resources::labels;
 
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
+use crate::controllers::stores::find;
 use crate::controllers::{msps, report};
 
 /// Copies the user's bundle to where the other controllers watch it and, if the network `has_none` of its
@@ -42,4 +44,27 @@ pub(super) async fn publish(
         context.write(&ConfigMap { metadata, data, ..ConfigMap::default() }).await?;
     }
     Ok(Some(Finding::yes(kind::EXTERNAL, "BundleRead", "the public bundle is valid")))
+}
+
+/// Deletes the copy that peers mount once the network shares the ordering: the MSP of its own orderers
+/// takes that name. Returns whether the cache still has the copy.
+pub(super) async fn withdraw_copy(
+    context: &Context,
+    namespace: &str,
+    network: &Network,
+) -> Result<bool, ApplyError> {
+    let cached = |name: &str| find(&context.stores.config_maps, namespace, name);
+    let was_external = cached(&names::external_msp(&network.name)).is_some();
+    let mounted = Group::Ordering(network.name.clone()).msp();
+    let has_copy = cached(&mounted).is_some_and(|map| is_copy(&map));
+    if !(network.ordering.shared && was_external && has_copy) {
+        return Ok(false);
+    }
+    context.applier.delete_if::<ConfigMap>(namespace, &mounted, is_copy).await?;
+    Ok(true)
+}
+
+/// The MSP of a group that runs here has the fingerprints of its CAs.
+fn is_copy(map: &ConfigMap) -> bool {
+    !map.annotations().contains_key(annotation::CA_FINGERPRINT)
 }

@@ -43,7 +43,7 @@ pub(super) async fn leave(
         return Ok(leaving);
     }
     let access = endpoints::access(context, snapshot, network);
-    // Without orderers here, the channels were handed over to another ordering service.
+    // Without orderers here, other owners order the channels.
     let is_handed_over = orderers.wanted.is_empty();
     for node in orderers.surplus.iter().rev() {
         if let Some(why) = needed(context, snapshot, network, node) {
@@ -109,7 +109,7 @@ async fn leave_channels(
         let Ok(id) = weft_types::ChannelId::new(&name) else { continue };
         let info = participation.channel(&id).await.map_err(failed)?;
         let is_consenter = info.is_some_and(|info| info.consensus_relation == "consenter");
-        if is_consenter && !retained.is_deleted(&name) {
+        if is_consenter && !retained.is_deleted(&name) && !retained.has_excluded_us(&name) {
             let why = retained.why(&name).map(|why| format!(": {why}")).unwrap_or_default();
             return Err(format!("{} is still a consenter of channel {name}{why}", node.name));
         }

@@ -59,7 +59,12 @@ pub async fn reconcile(
     }
     let Some(network) = &snapshot.network else { return Ok(SOON) };
     let orderers = endpoints::orderers(context, &snapshot, network);
-    let has_none = orderers.wanted.is_empty() && orderers.surplus.is_empty();
+    // An owner that shares the ordering has its own CAs for it, also while it runs no orderer.
+    let has_none =
+        orderers.wanted.is_empty() && orderers.surplus.is_empty() && !network.ordering.shared;
+    if external::withdraw_copy(context, &namespace, network).await? {
+        return Ok(SOON);
+    }
     let bundle = external::publish(context, object, network, has_none).await?;
     if let Some(bundle) = bundle.clone().filter(|_| has_none) {
         context.metrics.runs_elsewhere(&context.key(object.as_ref()));

@@ -1,13 +1,14 @@
 //! Channels whose object is gone and whose ledgers stayed (`deletionPolicy: Retain`). Orderers go on
 //! ordering them, so that their consenters follow the network's orderers like those of every other
-//! channel: otherwise no orderer could ever leave, and no certificate be exchanged.
+//! channel: otherwise no orderer could ever leave, and no certificate be exchanged. Where other owners
+//! run consenters too, changes of the own ones are proposed to them, and no renewal waits for that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
-use weft_converge::channel::{self as ledger, ConfigState, Retained as Channel};
+use weft_converge::channel::{self as ledger, ChannelOutcome, ConfigState, Retained as Channel};
 use weft_converge::{Access, NodeRef, observe};
 use weft_model::channel_config::DesiredOrderer;
 use weft_model::text::report;
@@ -31,12 +32,16 @@ pub(super) struct Retained {
     waiting: BTreeMap<String, String>,
     /// Channels that were deleted with their ledgers, and that only surplus orderers still have.
     deleted: BTreeSet<String>,
+    /// Channels whose consenters may not all be this owner's.
+    shared: BTreeSet<String>,
+    /// Channels whose other owners have removed this one.
+    excluded: BTreeSet<String>,
 }
 
 impl Retained {
     /// Whether every channel pins the certificates that its consenters use.
     pub(super) fn is_in_sync(&self) -> bool {
-        self.waiting.is_empty()
+        self.waiting.keys().all(|channel| self.shared.contains(channel))
     }
 
     /// Why a channel still needs its consenters.
@@ -47,6 +52,33 @@ impl Retained {
     /// Whether an orderer may leave the channel although it is a consenter.
     pub(super) fn is_deleted(&self, channel: &str) -> bool {
         self.deleted.contains(channel)
+    }
+
+    /// Whether the others have removed this owner. An orderer that was down meanwhile never learns that
+    /// it is no consenter any more.
+    pub(super) fn has_excluded_us(&self, channel: &str) -> bool {
+        self.excluded.contains(channel)
+    }
+
+    fn add(&mut self, name: &str, ordering: &Ordering, kept: Result<ChannelOutcome, String>) {
+        let outcome = kept.as_ref().ok();
+        let config = outcome.and_then(|outcome| outcome.bundle.as_ref()?.orderer());
+        let is_own = config
+            .is_some_and(|group| group.orgs.len() == 1 && group.org_of(&ordering.msp_id).is_some());
+        if ordering.shared && !is_own {
+            self.shared.insert(name.to_owned());
+        }
+        if outcome.is_some_and(ChannelOutcome::is_excluded) {
+            self.excluded.insert(name.to_owned());
+        }
+        let why = match kept.map(|outcome| outcome.config) {
+            Ok(ConfigState::InSync) => return,
+            Ok(ConfigState::Waiting(waiting)) => waiting.message,
+            Ok(ConfigState::NeedsSignatures(needed)) => needed.message,
+            Ok(ConfigState::Refused(refused)) => refused.message,
+            Err(why) => why,
+        };
+        self.waiting.insert(name.to_owned(), why);
     }
 }
 
@@ -59,7 +91,7 @@ pub(super) async fn keep(
 ) -> Retained {
     let mut retained = Retained::default();
     let mut channels = recorded(context, snapshot, network);
-    if channels.is_empty() && orderers.surplus.is_empty() {
+    if (channels.is_empty() || orderers.wanted.is_empty()) && orderers.surplus.is_empty() {
         return retained;
     }
     let access = endpoints::access(context, snapshot, network);
@@ -93,7 +125,7 @@ pub(super) async fn keep(
     };
     let kept = channels.iter().map(|(name, block)| service.keep(name, block.as_ref()));
     for (name, kept) in channels.keys().zip(join_all(kept).await) {
-        retained.waiting.extend(kept.err().map(|why| (name.clone(), why)));
+        retained.add(name, &network.ordering, kept);
     }
     retained
 }
@@ -134,21 +166,22 @@ struct Service<'a> {
 }
 
 impl Service<'_> {
-    /// The error says, without a full stop, why the channel's consenters are not the wanted ones yet.
-    async fn keep(&self, name: &str, genesis: Option<&Block>) -> Result<(), String> {
+    /// The error says, without a full stop, why nothing could be done.
+    async fn keep(&self, name: &str, genesis: Option<&Block>) -> Result<ChannelOutcome, String> {
         let id = ChannelId::new(name).map_err(|error| report(&error))?;
-        if self.wanted.is_empty() {
+        let ordering = &self.network.ordering;
+        let gives_up_all = ordering.shared && ordering.replicas == 0;
+        if self.wanted.is_empty() && !gives_up_all {
             return Err("the orderers have no certificates yet".to_owned());
         }
-        let found = match genesis {
-            Some(_) => None,
-            None => Some(self.first_block(&id).await?),
+        let genesis = match genesis {
+            Some(genesis) => genesis.clone(),
+            None => self.first_block(&id).await?,
         };
-        let Some(genesis) = genesis.or(found.as_ref()) else { return Ok(()) };
         let channel = Channel {
             id: &id,
-            genesis,
-            service: &self.network.ordering,
+            genesis: &genesis,
+            service: ordering,
             wanted: &self.wanted,
             orderers: &self.all,
             ordering: &self.ordering,
@@ -158,12 +191,7 @@ impl Service<'_> {
         for did in &outcome.did {
             tracing::info!(channel = name, did, "changed a channel whose object is gone");
         }
-        match outcome.config {
-            ConfigState::InSync => Ok(()),
-            ConfigState::Waiting(waiting) => Err(waiting.message),
-            ConfigState::NeedsSignatures(needed) => Err(needed.message),
-            ConfigState::Refused(refused) => Err(refused.message),
-        }
+        Ok(outcome)
     }
 
     async fn first_block(&self, id: &ChannelId) -> Result<Block, String> {
@@ -207,5 +235,17 @@ mod tests {
         // The orderers were asked, and none serves here.
         let kept = kept(&server).await;
         assert_eq!(kept.why("supply"), Some("no orderer returns the config"));
+        assert!(!kept.is_in_sync());
+    }
+
+    #[tokio::test]
+    async fn no_renewal_waits_for_a_retained_channel_of_several_owners() {
+        let server = ApiServer::new();
+        let shared = SMALL.replacen("{replicas: 1}", "{replicas: 1, shared: true}", 1);
+        bring_about(&server, &shared, None).await;
+        server.delete("Channel", NAMESPACE, "supply");
+        let kept = kept(&server).await;
+        assert!(kept.why("supply").is_some());
+        assert!(kept.is_in_sync());
     }
 }

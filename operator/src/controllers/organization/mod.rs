@@ -13,7 +13,8 @@ use kube::{Resource, ResourceExt};
 use weft_api::{Channel, DeletionPolicy, Organization, OrganizationStatus};
 use weft_model as model;
 use weft_objects::conditions::{Finding, kind};
-use weft_objects::names::{FINALIZER, Group};
+use weft_objects::names::{FINALIZER, Group, annotation};
+use weft_objects::resources::labels::is_set;
 
 use super::context::Context;
 use super::error::ReconcileError;
@@ -47,8 +48,10 @@ pub async fn reconcile(
     if organization.meta().deletion_timestamp.is_some() {
         return delete(context, organization, &snapshot).await;
     }
-    // Only the policy `Delete` needs a finalizer: what has an owner is deleted with it.
-    let wanted = organization.spec.deletion_policy == DeletionPolicy::Delete;
+    // What has an owner is deleted with it. That is too little for the policy `Delete`, and too early
+    // for a member that has to leave other owners.
+    let wanted = organization.spec.deletion_policy == DeletionPolicy::Delete
+        || has_partners(context, organization, &snapshot);
     context.applier.set_finalizer(organization.as_ref(), FINALIZER, wanted).await?;
     let report = match validate::member(context, organization, &snapshot) {
         Err(finding) => Report::held(organization.as_ref(), finding, QUIET),
@@ -82,7 +85,7 @@ async fn managed(
     apply(context, objects, async || OrdererState::default()).await
 }
 
-/// An organization that runs elsewhere: its public bundle has to be valid.
+/// An organization that runs elsewhere: its public bundle, if it has one, has to be valid.
 async fn external(
     context: &Context,
     organization: &Organization,
@@ -91,15 +94,16 @@ async fn external(
     let namespace = organization.namespace().unwrap_or_default();
     console::remove(context, organization).await?;
     context.metrics.runs_elsewhere(&context.key(organization));
-    let part = match super::msps::of_external(context, &namespace, member, None).await? {
+    let bundle = super::msps::of_external(context, &namespace, member, None).await?;
+    let part = bundle.map(|read| match read {
         Ok(_) => Finding::yes(kind::CERTIFICATES, "BundleRead", "the public bundle is valid"),
         Err(error) => Finding::no(kind::CERTIFICATES, "BundleUnusable", error.to_string()),
-    };
+    });
     let status =
         OrganizationStatus { peers: Some("external".to_owned()), ..status_of(organization) };
     Ok(Report {
         status,
-        parts: vec![part],
+        parts: Vec::from_iter(part),
         others: Vec::new(),
         ready: "runs its peers elsewhere".to_owned(),
         notes: Vec::new(),
@@ -114,7 +118,10 @@ async fn delete(
 ) -> Result<Duration, ReconcileError> {
     if organization.finalizers().iter().any(|one| one == FINALIZER) {
         if let Some(channel) = leaves(context, organization, snapshot).await? {
-            let text = format!("its keys are deleted once Channel {channel} has removed it");
+            let text = format!(
+                "is deleted once Channel {channel} has removed it, or with the annotation {}=true",
+                annotation::FORCE_DELETE
+            );
             let report = Report::held(organization, report::waiting(text), SOON);
             return Ok(report::conclude(context, organization, report).await?);
         }
@@ -129,20 +136,36 @@ async fn delete(
     Ok(QUIET)
 }
 
+fn has_partners(context: &Context, organization: &Organization, snapshot: &Snapshot) -> bool {
+    let channels = context.stores.channels_of(&snapshot.namespace, &organization.spec.network_ref);
+    channels.iter().any(|channel| is_shared_with_others(channel, organization))
+}
+
+/// Whether the ledger of a channel has the organization beside other owners.
+fn is_shared_with_others(channel: &Channel, organization: &Organization) -> bool {
+    let name = organization.name_any();
+    organization.spec.external.is_none()
+        && channel.is_recorded_as_shared()
+        && channel.ledger_members().iter().any(|member| member.name == name)
+}
+
 /// A channel that is removing the organization, for which its CA has to sign.
 async fn leaves(
     context: &Context,
     organization: &Organization,
     snapshot: &Snapshot,
 ) -> Result<Option<String>, ReconcileError> {
-    if snapshot.object.is_none() || snapshot.is_ending() {
+    let is_forced = is_set(organization, annotation::FORCE_DELETE);
+    if snapshot.object.is_none() || snapshot.is_ending() || is_forced {
         return Ok(None);
     }
     // The cache may not show yet a change that was made together with the deletion.
     let channels = context.applier.list::<Channel>(&snapshot.namespace, "").await?;
     let name = organization.name_any();
     let removes_it = |channel: &&Channel| {
-        channel.meta().deletion_timestamp.is_none() && channel.leaving().any(|one| one.name == name)
+        let is_leaving = channel.leaving().any(|member| member.name == name);
+        channel.meta().deletion_timestamp.is_none()
+            && (is_leaving || is_shared_with_others(channel, organization))
     };
     Ok(channels.iter().find(removes_it).map(ResourceExt::name_any))
 }

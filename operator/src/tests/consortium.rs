@@ -1,0 +1,179 @@
+//! An owner among several: its objects before it is admitted, its records, and its deletions.
+
+use serde_json::{Value, json};
+use weft_api::ManifestRecord;
+use weft_apiserver::ApiServer;
+
+use super::operator::{NAMESPACE, Operator, apply_manifest};
+use super::runs::{SMALL, bring_about, condition};
+use crate::controllers::channel;
+use crate::controllers::stores::find;
+
+/// A company without orderers, and a partner without a bundle. `ORDERING` is replaced.
+const GUEST: &str = "
+apiVersion: weft.dev/v1alpha1
+kind: LedgerNetwork
+metadata: {name: basic}
+spec: {ordering: {replicas: 0, mspId: GuestOrdererMSP, ORDERING}}
+---
+apiVersion: weft.dev/v1alpha1
+kind: Organization
+metadata: {name: guest}
+spec: {networkRef: basic, mspId: GuestMSP}
+---
+apiVersion: weft.dev/v1alpha1
+kind: Organization
+metadata: {name: founder}
+spec: {networkRef: basic, mspId: Org1MSP, peers: {replicas: 0}, external: {}}
+---
+apiVersion: weft.dev/v1alpha1
+kind: Channel
+metadata: {name: supply}
+spec: {networkRef: basic, organizations: [founder, guest]}
+";
+
+/// Nothing listens there.
+const NOWHERE: &str = "127.0.0.1:1";
+
+async fn founder() -> ApiServer {
+    let server = ApiServer::new();
+    bring_about(&server, SMALL, None).await;
+    server
+}
+
+/// The MSP that peers mount for the orderers' roots.
+fn mounted(server: &ApiServer) -> Value {
+    server.object("ConfigMap", NAMESPACE, "basic-orderer-msp").unwrap()["data"].take()
+}
+
+fn reason(server: &ApiServer, kind: &str, name: &str) -> String {
+    condition(server, kind, name, "Ready").1
+}
+
+#[tokio::test]
+async fn a_newcomer_needs_no_bundle_and_never_makes_a_genesis_block() {
+    let founder = founder().await;
+    let server = ApiServer::new();
+    bring_about(&server, &GUEST.replace("ORDERING", "shared: true"), None).await;
+    assert_eq!(mounted(&server)["mspId"], "GuestOrdererMSP");
+    assert_eq!(reason(&server, "LedgerNetwork", "basic"), "Ready");
+    assert_eq!(reason(&server, "Organization", "founder"), "Ready");
+    let mut objects = server.objects().into_keys();
+    assert_eq!(objects.find(|(_, _, name)| name.starts_with("founder-")), None);
+    assert_eq!(reason(&server, "Channel", "supply"), "Waiting");
+
+    let roots = mounted(&founder)["tlscacerts.pem"].take();
+    let invitation =
+        json!({"genesisHash": "0".repeat(64), "orderers": [NOWHERE], "tlsRoots": roots});
+    server.edit("Channel", NAMESPACE, "supply", |object| object["spec"]["invitation"] = invitation);
+    let operator = Operator::start(&server).await;
+    let object = find(&operator.context.stores.channels, NAMESPACE, "supply").unwrap();
+    let again = channel::reconcile(&operator.context, &object).await.unwrap();
+    assert_eq!(reason(&server, "Channel", "supply"), "OrderersNotReady");
+    assert!(again.as_secs() >= 3, "{again:?}");
+
+    // The founder's block is not the one that the invitation names.
+    let block = founder.object("ConfigMap", NAMESPACE, "supply-genesis").unwrap();
+    let metadata = json!({"name": "first-block", "labels": {"weft.dev/channel-genesis": "supply"}});
+    let given = json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata,
+        "binaryData": block["binaryData"],
+    });
+    server.put(&given, NAMESPACE);
+    operator.settle().await.unwrap();
+    assert_eq!(reason(&server, "Channel", "supply"), "GenesisAltered");
+    assert_eq!(server.object("ConfigMap", NAMESPACE, "supply-genesis"), None);
+}
+
+#[tokio::test]
+async fn a_partner_of_an_external_service_begins_to_share_the_ordering() {
+    let founder = founder().await;
+    let server = ApiServer::new();
+    let bundle = json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "theirs"},
+        "data": mounted(&founder),
+    });
+    server.put(&bundle, NAMESPACE);
+    let external =
+        json!({"mspId": "OrdererMSP", "bundleRef": {"name": "theirs"}, "endpoints": [NOWHERE]});
+    bring_about(&server, &GUEST.replace("ORDERING", &format!("external: {external}")), None).await;
+    assert_eq!(mounted(&server)["mspId"], "OrdererMSP");
+
+    server.edit("LedgerNetwork", NAMESPACE, "basic", |network| {
+        network["spec"]["ordering"]["shared"] = true.into();
+    });
+    Operator::start(&server).await.settle().await.unwrap();
+    assert_eq!(mounted(&server)["mspId"], "GuestOrdererMSP");
+    assert_eq!(reason(&server, "LedgerNetwork", "basic"), "Ready");
+}
+
+#[tokio::test]
+async fn the_latest_record_outlasts_a_stale_cache_a_pause_and_a_restart() {
+    let server = founder().await;
+    let record = |id: &str| ManifestRecord {
+        shared: true,
+        rejections: vec![id.to_owned()],
+        ..ManifestRecord::default()
+    };
+    let objects = [("Channel", "supply"), ("Chaincode", "asset")];
+    let check = |when: &str| {
+        for (kind, name) in objects {
+            let object = server.object(kind, NAMESPACE, name).unwrap();
+            assert_eq!(object["status"]["record"], json!(record("latest")), "{kind} {when}");
+        }
+    };
+    let pause = |paused: bool| {
+        server.edit("LedgerNetwork", NAMESPACE, "basic", |network| {
+            network["spec"]["paused"] = paused.into();
+        });
+    };
+    for (kind, name) in objects {
+        server.set_status(kind, NAMESPACE, name, json!({"record": record("earlier")}));
+    }
+    let operator = Operator::start(&server).await;
+    let context = &operator.context;
+    let supply = find(&context.stores.channels, NAMESPACE, "supply").unwrap();
+    let asset = find(&context.stores.chaincodes, NAMESPACE, "asset").unwrap();
+    for key in [context.key(supply.as_ref()), context.key(asset.as_ref())] {
+        context.stores.records.keep(key, Some(&record("latest")));
+    }
+    for (kind, _) in objects {
+        server.hold(kind);
+    }
+    for paused in [false, true] {
+        pause(paused);
+        operator.catch_up().await;
+        operator.pass().await;
+        check("with a cache that has the earlier one");
+    }
+
+    for (kind, _) in objects {
+        server.release(kind);
+    }
+    drop(operator);
+    pause(false);
+    Operator::start(&server).await.settle().await.unwrap();
+    check("after a restart");
+}
+
+#[tokio::test]
+async fn a_channel_is_not_deleted_with_its_ledgers_while_others_count_on_a_consenter_here() {
+    let manifest = SMALL
+        .replacen("{replicas: 1}", "{replicas: 1, shared: true}", 1)
+        .replace("organizations: [org1]", "organizations: [org1], deletionPolicy: Delete");
+    for (own, stays) in [("basic-orderer-0", true), ("third.example.com:7050", false)] {
+        let server = ApiServer::new();
+        apply_manifest(&server, &manifest);
+        let operator = Operator::start(&server).await;
+        operator.settle().await.unwrap();
+        let consenters = json!({"consenters": {own: "", "partner.example.com:7050": ""}});
+        server.set_status("Channel", NAMESPACE, "supply", consenters);
+        server.delete("Channel", NAMESPACE, "supply");
+        operator.catch_up().await;
+        operator.pass().await;
+        assert_eq!(server.object("Channel", NAMESPACE, "supply").is_some(), stays, "{own}");
+        if stays {
+            assert_eq!(reason(&server, "Channel", "supply"), "StillConsenter");
+        }
+    }
+}
