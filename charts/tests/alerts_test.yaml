@@ -245,6 +245,66 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="PeerLagging", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", node="member", channel="c"}', value: 1}
 
+  - name: a peer and an orderer stay behind the orderers of other owners
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x90'}
+      - {series: 'weft_operator_ledger_height{namespace="n", network="demo", node="orderer.example.com:7050", channel="c"}', values: '100x90'}
+      - {series: 'weft_operator_ledger_height{namespace="n", network="demo", node="late", channel="c"}', values: '10x90'}
+      - {series: 'ledger_blockchain_height{job="weft-node", namespace="n", network="demo", organization="org1", node="late", channel="c"}', values: '10x90'}
+      - {series: 'weft_operator_ledger_height{namespace="n", network="demo", node="orderer.example.com:7050", channel="d"}', values: '100x90'}
+      - {series: 'participation_height{job="weft-node", namespace="n", network="demo", node="0", channel="d"}', values: '10x90'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="PeerLagging", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", node="late", channel="c"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererLagging", alertstate="firing", severity="warning", namespace="n", network="demo", node="0", channel="d"}', value: 1}
+
+  - name: with shared ordering, the consenters of all owners make the quorum
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x90'}
+      - {series: 'weft_operator_consenters{namespace="n", network="tight", channel="c"}', values: '4x90'}
+      - {series: 'weft_operator_consenters_needed{namespace="n", network="tight", channel="c"}', values: '3x90'}
+      - {series: 'weft_operator_consenters_up{namespace="n", network="tight", channel="c"}', values: '3x90'}
+      - {series: 'weft_operator_consenters{namespace="n", network="roomy", channel="c"}', values: '7x90'}
+      - {series: 'weft_operator_consenters_needed{namespace="n", network="roomy", channel="c"}', values: '5x90'}
+      - {series: 'weft_operator_consenters_up{namespace="n", network="roomy", channel="c"}', values: '6x90'}
+      - {series: 'weft_operator_consenters{namespace="n", network="alone", channel="c"}', values: '1x90'}
+      - {series: 'weft_operator_consenters_needed{namespace="n", network="alone", channel="c"}', values: '1x90'}
+      - {series: 'weft_operator_consenters_up{namespace="n", network="alone", channel="c"}', values: '1x90'}
+      - {series: 'weft_operator_orderers_needed{namespace="n", network="roomy"}', values: '1x90'}
+      - {series: 'up{job="weft-node", role="orderer", namespace="n", network="roomy", node="0"}', values: '0x90'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="OrderingQuorumAtRisk", alertstate="firing", severity="critical", namespace="n", network="tight"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrdererDown", alertstate="firing", severity="warning", namespace="n", network="roomy", node="0", job="weft-node", role="orderer", pod="0-0"}', value: 1}
+
+  - name: a proposal waits here, a manifest lags, a partner's CA expires, and one company can stop a channel
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x90'}
+      - {series: 'weft_operator_proposals_awaiting{namespace="n", network="demo", channel="c"}', values: '2x90'}
+      - {series: 'weft_operator_proposals_awaiting{namespace="n", network="demo", channel="answered"}', values: '1x5 0x85'}
+      - {series: 'weft_operator_manifest_behind{namespace="n", kind="Chaincode", name="asset"}', values: '1x90'}
+      - {series: 'weft_operator_manifest_behind{namespace="n", kind="Channel", name="c"}', values: '0x90'}
+      - {series: 'weft_operator_fault_tolerant{namespace="n", network="demo", channel="c"}', values: '0x90'}
+      - {series: 'weft_operator_partner_ca_expiry_seconds{namespace="n", channel="c", msp_id="NearMSP", certificate="ca"}', values: '864000x90'}
+      - {series: 'weft_operator_partner_ca_lifetime_seconds{namespace="n", channel="c", msp_id="NearMSP", certificate="ca"}', values: '315360000x90'}
+      - {series: 'weft_operator_partner_ca_expiry_seconds{namespace="n", channel="c", msp_id="FarMSP", certificate="ca"}', values: '311040000x90'}
+      - {series: 'weft_operator_partner_ca_lifetime_seconds{namespace="n", channel="c", msp_id="FarMSP", certificate="ca"}', values: '315360000x90'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 70m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="SignatureAwaited", alertstate="firing", severity="warning", namespace="n", network="demo", channel="c"}', value: 1}
+          - {labels: 'ALERTS{alertname="ManifestBehind", alertstate="firing", severity="warning", namespace="n", kind="Chaincode", name="asset"}', value: 1}
+          - {labels: 'ALERTS{alertname="PartnerCaExpiringSoon", alertstate="firing", severity="warning", namespace="n", channel="c", msp_id="NearMSP", certificate="ca"}', value: 1}
+
   - name: peers that are down, busy, without their contract, or that start again and again
     interval: 1m
     input_series:

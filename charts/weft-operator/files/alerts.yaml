@@ -42,6 +42,24 @@ groups:
             Everything that it issued in namespace {{ $labels.namespace }} ends with it. Roll it over, or
             renew it.
           runbook_url: docs/runbooks/CaExpiringSoon.md
+      # From the channels' configs. Only their owners can replace these.
+      - alert: PartnerCaExpiringSoon
+        expr: |
+          (
+            min by (namespace, channel, msp_id, certificate) (weft_operator_partner_ca_expiry_seconds)
+              - time()
+          )
+            < on (namespace, channel, msp_id, certificate)
+          0.05 * max by (namespace, channel, msp_id, certificate) (weft_operator_partner_ca_lifetime_seconds)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.certificate }} certificate of {{ $labels.msp_id }} expires soon, or has expired
+          description: >-
+            Channel {{ $labels.namespace }}/{{ $labels.channel }} then lacks the endorsements, signatures or
+            votes of that owner. Ask it to roll its CAs over.
+          runbook_url: docs/runbooks/PartnerCaExpiringSoon.md
       - alert: CertificateExpired
         expr: min by (namespace, name, certificate) (weft_operator_certificate_expiry_seconds) - time() <= 0
         for: 1m
@@ -85,7 +103,8 @@ groups:
           description: >-
             The metrics of {{ $labels.namespace }}/{{ $labels.node }} could not be read for 5 minutes.
           runbook_url: docs/runbooks/OrdererDown.md
-      # The operator knows how many a network needs. Without it, Raft is assumed.
+      # The operator knows how many a network needs. Without it, Raft is assumed. Where the ordering is
+      # shared, it counts the consenters of all owners.
       - alert: OrderingQuorumAtRisk
         expr: |
           (
@@ -101,6 +120,10 @@ groups:
           (
             count by (namespace, network) (weft_operator_node_wanted{role="orderer"})
               or count by (namespace, network) (up{job="weft-node", role="orderer"})
+          )
+          unless on (namespace, network) weft_operator_consenters
+          or min by (namespace, network) (
+            weft_operator_consenters_up <= weft_operator_consenters_needed < weft_operator_consenters
           )
         for: 2m
         labels:
@@ -140,9 +163,12 @@ groups:
             Orderers of {{ $labels.namespace }}/{{ $labels.network }} accepted transactions, and the
             channel's height did not change.
           runbook_url: docs/runbooks/OrderingStalled.md
+      # The operator also knows the heights at other owners' orderers, which are not scraped here.
       - alert: OrdererLagging
         expr: |
-          max by (namespace, network, channel) (participation_height{job="weft-node"})
+          max by (namespace, network, channel) (
+            participation_height{job="weft-node"} or weft_operator_ledger_height
+          )
             - on (namespace, network, channel) group_right
           max by (namespace, network, channel, node) (participation_height{job="weft-node"}) > 20
         for: 10m
@@ -249,7 +275,9 @@ groups:
           runbook_url: docs/runbooks/PeerDown.md
       - alert: PeerLagging
         expr: |
-          max by (namespace, network, channel) (participation_height{job="weft-node"})
+          max by (namespace, network, channel) (
+            participation_height{job="weft-node"} or weft_operator_ledger_height
+          )
             - on (namespace, network, channel) group_right
           max by (namespace, network, channel, organization, node) (
             ledger_blockchain_height{job="weft-node"}
@@ -353,6 +381,28 @@ groups:
             Channel {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 15 minutes: a
             config update is pending or refused, or a node has not joined.
           runbook_url: docs/runbooks/ConfigOutOfSync.md
+      - alert: SignatureAwaited
+        expr: max by (namespace, network, channel) (weft_operator_proposals_awaiting) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Other owners of channel {{ $labels.channel }} wait for your signature
+          description: >-
+            Open proposals of {{ $labels.namespace }}/{{ $labels.channel }} that you have neither approved nor
+            rejected: {{ $value }}.
+          runbook_url: docs/runbooks/SignatureAwaited.md
+      - alert: ManifestBehind
+        expr: max by (namespace, kind, name) (weft_operator_manifest_behind) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.kind }} {{ $labels.name }} is behind the ledger'
+          description: >-
+            {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} lacks what the owners have agreed on; its
+            condition ManifestCurrent has the lines to change.
+          runbook_url: docs/runbooks/ManifestBehind.md
       - alert: BackupFailing
         expr: |
           max by (namespace, name) (weft_operator_ready{kind="ScheduledLedgerBackup"}) == 0
