@@ -70,6 +70,10 @@ pub struct DeployArgs {
     /// Return once the Chaincode is written.
     #[arg(long, conflicts_with = "install_only")]
     pub no_wait: bool,
+    /// On a channel with other owners: switch to other code under the committed version, although
+    /// they keep theirs.
+    #[arg(long, conflicts_with = "install_only")]
+    pub force: bool,
 }
 
 fn variable(name: &str) -> Result<String, String> {

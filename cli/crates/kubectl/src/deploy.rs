@@ -1,6 +1,8 @@
 //! `kubectl weft chaincode deploy`: packs a directory, installs the package at a peer, and writes a
 //! Chaincode that names it. The operator does the rest, also when the command is interrupted.
 
+mod owners;
+
 use std::path::Path;
 
 use bytes::Bytes;
@@ -66,15 +68,27 @@ pub(crate) async fn deploy(
     let version = args.contract_version.as_deref().or(current).unwrap_or(FIRST_VERSION);
     let on_channel = existing.map_or_else(|| name.clone(), contract);
     let bytes = read(&args.path, &weft_plan::chaincode::label(&on_channel, version)?)?;
+    let keeps_version = existing.filter(|existing| existing.spec.version == version);
+    if let Some(existing) = keeps_version.filter(|_| !args.install_only && !args.force) {
+        owners::check_switch(context, &objects, &choice, existing, &bytes).await?;
+    }
     let id = install(context, &objects, &choice, &bytes).await?;
+    let mut answer = json!({"chaincode": name, "version": version, "package": id});
     if !args.install_only {
         let spec = spec(&choice.channel.name_any(), version, &id);
         let generation = write(context, &name, spec, existing.is_some()).await?;
         if !args.no_wait {
             wait(context, &name, generation).await?;
+            let status = context.get::<Chaincode>(&name).await?.status.unwrap_or_default();
+            if !args.force {
+                owners::check_code(&name, &status)?;
+            }
+            let awaited = owners::awaited(&status);
+            if !awaited.is_empty() {
+                answer["waitsFor"] = json!(awaited);
+            }
         }
     }
-    let answer = json!({"chaincode": name, "version": version, "package": id});
     put(&output.structured(&answer)?.unwrap_or_else(|| format!("{id}\n")))
 }
 
@@ -207,10 +221,11 @@ async fn write(
     Ok(created.map_err(ClusterError::at(format!("create Chaincode {name}")))?.metadata.generation)
 }
 
+/// Waits until the Chaincode is ready, or until only other owners can make it so.
 async fn wait(context: &Context, name: &str, generation: Option<i64>) -> Result<(), CommandError> {
     follow(&format!("chaincode {name}"), kind::READY, &UNDER_WAY, async || {
         let status = context.get::<Chaincode>(name).await?.status;
-        let mut conditions = status.unwrap_or_default().conditions;
+        let mut conditions = owners::own_conditions(status.unwrap_or_default());
         conditions.retain(|one| one.observed_generation >= generation);
         Ok(conditions)
     })

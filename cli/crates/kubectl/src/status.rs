@@ -2,6 +2,7 @@
 //! recorded their answers.
 
 mod cas;
+mod sharing;
 mod view;
 
 use weft_cli::args::StatusArgs;

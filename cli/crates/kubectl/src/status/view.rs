@@ -16,6 +16,7 @@ use super::super::objects::{Objects, contract};
 use super::super::pods;
 use super::super::times::{parse, span, when};
 use super::cas::{self, ExpiringCa};
+use super::sharing::{self, SharedChannel};
 
 /// A network and everything that names it.
 #[derive(Clone, Debug, Serialize)]
@@ -45,6 +46,9 @@ pub(super) struct NetworkView {
     pub channels: Vec<ChannelView>,
     /// Each contract.
     pub chaincodes: Vec<ChaincodeView>,
+    /// The channels that have other owners.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared_channels: Vec<SharedChannel>,
     /// Conditions that are not `True`.
     pub problems: Vec<ProblemView>,
     /// The CAs that have to be replaced.
@@ -187,6 +191,7 @@ fn view(network: &LedgerNetwork, objects: &Objects, pods: &[Pod], now: i64) -> N
         organizations: parts.organizations.iter().map(|one| organization(one)).collect(),
         channels: parts.channels.iter().map(|one| channel(one)).collect(),
         chaincodes: parts.chaincodes.iter().map(|one| chaincode(one)).collect(),
+        shared_channels: sharing::of(network, &parts.organizations, &parts.channels),
         problems: problems(network, &parts, &status.conditions),
         expiring_cas: cas::expiring(network, &parts.organizations, now),
         message: status.message,
@@ -439,6 +444,7 @@ fn text(view: &NetworkView, now: i64) -> String {
         organization_table(&view.organizations, now),
         channel_table(&view.channels) + &heights_note(&view.channels, now),
         chaincode_table(&view.chaincodes),
+        sharing::text(&view.shared_channels),
         problem_list(view, now),
         expiry(view, now),
     ];

@@ -86,6 +86,33 @@ fn json_names_what_text_shows() {
 }
 
 #[test]
+fn a_shared_channel_shows_its_proposals_and_which_of_them_wait_here() {
+    let mut objects = objects();
+    let status = "
+        record: {shared: true}
+        proposals:
+          - {id: aaa, proposers: [PartnerMSP], awaited: [Org1MSP], changes: [\"sets\\e[2J\"]}
+          - {id: bbb, proposers: [Org1MSP], awaited: [PartnerMSP], changes: [removes a member]}
+        conditions:
+          - {type: FaultTolerant, status: 'True', reason: Tolerant, message: survives one,
+             lastTransitionTime: '2025-11-01T00:00:00Z'}
+    ";
+    objects.channels[0].status = serde_yaml::from_str(status).unwrap();
+    let views = networks(&objects, &pods(), now());
+    let expected = "\
+PROPOSAL  CHANNEL  FROM        WAITS FOR   CHANGE
+aaa       audit    PartnerMSP  Org1MSP     sets\\u{1b}[2J
+bbb       audit    Org1MSP     PartnerMSP  removes a member
+channel audit: survives one
+! your signature is awaited: `kubectl weft proposal show aaa --channel audit`
+";
+    let text = render(&views, now());
+    assert!(text.contains(expected), "{text}");
+    let json = serde_json::to_value(views).unwrap();
+    assert_eq!(json[0]["sharedChannels"][0]["awaiting"], serde_json::json!(["aaa"]));
+}
+
+#[test]
 fn what_a_node_lacks_follows_its_height() {
     let mut objects = objects();
     let status = objects.channels[1].status.as_mut().unwrap();
