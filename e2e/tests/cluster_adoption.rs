@@ -71,6 +71,10 @@ async fn a_network_from_elsewhere_is_taken_over_under_load() {
     new.apply(manifest.rsplit_once("---\n").unwrap().0).await.unwrap();
     new.wait_all_ready(READY).await.unwrap();
 
+    // The earlier orderers have the same CAs, so they are no other owner's.
+    let status = new.get("Channel", CHANNEL).await.unwrap()["status"].take();
+    assert!(status["record"].is_object() && status["record"]["shared"].is_null(), "{status}");
+
     // Nobody needs the earlier orderer any more.
     let stop = ["-n", old.name(), "delete", "statefulset/small-orderer-0", "--cascade=foreground"];
     tools::kubectl(&stop).unwrap();

@@ -1,4 +1,4 @@
-//! A member leaves a channel: its contract serves until the channel has changed.
+//! A member leaves a channel of one owner: it signs its removal, and no transaction is lost.
 
 use serde_json::json;
 use weft_e2e::cluster::fixture::{CHANNEL, READY, SMALL};
@@ -30,7 +30,7 @@ async fn await_programs(namespace: &Namespace, count: usize) {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
-async fn a_member_serves_until_it_has_left_and_may_be_deleted_at_once() {
+async fn a_member_leaves_without_an_approval_and_may_be_deleted_at_once() {
     // By the channel's default policy, every transaction takes both members.
     let manifest = SMALL.replace("[org1]", "[org1, org2]") + SECOND;
     let Fixture { namespace, .. } = Fixture::own("members", &manifest).await.unwrap();
@@ -41,20 +41,10 @@ async fn a_member_serves_until_it_has_left_and_may_be_deleted_at_once() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, weft_e2e::in_suite(SMALL).unwrap()).unwrap();
     let plan = shell.run(&format!("kubectl weft diff -f {}", file.path().display())).unwrap();
-    assert!(plan.contains("remove member Org2MSP") && plan.contains("needs signatures"), "{plan}");
+    assert!(plan.contains("remove member Org2MSP"), "{plan}");
 
     load.take_failures();
     set_members(&namespace, &["org1"]).await;
-    let said = namespace
-        .wait_reason("Channel", CHANNEL, "ConfigInSync", "SignaturesNeeded")
-        .await
-        .unwrap();
-    load.progress(20).await.unwrap();
-    let chaincode = namespace.get("Chaincode", "asset").await.unwrap();
-    assert_eq!(chaincode["status"]["programs"].as_array().unwrap().len(), 2, "{chaincode}");
-    assert_eq!(load.take_failures(), Vec::<String>::new());
-    let command = said.split('`').find(|part| part.starts_with("kubectl weft approve"));
-    shell.run(command.unwrap_or_else(|| panic!("{said}"))).unwrap();
     await_programs(&namespace, 1).await;
     load.progress(10).await.unwrap();
     println!("failed while org2 left: {:#?}", load.take_failures());
@@ -70,5 +60,9 @@ async fn a_member_serves_until_it_has_left_and_may_be_deleted_at_once() {
     await_programs(&namespace, 1).await;
     load.progress(10).await.unwrap();
     println!("failed while org2 was deleted: {:#?}", load.take_failures());
+    for (kind, name) in [("Channel", CHANNEL), ("Chaincode", "asset")] {
+        let status = namespace.get(kind, name).await.unwrap()["status"].take();
+        assert!(status["record"]["shared"].is_null(), "it never had another owner: {status}");
+    }
     load.finish(&[("org1", 0)]).await.unwrap();
 }

@@ -10,7 +10,7 @@ use weft_e2e::cluster::load::ClusterLoad;
 use weft_e2e::cluster::namespace::documents;
 use weft_e2e::cluster::stores::SECRETS;
 use weft_e2e::cluster::{Cluster, Fixture, Namespace, Operator, Stores};
-use weft_objects::names::{self, Group, label};
+use weft_objects::names::{self, Group, annotation, label};
 use weft_types::ChannelId;
 
 const PARTNER: &str = include_str!("../../examples/cluster/partner.yaml");
@@ -182,6 +182,16 @@ async fn carry(host: &Namespace, partner: &Namespace) -> (String, String) {
     (name.to_owned(), status["changes"].to_string())
 }
 
+/// The id of the proposal that waits for an organization, once its operator has read one.
+async fn awaited(namespace: &Namespace, msp_id: &str) -> String {
+    let read = async || {
+        let first = namespace.get("Channel", CHANNEL).await?["status"]["proposals"][0].clone();
+        let waits = first["awaited"].as_array().is_some_and(|all| all.contains(&json!(msp_id)));
+        Ok(first["id"].as_str().filter(|_| waits).map(str::to_owned))
+    };
+    namespace.until("a proposal that waits here", read).await.unwrap()
+}
+
 /// The host goes on, and the partner neither writes nor reads what comes later.
 async fn is_out(host: &Namespace, partner: &Namespace) {
     host.wait_all_ready(READY).await.unwrap();
@@ -212,10 +222,15 @@ async fn a_partner_in_another_cluster_joins_signs_and_leaves() {
     host.patch("Channel", CHANNEL, acl).await.unwrap();
     let (name, changes) = carry(&host, &partner).await;
     assert!(changes.contains("qscc/GetChainInfo"), "{changes}");
+    let id = awaited(&partner, "PartnerMSP").await;
+    let update = host.get("ChannelUpdate", &name).await.unwrap();
+    assert_eq!(update["metadata"]["annotations"][annotation::PROPOSAL], id);
     shell.run(&format!("kubectl weft approve {name} --org partner")).unwrap();
     partner.wait_ready("ChannelUpdate", &name, READY).await.unwrap();
     host.wait_ready("Channel", CHANNEL, READY).await.unwrap();
     host.until_gone("ChannelUpdate", &name).await.unwrap();
+    let said = partner.wait_reason("Channel", CHANNEL, "ManifestCurrent", "Behind").await.unwrap();
+    assert!(said.contains("qscc/GetChainInfo"), "{said}");
 
     // A new version takes both, and neither has the other's key.
     let version = json!({"spec": {"version": "2.0"}});
@@ -268,6 +283,39 @@ async fn owners_meet_through_load_balancers_and_a_gateway() {
     );
     gateway.submit(Call::new("asset", "Put", ["outside", "outside"])).await.unwrap();
     host.has("org1", "outside").await.unwrap();
+}
+
+/// No file is carried after the join.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn a_partner_revokes_a_user_by_itself_and_leaves_by_deleting_its_organization() {
+    let host = host("staying", &[]).await;
+    let partner = Namespace::new(host.cluster(), "leaving").await.unwrap();
+    let with_eve = PARTNER.replace("[{name: user1}]", "[{name: user1}, {name: eve}]");
+    join(&host, &["org1"], &partner, &with_eve).await;
+
+    let eve = partner.gateway_of("partner", 0, "eve", CHANNEL).await.unwrap();
+    eve.submit(Call::new("asset", "Put", ["eve", "before"])).await.unwrap();
+    let sequence = async || {
+        let status = host.get("Channel", CHANNEL).await.unwrap()["status"].take();
+        status["configSequence"].as_u64().unwrap()
+    };
+    let before = sequence().await;
+    partner.shell().unwrap().run("kubectl weft identity revoke partner eve").unwrap();
+    let has_moved = async || Ok((sequence().await > before).then_some(()));
+    host.until("the partner's revocation list", has_moved).await.unwrap();
+    assert!(eve.submit(Call::new("asset", "Put", ["eve", "after"])).await.is_err());
+    // The host's bundle of the partner is now out of date, and changes nothing.
+    host.wait_all_ready(READY).await.unwrap();
+    host.put("org1", "revoked").await.unwrap();
+
+    partner.delete("Organization", "partner").await.unwrap();
+    let decisions = json!([{"approve": awaited(&host, "Org1MSP").await}]);
+    host.patch("Channel", CHANNEL, json!({"spec": {"decisions": decisions}})).await.unwrap();
+    partner.until_gone("Organization", "partner").await.unwrap();
+    host.wait_reason("Channel", CHANNEL, "ManifestCurrent", "Behind").await.unwrap();
+    host.wait_all_ready(READY).await.unwrap();
+    host.put("org1", "alone").await.unwrap();
 }
 
 /// Two of three are a majority. The namespaces of one cluster stand for two.
