@@ -56,6 +56,7 @@ pub(super) enum Gauge {
     PartnerExpiry,
     PartnerLifetime,
     Backup,
+    Forked,
     Height,
 }
 

@@ -4,11 +4,14 @@
 //! config is changed update by update, peers of members join. It reads the state of the nodes first,
 //! and may be interrupted anywhere. Its caller keeps one thing between calls: the record of the manifest.
 
+mod addresses;
 mod collected;
 mod consortium;
 mod definitions;
 mod elsewhere;
+mod forks;
 mod newest;
+mod others;
 mod peers;
 mod run;
 mod snapshots;
@@ -16,13 +19,15 @@ mod snapshots;
 mod tests;
 mod updates;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub(crate) use elsewhere::config_orderers;
 pub use elsewhere::{anchor_peers, invited_genesis, is_genesis};
-use futures::future::join_all;
+pub use forks::{FORKED, find_fork};
+use futures::future::{join, join_all};
 pub(crate) use newest::{read_config, read_later};
+pub(crate) use others::{Others, header, own_config};
 use peers::first_blocks;
 pub use run::{ChannelInput, ChannelOutcome, ConfigState};
 use run::{Progress, Run, hash_of, members_of};
@@ -30,7 +35,7 @@ pub use snapshots::JOINING_BY_SNAPSHOT;
 use tokio::time::Instant;
 use updates::Edited;
 use weft_config::{Bundle, Endpoint, block as config_block};
-use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, succession};
+use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, seats, succession};
 use weft_model::sharing::Sharing;
 use weft_protos::common::Block;
 use weft_types::ChannelId;
@@ -40,7 +45,7 @@ use super::access::{Access, NodeRef};
 use super::observe::{observe_channel, refresh};
 use weft_plan::Waiting;
 use weft_plan::consenters::{self, Chain, Standing, Step};
-use weft_plan::consortium::{Review, lines};
+use weft_plan::consortium::{Review, lines, seating};
 use weft_plan::facts::PeerFacts;
 use weft_plan::joining::{self, Joins, Known, With};
 pub use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
@@ -71,12 +76,22 @@ pub async fn converge_with(
     input: &ChannelInput<'_>,
     collected: &[SignedUpdate],
 ) -> Result<ChannelOutcome, LedgerError> {
-    let mut run = Run::start(access, *input).await?;
-    run.collected = collected;
-    let config = run.change().await?;
-    run.follow_definitions().await;
-    let peers = run.join_peers().await;
-    run.outcome(config, peers)
+    let run = Run { collected, ..Run::start(access, *input).await? };
+    let held = run.held().await;
+    let mut run = run.holding(held.as_ref());
+    let comparison = run.comparison();
+    let changes = async {
+        let config = run.change().await?;
+        run.follow_definitions().await;
+        Ok::<_, LedgerError>((config, run.join_peers().await))
+    };
+    // Side by side, so that a member that hangs costs its timeout once.
+    let (changed, conflicts) = join(Box::pin(changes), comparison.run()).await;
+    let (config, peers) = changed?;
+    let addresses = run.address_notice(held.as_ref());
+    let mut outcome = ChannelOutcome { addresses, ..run.outcome(config, peers)? };
+    conflicts.add_to(&mut outcome, &input.desired.id);
+    Ok(outcome)
 }
 
 /// A channel that nobody describes any more, whose ledgers stayed.
@@ -126,7 +141,9 @@ pub async fn keep_consenters(
         record: None,
         successor: None,
     };
-    let mut run = Run::start(access, input).await?;
+    let run = Run::start(access, input).await?;
+    let held = run.held().await;
+    let mut run = run.holding(held.as_ref());
     run.consenters_only = true;
     let config = match run.current {
         Some(_) => run.change().await?,
@@ -331,11 +348,12 @@ impl<'a> Run<'a> {
             return Ok(Waiting::new("OrderersNotReady", message).into());
         };
         let bundle = current.bundle.clone();
+        let seatable = self.seatable(&standings);
         if self.consenters_only {
             if !orders_alone {
-                return self.consult_on_consenters(&bundle, &standings).await;
+                return self.consult_on_consenters(&bundle, &seatable).await;
             }
-            return self.order(&bundle, &standings, ConfigState::InSync).await;
+            return self.order(&bundle, &seatable, ConfigState::InSync).await;
         }
         let last = self.review.as_ref().map(|review| &review.record).or(self.input.record);
         let review = Review::of(&bundle, desired, &self.admins(), last, now())?;
@@ -347,11 +365,11 @@ impl<'a> Run<'a> {
             Edited::Withheld(waiting) => Some(ConfigState::Waiting(waiting)),
             Edited::Nothing => None,
         };
-        let shared = match self.consult(&bundle, &review, &standings).await? {
+        let shared = match self.consult(&bundle, &review, &seatable).await? {
             Progress::Changed => return Ok(Progress::Changed),
             Progress::Settled(state) => state,
         };
-        self.order(&bundle, &standings, own.unwrap_or(shared)).await
+        self.order(&bundle, &seatable, own.unwrap_or(shared)).await
     }
 
     /// Takes the next step of an owner that decides on the orderers alone. `rest` is the state of the
@@ -446,6 +464,23 @@ impl<'a> Run<'a> {
         all
     }
 
+    /// The orderers here whose certificates need no change of the config.
+    fn recognized(&self, standings: &[Standing]) -> BTreeSet<String> {
+        let Some(current) = &self.current else { return BTreeSet::new() };
+        let desired = self.input.desired;
+        let is_shared = !desired.orders_alone(&current.bundle);
+        let listed = seats::consenters(&current.bundle);
+        let is_recognized = |standing: &&Standing| {
+            let wanted = desired.orderers.iter().find(|it| it.endpoint == standing.endpoint);
+            let pinned = listed.iter().find(|it| it.endpoint == standing.endpoint);
+            pinned.zip(wanted).is_some_and(|(pinned, wanted)| match is_shared {
+                true => seating::has_same_keys(pinned, wanted),
+                false => standing.current_certificates,
+            })
+        };
+        standings.iter().filter(is_recognized).map(|standing| standing.name.clone()).collect()
+    }
+
     /// Whether any has joined.
     async fn join_orderers(&mut self, joins: &[(String, With)]) -> bool {
         let newest = self.current.as_ref().map(|current| &current.block);
@@ -486,7 +521,9 @@ impl<'a> Run<'a> {
             }
             (config, _) => config,
         };
-        let orderers = consenters::troubles(&self.standings());
+        let standings = self.standings();
+        let orderers = consenters::troubles(&standings);
+        let recognized = self.recognized(&standings);
         let channel = self.id.as_str();
         let bundle = self.current.as_ref().map(|current| &current.bundle);
         let consenters = bundle.map(channel_config::consenters).unwrap_or_default();
@@ -510,10 +547,13 @@ impl<'a> Run<'a> {
             behind: behind.unwrap_or_default(),
             proposals: self.proposals.iter().map(|open| open.status.clone()).collect(),
             own: review.map(|review| review.own.clone()).unwrap_or_default(),
+            addresses: None,
             bundle: bundle.cloned(),
             config,
             orderers,
             peers,
+            fork: None,
+            recognized,
             sequence: bundle.map(Bundle::sequence),
             members: bundle.map(members_of).unwrap_or_default(),
             consenters: consenters.iter().map(name).collect(),

@@ -18,6 +18,8 @@ pub mod kind {
     pub const CHAINCODES: &str = "ChaincodesReady";
     /// A channel's config on the ledger is what the spec says.
     pub const CONFIG: &str = "ConfigInSync";
+    /// All nodes of a channel have the same blocks. Only while they do not.
+    pub const CONSISTENT: &str = "Consistent";
     /// The spec has what the owners have agreed on. Only on a channel with other owners, and on its
     /// chaincodes.
     pub const MANIFEST: &str = "ManifestCurrent";
@@ -35,6 +37,8 @@ pub mod kind {
     pub const INDEXES: &str = "IndexesInSync";
     /// The Gateway that the spec names leads to the nodes. Only where it names one.
     pub const ROUTES: &str = "RoutesReady";
+    /// A channel's config has the nodes' public addresses. Only while it does not.
+    pub const ADDRESSES: &str = "AddressesAnnounced";
     /// The CAs are of the generation that the spec asks for.
     pub const ROLLED_OVER: &str = "RolledOver";
     /// The CA server answers.

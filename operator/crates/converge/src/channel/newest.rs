@@ -23,7 +23,7 @@ const MAX_STEPS: usize = 200;
 /// The config on the ledger.
 #[derive(Clone)]
 pub(crate) struct Current {
-    pub(super) block: Block,
+    pub(crate) block: Block,
     pub(crate) bundle: Bundle,
 }
 

@@ -85,6 +85,10 @@ pub struct ChannelOutcome {
     pub orderers: Option<Waiting>,
     /// What the peers lack; `None` when every one has joined and keeps up.
     pub peers: Option<Waiting>,
+    /// Nodes that have different blocks, here or at other owners.
+    pub fork: Option<Waiting>,
+    /// The consenters here whose present certificates need no change of the config.
+    pub recognized: BTreeSet<String>,
     /// Number of the config on the ledger.
     pub sequence: Option<u64>,
     /// MSP ids of the members by the config on the ledger.
@@ -115,6 +119,8 @@ pub struct ChannelOutcome {
     pub proposed: Option<BTreeMap<ProposalId, NeedsSignatures>>,
     /// MSP ids of the config's organizations whose administrators sign here.
     pub own: BTreeSet<MspId>,
+    /// The public addresses that the config does not have yet, or a warning about those that it has.
+    pub addresses: Option<Waiting>,
     /// The config on the ledger.
     pub bundle: Option<Bundle>,
     /// The last answers of all nodes, about this channel.
