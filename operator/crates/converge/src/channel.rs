@@ -5,6 +5,7 @@
 //! and may be interrupted anywhere. Its caller keeps one thing between calls: the record of the manifest.
 
 mod addresses;
+mod collected;
 mod consortium;
 mod definitions;
 mod elsewhere;
@@ -21,7 +22,8 @@ mod updates;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub use elsewhere::{anchor_peers, invited_genesis};
+pub(crate) use elsewhere::config_orderers;
+pub use elsewhere::{anchor_peers, invited_genesis, is_genesis};
 pub use forks::{FORKED, find_fork};
 use futures::future::{join, join_all};
 pub(crate) use newest::{read_config, read_later};
@@ -34,6 +36,7 @@ use tokio::time::Instant;
 use updates::Edited;
 use weft_config::{Bundle, Endpoint, block as config_block};
 use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, seats, succession};
+use weft_model::sharing::Sharing;
 use weft_protos::common::Block;
 use weft_types::ChannelId;
 
@@ -60,7 +63,20 @@ pub async fn converge(
     access: &Access,
     input: &ChannelInput<'_>,
 ) -> Result<ChannelOutcome, LedgerError> {
-    let run = Run::start(access, *input).await?;
+    converge_with(access, input, &[]).await
+}
+
+/// The same with signatures that the caller has `collected` by other means. They travel with the
+/// proposal that they sign, for as long as somebody makes it.
+///
+/// # Errors
+/// As [`converge`].
+pub async fn converge_with(
+    access: &Access,
+    input: &ChannelInput<'_>,
+    collected: &[SignedUpdate],
+) -> Result<ChannelOutcome, LedgerError> {
+    let run = Run { collected, ..Run::start(access, *input).await? };
     let held = run.held().await;
     let mut run = run.holding(held.as_ref());
     let comparison = run.comparison();
@@ -96,7 +112,8 @@ pub struct Retained<'a> {
 }
 
 /// Has the orderers of a retained channel follow those of its network: new ones join, certificates
-/// are exchanged, surplus ones leave the consenters. The rest of its config stays as it is.
+/// are exchanged, surplus ones leave the consenters. The rest of its config stays as it is. Where
+/// other owners run consenters too, it proposes that for its own.
 ///
 /// # Errors
 /// As [`converge`].
@@ -161,7 +178,10 @@ fn with_orderers(channel: &Retained<'_>, genesis: &Bundle) -> DesiredChannel {
         members: BTreeMap::new(),
         policies: Default::default(),
         acls: BTreeMap::new(),
-        sharing: Default::default(),
+        sharing: Sharing {
+            ordering_elsewhere: service.external.is_some() && !service.shared,
+            ..Sharing::default()
+        },
     }
 }
 
@@ -247,6 +267,8 @@ impl<'a> Run<'a> {
             review: None,
             boards: None,
             proposals: Vec::new(),
+            proposed: None,
+            collected: &[],
             trouble: None,
             did: Vec::new(),
             newly_joined: Vec::new(),
@@ -328,6 +350,9 @@ impl<'a> Run<'a> {
         let bundle = current.bundle.clone();
         let seatable = self.seatable(&standings);
         if self.consenters_only {
+            if !orders_alone {
+                return self.consult_on_consenters(&bundle, &seatable).await;
+            }
             return self.order(&bundle, &seatable, ConfigState::InSync).await;
         }
         let last = self.review.as_ref().map(|review| &review.record).or(self.input.record);
@@ -537,6 +562,7 @@ impl<'a> Run<'a> {
             joined: heights.keys().cloned().collect(),
             heights,
             removable: removable.map(|node| node.name.clone()).collect(),
+            proposed: self.proposed,
             did: self.did,
             newly_joined: self.newly_joined,
             observation: self.seen,

@@ -20,6 +20,13 @@ pub mod kind {
     pub const CONFIG: &str = "ConfigInSync";
     /// All nodes of a channel have the same blocks. Only while they do not.
     pub const CONSISTENT: &str = "Consistent";
+    /// The spec has what the owners have agreed on. Only on a channel with other owners, and on its
+    /// chaincodes.
+    pub const MANIFEST: &str = "ManifestCurrent";
+    /// No company can stop or fork a channel alone. Only on a channel with other owners.
+    pub const FAULT_TOLERANT: &str = "FaultTolerant";
+    /// The other owners run the same code under a chaincode's definition. Only while they do not.
+    pub const CODE: &str = "CodeInSync";
     /// A chaincode's program runs.
     pub const PROGRAM: &str = "ProgramReady";
     /// The pods of an organization's packages that have no `Chaincode` run. Only while there are any.
