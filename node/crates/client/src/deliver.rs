@@ -5,7 +5,7 @@ use tonic::Streaming;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use weft_protos::codec::BoundedCodec;
-use weft_protos::common::{Envelope, Status};
+use weft_protos::common::{Block, Envelope, Status};
 use weft_protos::orderer::DeliverResponse;
 use weft_protos::peer::{self, BlockAndPrivateData, deliver_response::Type};
 use weft_rpc::clock::now;

@@ -139,9 +139,16 @@ async fn still_open(
             committed,
             approvals,
         })),
-        Err(ClientError::Proposal { .. }) => Ok(None),
+        Err(ClientError::Proposal { message, .. }) if !is_denial(&message) => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Whether a peer's refusal is about the caller, and says nothing about the definition.
+fn is_denial(message: &str) -> bool {
+    ["access denied", "failed evaluating policy", "failed ACL check"]
+        .iter()
+        .any(|words| message.contains(words))
 }
 
 pub(crate) fn for_client(definition: &definitions::Definition) -> Definition {

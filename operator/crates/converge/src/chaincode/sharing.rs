@@ -47,6 +47,9 @@ impl Run<'_> {
             given.or_else(|| Some(self.access.elsewhere(at.clone(), msp_id?.clone())))
         });
         let mut all: Vec<NodeRef> = named.collect();
+        // They are tried in turn, and one that hangs must not be the first every time.
+        let first = now().seconds().unsigned_abs() as usize % all.len().max(1);
+        all.rotate_left(first);
         all.sort_by_key(|node| node.participation.is_none());
         let rest: Vec<&NodeRef> =
             self.input.orderers.iter().filter(|it| !all.contains(it)).collect();

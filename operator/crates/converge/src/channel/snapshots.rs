@@ -12,7 +12,8 @@ use weft_plan::endorsers::would_do;
 use weft_plan::snapshots::{Chain, Holder, Step, decide};
 use weft_protos::snapshots::{Completed, JoinRequest, JoinStatus};
 
-use super::run::{Current, Run};
+use super::newest::Current;
+use super::run::Run;
 use crate::access::NodeRef;
 
 /// The reason of a wait during which a snapshot is written or read.

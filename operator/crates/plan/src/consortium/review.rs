@@ -119,7 +119,11 @@ impl Review {
     ) {
         let name = setting.name();
         let is_direct = match setting {
-            Setting::Decision { .. } => false,
+            // A manifest that decides everything would add a removed member again.
+            Setting::Decision { index, .. } => {
+                let decision = desired.sharing.decisions.get(index);
+                !self.is_shared() && matches!(decision, Some(Decision::Remove { .. }))
+            }
             Setting::Seats => desired.orders_alone(bundle),
             _ => !self.is_shared(),
         };

@@ -102,8 +102,8 @@ impl Permits {
             match kind {
                 _ if self.has(name, value) => true,
                 "consenters" => {
-                    is_asked && value.split_terminator(',').count() <= seats.unwrap_or(0)
-                        || is_asked && value.len() < before[name].len()
+                    let count = value.split_terminator(',').count();
+                    is_asked && (count <= seats.unwrap_or(0) || value.len() < before[name].len())
                 }
                 "Orderer" | "seats" | "own" => follows_member || (is_asked && seats == Some(0)),
                 _ => false,
