@@ -10,9 +10,10 @@ use weft_crypto::Certificate;
 use weft_model::{Network, NodeKind};
 use weft_types::{ChannelId, MspId};
 
-use super::layout::{Layout, ORDERING};
+use super::layout::Layout;
 use super::material::{self, MaterialError, OrgMaterial};
 use super::nodes::Node;
+use super::owners::own_msps;
 
 /// Name of the administrator that every organization has.
 pub const ADMIN: &str = "admin";
@@ -48,8 +49,7 @@ impl Access {
     /// [`MaterialError`] names the file or key that cannot be read.
     pub fn open(layout: &Layout, network: &Network) -> Result<Access, MaterialError> {
         let mut access = Access { roots: BTreeMap::new(), admins: BTreeMap::new() };
-        let own = network.organizations.iter().map(|org| (org.name.as_str(), &org.msp_id));
-        for (name, msp_id) in own.chain([(ORDERING, &network.ordering.msp_id)]) {
+        for (name, msp_id) in own_msps(network) {
             access.roots.insert(name.to_owned(), material::load_tls_roots(layout, name)?);
             access.admins.insert(name.to_owned(), load_actor(layout, name, ADMIN, msp_id)?);
         }

@@ -213,6 +213,12 @@ pub enum LocalError {
         /// The name.
         name: String,
     },
+    /// A channel that the network does not have.
+    #[error("channel {channel} is not part of the network")]
+    NoChannel {
+        /// The channel.
+        channel: ChannelId,
+    },
     /// A chaincode's package or policy cannot be made.
     #[error(transparent)]
     Ledger(LedgerError),

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 
 use weft_model::Network;
 
+use super::owners::own_organizations;
+
 const SETTING: &str = "gateway.hotKeyExclusions";
 
 /// A note for each entry that names no chaincode of the manifest.
@@ -17,7 +19,7 @@ pub(super) fn unmatched_exclusions(network: &Network) -> Vec<String> {
         }
     }
     let mut notes = Vec::new();
-    for organization in &network.organizations {
+    for organization in own_organizations(network) {
         let Some(entries) = organization.node.config.get(SETTING) else { continue };
         for entry in entries.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
             if !known.contains(entry) {

@@ -7,7 +7,8 @@ use weft_crypto::Certificate;
 use weft_model::{Network, pki};
 use weft_types::Timestamp;
 
-use super::layout::{Layout, ORDERING};
+use super::layout::Layout;
+use super::owners::own_msps;
 
 const DAY_SECONDS: u64 = 24 * 3600;
 
@@ -41,9 +42,8 @@ impl fmt::Display for ExpiringCa {
 /// Reads the CAs that each organization's MSP trusts. An MSP that cannot be read is reported where it
 /// is used.
 pub fn expiring_cas(layout: &Layout, network: &Network, now: Timestamp) -> Vec<ExpiringCa> {
-    let members = network.organizations.iter().map(|one| (one.name.as_str(), &one.msp_id));
     let mut expiring = Vec::new();
-    for (organization, msp_id) in members.chain([(ORDERING, &network.ordering.msp_id)]) {
+    for (organization, msp_id) in own_msps(network) {
         let directory = layout.organization(organization).join("msp");
         let Ok(msp) = weft_msp_folder::load_definition(&directory, msp_id) else { continue };
         let identity = [msp.root_certs, msp.intermediate_certs];

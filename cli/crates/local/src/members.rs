@@ -6,10 +6,13 @@ use std::collections::BTreeSet;
 use weft_config::Bundle;
 use weft_converge::Access;
 use weft_model::Channel;
+use weft_msp::SigningIdentity;
 use weft_protos::msp::FabricMspConfig;
 use weft_types::MspId;
 
 use super::access::{ADMIN, load_actor};
+use super::layout::ORDERING;
+use super::owners::own_members;
 use super::runner::Runner;
 
 impl Runner {
@@ -20,12 +23,13 @@ impl Runner {
         channel: &Channel,
         current: Option<&Bundle>,
     ) -> (Access, Vec<String>) {
-        let mut signers = channel.organizations.clone();
+        let own = own_members(&self.network, channel);
+        let mut signers: Vec<String> = own.iter().map(|member| member.name.clone()).collect();
         let members = current.and_then(Bundle::application).into_iter();
         for member in members.flat_map(|application| application.orgs.values()) {
             let msp_id = &member.org.msp_id;
             if let Some(known) = self.network.organizations.iter().find(|o| o.msp_id == *msp_id) {
-                if !signers.contains(&known.name) {
+                if known.external.is_none() && !signers.contains(&known.name) {
                     signers.push(known.name.clone());
                 }
             } else if let Some(name) = self.former_organization(msp_id, &member.org.msp)
@@ -36,6 +40,12 @@ impl Runner {
             }
         }
         (access, signers)
+    }
+
+    /// Whether the directory has the CAs of an organization that is no member by the manifest.
+    pub(super) fn may_have_former_members(&self, channel: &Channel) -> bool {
+        let mut names = self.state.cas.keys().filter_map(|key| Some(key.split_once('/')?.0));
+        names.any(|name| name != ORDERING && channel.organizations.iter().all(|own| own != name))
     }
 
     /// The directory of an organization that the manifest no longer has, found by its root.
@@ -50,4 +60,10 @@ impl Runner {
         let mut former = names.into_iter().filter(|name| !self.organizations.contains_key(*name));
         former.find(has_root).map(str::to_owned)
     }
+}
+
+/// The administrators of the orderers and of `signers`.
+pub(super) fn admins<'a>(access: &'a Access, signers: &[String]) -> Vec<&'a SigningIdentity> {
+    let names = std::iter::once(ORDERING).chain(signers.iter().map(String::as_str));
+    names.filter_map(|name| Some(access.admin(name)?.signer.as_ref())).collect()
 }

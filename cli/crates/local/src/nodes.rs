@@ -20,6 +20,7 @@ use super::addresses::{
     announce, bound_host, certified_hosts, keep_host, listener, public_host, removed_orderers,
 };
 use super::layout::{Layout, ORDERING};
+use super::owners::own_organizations;
 use super::state::{State, StateError};
 
 /// A node of a local network.
@@ -49,7 +50,7 @@ pub struct Node {
     pub hosts: Vec<String>,
     /// Its public addresses.
     pub addresses: Addresses,
-    /// The ways to the network's other nodes past their public addresses.
+    /// The ways to the network's other nodes past their public addresses, then `spec.addresses`.
     pub shortcuts: Vec<AddressOverride>,
     /// Log filter, when the manifest names one.
     pub log_level: Option<String>,
@@ -262,18 +263,22 @@ pub fn nodes(
     for index in 0..network.ordering.replicas {
         nodes.push(orderer(network, index, layout, state)?);
     }
-    for organization in &network.organizations {
+    for organization in own_organizations(network) {
         for index in 0..organization.peers {
             nodes.push(peer(organization, index, layout, state)?);
         }
     }
     check_ports(&nodes)?;
-    connect(&mut nodes, &removed_orderers(state, network.ordering.replicas))?;
+    connect(network, &mut nodes, &removed_orderers(state, network.ordering.replicas))?;
     Ok(nodes)
 }
 
 /// Gives the nodes their shortcuts. Orderers dial no peers.
-fn connect(nodes: &mut [Node], removed: &[(Endpoint, Addresses)]) -> Result<(), StateError> {
+fn connect(
+    network: &Network,
+    nodes: &mut [Node],
+    removed: &[(Endpoint, Addresses)],
+) -> Result<(), StateError> {
     let orderers = nodes.iter().filter(|node| node.kind == NodeKind::Orderer);
     let named: Vec<_> = orderers.map(|node| (node.name.as_str(), &node.addresses)).collect();
     addresses::check_reuse(&named).map_err(StateError::AddressTaken)?;
@@ -281,7 +286,7 @@ fn connect(nodes: &mut [Node], removed: &[(Endpoint, Addresses)]) -> Result<(), 
         let dialled = nodes.iter().filter(|node| with_peers || node.kind == NodeKind::Orderer);
         let mut each: Vec<_> = dialled.map(|node| (node.direct(), &node.addresses)).collect();
         each.extend(removed.iter().map(|(direct, former)| (direct.clone(), former)));
-        addresses::shortcuts(&each, Vec::new())
+        addresses::shortcuts(&each, network.addresses.clone())
     });
     for node in nodes {
         node.shortcuts.clone_from(if node.kind == NodeKind::Peer { &to_all } else { &to_orderers });

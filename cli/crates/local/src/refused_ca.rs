@@ -31,6 +31,7 @@ use super::manifest::read_manifest;
 use super::material::roots::CERTIFICATE;
 use super::material::{self, ENCRYPTION};
 use super::nodes;
+use super::owners::own_msps;
 use super::programs::STOP_PATIENCE;
 use super::progress::Progress;
 use super::runner::{Runner, UpOptions, absolute, load, survey};
@@ -100,9 +101,9 @@ impl Runner {
 }
 
 fn all_stuck(network: &Network, layout: &Layout, state: &State) -> Vec<Stuck> {
-    let members = network.organizations.iter().map(|member| (member.name.as_str(), &member.msp_id));
-    let all = members.chain([(ORDERING, &network.ordering.msp_id)]);
-    all.filter_map(|(name, msp_id)| Stuck::find(layout, state, name, msp_id)).collect()
+    own_msps(network)
+        .filter_map(|(name, msp_id)| Stuck::find(layout, state, name, msp_id))
+        .collect()
 }
 
 impl Stuck {

@@ -10,6 +10,7 @@ use weft_api::{
 use weft_crypto::Suite;
 use weft_package::IndexFile;
 use weft_protos::common::SignaturePolicyEnvelope;
+use weft_settings::AddressOverride;
 use weft_types::{ChannelId, MspId};
 
 use crate::consensus::Consensus;
@@ -57,6 +58,8 @@ pub struct Network {
     pub name: String,
     /// The ordering service.
     pub ordering: Ordering,
+    /// Where other owners' nodes are dialled, if not where they announce.
+    pub addresses: Vec<AddressOverride>,
     /// Member organizations, in the manifest's order.
     pub organizations: Vec<Organization>,
     /// Channels, in the manifest's order.

@@ -13,7 +13,7 @@ use weft_api::{self as api, BatchSpec, CertificateSpec, CryptoSuite, UserRole, U
 use weft_config::KafkaConfig;
 use weft_crypto::Suite;
 use weft_msp::policy::application::DEFAULT_ENDORSEMENT;
-use weft_settings::duration;
+use weft_settings::{AddressOverride, duration};
 use weft_types::{ChannelId, MspId};
 
 use crate::manifest::{Manifest, Object, Reading};
@@ -173,9 +173,11 @@ impl Checker {
             .filter(|channel| channel.spec.network_ref == name)
             .map(|channel| self.channel(manifest, network, &members, channel, batch))
             .collect();
+        let dialled = |api::Address { from, to, moved }| AddressOverride { from, to, moved };
         Some(Network {
             name,
             ordering: ordering?,
+            addresses: network.spec.addresses.iter().cloned().map(dialled).collect(),
             organizations: organizations.into_iter().collect::<Option<_>>()?,
             channels: channels.into_iter().collect::<Option<_>>()?,
         })
