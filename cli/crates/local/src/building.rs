@@ -17,15 +17,17 @@ use weft_converge::packages::try_start;
 use weft_model::text::report;
 use weft_model::{Chaincode, Channel};
 use weft_package::PackageId;
-use weft_plan::chaincode::PackageFile;
+use weft_plan::chaincode::{PackageFile, label};
 
 use super::channels::node_ref;
 use super::error::LocalError;
 use super::files;
 use super::held::says_port_is_taken;
 use super::nodes::Node;
+use super::owners::has_other_owner;
 use super::packing;
 use super::peer_contracts::{self, PeerContract, ProcessState};
+use super::records::RecordFile;
 use super::runner::{Deploy, Runner};
 use super::state::package_name;
 use super::wait::Patience;
@@ -44,13 +46,73 @@ impl Runner {
         source: &str,
     ) -> Result<PackageFile, LocalError> {
         if self.deploy == Deploy::Unchanged
-            && let Some(bytes) = files::read(&self.package_path(channel, chaincode))?
-            && let Ok(package) = PackageFile::new(chaincode, bytes.into())
-            && self.state.packages.get(&package_name(channel, chaincode, None)) == Some(&package.id)
+            && let Some(package) = self.stored_source(channel, chaincode)?
         {
             return Ok(package);
         }
-        packing::pack(chaincode, &self.manifest_folder.join(source), self.layout.root())
+        let dir = self.manifest_folder.join(source);
+        let package = packing::pack(chaincode, &dir, self.layout.root())?;
+        self.check_same_code(channel, chaincode, &package)?;
+        Ok(package)
+    }
+
+    /// The package of the manifest's version that waits for other owners, or else is deployed.
+    pub(super) fn stored_source(
+        &self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+    ) -> Result<Option<PackageFile>, LocalError> {
+        let contract = package_name(channel, chaincode, None);
+        let file = RecordFile::of_chaincode(&self.layout, &channel.id, &chaincode.name)?;
+        for (path, id) in [
+            (self.next_path(channel, chaincode), file.stored.next_packages.get(&contract)),
+            (self.package_path(channel, chaincode), self.state.packages.get(&contract)),
+        ] {
+            if let Some(id) = id.filter(|id| has_version(id, chaincode))
+                && let Some(bytes) = files::read(&path)?
+                && let Ok(package) = PackageFile::new(chaincode, bytes.into())
+                && package.id == *id
+            {
+                return Ok(Some(package));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Refuses other code under a version that other owners run too: only the peers here would switch.
+    /// Where the members' code differs already, a change is how it becomes the same.
+    fn check_same_code(
+        &self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+        package: &PackageFile,
+    ) -> Result<(), LocalError> {
+        let deployed = self.state.packages.get(&package_name(channel, chaincode, None));
+        let is_changed = deployed.is_some_and(|id| *id != package.id && has_version(id, chaincode));
+        if !is_changed || !has_other_owner(&self.layout, channel) {
+            return Ok(());
+        }
+        let file = RecordFile::of_chaincode(&self.layout, &channel.id, &chaincode.name)?;
+        if file.stored.code_differs {
+            return Ok(());
+        }
+        let what = format!(
+            "its source has changed, but the other members of channel {} run version {:?} as it \
+             was, and their endorsements would not match: give it a new spec.version, which they \
+             then deploy too",
+            channel.id, chaincode.version
+        );
+        Err(LocalError::Chaincode { chaincode: chaincode.name.clone(), what })
+    }
+
+    /// Keeps a package whose definition may wait for other owners, while its source is edited on.
+    pub(super) fn store_next_source(
+        &self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+        package: &PackageFile,
+    ) -> Result<(), LocalError> {
+        store(&self.next_path(channel, chaincode), package)
     }
 
     /// Installs the package, and returns the peers that built it now.
@@ -133,12 +195,12 @@ impl Runner {
         chaincode: &Chaincode,
         package: &PackageFile,
     ) -> Result<(), LocalError> {
-        let path = self.package_path(channel, chaincode);
-        if files::read(&path)?.as_deref() != Some(&package.bytes[..]) {
-            files::write(&path, &package.bytes)?;
-        }
+        store(&self.package_path(channel, chaincode), package)?;
         self.state.packages.insert(package_name(channel, chaincode, None), package.id.clone());
-        Ok(self.state.save(&self.layout)?)
+        self.state.save(&self.layout)?;
+        // There usually is none, and one that stays is ignored.
+        let _ = std::fs::remove_file(self.next_path(channel, chaincode));
+        Ok(())
     }
 
     /// Waits until the recorded package runs at every peer.
@@ -220,6 +282,23 @@ impl Runner {
     fn package_path(&self, channel: &Channel, chaincode: &Chaincode) -> PathBuf {
         self.layout.chaincode(&channel.id, &chaincode.name).join("package.tar.gz")
     }
+
+    fn next_path(&self, channel: &Channel, chaincode: &Chaincode) -> PathBuf {
+        self.layout.chaincode(&channel.id, &chaincode.name).join("next.tar.gz")
+    }
+}
+
+fn store(path: &Path, package: &PackageFile) -> Result<(), LocalError> {
+    if files::read(path)?.as_deref() != Some(&package.bytes[..]) {
+        files::write(path, &package.bytes)?;
+    }
+    Ok(())
+}
+
+/// Whether the package with this id was made for the chaincode's present version.
+fn has_version(package_id: &str, chaincode: &Chaincode) -> bool {
+    let Ok(wanted) = label(&chaincode.name, &chaincode.version) else { return false };
+    package_id.rsplit_once(':').is_some_and(|(found, _)| found == wanted.as_str())
 }
 
 /// Whether a peer's process runs. It pauses before a `false`, and fails if waiting is of no use.

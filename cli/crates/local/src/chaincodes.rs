@@ -6,37 +6,31 @@
 //! as soon as it runs. Those of a deployed contract must listen first ([`super::replacing`]).
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use futures::future::{join, try_join_all};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
-use weft_converge::chaincode::{self as shared, ChaincodeInput, ChaincodeOutcome, ChaincodeState};
-use weft_converge::{LedgerError, NodeRef, init};
-use weft_model::text::report;
-use weft_model::{Chaincode, Channel, NodeKind, Organization, Program};
+use weft_converge::LedgerError;
+use weft_converge::chaincode::ChaincodeOutcome;
+use weft_model::text::{escaped, report};
+use weft_model::{Chaincode, Channel, Organization, Program};
 use weft_package::PackageId;
-use weft_plan::Waiting;
 use weft_plan::chaincode::{PackageFile, Packages, package};
-use weft_types::MspId;
 
-use super::channels::node_ref;
 use super::error::LocalError;
 use super::logs;
 use super::nodes::{HOST, beside};
+use super::owners::{is_shared, own_members};
 use super::packing;
 use super::process::Program as Process;
 use super::programs;
 use super::runner::Runner;
+use super::standing::{ChannelFacts, InForce};
 use super::state::{State, package_name, program_key, replacement_key, split_organization};
 use super::wait::Patience;
 
 /// The file with a program's output.
 const LOG: &str = "chaincode.log";
-/// How long a definition may take for one step towards what it should be.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// Time for peers to learn of each other and of each other's chaincodes.
-const ENDORSERS_PATIENCE: Duration = Duration::from_secs(10);
 
 /// What was changed of a chaincode.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,6 +49,9 @@ pub struct ChaincodeChanges {
     pub initialized: bool,
     /// Organizations for which a certificate of a contract that registers was issued.
     pub certificates: Vec<String>,
+    /// Whether its shared channel does not have the manifest's definition, or has not admitted this
+    /// owner.
+    pub waits: bool,
 }
 
 impl ChaincodeChanges {
@@ -82,10 +79,13 @@ impl ChaincodeChanges {
         if self.initialized {
             parts.push("initialized".to_owned());
         }
+        if self.waits {
+            parts.push("waits".to_owned());
+        }
         if parts.is_empty() { "unchanged".to_owned() } else { parts.join("; ") }
     }
 
-    fn add(&mut self, outcome: &ChaincodeOutcome) {
+    pub(super) fn add(&mut self, outcome: &ChaincodeOutcome) {
         self.installed.extend(outcome.newly_installed.iter().cloned());
         self.approved.extend(outcome.newly_approved.iter().cloned());
         self.committed = outcome.newly_committed.or(self.committed);
@@ -219,6 +219,10 @@ impl Runner {
     ) -> Result<Begun<'a>, LocalError> {
         let mut changes = ChaincodeChanges::default();
         let services = self.services(channel, chaincode)?;
+        let replaces = services.iter().any(|service| service.next == Move::Replace);
+        if replaces && is_shared(&self.layout, channel) {
+            self.resume_predecessors(&package_name(channel, chaincode, None)).await;
+        }
         for service in &services {
             if matches!(chaincode.program, Program::Source(_)) {
                 // It is recorded once the peers have built it.
@@ -252,10 +256,12 @@ impl Runner {
         }
     }
 
-    /// Brings a chaincode to what the manifest says, and waits until its programs listen.
+    /// Brings a chaincode to what the manifest says, as far as that is up to this owner, and waits
+    /// until its programs listen.
     pub(super) async fn finish_chaincode(
         &mut self,
         mut begun: Begun<'_>,
+        facts: ChannelFacts,
     ) -> Result<ChaincodeChanges, LocalError> {
         let Begun { channel, chaincode, .. } = begun;
         let source = match (&chaincode.program, begun.services.as_slice()) {
@@ -265,25 +271,34 @@ impl Runner {
         if let Some(package) = &source {
             begun.changes.built.extend(self.build(channel, chaincode, package).await?);
         }
-        let (listens, defined) = join(self.await_listening(&begun), self.define(&begun)).await;
-        if defined.is_ok() {
-            self.record_committed(begun.channel, begun.chaincode);
+        let has_others = is_shared(&self.layout, channel);
+        if has_others {
+            self.record_next(channel, chaincode, &begun.services)?;
         }
-        for service in begun.services.iter().filter(|one| one.next == Move::Replace) {
-            match &defined {
-                Ok(_) => self.promote(chaincode, service).await?,
-                // Refused before any approval.
-                Err(LocalError::Ledger(LedgerError::Plan(_))) => {
-                    self.discard_replacement(&service.name).await?
-                }
-                // The channel may yet switch to it.
-                Err(_) => {}
+        let defining =
+            self.define(channel, chaincode, &begun.services, facts, begun.changes.clone());
+        let (listens, defined) = join(self.await_listening(&begun), defining).await;
+        // Refused before any approval. After another failure the channel may yet switch.
+        if matches!(defined, Err(LocalError::Ledger(LedgerError::Plan(_)))) {
+            for service in begun.services.iter().filter(|one| one.next == Move::Replace) {
+                self.discard_replacement(&service.name).await?;
             }
         }
+        let in_force = defined.as_ref().map_or(InForce::No, |(_, in_force)| *in_force);
+        if in_force == InForce::Yes {
+            self.record_committed(channel, chaincode);
+        }
+        if in_force != InForce::No {
+            self.take_over(channel, chaincode, &begun.services).await?;
+        } else if has_others {
+            self.keep_serving(&package_name(channel, chaincode, None), &begun.services).await?;
+        }
         listens?;
-        let mut changes = defined?;
-        if let Some(package) = &source {
-            self.record_source(channel, chaincode, package)?;
+        let (mut changes, _) = defined?;
+        if in_force == InForce::No {
+            return Ok(ChaincodeChanges { waits: true, ..changes });
+        }
+        if source.is_some() {
             self.await_started(channel, chaincode).await?;
         }
         for service in &begun.services {
@@ -293,17 +308,16 @@ impl Runner {
             }
         }
         self.converge_indexes(channel, chaincode, &begun.services).await;
-        if let Some(node) = self.channel_peers(channel).first() {
-            let step = || LocalError::step(format!("make the first call of {}", chaincode.name));
-            let peer = self.access.peer(node).map_err(step())?;
-            changes.initialized = init::initialize(
-                &peer,
-                &channel.id,
-                chaincode,
-                self.network.ordering.consensus.delay(),
-            )
-            .await
-            .map_err(step())?;
+        // The first call may need other owners' endorsers. A supervisor's turn makes it otherwise.
+        if in_force == InForce::Yes && !(has_others && self.takes_turns) {
+            match self.initialize(channel, chaincode).await {
+                Ok(is_new) => changes.initialized = is_new,
+                Err(error) if has_others => {
+                    let why = escaped(&report(&error));
+                    self.note(&format!("{why}; the supervisor keeps trying"));
+                }
+                Err(error) => return Err(error),
+            }
         }
         Ok(changes)
     }
@@ -354,7 +368,7 @@ impl Runner {
             what: error.to_string(),
         })?;
         let mut issued = Vec::new();
-        for organization in &channel.organizations {
+        for Organization { name: organization, .. } in own_members(&self.network, channel) {
             let folder = self.layout.contract(organization, &channel.id, &chaincode.name);
             let material = self.material(organization)?;
             if material.ensure_contract(&folder, &chaincode.name, &package, self.now)?.is_some() {
@@ -451,63 +465,6 @@ impl Runner {
             };
             let what = self.with_last_words(key, &what);
             return Err(LocalError::Chaincode { chaincode: chaincode.name.clone(), what });
-        }
-    }
-
-    /// Has the package installed and the definition approved and committed, by the operator's rules.
-    async fn define(&self, begun: &Begun<'_>) -> Result<ChaincodeChanges, LocalError> {
-        let Begun { channel, chaincode, services, .. } = begun;
-        let mut changes = begun.changes.clone();
-        let access = self.ledger_access();
-        let peers: Vec<NodeRef> = self.channel_peers(channel).into_iter().map(node_ref).collect();
-        let orderers: Vec<NodeRef> = self.nodes_of(NodeKind::Orderer).map(node_ref).collect();
-        let members =
-            channel.organizations.iter().map(|name| Ok(self.material(name)?.msp_id.clone()));
-        let members = members.collect::<Result<Vec<MspId>, LocalError>>()?;
-        let input = ChaincodeInput {
-            channel: &channel.id,
-            chaincode,
-            packages: &packages_of(services),
-            peers: &peers,
-            members: &members,
-            orderers: &orderers,
-        };
-        let failed = |what| LocalError::Chaincode { chaincode: chaincode.name.clone(), what };
-        if peers.is_empty() {
-            return Err(failed("no member of its channel has a peer to run it on".to_owned()));
-        }
-        let mut patience = Patience::new(PATIENCE + 3 * access.delay());
-        let mut strangers = Patience::new(ENDORSERS_PATIENCE);
-        loop {
-            let lacks = match shared::converge(&access, &input).await {
-                Ok(outcome) => {
-                    changes.add(&outcome);
-                    if !outcome.did.is_empty() {
-                        patience.renew();
-                        strangers.renew();
-                    }
-                    match outcome.state {
-                        ChaincodeState::Ready => return Ok(changes),
-                        ChaincodeState::NeedsApprovals { message, .. } => {
-                            return Err(failed(message));
-                        }
-                        // A member's peers may be elsewhere, or down: the others can use it.
-                        ChaincodeState::Waiting(Waiting { reason: shared::STRANGERS, message }) => {
-                            if strangers.lasts().await {
-                                continue;
-                            }
-                            self.note(&format!("{}: {message}", chaincode.name));
-                            return Ok(changes);
-                        }
-                        ChaincodeState::Waiting(waiting) => waiting.message,
-                    }
-                }
-                Err(error) if error.can_retry() => report(&error),
-                Err(error) => return Err(error.into()),
-            };
-            if !patience.lasts().await {
-                return Err(failed(lacks));
-            }
         }
     }
 }

@@ -10,28 +10,35 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::{StreamExt as _, stream};
+use futures::{FutureExt as _, StreamExt as _, stream};
 use prost::Message;
 use tokio::sync::Mutex;
 use weft_config::genesis;
 use weft_converge::channel::{
     self, ChannelInput, ChannelOutcome, ConfigState, JOINING_BY_SNAPSHOT,
 };
-use weft_converge::{Access, Connections, NodeRef};
+use weft_converge::{Access, Connections, LedgerError, NodeRef};
 use weft_model::channel_config::{self, DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::text::{counted, report};
 use weft_model::{Channel, NodeKind, pki};
+use weft_plan::Waiting;
+use weft_plan::consortium::Review;
 use weft_protos::common::Block;
 use weft_protos::msp::FabricMspConfig;
+use weft_rpc::clock::now;
 use weft_types::block::config_block_hash;
 
 use super::error::LocalError;
 use super::files;
 use super::layout::ORDERING;
 use super::material::{OrgMaterial, pinned_certificate};
+use super::members::admins;
 use super::nodes::{HOST, Node};
+use super::owners::{has_other_owner, own_members};
 use super::progress::Step;
+use super::records::{RecordFile, with_edits};
 use super::runner::Runner;
+use super::standing::{ChannelFacts, explained};
 use super::state::{ChannelRecord, State};
 use super::wait::Patience;
 
@@ -44,8 +51,8 @@ const AT_ONCE: usize = 16;
 
 /// A channel whose genesis block is on disk.
 pub(super) struct Founded {
-    desired: DesiredChannel,
-    genesis: Block,
+    pub(super) desired: DesiredChannel,
+    pub(super) genesis: Block,
     /// Whether the block was made now.
     made: bool,
 }
@@ -89,15 +96,22 @@ impl Runner {
     pub(super) async fn ensure_channels(
         &mut self,
         channels: &[Channel],
-    ) -> Result<Vec<Result<(), LocalError>>, LocalError> {
+    ) -> Result<Vec<Result<ChannelFacts, LocalError>>, LocalError> {
         let recorded = self.state.channels.len();
-        let founded: Vec<_> = channels.iter().map(|channel| self.found(channel)).collect();
+        let access = self.ledger_access();
+        let mut founded = Vec::new();
+        for channel in channels {
+            founded.push(match self.fetch_genesis(&access, channel).await {
+                Ok(None) => self.found(channel).map(Ok),
+                Ok(Some(waiting)) => Ok(Err(waiting)),
+                Err(error) => Err(error),
+            });
+        }
         // Genesis blocks are recorded before any node joins with one.
         if self.state.channels.len() > recorded {
             self.state.save(&self.layout)?;
         }
         let state = Mutex::new(self.state.clone());
-        let access = self.ledger_access();
         let mut work = Vec::new();
         for (channel, founded) in channels.iter().zip(founded) {
             work.push(async {
@@ -110,10 +124,8 @@ impl Runner {
         let mut results = Vec::new();
         let mut ensured = stream::iter(work).buffered(AT_ONCE);
         while let Some((step, result)) = ensured.next().await {
-            step.end(
-                result.as_ref().map_or_else(|_| "not ready".to_owned(), ChannelChanges::summary),
-            );
-            results.push(result.map(drop));
+            step.end(result.as_ref().map_or("not ready", |(summary, _)| summary.as_str()));
+            results.push(result.map(|(_, facts)| facts));
         }
         drop(ensured);
         self.state = state.into_inner();
@@ -127,21 +139,35 @@ impl Runner {
     }
 
     /// Brings a channel to what the manifest says: genesis, members, config. Every orderer and
-    /// peer of it has the same chain when this returns.
+    /// peer of a channel of one owner has the same chain when this returns the step's summary.
     async fn ensure_channel(
         &self,
         access: &Access,
         channel: &Channel,
-        founded: Founded,
+        founded: Result<Founded, Waiting>,
         state: &Mutex<State>,
-    ) -> Result<ChannelChanges, LocalError> {
+    ) -> Result<(String, ChannelFacts), LocalError> {
+        let founded = match founded {
+            Ok(founded) => founded,
+            Err(waiting) => {
+                self.note(&format!("channel {}: {}", channel.id, explained(&waiting).message));
+                return Ok(("not joined yet".to_owned(), ChannelFacts::default()));
+            }
+        };
+        if has_other_owner(&self.layout, channel) {
+            return self.ensure_shared_channel(access, channel, &founded, state, Vec::new()).await;
+        }
         let mut changes = ChannelChanges { made: founded.made, ..ChannelChanges::default() };
         let mut patience = Patience::new(PATIENCE + 2 * access.delay());
-        let mut known_height =
-            self.state.channels.get(channel.id.as_str()).map_or(0, |it| it.height);
+        let mut known_height = self.known_height(channel);
         let mut last_wait = None;
         loop {
             let lacks = match self.converge(access, channel, &founded, known_height).await {
+                // The ledger has turned out to have another owner.
+                Ok(outcome) if outcome.record.as_ref().is_some_and(|record| record.shared) => {
+                    let did = outcome.did;
+                    return self.ensure_shared_channel(access, channel, &founded, state, did).await;
+                }
                 Ok(outcome) => {
                     changes.add(&outcome);
                     known_height = outcome.heights.values().copied().fold(known_height, u64::max);
@@ -167,39 +193,78 @@ impl Runner {
             }
         }
         self.await_agreement(access, channel, &founded.genesis).await?;
-        Ok(changes)
+        Ok((changes.summary(), ChannelFacts::READY))
     }
 
-    /// Does what can be done now, by the operator's rules.
-    async fn converge(
+    /// The greatest height of a channel that is recorded.
+    pub(super) fn known_height(&self, channel: &Channel) -> u64 {
+        self.state.channels.get(channel.id.as_str()).map_or(0, |record| record.height)
+    }
+
+    /// Does what can be done now, by the operator's rules, and keeps the record of the manifest.
+    pub(super) async fn converge(
         &self,
         access: &Access,
         channel: &Channel,
         founded: &Founded,
         known_height: u64,
     ) -> Result<ChannelOutcome, LocalError> {
+        let mut file = RecordFile::of_channel(&self.layout, &channel.id)?;
+        let last = file.stored.manifest.clone();
+        let is_shared = has_other_owner(&self.layout, channel);
         // Surplus orderers take part until they are removed.
         let orderers = self.nodes_of(NodeKind::Orderer).chain(&self.leaving);
         let orderers: Vec<NodeRef> = orderers.map(node_ref).collect();
-        let peers: Vec<NodeRef> = self.channel_peers(channel).into_iter().map(node_ref).collect();
-        let current = match founded.made {
-            // A new channel has no former members who would have to sign.
-            true => None,
-            false => channel::current_config(access, &orderers, &channel.id).await.ok(),
-        };
-        let (access, signers) = self.signers(access.clone(), channel, current.as_ref());
-        let input = ChannelInput {
-            desired: &founded.desired,
-            genesis: &founded.genesis,
-            orderers: &orderers,
-            peers: &peers,
-            snapshot_joins: &self.network.snapshot_joins(),
-            ordering: ORDERING,
-            signers: &signers,
-            known_height,
-            never_created: founded.made,
-        };
-        Ok(channel::converge(&access, &input).await?)
+        let snapshot_joins = self.network.snapshot_joins();
+        let mut current = None;
+        // A new channel has no former members who would have to sign.
+        if !founded.made && self.may_have_former_members(channel) {
+            let mut nodes = orderers.clone();
+            if is_shared {
+                nodes.extend(self.nodes_of(NodeKind::Peer).map(node_ref));
+            }
+            current = channel::current_config(access, &nodes, &channel.id).await.ok();
+        }
+        loop {
+            let (signing, signers) = self.signers(access.clone(), channel, current.as_ref());
+            // Other owners read at the peers of a member that asks to leave.
+            let members = if is_shared { &signers } else { &channel.organizations };
+            let peers: Vec<NodeRef> = self.peers_of(members).into_iter().map(node_ref).collect();
+            let input = ChannelInput {
+                desired: &founded.desired,
+                genesis: &founded.genesis,
+                orderers: &orderers,
+                peers: &peers,
+                snapshot_joins: &snapshot_joins,
+                ordering: ORDERING,
+                signers: &signers,
+                known_height,
+                never_created: founded.made,
+                record: last.as_ref(),
+                successor: None,
+            };
+            let outcome = channel::converge(&signing, &input).boxed().await?;
+            // A former member that did not sign would be recorded as another owner, for good.
+            if current.is_none()
+                && self.signers(access.clone(), channel, outcome.bundle.as_ref()).1 != signers
+            {
+                current = outcome.bundle;
+                continue;
+            }
+            let mut record = outcome.record.clone();
+            // Without orderers nothing was reviewed, but the nodes here have a config.
+            if let Some(bundle) = &outcome.bundle
+                && is_shared
+                && outcome.own.is_empty()
+            {
+                let admins = admins(&signing, &signers);
+                let review = Review::of(bundle, &founded.desired, &admins, last.as_ref(), now());
+                let review = review.map_err(LedgerError::from)?;
+                record = Some(with_edits(last.as_ref(), review.record));
+            }
+            file.update(|stored| stored.manifest = record)?;
+            return Ok(outcome);
+        }
     }
 
     /// What a channel waits for; `None` when it is what it should be.
@@ -215,8 +280,10 @@ impl Runner {
         }
         match &outcome.config {
             ConfigState::InSync => {
-                if let (Some(trouble), None) = (&outcome.orderers, &outcome.peers) {
-                    self.progress.note(&format!("channel {}: {}", channel.id, trouble.message));
+                if outcome.peers.is_none() {
+                    for trouble in outcome.orderers.iter().chain(&outcome.addresses) {
+                        self.progress.note(&format!("channel {}: {}", channel.id, trouble.message));
+                    }
                 }
                 Ok(outcome.peers.as_ref().map(|waiting| waiting.message.clone()))
             }
@@ -236,10 +303,15 @@ impl Runner {
 
     /// Reaches nodes in the names of all administrators.
     pub(super) fn ledger_access(&self) -> Access {
+        self.access_over(Connections::default())
+    }
+
+    /// The same over connections that the caller keeps.
+    pub(super) fn access_over(&self, connections: Connections) -> Access {
         let all = self.organizations.iter();
         let delay = self.network.ordering.consensus.delay();
         all.fold(
-            Access::new(Connections::default()).with_delay(delay),
+            Access::new(connections).with_delay(delay).overriding(self.network.addresses.clone()),
             |access, (name, material)| {
                 let roots = material.public_parts().tls_roots;
                 let admin = self.access.admin(name).cloned();
@@ -250,9 +322,12 @@ impl Runner {
 
     /// Peers of the channel's members.
     pub(super) fn channel_peers(&self, channel: &Channel) -> Vec<&Node> {
-        self.nodes_of(NodeKind::Peer)
-            .filter(|node| channel.organizations.contains(&node.organization))
-            .collect()
+        self.peers_of(&channel.organizations)
+    }
+
+    fn peers_of(&self, organizations: &[String]) -> Vec<&Node> {
+        let peers = self.nodes_of(NodeKind::Peer);
+        peers.filter(|node| organizations.contains(&node.organization)).collect()
     }
 
     pub(super) fn desired_channel(&self, channel: &Channel) -> Result<DesiredChannel, LocalError> {
@@ -267,7 +342,8 @@ impl Runner {
             });
         }
         let mut members = BTreeMap::new();
-        for name in &channel.organizations {
+        for member in own_members(&self.network, channel) {
+            let name = &member.name;
             let material = self.material(name)?;
             let peers = self
                 .nodes_of(NodeKind::Peer)
@@ -324,9 +400,18 @@ impl Runner {
                               a backup, or block 0 of the channel in its place";
                 return Err(LocalError::Block { path, reason: reason.to_owned() });
             }
+            (None, None) if !channel.sharing.is_founder() => {
+                let reason = "another owner has founded the channel, and has not given it yet";
+                return Err(LocalError::Block { path, reason: reason.to_owned() });
+            }
             (None, None) => (self.make_genesis(channel, desired)?, true),
         };
         let hash = fingerprint(&block);
+        let invitation = channel.sharing.invitation.as_ref();
+        if invitation.is_some_and(|invitation| invitation.genesis_hash != hash) {
+            let reason = "spec.invitation names another channel of this name; choose another --dir";
+            return Err(LocalError::Block { path, reason: reason.to_owned() });
+        }
         if recorded.as_ref().is_some_and(|recorded| *recorded != hash) {
             let reason = "it is not the channel's genesis block; put that one back";
             return Err(LocalError::Block { path, reason: reason.to_owned() });

@@ -18,7 +18,9 @@
 //!                      an orderer's data/INSTANCE, by which a copy of data/ is noticed
 //!     contracts/NAME/  chaincode.log of its own program; certificate of one that registers
 //!   channels/ID.block  the genesis block
-//!   chaincodes/NAME/   chaincode.log of a program that all share; package.tar.gz of one from source
+//!   channels/ID.records/  what the manifest last said of the channel and of each chaincode
+//!   chaincodes/NAME/   chaincode.log of a program that all share; package.tar.gz of one from source,
+//!                      and next.tar.gz while its definition waits for other owners
 //! ```
 
 use std::path::{Path, PathBuf};
@@ -124,6 +126,11 @@ impl Layout {
     /// A channel's genesis block.
     pub fn genesis(&self, channel: &ChannelId) -> PathBuf {
         self.channels().join(format!("{channel}.block"))
+    }
+
+    /// The directory of the records of a channel and its chaincodes.
+    pub fn records(&self, channel: &ChannelId) -> PathBuf {
+        self.channels().join(format!("{channel}.records"))
     }
 
     /// The log of an organization's own program of a contract, or what its processes of a contract

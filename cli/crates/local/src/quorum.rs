@@ -22,7 +22,7 @@ const REJOIN_PATIENCE: Duration = Duration::from_secs(15);
 impl Runner {
     /// Whether an earlier run has left work to a later one: the next phase of a rollover, or the
     /// restart or removal of an orderer. It asks no node.
-    pub fn has_deferred_work(&self) -> bool {
+    pub(super) fn has_deferred_work(&self) -> bool {
         let mut orderers = self.nodes_of(NodeKind::Orderer);
         self.has_due_phase()
             || self.leaving.iter().any(|node| self.is_running(&node.name))
@@ -81,7 +81,7 @@ impl Runner {
     }
 
     /// Whether a node runs with other settings, or another program, than it should have.
-    fn needs_restart(&self, node: &Node) -> bool {
+    pub(super) fn needs_restart(&self, node: &Node) -> bool {
         let written = files::read_text(&node.settings_file()).ok().flatten();
         let is_current = written == node.settings().ok()
             && programs::is_current(&self.state, &node.name, &self.node_process(node));

@@ -7,12 +7,14 @@
 //!
 //! Two runs cannot share a fixed port or a lock, such as a debugger's. A replacement that fails for
 //! that reason starts again after the earlier program has stopped, and one that runs on without it
-//! restarts once the switch is done.
+//! restarts once the switch is done. If the switch waits for other owners, the earlier program runs
+//! again until then.
 
 use tokio::time::Instant;
 use weft_model::Chaincode;
+use weft_model::text::report;
 
-use super::chaincodes::Service;
+use super::chaincodes::{Move, Service};
 use super::error::LocalError;
 use super::held::Held;
 use super::process::Program;
@@ -87,6 +89,52 @@ impl Runner {
     fn output_of(&self, key: &str) -> String {
         let started = self.state.programs.get(key);
         started.map(|started| started.last_words(LAST_LINES)).unwrap_or_default()
+    }
+
+    /// The keys and programs of the deployed packages of the contract `CHANNEL.NAME`.
+    fn deployed_programs(&self, contract: &str) -> Vec<(String, Program)> {
+        let names =
+            self.state.packages.keys().filter(|name| split_organization(name).0 == contract);
+        let with_program = |key: String| {
+            let program = self.state.programs.get(&key)?.program.clone();
+            Some((key, program))
+        };
+        names.map(|name| program_key(name)).filter_map(with_program).collect()
+    }
+
+    /// Starts the deployed programs of a contract that do not run: its next version may wait for long.
+    /// One that cannot start must not keep that version from the channel.
+    pub(super) async fn resume_predecessors(&mut self, contract: &str) {
+        for (key, program) in self.deployed_programs(contract) {
+            if !self.is_running(&key)
+                && let Err(error) =
+                    programs::start(&self.layout, &mut self.state, &key, program).await
+            {
+                self.note(&report(&error));
+            }
+        }
+    }
+
+    /// Gives way to the programs that were stopped for replacements whose definition waits. The
+    /// replacements keep their ports, which their packages name.
+    pub(super) async fn keep_serving(
+        &mut self,
+        contract: &str,
+        services: &[Service],
+    ) -> Result<(), LocalError> {
+        let deployed = self.deployed_programs(contract);
+        if deployed.iter().all(|(key, _)| self.state.processes.contains_key(key)) {
+            return Ok(());
+        }
+        for service in services {
+            if service.next == Move::Replace {
+                let key = replacement_key(&service.name);
+                self.stop_process(&key).await?;
+                self.state.programs.remove(&key);
+            }
+        }
+        self.resume_predecessors(contract).await;
+        Ok(self.state.save(&self.layout)?)
     }
 
     /// Ends the replacement of a package's program, and has the earlier program run.

@@ -80,7 +80,7 @@ impl Runner {
                 patience.renew();
                 for_others.renew();
             }
-            if missing.needs_others && !for_others.lasts().await {
+            if self.takes_turns || (missing.needs_others && !for_others.lasts().await) {
                 step.end(format!(
                     "{phase}: {}; the supervisor continues",
                     escaped(&missing.message)

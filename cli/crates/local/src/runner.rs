@@ -17,7 +17,7 @@ use weft_model::pki::{self, Leaf, Role};
 use weft_model::{Chaincode, Channel, Network, NodeKind, fixed};
 use weft_plan::preview::{Effect, Plan};
 use weft_rpc::clock::now;
-use weft_types::Timestamp;
+use weft_types::{ChannelId, Timestamp};
 
 use super::access::{ADMIN, Access, load_actor};
 use super::archives::check_archives;
@@ -26,14 +26,17 @@ use super::earlier::{Earlier, Recorded};
 use super::error::{LocalError, Unready};
 use super::exclusions::unmatched_exclusions;
 use super::files;
+use super::issuing::{issue, issued_summary};
 use super::layout::{Layout, ORDERING};
 use super::lock::Lock;
-use super::manifest::{LocalManifest, check_changes, folder_of, read_manifest, recheck, to_yaml};
+use super::manifest::{LocalManifest, check_changes, folder_of, read_manifest, to_yaml};
 use super::material::{Issued, OrgMaterial};
 use super::nodes::{self, Node};
+use super::owners::own_organizations;
 use super::process::ProcessId;
 use super::programs;
 use super::progress::{Progress, Silent, Step};
+use super::standing::ChannelFacts;
 use super::state::{State, Supervisor, package_name};
 use super::unused_indexes::unused_indexes;
 
@@ -80,8 +83,12 @@ pub struct Runner {
     pub(super) deploy: Deploy,
     /// What the network ran before this change, for as long as it can return to that.
     pub(super) earlier: Option<Earlier>,
+    /// How far the channels have come that did not fail.
+    pub(super) reached: BTreeMap<ChannelId, ChannelFacts>,
+    /// Whether it is the supervisor of shared channels. That waits for nobody: its next turn continues.
+    pub(super) takes_turns: bool,
     /// `None` while it only plans.
-    lock: Option<Lock>,
+    pub(super) lock: Option<Lock>,
 }
 
 impl Runner {
@@ -114,7 +121,7 @@ impl Runner {
         Self::release_refused_cas(&read.network, options, progress.as_ref()).await?;
         let mut draft = Self::draft(&read, options, progress, Deploy::All)?;
         let recorded = Recorded::load(&draft.layout);
-        if recorded.as_ref().is_none_or(|recorded| recorded.manifest != read.manifest) {
+        if recorded.as_ref().is_none_or(|recorded| recorded.manifest != draft.manifest) {
             let plan = draft.plan(recorded.as_ref()).await;
             let obstacles = draft.obstacles(&plan, recorded.as_ref());
             if !obstacles.entries.is_empty() {
@@ -134,49 +141,13 @@ impl Runner {
     /// # Errors
     /// [`LocalError`] naming the field, file or certificate.
     pub fn prepare(options: &UpOptions, progress: Arc<dyn Progress>) -> Result<Runner, LocalError> {
-        Self::of(read_manifest(&options.manifest)?, options, progress, Deploy::All)
-    }
-
-    /// The same for the network in `folder`, with a change of the manifest that it was last brought up
-    /// from.
-    ///
-    /// # Errors
-    /// As [`prepare`](Self::prepare), and those of `change`.
-    pub fn amend<E: From<LocalError>>(
-        folder: &Path,
-        weft: &Path,
-        progress: Arc<dyn Progress>,
-        change: impl FnOnce(&mut Manifest, &State) -> Result<(), E>,
-    ) -> Result<Runner, E> {
-        let (layout, folder) = (Layout::new(absolute(folder)?), folder.to_owned());
-        let state = State::load(&layout).map_err(LocalError::from)?;
-        let state = state.ok_or_else(|| LocalError::NoNetwork { folder: folder.clone() })?;
-        let files = vec![layout.manifest()];
-        let mut manifest = read_manifest(&files)?.manifest;
-        change(&mut manifest, &state)?;
-        let options = UpOptions {
-            manifest: files,
-            manifest_folder: Some(state.manifest_folder),
-            folder,
-            weft: weft.to_owned(),
-        };
-        let read = recheck(&manifest, &options.manifest)?;
-        Ok(Self::of(read, &options, progress, Deploy::Unchanged)?)
-    }
-
-    fn of(
-        read: LocalManifest,
-        options: &UpOptions,
-        progress: Arc<dyn Progress>,
-        deploy: Deploy,
-    ) -> Result<Runner, LocalError> {
-        let draft = Self::draft(&read, options, progress, deploy)?;
-        // A renewal or a revocation is never taken back.
+        let read = read_manifest(&options.manifest)?;
+        let draft = Self::draft(&read, options, progress, Deploy::All)?;
         Ok(Runner { earlier: None, ..draft.open(&read.others)? })
     }
 
     /// A runner that can only plan. What cannot be carried out is refused before anything is touched.
-    fn draft(
+    pub(super) fn draft(
         read: &LocalManifest,
         options: &UpOptions,
         progress: Arc<dyn Progress>,
@@ -195,12 +166,14 @@ impl Runner {
             Some(folder) => folder.clone(),
             None => absolute(&folder_of(&options.manifest).join("."))?,
         };
-        Ok(Runner {
+        let mut draft = Runner {
             leaving: nodes::leaving_orderers(&read.network, &layout, &mut state)?,
             access: Access::new(&layout, &issued)?,
             network: read.network.clone(),
             manifest: read.manifest.clone(),
             weft: options.weft.clone(),
+            reached: BTreeMap::new(),
+            takes_turns: false,
             lock: None,
             manifest_folder,
             layout,
@@ -211,15 +184,21 @@ impl Runner {
             progress,
             deploy,
             earlier,
-        })
+        };
+        draft.keep_decisions()?;
+        Ok(draft)
     }
 
     /// Takes the lock, issues the certificates that are due, and records the manifest.
-    fn open(mut self, others: &[LeftOut]) -> Result<Runner, LocalError> {
-        let Runner { ref layout, ref network, ref manifest, ref progress, .. } = self;
-        others.iter().for_each(|other| progress.note(&other.to_string()));
+    pub(super) fn open(mut self, others: &[LeftOut]) -> Result<Runner, LocalError> {
+        others.iter().for_each(|other| self.progress.note(&other.to_string()));
         relieve(&self.state);
-        self.lock = Some(Lock::take(layout)?);
+        if self.lock.is_none() {
+            self.lock = Some(Lock::take(&self.layout)?);
+            // Another command may have decided since the draft.
+            self.keep_decisions()?;
+        }
+        let Runner { ref layout, ref network, ref manifest, ref progress, .. } = self;
         keep_private(layout)?;
         let mut state = load(layout, network)?;
         self.earlier = Earlier::of(layout, &state).filter(|one| one.read.manifest != *manifest);
@@ -354,27 +333,29 @@ impl Runner {
         self.earlier = None;
         let keys: Vec<String> = begun.iter().flat_map(|(.., one)| one.keys()).collect();
         let _watch = programs::report_exits(&self.state, &keys, &progress);
-        let mut failed = BTreeSet::new();
+        self.reached.clear();
         for (channel, result) in channels.iter().zip(self.ensure_channels(&channels).await?) {
-            if let Err(error) = result {
-                unready.push(Unready::because(&format!("channel {}", channel.id), &error));
-                failed.insert(&channel.id);
+            match result {
+                Ok(facts) => _ = self.reached.insert(channel.id.clone(), facts),
+                Err(error) => {
+                    unready.push(Unready::because(&format!("channel {}", channel.id), &error));
+                }
             }
         }
         // Those that leave may be needed until every channel does without them.
-        if failed.is_empty() {
+        if self.reached.len() == channels.len() {
             self.stop_removed_nodes().await?;
         }
         for (channel, contract, subject, one) in begun {
-            if failed.contains(&channel.id) {
+            let Some(facts) = self.reached.get(&channel.id).copied() else {
                 unready.push(Unready::new(&subject, self.without_channel(&one)));
                 continue;
-            }
+            };
             let step = Step::begin(progress.as_ref(), subject.clone());
-            match self.finish_chaincode(one).await {
+            match self.finish_chaincode(one, facts).await {
                 Ok(changes) => {
                     step.end(changes.summary());
-                    deployed.insert(contract);
+                    deployed.extend((!changes.waits).then_some(contract));
                 }
                 Err(error) => {
                     step.end("not ready");
@@ -511,7 +492,7 @@ pub(super) fn survey(
     let nodes = nodes::nodes(network, layout, state)?;
     let ordering = &network.ordering;
     let mut organizations = BTreeMap::new();
-    let own = network.organizations.iter().map(|o| (o.name.as_str(), &o.msp_id, o.certificates));
+    let own = own_organizations(network).map(|o| (o.name.as_str(), &o.msp_id, o.certificates));
     for (name, msp_id, certificates) in
         own.chain([(ORDERING, &ordering.msp_id, ordering.certificates)])
     {
@@ -527,38 +508,6 @@ pub(super) fn survey(
         organizations.insert(name.to_owned(), material);
     }
     Ok((nodes, organizations))
-}
-
-fn issue(
-    network: &Network,
-    layout: &Layout,
-    nodes: &[Node],
-    organizations: &BTreeMap<String, OrgMaterial>,
-    now: Timestamp,
-) -> Result<Vec<Issued>, LocalError> {
-    let mut issued = Vec::new();
-    let admin = weft_api::UserSpec::new(ADMIN, weft_api::UserRole::Admin);
-    for (name, material) in organizations {
-        let users = network.organization(name).map_or_else(
-            || std::slice::from_ref(&admin),
-            |organization| organization.users.as_slice(),
-        );
-        for user in users {
-            issued.extend(material.ensure_user(layout, user, now)?);
-        }
-        for node in nodes.iter().filter(|node| node.organization == *name) {
-            issued.extend(material.ensure_node(node, now)?);
-        }
-    }
-    Ok(issued)
-}
-
-fn issued_summary(issued: &[Issued]) -> String {
-    if issued.is_empty() {
-        return "none due".to_owned();
-    }
-    let renewed = issued.iter().filter(|one| one.reason != pki::Reason::Missing).count();
-    format!("{} issued, {renewed} of them renewed", issued.len())
 }
 
 fn missing(organization: &str) -> LocalError {

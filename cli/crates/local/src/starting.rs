@@ -217,7 +217,10 @@ impl Runner {
         self.stop_others(keep).await
     }
 
-    async fn stop_others(&mut self, keep: impl Fn(&str) -> bool) -> Result<(), LocalError> {
+    pub(super) async fn stop_others(
+        &mut self,
+        keep: impl Fn(&str) -> bool,
+    ) -> Result<(), LocalError> {
         let others: Vec<(String, ProcessId)> = self
             .state
             .processes

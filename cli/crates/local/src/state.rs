@@ -262,6 +262,11 @@ impl State {
     pub fn running_supervisor(&self) -> Option<Supervisor> {
         self.supervisor.filter(|supervisor| supervisor.process.is_running())
     }
+
+    /// Whether this process is the network's supervisor.
+    pub(super) fn is_supervised_here(&self) -> bool {
+        self.supervisor.map(|supervisor| supervisor.process) == ProcessId::current()
+    }
 }
 
 /// Removes the processes and programs from a record that belong to the directory it was copied from.

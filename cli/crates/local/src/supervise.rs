@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use tokio::time::{Instant, sleep};
 use weft_base::{Backoff, Restarts};
 use weft_model::text::report;
@@ -19,16 +20,21 @@ use super::layout::Layout;
 use super::lock::Lock;
 use super::logs;
 use super::manifest::read_manifest;
+use super::owners::{own_organizations, shares_a_channel};
 use super::process::{ProcessId, Program};
 use super::programs::{self, LOOK, STOP_PATIENCE};
 use super::progress::{Contracts, Progress, Silent};
 use super::runner::{Deploy, Runner, absolute};
 use super::starting::stop_all;
 use super::state::{Started, State, Supervisor};
+use super::turns::Turns;
+use super::wait::unless;
 use super::watch::Watch;
 
 /// How often certificates are checked, unless they are renewed at shorter notice.
 const RENEWAL: Duration = Duration::from_secs(3600);
+/// Time for the lock to get free before a renewal or a rebuild is put off to the next round.
+const LOCK_PATIENCE: Duration = Duration::from_secs(1);
 /// Pauses before a program that keeps exiting is restarted.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
@@ -41,9 +47,9 @@ pub enum End {
     TakenOver,
 }
 
-/// Restarts ended and hung programs, renews certificates and keeps logs bounded, until `weft down` stops
-/// the network, another `weft` takes over, or this future is dropped. With `watch`, contracts whose
-/// sources change are restarted, or built again.
+/// Restarts ended and hung programs, renews certificates, keeps logs bounded and takes turns on shared
+/// channels, until `weft down` stops the network, another `weft` takes over, or this future is
+/// dropped. With `watch`, contracts whose sources change are restarted, or built again.
 ///
 /// Each round reads the folder again, so that another `weft up` may change the network at any time;
 /// this one waits meanwhile.
@@ -58,7 +64,7 @@ pub async fn supervise(
 ) -> Result<End, LocalError> {
     let layout = Layout::new(absolute(folder)?);
     // The command that started this process records it first.
-    drop(Lock::take(&layout)?);
+    drop(Lock::take_last(&layout, Duration::MAX).await?);
     let mut supervision = Supervision {
         renewal: Renewal::from_now(&layout),
         layout,
@@ -67,6 +73,7 @@ pub async fn supervise(
         pauses: BTreeMap::new(),
         hangs: HangWatch::default(),
         watch: watch.then(Watch::default),
+        turns: Turns::default(),
     };
     loop {
         match supervision.look().await {
@@ -115,7 +122,7 @@ impl Renewal {
     fn from_now(layout: &Layout) -> Renewal {
         let network = read_manifest(&[layout.manifest()]).map(|read| read.network).ok();
         let notices = network.iter().flat_map(|network| {
-            let members = network.organizations.iter().map(|one| one.certificates.renew_before);
+            let members = own_organizations(network).map(|one| one.certificates.renew_before);
             members.chain([network.ordering.certificates.renew_before])
         });
         // Three tries before a certificate expires.
@@ -138,12 +145,13 @@ struct Supervision<'a> {
     /// `None` when contracts are not watched.
     watch: Option<Watch>,
     renewal: Renewal,
+    turns: Turns,
 }
 
 impl Supervision<'_> {
     async fn look(&mut self) -> Result<Option<End>, LocalError> {
         let state = match State::load(&self.layout)? {
-            Some(state) if is_ours(&state) => state,
+            Some(state) if state.is_supervised_here() => state,
             Some(state) if state.running_supervisor().is_some() => return Ok(Some(End::TakenOver)),
             _ => return Ok(Some(End::Stopped)),
         };
@@ -168,11 +176,32 @@ impl Supervision<'_> {
                 self.mend(key, process, started).await;
             }
         }
-        if self.renewal.is_due(clock::now()) {
-            self.renewal = Renewal::from_now(&self.layout);
-            self.renew().await;
+        if self.renewal.is_due(clock::now()) || self.turns.needs_run(&state) {
+            self.renew(&state).await;
+        }
+        if self.turns.is_due(&self.layout) {
+            self.take_turn().await?;
         }
         Ok(None)
+    }
+
+    /// Takes a turn on the shared channels. Another owner's node may keep it waiting, so it ends when
+    /// a program is to be restarted.
+    async fn take_turn(&mut self) -> Result<(), LocalError> {
+        let Some(state) = State::load(&self.layout)? else { return Ok(()) };
+        let mut running = Vec::new();
+        let mut restarts = Vec::new();
+        for key in state.programs.keys() {
+            let process = state.processes.get(key).copied().filter(|process| process.is_running());
+            match (process, self.pauses.get(key)) {
+                (Some(process), _) => running.push(process),
+                (None, Some(pause)) if !pause.over => restarts.push(pause.began + pause.length),
+                (None, _) => return Ok(()),
+            }
+        }
+        let interruption = restart_due(running, restarts.into_iter().min());
+        self.turns.take(&self.layout, self.weft, &self.progress, interruption).boxed().await;
+        Ok(())
     }
 
     /// Stops the contracts on which a peer has given up. They are restarted like any that has ended.
@@ -203,15 +232,23 @@ impl Supervision<'_> {
     }
 
     async fn rebuild(&self, contract: &str) -> Result<(), LocalError> {
-        let mut runner = self.runner()?;
+        let mut runner = self.runner().await?;
         runner.deploy = Deploy::Only(contract.to_owned());
         runner.progress = Arc::new(Contracts(self.progress.clone()));
         runner.bring_up().await.map(drop)
     }
 
     /// A run of the manifest that was last brought up.
-    fn runner(&self) -> Result<Runner, LocalError> {
-        Runner::amend(self.layout.root(), self.weft, Arc::new(Silent), |_, _| Ok(()))
+    async fn runner(&self) -> Result<Runner, LocalError> {
+        let lock = Lock::take_last(&self.layout, LOCK_PATIENCE).await?;
+        let read = read_manifest(&[self.layout.manifest()])?;
+        let mut runner = Runner::recorded(&self.layout, &read, self.weft, Arc::new(Silent))?;
+        // The command that had the lock may have stopped the network.
+        if !runner.state.is_supervised_here() {
+            return Err(LocalError::Locked { folder: self.layout.root().to_owned() });
+        }
+        runner.takes_turns = shares_a_channel(&self.layout, &runner.network);
+        runner.reopen(lock)
     }
 
     /// Starts a program again that has ended, when its pause is over.
@@ -258,7 +295,7 @@ impl Supervision<'_> {
         seen: Option<ProcessId>,
     ) -> Result<Option<(Lock, State)>, LocalError> {
         let lock = Lock::take_now(&self.layout)?;
-        let state = State::load(&self.layout)?.filter(is_ours);
+        let state = State::load(&self.layout)?.filter(State::is_supervised_here);
         let state = state.filter(|state| state.processes.get(key).copied() == seen);
         Ok(state.map(|state| (lock, state)))
     }
@@ -283,18 +320,35 @@ impl Supervision<'_> {
         programs::start(&self.layout, &mut state, key, started.program).await
     }
 
-    /// Runs `weft up` again: it renews certificates, also in the channels' configs.
-    async fn renew(&self) {
-        let renewed = async { self.runner()?.bring_up().await };
-        if let Err(error) = renewed.await {
-            self.progress.note(&report(&error));
+    /// Runs `weft up` again: it renews certificates, also in the channels' configs, and does what a
+    /// turn cannot. It gives way to a command, and then stays due.
+    async fn renew(&mut self, state: &State) {
+        let renewal = Renewal::from_now(&self.layout);
+        let renewed = unless(self.bring_up().boxed(), Lock::wanted(&self.layout)).await;
+        match renewed {
+            None | Some(Err(LocalError::Locked { .. })) => return,
+            Some(Err(error)) => self.progress.note(&report(&error)),
+            Some(Ok(())) => {}
         }
+        self.renewal = renewal;
+        self.turns.record_run(state);
+    }
+
+    async fn bring_up(&self) -> Result<(), LocalError> {
+        let mut runner = self.runner().await?;
+        runner.bring_up().await.map(drop)
     }
 }
 
-/// Whether this process is the network's supervisor.
-fn is_ours(state: &State) -> bool {
-    state.supervisor.map(|supervisor| supervisor.process) == ProcessId::current()
+/// Ends when one of the `running` processes has ended, or at the time of the next `restart`.
+async fn restart_due(running: Vec<ProcessId>, restart: Option<Instant>) {
+    loop {
+        sleep(LOOK).await;
+        let has_ended = running.iter().any(|process| !process.is_running());
+        if has_ended || restart.is_some_and(|due| Instant::now() >= due) {
+            return;
+        }
+    }
 }
 
 /// Leaves a process that looks after the running network in `folder`, in place of an earlier one.
@@ -459,6 +513,7 @@ mod tests {
             hangs: HangWatch::default(),
             watch: None,
             renewal: Renewal::from_now(&layout),
+            turns: Turns::default(),
         };
 
         let lock = Lock::take(&layout).unwrap();
@@ -506,6 +561,7 @@ mod tests {
             pauses: BTreeMap::new(),
             hangs: HangWatch::default(),
             watch: None,
+            turns: Turns::default(),
         };
         supervision.look().await.unwrap();
         assert!(!certificate.exists());

@@ -79,6 +79,18 @@ impl Patience {
     }
 }
 
+/// The result of `work`; `None` if `interruption` comes first, which drops it.
+pub async fn unless<T>(
+    work: impl Future<Output = T>,
+    interruption: impl Future<Output = ()>,
+) -> Option<T> {
+    tokio::select! {
+        biased;
+        done = work => Some(done),
+        () = interruption => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

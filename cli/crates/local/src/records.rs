@@ -1,0 +1,153 @@
+//! What the manifest said of a channel or a chaincode when it was last compared with the ledger. That
+//! tells an edit, which proposes, from a manifest that merely lags.
+//!
+//! The records have files of their own, because released programs refuse unknown fields in
+//! `state.json`.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use weft_api::ManifestRecord;
+use weft_types::ChannelId;
+
+use super::files::{self, FileError};
+use super::layout::Layout;
+
+/// The record of a channel; `None` if there is none that can be read.
+pub fn channel(layout: &Layout, channel: &ChannelId) -> Option<ManifestRecord> {
+    RecordFile::of_channel(layout, channel).ok()?.stored.manifest
+}
+
+/// The same of a chaincode, by its name on the channel.
+pub fn chaincode(layout: &Layout, channel: &ChannelId, name: &str) -> Option<ManifestRecord> {
+    RecordFile::of_chaincode(layout, channel, name).ok()?.stored.manifest
+}
+
+/// The content of a record's file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(super) struct Stored {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) manifest: Option<ManifestRecord>,
+    /// Ids of a chaincode's packages that are ready to take over, by the names that the state has.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) next_packages: BTreeMap<String, String>,
+    /// Whether another member runs other code under the chaincode's definition.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) code_differs: bool,
+}
+
+/// A record's file, which may not exist yet. Only the holder of the lock updates it.
+pub(super) struct RecordFile {
+    path: PathBuf,
+    pub(super) stored: Stored,
+}
+
+impl RecordFile {
+    pub(super) fn of_channel(layout: &Layout, channel: &ChannelId) -> Result<Self, FileError> {
+        Self::read(layout.records(channel).join("channel.json"))
+    }
+
+    pub(super) fn of_chaincode(
+        layout: &Layout,
+        channel: &ChannelId,
+        name: &str,
+    ) -> Result<Self, FileError> {
+        Self::read(layout.records(channel).join(format!("chaincode.{name}.json")))
+    }
+
+    fn read(path: PathBuf) -> Result<Self, FileError> {
+        let stored = match files::read(&path)? {
+            Some(json) => serde_json::from_slice(&json)
+                .map_err(|error| invalid("read the record", &path, error))?,
+            None => Stored::default(),
+        };
+        Ok(RecordFile { path, stored })
+    }
+
+    /// Writes the file only if `change` changes it.
+    pub(super) fn update(&mut self, change: impl FnOnce(&mut Stored)) -> Result<(), FileError> {
+        let mut next = self.stored.clone();
+        change(&mut next);
+        if next == self.stored {
+            return Ok(());
+        }
+        let json = serde_json::to_vec_pretty(&next)
+            .map_err(|error| invalid("write the record", &self.path, error))?;
+        files::write(&self.path, &json)?;
+        self.stored = next;
+        Ok(())
+    }
+}
+
+fn invalid(action: &'static str, path: &Path, error: serde_json::Error) -> FileError {
+    let source = io::Error::new(io::ErrorKind::InvalidData, error);
+    FileError { action, path: path.to_owned(), source }
+}
+
+/// The `last` record with the settings whose values the manifest has changed since, as `reviewed` has
+/// them. That review may be of an outdated config, which must not close an edit that is pending.
+pub(super) fn with_edits(
+    last: Option<&ManifestRecord>,
+    reviewed: ManifestRecord,
+) -> ManifestRecord {
+    let Some(last) = last else { return reviewed };
+    let mut items = reviewed.items;
+    for (name, item) in &last.items {
+        let seen = items.get(name).map_or("", |present| present.seen.as_str());
+        if seen == item.seen {
+            items.insert(name.clone(), item.clone());
+        }
+    }
+    let shared = last.shared || reviewed.shared;
+    ManifestRecord { shared, items, rejections: last.rejections.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_api::{PendingEdit, RecordedItem};
+
+    use super::*;
+
+    /// Each item has a name, a value, and whether that is a pending edit.
+    fn record(items: &[(&str, &str, bool)]) -> ManifestRecord {
+        let mut record = ManifestRecord { shared: true, ..ManifestRecord::default() };
+        for &(name, seen, is_pending) in items {
+            let pending = is_pending.then(PendingEdit::default);
+            record.items.insert(name.to_owned(), RecordedItem { seen: seen.to_owned(), pending });
+        }
+        record
+    }
+
+    #[test]
+    fn a_record_is_read_back_and_a_damaged_one_is_not_overwritten() {
+        let directory = tempfile::tempdir().unwrap();
+        let layout = Layout::new(directory.path().to_owned());
+        let id = ChannelId::new("supply").unwrap();
+        let mut file = RecordFile::of_chaincode(&layout, &id, "channel").unwrap();
+        file.update(|_| {}).unwrap();
+        assert!(!layout.channels().exists());
+
+        let written = record(&[("definition", "a", true)]);
+        file.update(|stored| stored.manifest = Some(written.clone())).unwrap();
+        assert_eq!(chaincode(&layout, &id, "channel"), Some(written));
+        assert_eq!(channel(&layout, &id), None);
+
+        std::fs::write(&file.path, "{").unwrap();
+        let error = RecordFile::of_chaincode(&layout, &id, "channel").err().unwrap();
+        assert!(error.to_string().ends_with("supply.records/chaincode.channel.json"), "{error}");
+    }
+
+    #[test]
+    fn an_outdated_review_adds_edits_and_closes_none() {
+        let last = record(&[("batch", "a", true), ("member/B", "", true), ("seats", "1", false)]);
+        let mut reviewed = record(&[("batch", "a", false), ("seats", "2", true)]);
+        reviewed.rejections.push("an id".to_owned());
+        let expected =
+            record(&[("batch", "a", true), ("member/B", "", true), ("seats", "2", true)]);
+        assert_eq!(with_edits(Some(&last), reviewed.clone()), expected);
+        assert_eq!(with_edits(None, reviewed.clone()), reviewed);
+    }
+}
