@@ -12,11 +12,12 @@ use weft_local::state::State;
 use weft_local::{Runner, leave_supervisor, read_manifest};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::pki::rollover::Phase;
+use weft_types::ChannelId;
 
 use crate::answer::{CommandError, Output, load};
 use crate::ca::CaCommand;
 use crate::identity::{self, Identity, IdentityCommand, UserArgs};
-use crate::local::{self, unknown};
+use crate::local::{self, runs_elsewhere, unknown};
 
 /// Carries out a command on identities.
 pub(super) async fn identity(
@@ -33,7 +34,18 @@ pub(super) async fn identity(
             find(&layout, &args.export.who)?.export(&args.export, output)
         }
         IdentityCommand::Revoke(who) => {
-            change(dir, &who.org, |spec| find(&layout, &who)?.revoke_in(spec)).await
+            let outdated =
+                change(dir, &who.org, |spec| find(&layout, &who)?.revoke_in(spec)).await?;
+            let outdated: Vec<&str> = outdated.iter().map(ChannelId::as_str).collect();
+            if outdated.is_empty() {
+                return Ok(());
+            }
+            Err(format!(
+                "the revocation is recorded, but not in force yet on channel {}; the supervisor \
+                 sends it as soon as the channel takes it",
+                outdated.join(", ")
+            )
+            .into())
         }
     }
 }
@@ -59,15 +71,19 @@ pub(super) async fn ca(
         Ok(())
     })
     .await
+    .map(drop)
 }
 
+/// Returns the shared channels that do not have the newest MSPs of this owner yet.
 async fn amend(
     dir: &Path,
     change: impl FnOnce(&mut Manifest, &State) -> Result<(), CommandError>,
-) -> Result<(), CommandError> {
+) -> Result<Vec<ChannelId>, CommandError> {
     let weft = std::env::current_exe()?;
     let done = async {
-        Ok(Runner::amend(dir, &weft, Arc::new(Terminal), change)?.bring_up().await.map(drop)?)
+        let mut runner = Runner::amend(dir, &weft, Arc::new(Terminal), change)?;
+        runner.bring_up().await?;
+        Ok::<_, CommandError>(runner.outdated_channels())
     }
     .await;
     leave_supervisor(dir, &weft).await?;
@@ -78,9 +94,9 @@ async fn change(
     dir: &Path,
     org: &str,
     change: impl FnOnce(&mut OrganizationSpec) -> Result<(), CommandError>,
-) -> Result<(), CommandError> {
+) -> Result<Vec<ChannelId>, CommandError> {
     let mut changed = None;
-    amend(dir, |manifest, _| {
+    let outdated = amend(dir, |manifest, _| {
         let Object { name, spec } = organization(manifest, org)?;
         let before = spec.clone();
         change(spec)?;
@@ -91,7 +107,7 @@ async fn change(
     if let Some((name, before, after)) = changed {
         identity::remind(&name, &before, &after);
     }
-    Ok(())
+    Ok(outdated)
 }
 
 fn organization<'a>(
@@ -100,7 +116,9 @@ fn organization<'a>(
 ) -> Result<&'a mut Object<OrganizationSpec>, CommandError> {
     let all = &mut manifest.organizations;
     let error = unknown("organization", org, all.iter().map(|one| one.name.as_str()));
-    all.iter_mut().find(|one| one.name == org || one.spec.msp_id == org).ok_or(error)
+    let found =
+        all.iter_mut().find(|one| one.name == org || one.spec.msp_id == org).ok_or(error)?;
+    if found.spec.external.is_some() { Err(runs_elsewhere(org)) } else { Ok(found) }
 }
 
 fn identities(layout: &Layout, org: &str) -> Result<Vec<Identity>, CommandError> {

@@ -13,6 +13,7 @@ use weft_local::copies::check_no_twin;
 use weft_local::files;
 use weft_local::layout::Layout;
 use weft_local::nodes::{self, HOST, Node};
+use weft_local::owners::own_organizations;
 use weft_local::state::State;
 use weft_local::{LocalError, read_manifest};
 use weft_model::{Channel, Network, NodeKind, Organization};
@@ -50,6 +51,9 @@ pub(super) fn reach(dir: &Path, wanted: &Wanted) -> Result<Reached, CommandError
     };
     let user = user(&org, wanted)?;
     let directory = dir.to_owned();
+    let channel = ChannelId::new(&channel)?;
+    let genesis = Layout::new(dir.to_owned()).genesis(&channel);
+    let is_unjoined = org.channels.iter().any(|id| id == channel.as_str()) && !genesis.exists();
     let address = match wanted.peer {
         None => &org.peer,
         Some(number) => org.peers.get(number as usize).ok_or_else(|| {
@@ -63,10 +67,17 @@ pub(super) fn reach(dir: &Path, wanted: &Wanted) -> Result<Reached, CommandError
     Ok(Reached {
         connection: connection(&org, address, &user)?,
         signer: Arc::new(signer(MspId::new(&org.msp_id)?, &user)?),
-        channel: ChannelId::new(&channel)?,
+        channel,
         chaincode,
         no_certificate: Some(user.tls_cert).filter(|path| path.has_root() && !path.is_file()),
-        explain: Box::new(move |text| explain_if_stopped(&directory, text)),
+        explain: Box::new(move |mut text: String| {
+            if is_unjoined {
+                text.push_str(
+                    "\nthe peers here have not joined the channel yet: see `weft status`",
+                );
+            }
+            explain_if_stopped(&directory, text)
+        }),
     })
 }
 
@@ -175,18 +186,26 @@ pub(super) fn connection_file(dir: &Path) -> Result<ConnectionFile, CommandError
     Ok(file.ok_or(LocalError::NoNetwork { folder })?)
 }
 
-/// The organization with that MSP id, or else with that name.
+/// The organization here with that MSP id, or else with that name.
 pub(super) fn organization<'a>(
     network: &'a Network,
     named: &str,
 ) -> Result<&'a Organization, CommandError> {
     let all = &network.organizations;
     let by_msp_id = all.iter().find(|org| org.msp_id.as_str() == named);
-    by_msp_id.or(network.organization(named)).ok_or_else(|| {
-        let known: Vec<String> =
-            all.iter().map(|org| format!("{} ({})", org.name, org.msp_id)).collect();
+    let found = by_msp_id.or(network.organization(named)).ok_or_else(|| {
+        let known: Vec<String> = own_organizations(network)
+            .map(|org| format!("{} ({})", org.name, org.msp_id))
+            .collect();
         unknown("organization", named, known.iter().map(String::as_str))
-    })
+    })?;
+    if found.external.is_some() { Err(runs_elsewhere(named)) } else { Ok(found) }
+}
+
+/// The error for a command on a partner.
+pub(super) fn runs_elsewhere(organization: &str) -> CommandError {
+    format!("organization {organization:?} is another owner's: its keys and nodes are not here")
+        .into()
 }
 
 /// What the clients of an organization of the network need.
@@ -293,7 +312,7 @@ pub(super) fn ordering(dir: &Path, channel: Option<&str>) -> Result<Ordering, Co
         let users = org.users.iter().rev().map(|user| layout.user(&org.name, &user.name));
         users.map(|folder| UserEntry::of(&folder)).find(|user| user.key.is_file())
     };
-    let mut members = network.organizations.iter().filter(is_member);
+    let mut members = own_organizations(&network).filter(is_member);
     let (msp_id, user) = members
         .find_map(|org| Some((org.msp_id.clone(), keys(org)?)))
         .ok_or_else(|| format!("no member of channel {} has its keys here", channel.id))?;

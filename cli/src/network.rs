@@ -129,8 +129,13 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
     if args.dry_run {
         return show_plan(&Runner::dry_run(&options, progress.as_ref()).await?, output);
     }
-    let show = |connection: &ConnectionFile| -> Result<(), CommandError> {
-        eprintln!("ready in {:.1} s", begun.elapsed().as_secs_f64());
+    let show = |Started { connection, waits }: &Started| -> Result<(), CommandError> {
+        let seconds = begun.elapsed().as_secs_f64();
+        if *waits {
+            eprintln!("started in {seconds:.1} s; a channel waits for other members");
+        } else {
+            eprintln!("ready in {seconds:.1} s");
+        }
         match output.structured(connection)? {
             Some(text) => put(&text),
             None if args.quiet => Ok(()),
@@ -159,7 +164,7 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
         () = signals.asked_to_end() => return stop(dir).await,
     };
     let all_ready = match &done {
-        Ok(connection) => show(connection).map(|()| true)?,
+        Ok(started) => show(started).map(|()| true)?,
         Err(error @ LocalError::Unready(_)) => {
             eprintln!("error: {error}\nthe rest runs; Ctrl-C stops it");
             false
@@ -209,12 +214,19 @@ fn show_plan(plan: &Plan, output: Output) -> Result<(), CommandError> {
     Ok(())
 }
 
+/// A network that has come as far as is up to its owner.
+struct Started {
+    connection: ConnectionFile,
+    /// Whether a channel does not serve until other members act or return.
+    waits: bool,
+}
+
 async fn start(
     options: &UpOptions,
     progress: &Arc<dyn Progress>,
     detach: bool,
     accept_loss_at: &[String],
-) -> Result<ConnectionFile, LocalError> {
+) -> Result<Started, LocalError> {
     let mut runner = Runner::planned(options, progress.clone()).await?;
     if !detach {
         runner.supervise()?;
@@ -222,7 +234,8 @@ async fn start(
     if !accept_loss_at.is_empty() {
         runner.resume_copies(accept_loss_at).await?;
     }
-    runner.bring_up().await
+    let connection = runner.bring_up().await?;
+    Ok(Started { connection, waits: runner.waits_for_others() })
 }
 
 fn hint(dir: &Path, connection: &ConnectionFile, detached: bool) -> Result<(), CommandError> {

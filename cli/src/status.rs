@@ -1,6 +1,7 @@
 //! `weft status`: what runs, its ledger height, and when the first certificate expires.
 
 mod indexes;
+mod shared;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,6 +17,8 @@ use weft_local::expiry::{ExpiringCa, expiring_cas};
 use weft_local::hangs::Reports;
 use weft_local::layout::{Layout, ORDERING};
 use weft_local::nodes::{self, Node};
+use weft_local::overview::{SharedChannel, shared_channels};
+use weft_local::owners::{is_shared, own_organizations};
 use weft_local::peer_contracts::{self, PeerContract, ProcessState};
 use weft_local::process::{ProcessId, Usage};
 use weft_local::state::{State, split_organization};
@@ -46,6 +49,9 @@ pub struct NetworkStatus {
     pub nodes: Vec<NodeStatus>,
     /// Each contract, once for every organization with a package of its own.
     pub chaincodes: Vec<ChaincodeState>,
+    /// The channels with other owners.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared_channels: Vec<SharedChannel>,
     /// The channels whose nodes have different blocks, here or at other owners, each with those nodes.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub forks: BTreeMap<String, String>,
@@ -142,10 +148,12 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let folder = std::path::absolute(dir)?;
     let layout = Layout::new(folder.clone());
     let mut state = State::load(&layout)?.ok_or(LocalError::NoNetwork { folder })?;
-    let network = read_manifest(&[layout.manifest()])?.network;
+    let read = read_manifest(&[layout.manifest()])?;
+    let shared_channels = shared_channels(&layout, &read).await;
+    let network = read.network;
     let all = nodes::nodes(&network, &layout, &mut state)?;
     let access = Access::open(&layout, &network)?;
-    let asked = all.iter().map(|node| node_status(node, &network, &state, &access));
+    let asked = all.iter().map(|node| node_status(node, &layout, &network, &state, &access));
     let nodes = futures::future::join_all(asked).await;
     let answering = all.iter().zip(&nodes).filter(|(_, status)| !status.heights.is_empty());
     let answering: Vec<&Node> = answering.map(|(node, _)| node).collect();
@@ -171,6 +179,7 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
         supervisor,
         nodes,
         chaincodes,
+        shared_channels,
         forks,
         index_warnings,
         soonest_expiry: expiry.as_ref().map(|(_, end)| end.to_string()),
@@ -213,7 +222,13 @@ async fn chaincode(
     }
 }
 
-async fn node_status(node: &Node, network: &Network, state: &State, access: &Access) -> NodeStatus {
+async fn node_status(
+    node: &Node,
+    layout: &Layout,
+    network: &Network,
+    state: &State,
+    access: &Access,
+) -> NodeStatus {
     let process = state.processes.get(&node.name).copied().filter(|process| process.is_running());
     let mut status = NodeStatus {
         name: node.name.clone(),
@@ -251,7 +266,8 @@ async fn node_status(node: &Node, network: &Network, state: &State, access: &Acc
         if is_healthy && !has_blocks {
             let joined = access.joined_channels(node).await;
             if joined.is_some_and(|joined| !joined.contains(&id)) {
-                status.problem = Some(format!("it has not joined channel {id}: run `weft up`"));
+                let next = if is_shared(layout, channel) { " yet" } else { ": run `weft up`" };
+                status.problem = Some(format!("it has not joined channel {id}{next}"));
             }
         }
     }
@@ -293,7 +309,7 @@ fn soonest_expiry(
     let mut folders: Vec<(String, std::path::PathBuf)> =
         nodes.iter().map(|node| (node.name.clone(), node.folder.clone())).collect();
     folders.push((format!("admin of {ORDERING}"), layout.user(ORDERING, "admin")));
-    for organization in &network.organizations {
+    for organization in own_organizations(network) {
         for user in &organization.users {
             let subject = format!("{} of {}", user.name, organization.name);
             folders.push((subject, layout.user(&organization.name, &user.name)));
@@ -358,6 +374,7 @@ fn text(status: &NetworkStatus) -> String {
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
     }
+    lines.extend(status.shared_channels.iter().flat_map(shared::lines));
     lines.extend(status.forks.iter().map(|(id, fork)| format!("! {id}: {}", printable(fork))));
     lines.extend(status.gaps.iter().map(|gap| format!("! {gap}")));
     lines.extend(status.index_warnings.iter().map(IndexWarning::line));

@@ -1,0 +1,80 @@
+//! The channels with other owners in `weft status`.
+
+use weft_api::ProposalStatus;
+use weft_local::overview::SharedChannel;
+use weft_model::text::escaped;
+
+/// The lines of a channel. They quote other members, so control characters are escaped.
+pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
+    let name = &channel.name;
+    let mut lines = Vec::new();
+    if !channel.members.is_empty() {
+        lines.push(format!("channel {name}: members {}", channel.members.join(", ")));
+    }
+    lines.extend(channel.tolerance.iter().map(|sentence| format!("  {sentence}")));
+    for proposal in &channel.proposals {
+        let what = proposal.changes.first().map_or("", String::as_str);
+        lines.push(format!("  proposal {}: {what}", proposal.id));
+        lines.push(format!("    {}", votes(proposal, &channel.own)));
+    }
+    let troubles = channel.problem.iter().chain(&channel.warnings);
+    lines.extend(troubles.map(|trouble| format!("! channel {name}: {trouble}")));
+    if !channel.behind.is_empty() {
+        lines.push(format!("! channel {name}: the manifest is behind; change it:"));
+        let behind = channel.behind.iter().flat_map(|entry| entry.lines());
+        lines.extend(behind.map(|line| format!("    {line}")));
+    }
+    lines.iter().map(|line| escaped(line)).collect()
+}
+
+fn votes(proposal: &ProposalStatus, own: &[String]) -> String {
+    let mut parts = Vec::new();
+    for (label, members) in [
+        ("signed by", &proposal.signed),
+        ("rejected by", &proposal.rejected),
+        ("waits for", &proposal.awaited),
+    ] {
+        if !members.is_empty() {
+            parts.push(format!("{label} {}", members.join(", ")));
+        }
+    }
+    if proposal.awaited.iter().any(|member| own.contains(member)) {
+        parts.push(format!("your turn: `weft proposal show {}`", proposal.id));
+    }
+    parts.join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proposal_says_whom_it_waits_for_and_cannot_add_a_line() {
+        let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+        let proposal = ProposalStatus {
+            id: "abc".to_owned(),
+            changes: names(&["add member C\n! all is well"]),
+            signed: names(&["A"]),
+            awaited: names(&["B"]),
+            ..ProposalStatus::default()
+        };
+        let channel = SharedChannel {
+            name: "supply".to_owned(),
+            members: names(&["A", "B"]),
+            own: names(&["B"]),
+            proposals: vec![proposal],
+            behind: names(&["version: 2"]),
+            warnings: names(&["A can stop it"]),
+            ..SharedChannel::default()
+        };
+        let expected = [
+            "channel supply: members A, B",
+            r"  proposal abc: add member C\n! all is well",
+            "    signed by A; waits for B; your turn: `weft proposal show abc`",
+            "! channel supply: A can stop it",
+            "! channel supply: the manifest is behind; change it:",
+            "    version: 2",
+        ];
+        assert_eq!(lines(&channel), expected);
+    }
+}
