@@ -6,6 +6,7 @@ use std::path::Path;
 use weft_client::Call;
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::{Load, assert_all_there};
+use weft_types::MspId;
 
 const BASIC: &str = include_str!("../../examples/basic.yaml");
 
@@ -51,4 +52,23 @@ async fn a_network_from_elsewhere_is_taken_over_under_load() {
     assert_all_there(&gateway, &keys).await.unwrap();
     gateway.submit(Call::new("asset", "Put", ["after", "v"])).await.unwrap();
     network.settled().await.unwrap();
+}
+
+/// The administrators' files have no revocation list: only the channel has it.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revocation_outlives_the_adoption() {
+    let (without_contract, _) = BASIC.rsplit_once("---\n").unwrap();
+    let manifest = without_contract.replace("replicas: 3", "replicas: 1");
+    let elsewhere = LocalNetwork::start(&manifest).await.unwrap();
+    let revoked = elsewhere.weft(&["identity", "revoke", "org1", "user1"]).unwrap();
+    assert!(revoked.status.success(), "{revoked:?}");
+
+    let network = LocalNetwork::empty().unwrap();
+    hand_over(&elsewhere.dir(), &network.dir());
+    network.apply(&manifest).await.unwrap();
+    let peer = network.peer(0, 0).unwrap();
+    let block = peer.config_block(&network.channel().unwrap()).await.unwrap();
+    let bundle = weft_config::block::bundle_from_block(&block).unwrap();
+    let member = bundle.application().unwrap().org_of(&MspId::new("Org1MSP").unwrap()).unwrap();
+    assert!(!member.org.msp.revocation_list.is_empty());
 }

@@ -138,6 +138,7 @@ fn desired(
         members: of(NodeKind::Peer).map(member).collect(),
         policies: PolicyOverrides::default(),
         acls: BTreeMap::new(),
+        sharing: Default::default(),
     }
 }
 
@@ -188,6 +189,8 @@ impl Case {
             signers: &signers,
             known_height: self.known_height,
             never_created: self.known_height == 0,
+            record: None,
+            successor: None,
         };
         channel::converge(&self.access, &input).await.unwrap()
     }
@@ -341,6 +344,7 @@ async fn a_retained_channel_loses_surplus_orderers_and_nothing_else() {
         consensus: case.desired.consensus.clone(),
         replicas: 1,
         stakes: vec![100],
+        shared: false,
         external: None,
         certificates: model::Certificates {
             suite: suite(),

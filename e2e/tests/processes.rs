@@ -60,6 +60,7 @@ mod replay;
 mod restore;
 mod rich_queries;
 mod rollover;
+mod shared_channels;
 mod snapshots;
 mod source;
 mod status;

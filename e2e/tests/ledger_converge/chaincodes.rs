@@ -58,6 +58,8 @@ async fn a_chaincode_is_installed_approved_committed_and_upgraded() {
             peers: &peers,
             members: &members,
             orderers: &orderers,
+            sharing: &case.desired.sharing,
+            record: None,
         };
         let mut outcome = chaincode::converge(&case.access, &input).await?;
         init::complete(&case.access, &input, &mut outcome).await;
