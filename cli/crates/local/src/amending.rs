@@ -65,6 +65,10 @@ impl Runner {
         let mut runner = Self::recorded(&layout, &read, weft, progress)?;
         runner.lock = Some(lock);
         runner.record_manifest()?;
+        // The first admission makes a channel shared: from now on a copy of an orderer must be noticed.
+        if runner.nodes.iter().all(|node| runner.is_running(&node.name)) {
+            runner.resume_copies(&[]).await?;
+        }
         if runner.state.running_supervisor().is_none() {
             runner.note("no supervisor runs, so nothing follows this decision: run `weft up`");
         }

@@ -131,8 +131,13 @@ impl Runner {
             record: file.stored.manifest.as_ref(),
         };
         let outcome = weft_converge::chaincode::converge(access, &input).boxed().await?;
+        let mut record = outcome.record.clone();
+        // A peer that lags may show an own member that was just removed, as if it were another owner.
+        if let Some(record) = &mut record {
+            record.shared &= is_shared(&self.layout, channel);
+        }
         file.update(|stored| {
-            stored.manifest.clone_from(&outcome.record);
+            stored.manifest = record;
             stored.code_differs = !outcome.other_code.is_empty();
         })?;
         Ok(outcome)
