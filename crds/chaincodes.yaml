@@ -628,6 +628,52 @@ spec:
                 items:
                   type: string
                 type: array
+              record:
+                description: What the spec said when it was last read. It tells an edit from a spec that lags.
+                nullable: true
+                properties:
+                  items:
+                    additionalProperties:
+                      description: One shared setting in a record.
+                      properties:
+                        pending:
+                          description: Set while that value is an edit that the ledger does not have yet.
+                          nullable: true
+                          properties:
+                            base:
+                              default: ''
+                              description: A digest of the ledger's value that it replaces.
+                              type: string
+                            since:
+                              description: When it was made, in seconds since 1970.
+                              format: int64
+                              type: integer
+                            version:
+                              description: The latest version of the setting at which the ledger still had that value.
+                              format: int64
+                              minimum: 0.0
+                              type: integer
+                          required:
+                          - since
+                          - version
+                          type: object
+                        seen:
+                          default: ''
+                          description: A digest of the manifest's value; empty if it had none.
+                          type: string
+                      type: object
+                    default: {}
+                    description: The shared settings, by name.
+                    type: object
+                  rejections:
+                    description: The ids that `reject` named.
+                    items:
+                      type: string
+                    type: array
+                  shared:
+                    description: Whether the channel has ever had another owner.
+                    type: boolean
+                type: object
               sequence:
                 description: Sequence of the definition that is committed on the channel.
                 format: int64

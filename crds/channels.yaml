@@ -102,6 +102,61 @@ spec:
                 x-kubernetes-validations:
                 - message: the crypto suite of a channel cannot change
                   rule: self == oldSelf
+              decisions:
+                description: This owner's decisions about the members and about other owners' proposals, the latest last.
+                items:
+                  description: |-
+                    One decision of this owner. `weft proposal` and `weft member` add them. Set one of `approve`,
+                    `reject`, `admit`, `remove` and `carry`.
+                  properties:
+                    admit:
+                      description: Proposes to admit the newcomer who wrote this answer. Needs `at`.
+                      maxLength: 200000
+                      minLength: 1
+                      nullable: true
+                      type: string
+                    approve:
+                      description: Signs the proposal with this id.
+                      nullable: true
+                      pattern: ^[a-z2-7]{20}$
+                      type: string
+                    at:
+                      description: |-
+                        The version of the channel's list of members when this was decided. An old decision does not
+                        propose again.
+                      format: int64
+                      maximum: 4294967295.0
+                      minimum: 0.0
+                      nullable: true
+                      type: integer
+                    carry:
+                      description: |-
+                        Passes on a config update with its signatures, as `peer channel signconfigtx` leaves it, in
+                        base64. That approves nothing.
+                      maxLength: 200000
+                      minLength: 1
+                      nullable: true
+                      type: string
+                    reject:
+                      description: Rejects the proposal with this id, or withdraws it if it is this owner's.
+                      nullable: true
+                      pattern: ^[a-z2-7]{20}$
+                      type: string
+                    remove:
+                      description: Proposes to remove the member with this MSP id, and its orderers. Needs `at`.
+                      maxLength: 253
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                      type: string
+                  type: object
+                  x-kubernetes-validations:
+                  - message: set exactly one of approve, reject, admit, remove and carry
+                    rule: '[has(self.approve), has(self.reject), has(self.admit), has(self.remove), has(self.carry)].filter(x, x).size() == 1'
+                  - message: at must be set with admit and remove, and only then
+                    rule: has(self.at) == (has(self.admit) || has(self.remove))
+                maxItems: 100
+                type: array
               deletionPolicy:
                 default: Retain
                 description: What happens to the ledgers of this channel when this object is deleted.
@@ -109,6 +164,32 @@ spec:
                 - Retain
                 - Delete
                 type: string
+              invitation:
+                description: Set where another owner has founded the channel.
+                nullable: true
+                properties:
+                  genesisHash:
+                    description: Hash of the genesis block's header, hexadecimal. No other block is accepted.
+                    pattern: ^[0-9a-f]{64}$
+                    type: string
+                  orderers:
+                    description: '`host:port` of orderers to ask first. Later the channel''s config names them.'
+                    items:
+                      pattern: ^([A-Za-z0-9._-]+|\[[0-9a-fA-F:.]+\]):([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$
+                      type: string
+                    maxItems: 100
+                    minItems: 1
+                    type: array
+                  tlsRoots:
+                    description: The TLS CAs of those orderers, in PEM.
+                    maxLength: 200000
+                    minLength: 1
+                    type: string
+                required:
+                - genesisHash
+                - orderers
+                - tlsRoots
+                type: object
               networkRef:
                 description: Name of the LedgerNetwork, in the same namespace.
                 type: string
@@ -156,6 +237,11 @@ spec:
                       Set it only when all of the channel's Weft nodes know it. Unsetting it changes nothing.
                     type: boolean
                 type: object
+              standingConsent:
+                description: What this owner signs for other owners without being asked; nothing when absent.
+                enum:
+                - Consenters
+                type: string
             required:
             - networkRef
             - organizations
@@ -291,6 +377,97 @@ spec:
                   type: integer
                 default: {}
                 description: Ledger height by peer.
+                type: object
+              proposals:
+                description: 'The open proposals of all owners: at most 20, with long texts and lists cut short.'
+                items:
+                  description: An open proposal, as this owner has read it from the signed bytes.
+                  properties:
+                    awaited:
+                      default: []
+                      description: MSP ids of the organizations whose signature can help, and that have not decided.
+                      items:
+                        type: string
+                      type: array
+                    chaincode:
+                      description: The chaincode that it defines; absent for a change of the config.
+                      nullable: true
+                      type: string
+                    changes:
+                      default: []
+                      description: Everything that it changes, in words, the main thing first.
+                      items:
+                        type: string
+                      type: array
+                    id:
+                      description: The id by which it is approved or rejected.
+                      type: string
+                    proposers:
+                      default: []
+                      description: MSP ids of the organizations that propose it, or pass it on.
+                      items:
+                        type: string
+                      type: array
+                    rejected:
+                      description: MSP ids of the organizations that have rejected it.
+                      items:
+                        type: string
+                      type: array
+                    signed:
+                      default: []
+                      description: MSP ids of the organizations that have signed or approved it.
+                      items:
+                        type: string
+                      type: array
+                  required:
+                  - id
+                  type: object
+                type: array
+              record:
+                description: What the spec said when it was last read. It tells an edit from a spec that lags.
+                nullable: true
+                properties:
+                  items:
+                    additionalProperties:
+                      description: One shared setting in a record.
+                      properties:
+                        pending:
+                          description: Set while that value is an edit that the ledger does not have yet.
+                          nullable: true
+                          properties:
+                            base:
+                              default: ''
+                              description: A digest of the ledger's value that it replaces.
+                              type: string
+                            since:
+                              description: When it was made, in seconds since 1970.
+                              format: int64
+                              type: integer
+                            version:
+                              description: The latest version of the setting at which the ledger still had that value.
+                              format: int64
+                              minimum: 0.0
+                              type: integer
+                          required:
+                          - since
+                          - version
+                          type: object
+                        seen:
+                          default: ''
+                          description: A digest of the manifest's value; empty if it had none.
+                          type: string
+                      type: object
+                    default: {}
+                    description: The shared settings, by name.
+                    type: object
+                  rejections:
+                    description: The ids that `reject` named.
+                    items:
+                      type: string
+                    type: array
+                  shared:
+                    description: Whether the channel has ever had another owner.
+                    type: boolean
                 type: object
               term:
                 description: The engine's term.

@@ -182,6 +182,24 @@ spec:
                 default: {}
                 description: How nodes run, unless `ordering` or an organization says otherwise.
                 properties:
+                  address:
+                    description: |-
+                      The `host:port` at which other owners reach each node, such as `{name}.example.com:443` or
+                      `203.0.113.7:3005{index}`. `{name}` is the node's name, and `{index}` its number in the group,
+                      from 0. Channel configs and discovery announce it, and the node's TLS certificate names it. When
+                      absent, a node announces its Service, or `localhost` under `weft up`.
+                    maxLength: 260
+                    nullable: true
+                    pattern: ^(([a-z0-9.-]|[{]name[}]|[{]index[}])+|\[([0-9a-f:.]|[{]index[}])+\]):([0-9]|[{]index[}])+$
+                    type: string
+                  addressByIndex:
+                    description: The addresses of the group's nodes one by one, from node 0. Further nodes take `address`.
+                    items:
+                      maxLength: 260
+                      pattern: ^(([a-z0-9.-]|[{]name[}]|[{]index[}])+|\[([0-9a-f:.]|[{]index[}])+\]):([0-9]|[{]index[}])+$
+                      type: string
+                    maxItems: 50
+                    type: array
                   config:
                     additionalProperties:
                       type: string
@@ -391,7 +409,8 @@ spec:
                       perNode:
                         description: |-
                           Whether each node also has such a Service for itself, by which callers from outside dial the
-                          nodes one by one. For `NodePort` and `LoadBalancer`.
+                          nodes one by one. For `NodePort` and `LoadBalancer`. The port of a node's `address` becomes its
+                          node port, or a port of its load balancer.
                         type: boolean
                       type:
                         default: ClusterIP
@@ -780,11 +799,8 @@ spec:
                     - Paxos
                     - ProofOfWork
                     type: string
-                    x-kubernetes-validations:
-                    - message: the consensus type can change only between BFT and ProofOfStake
-                      rule: self == oldSelf || [self, oldSelf].all(one, one in ['BFT', 'ProofOfStake'])
                   external:
-                    description: Set where another owner runs the orderers and manages the channels' configs.
+                    description: Set where another owner runs the orderers, and its bundle is here. For clusters only.
                     nullable: true
                     properties:
                       bundleRef:
@@ -930,13 +946,28 @@ spec:
                     minLength: 1
                     pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
                     type: string
-                    x-kubernetes-validations:
-                    - message: an MSP id cannot change
-                      rule: self == oldSelf
                   node:
                     default: {}
                     description: How the orderers run; what is absent comes from the network's `node`.
                     properties:
+                      address:
+                        description: |-
+                          The `host:port` at which other owners reach each node, such as `{name}.example.com:443` or
+                          `203.0.113.7:3005{index}`. `{name}` is the node's name, and `{index}` its number in the group,
+                          from 0. Channel configs and discovery announce it, and the node's TLS certificate names it. When
+                          absent, a node announces its Service, or `localhost` under `weft up`.
+                        maxLength: 260
+                        nullable: true
+                        pattern: ^(([a-z0-9.-]|[{]name[}]|[{]index[}])+|\[([0-9a-f:.]|[{]index[}])+\]):([0-9]|[{]index[}])+$
+                        type: string
+                      addressByIndex:
+                        description: The addresses of the group's nodes one by one, from node 0. Further nodes take `address`.
+                        items:
+                          maxLength: 260
+                          pattern: ^(([a-z0-9.-]|[{]name[}]|[{]index[}])+|\[([0-9a-f:.]|[{]index[}])+\]):([0-9]|[{]index[}])+$
+                          type: string
+                        maxItems: 50
+                        type: array
                       config:
                         additionalProperties:
                           type: string
@@ -1146,7 +1177,8 @@ spec:
                           perNode:
                             description: |-
                               Whether each node also has such a Service for itself, by which callers from outside dial the
-                              nodes one by one. For `NodePort` and `LoadBalancer`.
+                              nodes one by one. For `NodePort` and `LoadBalancer`. The port of a node's `address` becomes its
+                              node port, or a port of its load balancer.
                             type: boolean
                           type:
                             default: ClusterIP
@@ -1398,6 +1430,12 @@ spec:
                     maximum: 25.0
                     minimum: 0.0
                     type: integer
+                  shared:
+                    description: |-
+                      Whether other owners run consenters of the same channels. `replicas` then counts this owner's
+                      alone, and may be lower than the consensus type needs, or 0. An owner whose channels `external`
+                      alone has ordered may choose `consensus` and `mspId` when it sets this.
+                    type: boolean
                   stake:
                     default:
                       maxChange: 100
@@ -1415,7 +1453,8 @@ spec:
                       orderers:
                         description: |-
                           The stake of each orderer, that of the first one first. Orderers beyond the list have 100.
-                          Each has to have less than a third of the sum, so that ordering continues without it.
+                          Each has to have less than a third of the sum, so that ordering continues without it. With
+                          `shared`, the list has this owner's orderers alone, and the sum is not checked.
                         items:
                           format: int64
                           maximum: 4294967295.0
@@ -1472,15 +1511,27 @@ spec:
                 - message: 'Solo runs with exactly one orderer: set replicas to 1 or consensus to Raft'
                   rule: self.consensus != 'Solo' || self.replicas <= 1
                 - message: 'BFT needs four orderers or more, of which one may fail or lie: set replicas to 4'
-                  rule: self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0
+                  rule: self.consensus != 'BFT' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)
                 - message: 'ProofOfStake needs four orderers or more, of which one may fail or lie: set replicas to 4'
-                  rule: self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0
+                  rule: self.consensus != 'ProofOfStake' || self.replicas >= 4 || self.replicas == 0 || (has(self.shared) && self.shared)
                 - message: kafka must be set if consensus is Kafka, and only then
                   rule: (self.consensus == 'Kafka') == has(self.kafka)
-                - message: replicas must be at least 1, unless external is set
-                  rule: self.replicas > 0 || has(self.external)
-                - message: 'an external ordering service runs its own orderers: set replicas to 0'
-                  rule: '!has(self.external) || self.replicas == 0 || (has(self.external.handOver) && self.external.handOver)'
+                - message: replicas must be at least 1, unless external or shared is set
+                  rule: self.replicas > 0 || has(self.external) || (has(self.shared) && self.shared)
+                - message: 'an external ordering service runs its own orderers: set replicas to 0, or set shared'
+                  rule: '!has(self.external) || self.replicas == 0 || (has(self.external.handOver) && self.external.handOver) || (has(self.shared) && self.shared)'
+                - message: 'only Raft, BFT and ProofOfStake can have consenters of several owners: leave out shared, or set replicas to 0'
+                  rule: '!(has(self.shared) && self.shared) || self.replicas == 0 || self.consensus in [''Raft'', ''BFT'', ''ProofOfStake'']'
+                - message: 'a hand-over leaves no consenter here: leave out shared or external.handOver'
+                  rule: '!(has(self.shared) && self.shared) || !has(self.external) || !(has(self.external.handOver) && self.external.handOver)'
+                - message: 'each owner''s orderers need an MSP id of their own: set mspId to another than external.mspId'
+                  rule: '!(has(self.shared) && self.shared) || !has(self.external) || self.external.mspId != self.mspId'
+                - fieldPath: .consensus
+                  message: the consensus type can change only between BFT and ProofOfStake
+                  rule: self.consensus == oldSelf.consensus || [self.consensus, oldSelf.consensus].all(one, one in ['BFT', 'ProofOfStake']) || (has(oldSelf.external) && oldSelf.replicas == 0 && !(has(oldSelf.shared) && oldSelf.shared))
+                - fieldPath: .mspId
+                  message: an MSP id cannot change
+                  rule: self.mspId == oldSelf.mspId || (has(oldSelf.external) && oldSelf.replicas == 0 && !(has(oldSelf.shared) && oldSelf.shared))
               paused:
                 description: Whether the operator leaves the whole network alone, as with the annotation `weft.dev/paused`.
                 type: boolean
@@ -1488,6 +1539,17 @@ spec:
                 description: A backup from which the network gets the CAs, objects and ledgers that it lacks, once.
                 nullable: true
                 properties:
+                  acceptLossAt:
+                    description: |-
+                      MSP ids of other members without whose answer the restore goes on. Transactions that only their
+                      nodes have are lost. A change of this list does not ask for another restore.
+                    items:
+                      maxLength: 253
+                      pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                      type: string
+                    maxItems: 200
+                    type: array
+                    x-kubernetes-list-type: set
                   backup:
                     description: The `status.id` of the backup; the newest of a network of this name when absent.
                     maxLength: 100

@@ -580,18 +580,23 @@ spec:
                 - Delete
                 type: string
               external:
-                description: Set for an organization that runs elsewhere and takes part by its public bundle.
+                description: |-
+                  Set for an organization that runs elsewhere. `{}` is enough for a member of the channels: their
+                  configs have its MSP and its anchor peers.
                 nullable: true
                 properties:
                   anchorPeers:
-                    description: Addresses `host:port` of its anchor peers.
+                    description: Addresses `host:port` of its anchor peers. Needs `bundleRef`.
                     items:
                       pattern: ^([A-Za-z0-9._-]+|\[[0-9a-fA-F:.]+\]):([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$
                       type: string
                     maxItems: 50
                     type: array
                   bundleRef:
-                    description: 'ConfigMap with the organization''s public bundle: its MSP without keys.'
+                    description: |-
+                      ConfigMap with the organization's public bundle: its MSP without keys. With it, a Channel can
+                      add the organization without an invitation. For clusters only.
+                    nullable: true
                     properties:
                       name:
                         description: Name of the ConfigMap.
@@ -602,9 +607,10 @@ spec:
                     required:
                     - name
                     type: object
-                required:
-                - bundleRef
                 type: object
+                x-kubernetes-validations:
+                - message: 'anchorPeers go with bundleRef: leave them out, and the channel''s config names them'
+                  rule: has(self.bundleRef) || !has(self.anchorPeers) || size(self.anchorPeers) == 0
               mspId:
                 description: 'The organization''s MSP id: its name in policies and certificates, such as `Org1MSP`.'
                 maxLength: 253
@@ -694,6 +700,24 @@ spec:
                     default: {}
                     description: How the peers run; what is absent comes from the network's `node`.
                     properties:
+                      address:
+                        description: |-
+                          The `host:port` at which other owners reach each node, such as `{name}.example.com:443` or
+                          `203.0.113.7:3005{index}`. `{name}` is the node's name, and `{index}` its number in the group,
+                          from 0. Channel configs and discovery announce it, and the node's TLS certificate names it. When
+                          absent, a node announces its Service, or `localhost` under `weft up`.
+                        maxLength: 260
+                        nullable: true
+                        pattern: ^(([a-z0-9.-]|[{]name[}]|[{]index[}])+|\[([0-9a-f:.]|[{]index[}])+\]):([0-9]|[{]index[}])+$
+                        type: string
+                      addressByIndex:
+                        description: The addresses of the group's nodes one by one, from node 0. Further nodes take `address`.
+                        items:
+                          maxLength: 260
+                          pattern: ^(([a-z0-9.-]|[{]name[}]|[{]index[}])+|\[([0-9a-f:.]|[{]index[}])+\]):([0-9]|[{]index[}])+$
+                          type: string
+                        maxItems: 50
+                        type: array
                       config:
                         additionalProperties:
                           type: string
@@ -903,7 +927,8 @@ spec:
                           perNode:
                             description: |-
                               Whether each node also has such a Service for itself, by which callers from outside dial the
-                              nodes one by one. For `NodePort` and `LoadBalancer`.
+                              nodes one by one. For `NodePort` and `LoadBalancer`. The port of a node's `address` becomes its
+                              node port, or a port of its load balancer.
                             type: boolean
                           type:
                             default: ClusterIP
@@ -1064,7 +1089,7 @@ spec:
                     type: object
                   replicas:
                     default: 1
-                    description: Number of peers.
+                    description: Number of peers. An external organization has none here.
                     format: int64
                     maximum: 50.0
                     minimum: 0.0
@@ -1125,10 +1150,10 @@ spec:
             - networkRef
             type: object
             x-kubernetes-validations:
-            - message: 'an external organization runs its own peers: set peers.replicas to 0'
-              rule: '!has(self.external) || self.peers.replicas == 0'
+            - message: 'an external organization runs its own peers: leave out peers.replicas'
+              rule: '!has(self.external) || self.peers.replicas <= 1'
             - message: 'a console reads from the organization''s own peers: remove console, or run a peer'
-              rule: '!has(self.console) || self.peers.replicas > 0'
+              rule: '!has(self.console) || (self.peers.replicas > 0 && !has(self.external))'
           status:
             description: The last observed state of an organization.
             nullable: true
