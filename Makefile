@@ -46,7 +46,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # of packages asks for, so everything that tests chooses the whole workspace.
 ALL := --workspace --bins --tests
 
-.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates fixtures e2e faults changes life sim crosscheck queries fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
+.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates fixtures e2e faults changes life story sim crosscheck queries fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
 .PHONY: check check-scripts check-sources verify-tools verify-programs e2e-core test-all check-compiler
 
 help: ## list the targets
@@ -138,6 +138,11 @@ changes: deps ## random valid and invalid changes of a manifest under load, for 
 
 life: test-rust-programs ## the lives of LIFE_SEEDS (100) random networks, TEST_THREADS at a time
 	WEFT_LIFE_SEEDS=$(LIFE_SEEDS) e2e/life --jobs $(TEST_THREADS)
+
+story: deps ## five companies run docs/operate/consortium.md under load; KEEP=1 keeps their directories
+	@.ci/deps faults
+	cargo build --locked $(ALL)
+	cargo test --locked --workspace --test processes -- --nocapture consortium::the_whole_story
 
 faults: deps ## the campaign of faults on real processes; needs root for disks and clocks
 	@.ci/deps clients faults

@@ -30,8 +30,9 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A network in a temporary folder. Its processes end with it.
 pub struct LocalNetwork {
-    folder: TempDir,
+    _folder: TempDir,
     manifest: PathBuf,
+    dir: PathBuf,
 }
 
 impl LocalNetwork {
@@ -51,7 +52,18 @@ impl LocalNetwork {
     /// When there is no room for a folder.
     pub fn empty() -> anyhow::Result<LocalNetwork> {
         let folder = tempfile::tempdir()?;
-        Ok(LocalNetwork { manifest: folder.path().join("manifest.yaml"), folder })
+        let manifest = folder.path().join("manifest.yaml");
+        Ok(LocalNetwork { dir: folder.path().join("net"), manifest, _folder: folder })
+    }
+
+    /// The same in a directory of the caller's, which is not deleted.
+    ///
+    /// # Errors
+    /// As [`Self::empty`].
+    pub fn at(dir: PathBuf) -> anyhow::Result<LocalNetwork> {
+        let mut network = LocalNetwork::empty()?;
+        network.dir = dir;
+        Ok(network)
     }
 
     /// Brings the network to what another manifest says.
@@ -108,7 +120,7 @@ impl LocalNetwork {
 
     /// The network's folder.
     pub fn dir(&self) -> PathBuf {
-        self.folder.path().join("net")
+        self.dir.clone()
     }
 
     /// Where things stand in the folder.
@@ -201,6 +213,19 @@ impl LocalNetwork {
             sleep(Duration::from_millis(5)).await;
         }
         Ok(())
+    }
+
+    /// Sends SIGKILL to every process, and does not wait.
+    pub fn kill_all(&self) {
+        let Ok(state) = self.state() else { return };
+        // Commands such as `ca rollover` leave a supervisor, which would start the others again.
+        let supervisor = state.running_supervisor().map(|one| one.process);
+        let all = supervisor.into_iter().chain(state.processes.values().copied());
+        for process in all.filter(|process| process.is_running()) {
+            if let Some(pid) = i32::try_from(process.pid).ok().and_then(Pid::from_raw) {
+                let _ = kill_process(pid, Signal::KILL);
+            }
+        }
     }
 
     /// Starts a node again that listens elsewhere, with a proxy at its own address.
@@ -314,15 +339,7 @@ impl LocalNetwork {
 
 impl Drop for LocalNetwork {
     fn drop(&mut self) {
-        let Ok(state) = self.state() else { return };
-        // Commands such as `ca rollover` leave a supervisor, which would start the others again.
-        let supervisor = state.running_supervisor().map(|one| one.process);
-        let all = supervisor.into_iter().chain(state.processes.values().copied());
-        for process in all.filter(|process| process.is_running()) {
-            if let Some(pid) = i32::try_from(process.pid).ok().and_then(Pid::from_raw) {
-                let _ = kill_process(pid, Signal::KILL);
-            }
-        }
+        self.kill_all();
         if std::thread::panicking() {
             print_logs(&self.dir());
         }

@@ -15,6 +15,7 @@ mod ca_server;
 mod changes;
 mod coins;
 mod commands;
+mod consortium;
 mod deletion;
 mod directory_copies;
 mod encryption;
