@@ -7,6 +7,7 @@ mod cluster_backup;
 mod cluster_clients;
 mod cluster_consensus;
 mod cluster_console;
+mod cluster_consortium;
 mod cluster_faults;
 mod cluster_gm;
 mod cluster_helm;

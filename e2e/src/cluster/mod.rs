@@ -17,6 +17,7 @@ pub mod load;
 pub mod namespace;
 pub mod node;
 pub mod operator;
+mod owner;
 pub mod prometheus;
 pub mod series;
 pub mod shell;
@@ -27,6 +28,7 @@ pub use access::Identity;
 pub use fixture::Fixture;
 pub use namespace::Namespace;
 pub use operator::{Operator, Restless};
+pub use owner::StoppedOperator;
 pub use shell::Shell;
 pub use stores::Stores;
 

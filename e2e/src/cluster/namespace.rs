@@ -58,10 +58,38 @@ impl Namespace {
         Namespace::create(cluster, name, false).await
     }
 
+    /// A namespace of the same name in the [other cluster](Cluster::other). Where the only cluster
+    /// stands for both, it has another name.
+    ///
+    /// # Errors
+    /// Errors of the API server.
+    pub async fn twin(&self) -> anyhow::Result<Namespace> {
+        let other = Cluster::other().await?;
+        let is_same_cluster = other.kubeconfig == self.cluster.kubeconfig;
+        let name = if is_same_cluster { format!("{}-twin", self.name) } else { self.name.clone() };
+        Namespace::create(&other, name, true).await
+    }
+
     async fn create(cluster: &Cluster, name: String, own: bool) -> anyhow::Result<Namespace> {
-        let api: Api<Object> = Api::all(cluster.client());
+        let namespace =
+            Namespace { cluster: cluster.clone(), name, own, forwards: Mutex::default() };
+        namespace.establish().await?;
+        Ok(namespace)
+    }
+
+    /// Deletes the namespace, and makes an empty one of the same name.
+    pub(super) async fn recreate(&self) -> anyhow::Result<()> {
+        let api: Api<Object> = Api::all(self.cluster.client());
+        api.delete(&self.name, &DeleteParams::background()).await?;
+        self.establish().await
+    }
+
+    /// Makes the namespace, once an earlier one that is being deleted is gone.
+    async fn establish(&self) -> anyhow::Result<()> {
+        let name = &self.name;
+        let api: Api<Object> = Api::all(self.cluster.client());
         let deadline = Instant::now() + patience();
-        while let Some(found) = api.get_opt(&name).await? {
+        while let Some(found) = api.get_opt(name).await? {
             if found.metadata.deletion_timestamp.is_none() {
                 break;
             }
@@ -71,22 +99,18 @@ impl Namespace {
             sleep(Duration::from_millis(500)).await;
         }
         let labels = json!({
-            LABEL: if own { "own" } else { "shared" },
+            LABEL: if self.own { "own" } else { "shared" },
             "pod-security.kubernetes.io/enforce": "restricted",
         });
         let object = json!({
             "apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels},
         });
-        api.patch(&name, &PatchParams::apply(MANAGER).force(), &Patch::Apply(object)).await?;
-        let namespace =
-            Namespace { cluster: cluster.clone(), name, own, forwards: Mutex::default() };
-        namespace
-            .until("the default service account", async || {
-                let accounts = namespace.api("ServiceAccount").get_opt("default").await;
-                Ok(accounts?.map(|_| ()))
-            })
-            .await?;
-        Ok(namespace)
+        api.patch(name, &PatchParams::apply(MANAGER).force(), &Patch::Apply(object)).await?;
+        self.until("the default service account", async || {
+            let accounts = self.api("ServiceAccount").get_opt("default").await;
+            Ok(accounts?.map(|_| ()))
+        })
+        .await
     }
 
     /// Its name.
@@ -371,7 +395,7 @@ impl Drop for Namespace {
     }
 }
 
-fn keep() -> bool {
+pub(super) fn keep() -> bool {
     std::env::var_os("KEEP").is_some_and(|value| value == "1")
 }
 
