@@ -29,7 +29,7 @@ COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
 .PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed fabric-leaders idle-channels pruned-disk
-.PHONY: fabric-console console-figures
+.PHONY: fabric-consortium fabric-console console-figures
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -67,6 +67,9 @@ fabric-migration: node_modules/.installed ## change a network of Fabric to weft 
 
 fabric-bft: node_modules/.installed ## run orderers of Fabric and of weft in one BFT channel
 	@node fabric-bft.mjs
+
+fabric-consortium: node_modules/.installed ## share a channel between companies on Weft and on Fabric
+	@node tests/consortium/fabric.mjs
 
 fabric-tools: node_modules/.installed ## compare `weft genesis` with configtxgen; run Fabric's settings and administrators' tools
 	@node fabric-tools.mjs

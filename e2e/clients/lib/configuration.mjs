@@ -57,12 +57,12 @@ export class Configuration {
         await this.#peer(org, orderer, 'update', '-f', await this.update(orderer, change, org));
     }
 
-    /** The unsigned update for such a change, in a file. */
+    /** The unsigned update for such a change, in a file. `change` also gets the application's group. */
     async update(orderer, change, org = 'ordering') {
         const config = await this.read(orderer);
         const original = await this.#encode('common.Config', config);
         const { Orderer, Application } = config.channel_group.groups;
-        change(org === 'ordering' ? Orderer : Application.groups[mspId(org)]);
+        change(org === 'ordering' ? Orderer : Application.groups[mspId(org)], Application);
         const updated = await this.#encode('common.Config', config);
         const difference = ['--channel_id', this.channel, '--original', original, '--updated', updated];
         const update = await this.#translate('compute_update', '', undefined, ...difference);

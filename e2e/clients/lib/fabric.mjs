@@ -60,10 +60,20 @@ export const object = (kind, name, spec) => ({ apiVersion: 'weft.dev/v1alpha1', 
 export const organization = (name, networkRef, more) =>
     object('Organization', name, { networkRef, mspId: mspId(name), users: [{ name: 'user1' }], ...more });
 
+/** Writes objects into a manifest's file. */
+export function writeManifest(manifest, objects) {
+    fs.writeFileSync(manifest, objects.map((one) => `${JSON.stringify(one)}\n`).join('---\n'));
+}
+
 /** Applies a manifest by `weft up`. The network ends with the run. */
 export async function up(objects, folder = dir) {
     const manifest = path.join(work, 'network.yaml');
-    fs.writeFileSync(manifest, objects.map((one) => `${JSON.stringify(one)}\n`).join('---\n'));
+    writeManifest(manifest, objects);
+    await upFrom(manifest, folder);
+}
+
+/** The same for a manifest in a file. */
+export async function upFrom(manifest, folder) {
     networks.add(folder);
     await weft(['up', '-f', manifest, '--dir', folder, '--detach'], { limit: 300_000, show: true });
 }
