@@ -17,6 +17,8 @@ use weft_model::text::{escaped, report};
 use weft_msp::SigningIdentity;
 use weft_plan::consortium::change::Change;
 use weft_plan::signatures::SignedUpdate;
+use weft_protos::board::Step;
+use weft_protos::board::step::Action;
 use weft_protos::common::{ConfigUpdate, ConfigUpdateEnvelope, Envelope};
 use weft_protos::ext::decode;
 use weft_rpc::clock::now;
@@ -323,7 +325,9 @@ pub(super) fn from_file(
     })?;
     let change = Change::to(bundle, after.config).ok_or_else(|| refuse("it changes nothing"))?;
     let signers = signed.signers(bundle, now);
-    if signers.is_empty() {
+    // A newcomer signs its own admission before it is a member.
+    let admits = |step: &Step| matches!(step.action, Some(Action::AddGroup(_)));
+    if signers.is_empty() && !change.steps().steps.iter().any(admits) {
         return Err(refuse("no administrator of a member has signed it; have one sign it"));
     }
     Ok((change, signers))

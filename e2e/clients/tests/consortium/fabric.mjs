@@ -208,8 +208,6 @@ scenario('two companies on Weft and one on Fabric', async (check) => {
         const file = await configuration.update(undefined, await admission(orderer));
         // The newcomer's own signature counts for nothing yet.
         await administer(MEMBER, signUpdate(file));
-        await assert.rejects(farm.weft('proposal', 'import', file), /no administrator of a member/);
-        await farm.fabricCli(signUpdate(file));
         const { id, state } = await farm.weftJson('proposal', 'import', file);
         assert.equal(state, 'waiting');
         await farm.weft('proposal', 'approve', id);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use prost::Message as _;
+use weft_config::edit;
 use weft_model::channel_config::{self, shared};
 use weft_model::sharing::Decision;
 use weft_protos::common::ConfigUpdateEnvelope;
@@ -12,6 +13,7 @@ use super::owner::{Engine, orderer};
 use super::world::World;
 use crate::consortium::change::Change;
 use crate::consortium::docket::{MAX_PROPOSALS, Proposal};
+use crate::consortium::lockout;
 use crate::consortium::record::PROPOSAL_LIFETIME;
 use crate::consortium::settings::Setting;
 use crate::signatures::SignedUpdate;
@@ -225,4 +227,14 @@ fn nobody_signs_a_change_that_locks_everybody_out() {
     world.settle();
     assert_eq!(world.owners[0].refused, ["AdminsAtRisk"]);
     assert!(world.owners[2].open.is_empty());
+}
+
+#[test]
+fn nobody_admits_orderers_whose_blocks_the_peers_would_refuse() {
+    let world = three();
+    let mut after = shared::admit(&world.bundle, &world.owners[3].answer()).unwrap();
+    assert_eq!(lockout::of(world.bundle.config(), &after), None);
+    edit::remove_policy(&mut after, "/Channel/Orderer/Orderer3MSP", "BlockValidation").unwrap();
+    let why = lockout::of(world.bundle.config(), &after).unwrap();
+    assert!(why.contains("Orderer3MSP") && why.contains("BlockValidation"), "{why}");
 }
