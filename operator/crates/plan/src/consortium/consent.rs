@@ -35,7 +35,13 @@ pub fn covers(bundle: &Bundle, proposal: &Proposal) -> bool {
     let Some(owner) = only_owner(bundle, &after) else { return false };
     let is_unseated = seats::granted(bundle, &owner) == Some(0);
     let is_asked = is_unseated || proposal.stances.get(&owner) == Some(&Stance::Propose);
-    is_asked && keeps_consensus(bundle, &after) && gains_nothing(bundle, &after, &owner)
+    // An organization without a vote on its seats is never retired.
+    let keeps_vote =
+        seats::granted(bundle, &owner).is_none() || seats::granted(&after, &owner).is_some();
+    is_asked
+        && keeps_vote
+        && keeps_consensus(bundle, &after)
+        && gains_nothing(bundle, &after, &owner)
 }
 
 fn next_bundle(bundle: &Bundle, config: &Config) -> Option<Bundle> {

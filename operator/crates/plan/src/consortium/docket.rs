@@ -139,6 +139,19 @@ impl Proposal {
         }
     }
 
+    /// The same with only the update that every owner computes. Any member can bring other bytes,
+    /// also ones that no signatures make valid, so a vote never depends on those.
+    pub(super) fn canonical(&self) -> Proposal {
+        let mut canonical = self.clone();
+        canonical.updates.retain(|update, _| update == self.change.update());
+        canonical
+    }
+
+    /// The update in other bytes, if that is the one that most organizations have signed.
+    pub(super) fn foreign_update(&self) -> Option<Bytes> {
+        Some(self.signed().update).filter(|update| update != self.change.update())
+    }
+
     /// The update to sign, with its signatures: the one that most organizations have signed.
     pub fn signed(&self) -> SignedUpdate {
         let canonical = self.change.update();

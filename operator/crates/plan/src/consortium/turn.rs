@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
+use prost::Message as _;
 use weft_config::Bundle;
 use weft_config::statement::{MAX_SIGNATURES, Statement};
 use weft_model::channel_config::{DesiredChannel, Edit};
@@ -84,7 +86,10 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
     let carried = turn.open_carried(&mut docket);
     let earlier = turn.earlier_stances(&own);
     let mut votes: BTreeMap<&MspId, Vec<Vote>> = BTreeMap::new();
+    let mut foreign_votes: BTreeMap<&MspId, Vec<Vote>> = BTreeMap::new();
+    let mut completes_by_consent = false;
     for mut proposal in docket.into_all() {
+        let foreign = proposal.foreign_update();
         let files = carried.get(proposal.id()).map_or(&[][..], Vec::as_slice);
         let own_wish = wanted.get(proposal.id()).copied();
         let opening = own_wish.or((!files.is_empty()).then_some(Stance::Carry));
@@ -94,8 +99,13 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
             let keeps_open = opening.is_some() && !proposal.is_open() && is_signing(stance);
             let said = if keeps_open { Stance::Propose } else { stance };
             for admin in &admins {
-                let vote = turn.vote(&mut proposal, said, admin, files)?;
+                let canonical = proposal.change.update().clone();
+                let vote = turn.vote(&mut proposal, canonical, said, admin, files)?;
                 votes.entry(admin.msp_id()).or_default().push(vote);
+                if let Some(update) = foreign.clone().filter(|_| said != Stance::Reject) {
+                    let vote = turn.vote(&mut proposal, update, said, admin, files)?;
+                    foreign_votes.entry(admin.msp_id()).or_default().push(vote);
+                }
             }
         }
         if !proposal.is_open() {
@@ -104,8 +114,19 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
         if stance == Some(Stance::Propose) {
             decided.own.push(proposal.id().clone());
         }
-        if stance.is_some_and(|stance| stance != Stance::Reject) && decided.complete.is_none() {
-            decided.complete = turn.completed(&proposal, sender, stance, &mut decided.refused)?;
+        // A member can ask for consent without end, also to changes that the orderers refuse.
+        let is_consent = stance == Some(Stance::Consent);
+        let is_next = decided.complete.is_none() || (completes_by_consent && !is_consent);
+        if stance.is_some_and(|stance| stance != Stance::Reject) && is_next {
+            let refused = &mut decided.refused;
+            let mut complete = turn.completed(&proposal.canonical(), sender, stance, refused)?;
+            if complete.is_none() && foreign.is_some() {
+                complete = turn.completed(&proposal, sender, stance, refused)?;
+            }
+            if complete.is_some() {
+                decided.complete = complete;
+                completes_by_consent = is_consent;
+            }
         }
         decided.proposals.push(proposal);
     }
@@ -115,6 +136,7 @@ pub fn decide(turn: &Turn<'_>) -> Result<Decided, PlanError> {
         votes.extend(on_definitions.iter().cloned());
         // What others can add comes last, and is left out first.
         votes.sort_by_key(|vote| (!opens(vote.stance()), vote.stance() == Stance::Consent));
+        votes.extend(foreign_votes.remove(admin.msp_id()).unwrap_or_default());
         let body = board::Statement {
             channel: turn.bundle.channel_id().to_string(),
             genesis: turn.genesis.to_owned(),
@@ -216,12 +238,16 @@ impl<'a> Turn<'a> {
         let latest = own.iter().max_by_key(|statement| statement.body().serial);
         let votes = latest.into_iter().flat_map(|statement| &statement.body().votes);
         let votes = votes.filter(|vote| matches!(vote.stance(), Stance::Approve | Stance::Reject));
+        let decided = definitions::decided(&self.desired.sharing.decisions);
         let followed = votes.filter_map(|vote| {
-            let change = Change::follow(self.bundle, vote.change.as_ref()?)?;
-            Some((change.id().clone(), vote.stance()))
+            let steps = vote.change.as_ref()?;
+            let change = Change::follow(self.bundle, steps)?;
+            // The statement may be older than a decision on the id that the change had then.
+            let since = decided.get(&ProposalId::of(&steps.encode_to_vec())).copied();
+            Some((change.id().clone(), since.unwrap_or(vote.stance())))
         });
         let mut stances: BTreeMap<ProposalId, Stance> = followed.collect();
-        stances.extend(definitions::decided(&self.desired.sharing.decisions));
+        stances.extend(decided);
         stances
     }
 
@@ -257,10 +283,11 @@ impl<'a> Turn<'a> {
         }
     }
 
-    /// The vote of one organization, which the proposal gets too.
+    /// The vote of one organization on one of a proposal's updates. The proposal gets it too.
     fn vote(
         &self,
         proposal: &mut Proposal,
+        update: Bytes,
         stance: Stance,
         admin: &SigningIdentity,
         files: &[SignedUpdate],
@@ -274,7 +301,7 @@ impl<'a> Turn<'a> {
         if stance == Stance::Reject {
             return Ok(vote);
         }
-        let mut signed = SignedUpdate { update: proposal.signed().update, signatures: Vec::new() };
+        let mut signed = SignedUpdate { update, signatures: Vec::new() };
         if is_signing(stance) {
             match self.earlier_signature(&signed, admin) {
                 Some(signature) => signed.signatures.push(signature),

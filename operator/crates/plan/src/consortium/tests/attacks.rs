@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use prost::Message as _;
 use weft_config::genesis::PolicyRule;
-use weft_config::statement::{LIFETIME, Statement};
+use weft_config::statement::{LIFETIME, MAX_BYTES, Statement};
 use weft_config::{AnchorPeer, edit};
 use weft_model::channel_config::{self, Edit, seats, shared};
 use weft_protos::board::{self, Stance, Vote};
-use weft_protos::common::Config;
+use weft_protos::common::{Config, ConfigUpdate};
 
 use super::owner::orderer;
 use super::world::{GENESIS, World};
@@ -69,6 +70,25 @@ impl World {
             ),
         };
         self.say(hostile, &votes);
+    }
+
+    /// Signs a change in bytes that fit into the hostile member's statement, and into no other's.
+    pub fn pad(&mut self, change: &Change) {
+        let hostile = self.hostile.unwrap();
+        // Of a field that is there twice, the second counts.
+        let channel_id = "x".repeat(MAX_BYTES - 16 * 1024);
+        let padding = ConfigUpdate { channel_id, ..ConfigUpdate::default() };
+        let update = [padding.encode_to_vec(), change.update().to_vec()].concat();
+        let mut signed = SignedUpdate { update: update.into(), signatures: Vec::new() };
+        self.owners[hostile].admins().into_iter().for_each(|admin| signed.sign(admin).unwrap());
+        let vote = Vote {
+            stance: Stance::Approve.into(),
+            change: Some(change.steps().clone()),
+            update: signed.update,
+            signatures: signed.signatures,
+            definition: None,
+        };
+        self.say(hostile, &[vote]);
     }
 
     fn forbidden(&self, attack: Attack, hostile: usize, victim: usize) -> Option<Config> {

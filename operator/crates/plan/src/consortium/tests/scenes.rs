@@ -117,6 +117,18 @@ fn an_expelled_member_does_not_return_by_old_approvals() {
 }
 
 #[test]
+fn other_bytes_of_a_change_do_not_keep_a_member_from_being_expelled() {
+    let mut world = World::of(4, Engine::Bft);
+    world.hostile = Some(3);
+    world.remove(0, 3);
+    let proposal = only_open(&mut world, 1);
+    world.pad(&proposal.change);
+    (1..3).for_each(|index| world.approve(index, &proposal));
+    world.settle();
+    assert!(!world.is_member(3), "{:#?}", world.log);
+}
+
+#[test]
 fn a_proposal_is_withdrawn_or_expires() {
     let mut world = three();
     world.set_batch(0, 7);
