@@ -125,10 +125,49 @@ pub(super) fn set_timing(
     desired: &DesiredChannel,
 ) -> Result<(), EditError> {
     let Some(found) = before.orderer() else { return Ok(()) };
-    let next = with_timing(found, desired);
+    replace_consensus(config, found, &with_timing(found, desired))
+}
+
+/// The same, but the options that no manifest can write stay as they are.
+pub(super) fn set_writable_timing(
+    config: &mut Config,
+    found: &OrdererConfig,
+    desired: &DesiredChannel,
+) -> Result<(), EditError> {
+    let mut next = with_timing(found, desired);
+    if let Some(present) = found.consensus.bft() {
+        copy_unwritable(&mut next, present);
+    }
+    replace_consensus(config, found, &next)
+}
+
+/// A consensus type with Weft's values for the options that no manifest can write.
+pub(super) fn writable(mut consensus: Configured) -> Configured {
+    let usual = BftOptions { request_pool_size: REQUEST_POOL, ..BftOptions::default() };
+    copy_unwritable(&mut consensus, &usual);
+    consensus
+}
+
+fn copy_unwritable(consensus: &mut Configured, from: &BftOptions) {
+    if let Configured::Bft(options) | Configured::ProofOfStake(StakeConfig { options, .. }) =
+        consensus
+    {
+        options.incoming_message_buffer_size = from.incoming_message_buffer_size;
+        options.request_pool_size = from.request_pool_size;
+        options.collect_timeout = from.collect_timeout;
+        options.sync_on_start = from.sync_on_start;
+        options.speed_up_view_change = from.speed_up_view_change;
+    }
+}
+
+fn replace_consensus(
+    config: &mut Config,
+    found: &OrdererConfig,
+    next: &Configured,
+) -> Result<(), EditError> {
     match found.consensus.stake().is_some() == next.stake().is_some() {
-        true => edit::set_consensus(config, &next, &found.consenters),
-        false => edit::set_voting(config, &next, &found.consenters),
+        true => edit::set_consensus(config, next, &found.consenters),
+        false => edit::set_voting(config, next, &found.consenters),
     }
 }
 

@@ -138,8 +138,10 @@ pub fn set_consensus(bundle: &Bundle, desired: &DesiredChannel) -> Changed {
     if orderer.consensus.stake().is_some() {
         desired.orderers.clear();
     }
-    let edit = super::timing_edit(orderer, &desired)?;
-    apply(bundle, &desired, edit.as_slice())
+    if super::timing_edit(orderer, &desired)?.is_none() {
+        return Ok(bundle.config().clone());
+    }
+    changed(bundle, |config| consenters::set_writable_timing(config, orderer, &desired))
 }
 
 /// The config in which a consenter's stake is as close to `stake` as one update can bring it.
@@ -172,6 +174,11 @@ pub fn batch_of(orderer: &OrdererConfig) -> Batch {
 /// A consensus type with its options alone: without consenters, stakes and batches.
 pub fn options_of(consensus: &Configured) -> Configured {
     consenters::bare(consensus)
+}
+
+/// The same without the options that no manifest can write, which Fabric's tools may have set.
+pub fn writable_options(consensus: &Configured) -> Configured {
+    consenters::writable(consenters::bare(consensus))
 }
 
 /// The same of a manifest.

@@ -175,7 +175,7 @@ fn capped(number: u64) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-fn is_writable_acl(resource: &str, path: &str) -> bool {
+pub(super) fn is_writable_acl(resource: &str, path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or_default();
     resources::default_rule(resource).is_some_and(|rule| rule.is_replaceable())
         && USUAL_POLICIES.contains(&name)

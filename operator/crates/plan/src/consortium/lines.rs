@@ -210,11 +210,10 @@ impl Lagging<'_> {
 
     fn acl(&self, resource: &str) -> String {
         let field = format!("spec.acls[{resource:?}]");
-        if self.bundle.application().is_none_or(|group| !group.acls.contains_key(resource)) {
-            return self.channel.remove(&field);
+        match self.ledger.acls.get(resource) {
+            Some(path) => self.channel.set(&field, &json!(path)),
+            None => self.channel.remove(&field),
         }
-        let path = self.ledger.acls.get(resource);
-        self.channel.set_if_known(&field, path.map(|path| json!(path)))
     }
 
     fn consensus(&self) -> Vec<String> {

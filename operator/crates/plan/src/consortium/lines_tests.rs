@@ -106,6 +106,32 @@ fn a_manifest_that_follows_its_lines_is_current() {
 }
 
 #[test]
+fn what_no_manifest_can_write_does_not_lag_and_outlasts_an_edit() {
+    let Consortium { companies, bundle } = Consortium::new(Fields::default(), &[1, 1]);
+    let orderer = bundle.orderer().unwrap();
+    let mut options = orderer.consensus.bft().unwrap().clone();
+    options.request_pool_size = 400;
+    let mut config = bundle.config().clone();
+    let consensus = weft_config::Consensus::Bft(options);
+    edit::set_consensus(&mut config, &consensus, &orderer.consenters).unwrap();
+    edit::set_acl(&mut config, "other/Resource", Some("Admins")).unwrap();
+    let bundle = updated(&bundle, &config);
+    let company = &companies[0];
+    let review = |ordering: &str, last: Option<&weft_api::ManifestRecord>| {
+        let manifest = company.manifest(Fields { ordering, ..Fields::default() }, &[2]);
+        Review::of(&bundle, &company.desired(&manifest), &company.admins(), last, NOW).unwrap()
+    };
+    let first = review("consensus: BFT", None);
+    assert!(first.behind.is_empty(), "{:?}", first.behind);
+
+    let edited = review("consensus: BFT, bft: {leaderHeartbeatCount: 7}", Some(&first.record));
+    let [wish] = edited.wishes.as_slice() else { panic!("{:?}", edited.behind) };
+    let after = updated(&bundle, wish.change.after());
+    let options = after.orderer().unwrap().consensus.bft().unwrap();
+    assert_eq!((options.leader_heartbeat_count, options.request_pool_size), (7, 400));
+}
+
+#[test]
 fn a_new_member_gets_a_free_name_and_its_text_stays_text() {
     let Consortium { companies, bundle } = Consortium::new(Fields::default(), &[1, 0]);
     let mut config = bundle.config().clone();
@@ -118,7 +144,6 @@ fn a_new_member_gets_a_free_name_and_its_text_stays_text() {
     assert!(lines[0].starts_with("Organization org2-2: create it with spec: {"), "{lines:#?}");
     let expected = [
         "Channel supply: add org2-2 to spec.organizations",
-        r#"Channel supply: no value of spec.acls["a\n\u{1b}[2J"] gives what the channel has"#,
         r#"Channel supply: set spec.acls["peer/Propose"]: "/\u202e\n/Admins""#,
     ];
     assert_eq!(lines[1..], expected);

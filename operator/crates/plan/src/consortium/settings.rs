@@ -10,6 +10,7 @@ use weft_model::sharing::Decision;
 use weft_protos::common::ConfigGroup;
 use weft_types::MspId;
 
+use super::ledger_spec::is_writable_acl;
 use super::record::{Values, digest};
 
 /// Something that the owners of a channel share.
@@ -156,8 +157,13 @@ fn access(bundle: &Bundle, desired: &DesiredChannel) -> Result<Settings, Channel
     }
     let resources: BTreeSet<&String> = desired.acls.keys().chain(application.acls.keys()).collect();
     for resource in resources {
-        let [wanted, ledger] = [&desired.acls, &application.acls]
-            .map(|acls| acls.get(resource).map(|it| digest(it.as_bytes())).unwrap_or_default());
+        let written = desired.acls.get(resource);
+        // A manifest cannot follow an ACL that it cannot write, so that one counts as absent.
+        let present = application.acls.get(resource);
+        let present =
+            present.filter(|path| Some(*path) == written || is_writable_acl(resource, path));
+        let [wanted, ledger] = [written, present]
+            .map(|path| path.map(|path| digest(path.as_bytes())).unwrap_or_default());
         let acl = values(wanted, ledger, value_version(elements, keys::ACLS));
         all.push((Setting::Acl(resource.clone()), acl));
     }
@@ -182,7 +188,7 @@ fn ordering(bundle: &Bundle, desired: &DesiredChannel) -> Settings {
     let [wanted, ledger] = [desired.batch, shared::batch_of(orderer)].map(batch);
     all.push((Setting::Batch, values(wanted, ledger, batch_version.iter().sum())));
     let version = value_version(elements, keys::CONSENSUS_TYPE);
-    let options = [shared::wanted_options(desired), shared::options_of(&orderer.consensus)];
+    let options = [shared::wanted_options(desired), shared::writable_options(&orderer.consensus)];
     let [wanted, ledger] = options.map(|it| consensus(&it));
     all.push((Setting::Consensus, values(wanted, ledger, version)));
     for own in desired.orderers.iter().filter(|_| orderer.consensus.stake().is_some()) {
