@@ -1,7 +1,7 @@
 //! The definitions that other owners propose, and this owner's approvals of them by id. An owner that
 //! edits its `Chaincode` approves in [`crate::chaincode`] instead.
 
-use weft_client::lifecycle;
+use weft_client::lifecycle::{self, Definition};
 use weft_client::{ClientError, Orderer};
 use weft_model::text::report;
 use weft_plan::consortium::definitions;
@@ -15,7 +15,7 @@ use crate::chaincode::policy_of;
 use crate::proposals::{OpenDefinition, Subject, for_client, of_definitions};
 
 impl Run<'_> {
-    /// Adds the open definitions to the proposals, and approves those that a person has approved.
+    /// Adds the open definitions to the proposals, and carries out what people have decided on them.
     pub(super) async fn follow_definitions(&mut self) {
         let Some(boards) = &self.boards else { return };
         let heights = self.seen.heights(self.id.as_str());
@@ -34,18 +34,19 @@ impl Run<'_> {
         for proposal in &open {
             let Subject::Definition(definition) = &proposal.subject else { continue };
             let id = definitions::id_of(&definition.proposed.definition);
-            if decided.get(&id) != Some(&Stance::Approve) {
-                continue;
-            }
+            let Some(stance) = decided.get(&id).copied() else { continue };
             for node in &peers {
                 match self
                     .access
-                    .within_ordering(node, "an approval", self.approve(node, definition))
+                    .within_ordering(node, "an approval", self.follow(node, definition, stance))
                     .await
                 {
                     Ok(done) => did.extend(done),
                     Err(error) => {
-                        self.trouble = Some(format!("failed to approve {id}: {}", report(&error)))
+                        self.trouble = Some(format!(
+                            "failed to carry out the decision on {id}: {}",
+                            report(&error)
+                        ))
                     }
                 }
             }
@@ -54,22 +55,32 @@ impl Run<'_> {
         self.proposals.extend(open);
     }
 
-    /// Approves for a peer's organization, or commits once enough have. Returns what was done.
-    async fn approve(
+    /// Approves for a peer's organization, commits once enough have, or takes an approval back.
+    /// Returns what was done.
+    async fn follow(
         &self,
         node: &NodeRef,
         open: &OpenDefinition,
+        stance: Stance,
     ) -> Result<Option<String>, ClientError> {
-        let definition = for_client(&open.proposed.definition);
-        let (name, version) = (&definition.name, &definition.version);
-        let peer = self.access.peer(node)?;
+        let proposed = &open.proposed.definition;
+        let (name, version) = (&proposed.name, &proposed.version);
         // An organization has one approval of a sequence, and an edit of its manifest comes first.
         let statement = self.boards.as_ref().and_then(|it| it.statements.get(name, &node.msp_id));
         let own = statement.and_then(|it| it.body().votes.first()?.definition.as_ref());
-        if own.is_some_and(|own| own.sequence == definition.sequence) {
+        if own.is_some_and(|own| own.sequence == proposed.sequence) {
             return Ok(None);
         }
-        if open.approvals.get(node.msp_id.as_str()) == Some(&true) {
+        let has_approved = open.approvals.get(node.msp_id.as_str()) == Some(&true);
+        if stance == Stance::Reject {
+            let other = definitions::in_place_of(proposed, open.committed.as_ref(), &node.msp_id);
+            let Some(other) = other.filter(|_| has_approved) else { return Ok(None) };
+            self.approve(node, open, &for_client(&other)).await?;
+            return Ok(Some(format!("Took back {}'s approval of {name} {version}", node.msp_id)));
+        }
+        let definition = for_client(proposed);
+        if has_approved {
+            let peer = self.access.peer(node)?;
             let approving = open.approvals.iter().filter(|(_, has)| **has);
             let approving: Vec<String> = approving.map(|(msp_id, _)| msp_id.clone()).collect();
             if !would_do(&policy_of(self.bundle())?, &approving) {
@@ -79,6 +90,18 @@ impl Run<'_> {
             let committed = lifecycle::commit_through(&peer, approving, self.id, &definition).await;
             return Ok(committed.ok().map(|()| format!("Committed {name} {version}")));
         }
+        self.approve(node, open, &definition).await?;
+        Ok(Some(format!("Approved {name} {version} for {}", node.msp_id)))
+    }
+
+    async fn approve(
+        &self,
+        node: &NodeRef,
+        open: &OpenDefinition,
+        definition: &Definition,
+    ) -> Result<(), ClientError> {
+        let (name, version) = (&definition.name, &definition.version);
+        let peer = self.access.peer(node)?;
         // The package of another version would endorse differently from the others' peers.
         let mut package_id = None;
         if let Some(committed) = open.committed.as_ref().filter(|it| it.version == *version) {
@@ -90,7 +113,7 @@ impl Run<'_> {
         let orderers = self.orderers().filter(|orderer| self.chain(orderer).is_some());
         let orderers = orderers.map(|orderer| self.access.orderer(orderer, &node.organization));
         let orderers: Vec<Orderer> = orderers.collect::<Result<_, _>>()?;
-        lifecycle::approve(&[peer], &orderers, self.id, &definition, package_id.as_deref()).await?;
-        Ok(Some(format!("Approved {name} {version} for {}", node.msp_id)))
+        lifecycle::approve(&[peer], &orderers, self.id, definition, package_id.as_deref()).await?;
+        Ok(())
     }
 }

@@ -149,6 +149,26 @@ pub fn of_committed(name: &str, committed: &QueryChaincodeDefinitionResult) -> D
     }
 }
 
+/// What an organization approves in place of a definition that it has approved and then rejected, as
+/// an approval cannot be deleted. `None` if the rejected one changes nothing.
+pub fn in_place_of(
+    rejected: &Definition,
+    committed: Option<&QueryChaincodeDefinitionResult>,
+    msp_id: &MspId,
+) -> Option<Definition> {
+    let next = match committed {
+        Some(committed) => {
+            Definition { sequence: rejected.sequence, ..of_committed(&rejected.name, committed) }
+        }
+        // Each has its own, so that these approvals add up to nothing.
+        None => {
+            let version = format!("rejected-{}", digest(msp_id.as_str().as_bytes()));
+            Definition { version, ..rejected.clone() }
+        }
+    };
+    (next != *rejected).then_some(next)
+}
+
 /// The id of a definition's proposal. It covers the sequence, so an approval counts once.
 pub fn id_of(definition: &Definition) -> ProposalId {
     ProposalId::of(&[b"definition\0", definition.encode_to_vec().as_slice()].concat())
@@ -246,4 +266,26 @@ pub fn with_other_code(statements: &Statements, name: &str, own: &Code) -> Vec<M
     };
     let others = statements.on(name).filter(|it| it.body().code.as_ref().is_some_and(differs));
     others.map(|statement| statement.author().clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::consortium::fixture::{Company, Fields, committed};
+
+    #[test]
+    fn a_rejected_definition_gives_way_to_one_that_changes_nothing() {
+        let company = Company::new(1, 1);
+        let own = &company.member.msp_id;
+        let committed = committed(&company.manifest(Fields::default(), &[2]));
+        let first = of_committed("asset", &committed);
+        let same = Definition { sequence: 2, ..first.clone() };
+        let upgrade = Definition { version: "2".to_owned(), ..same.clone() };
+        assert_eq!(in_place_of(&same, Some(&committed), own), None);
+        assert_eq!(in_place_of(&upgrade, Some(&committed), own), Some(same));
+
+        let other = MspId::new("Org2MSP").unwrap();
+        let [here, there] = [own, &other].map(|msp_id| in_place_of(&first, None, msp_id).unwrap());
+        assert_ne!(here, there);
+    }
 }
