@@ -16,18 +16,29 @@ use crate::error::ClientError;
 
 /// The most calls for one answer. Another member's node may never call its answer complete.
 const MAX_CALLS: usize = 256;
+/// The largest answer that a node gives to one call.
+const MAX_PART_BYTES: usize = 4 << 20;
+/// A statement has a certificate and a signature, so none is smaller.
+const MIN_STATEMENT_BYTES: usize = 256;
 
 /// The board of one node, called in the name of one signer.
 #[derive(Clone)]
 pub struct Board {
     connection: Connection,
     signer: Arc<dyn Signer>,
+    max_bytes: usize,
 }
 
 impl Board {
     /// The board at the other end of a connection.
     pub fn new(connection: Connection, signer: Arc<dyn Signer>) -> Board {
-        Board { connection, signer }
+        Board { connection, signer, max_bytes: MAX_MESSAGE }
+    }
+
+    /// The same board, whose answer is refused if it goes on after so many bytes.
+    #[must_use]
+    pub fn limited_to(self, max_bytes: usize) -> Board {
+        Board { max_bytes, ..self }
     }
 
     /// Posts the request's statements, and returns all that it does not know. They are not verified
@@ -45,7 +56,7 @@ impl Board {
         let mut named = 0;
         let mut calls = 1;
         while whole.incomplete {
-            if calls >= MAX_CALLS || whole.encoded_len() > MAX_MESSAGE {
+            if calls >= MAX_CALLS || whole.encoded_len() > self.max_bytes {
                 return Err(ClientError::answer(self.address(), "its statements do not end"));
             }
             for signed in whole.statements.iter().skip(named) {
@@ -76,8 +87,13 @@ impl Board {
         };
         let envelope = spec.sign(self.signer.as_ref()).map_err(ClientError::Sign)?;
         let mut rpc =
-            BoardClient::new(self.connection.channel()).max_decoding_message_size(MAX_MESSAGE);
+            BoardClient::new(self.connection.channel()).max_decoding_message_size(MAX_PART_BYTES);
         match rpc.exchange(envelope).await {
+            Ok(answer)
+                if answer.get_ref().statements.len() > MAX_PART_BYTES / MIN_STATEMENT_BYTES =>
+            {
+                Err(ClientError::answer(self.address(), "it returns too many statements"))
+            }
             Ok(answer) => Ok(Some(answer.into_inner())),
             Err(status) if status.code() == tonic::Code::Unimplemented => Ok(None),
             Err(status) => Err(ClientError::rpc(self.address(), "Exchange", status)),

@@ -6,13 +6,20 @@
 use futures::future::join_all;
 use weft_client::ClientError;
 use weft_config::Bundle;
-use weft_config::statement::Statement;
+use weft_config::statement::{MAX_BYTES, Statement};
 use weft_plan::consortium::statements::Statements;
 use weft_protos::board::{Answer, Known, Request, Source, Sources};
 use weft_rpc::clock::now;
 use weft_types::ChannelId;
 
 use crate::access::{Access, NodeRef};
+
+/// The most nodes of one other organization whose boards are read in a turn.
+const MAX_NODES_READ: usize = 4;
+/// The most addresses, and the most CAs, of one organization that a node here is told of.
+const MAX_SOURCES: usize = 32;
+/// The size of the largest of those.
+const MAX_SOURCE_BYTES: usize = 8 * 1024;
 
 /// What the members have said, and what each node here has of it.
 #[derive(Default)]
@@ -53,7 +60,17 @@ impl Boards {
     ) {
         let known = self.statements.iter().map(Statement::known).collect();
         let request = Request { known, ..Request::default() };
-        let asked = nodes.iter().map(|node| exchange(access, node, bundle.channel_id(), &request));
+        // What a node keeps of each organization, and the frames around it.
+        let max_bytes = bundle.organizations().len() * (2 * MAX_BYTES + 8 * 1024);
+        let request = &request;
+        let mut asked = Vec::new();
+        for node in nodes {
+            let call = async move {
+                let board = access.board(node)?.limited_to(max_bytes);
+                board.exchange(bundle.channel_id(), request).await
+            };
+            asked.push(access.within(node, "its board", call));
+        }
         for answer in join_all(asked).await.into_iter().flatten().flatten() {
             self.statements.receive(answer.statements, bundle, now());
         }
@@ -87,6 +104,14 @@ impl Boards {
     }
 }
 
+/// Those of one organization's nodes that are read now. It lists them itself, so they take turns.
+pub(crate) fn in_turn(mut nodes: Vec<&NodeRef>) -> Vec<&NodeRef> {
+    let first = now().seconds().unsigned_abs() as usize % nodes.len().max(1);
+    nodes.rotate_left(first);
+    nodes.truncate(MAX_NODES_READ);
+    nodes
+}
+
 async fn exchange(
     access: &Access,
     node: &NodeRef,
@@ -97,12 +122,19 @@ async fn exchange(
     access.within(node, "its board", call).await
 }
 
+/// Each organization writes its own lists, and must not make the request too large for a node.
 fn sources(bundle: &Bundle) -> Sources {
     let orgs = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
     let organizations = orgs.map(|found| Source {
         msp_id: found.org.msp_id.to_string(),
-        endpoints: found.endpoints.iter().map(ToString::to_string).collect(),
-        tls_roots: [found.org.tls_root_certs(), found.org.tls_intermediate_certs()].concat(),
+        endpoints: bounded(found.endpoints.iter().map(ToString::to_string)),
+        tls_roots: bounded(
+            found.org.tls_root_certs().iter().chain(found.org.tls_intermediate_certs()).cloned(),
+        ),
     });
     Sources { sequence: bundle.sequence(), organizations: organizations.collect() }
+}
+
+fn bounded<T: AsRef<[u8]>>(items: impl Iterator<Item = T>) -> Vec<T> {
+    items.filter(|item| item.as_ref().len() <= MAX_SOURCE_BYTES).take(MAX_SOURCES).collect()
 }

@@ -23,7 +23,7 @@ use super::elsewhere::anchor_peers;
 use super::run::{ConfigState, Progress, Run};
 use crate::LedgerError;
 use crate::access::NodeRef;
-use crate::board::Boards;
+use crate::board::{Boards, in_turn};
 use crate::proposals::of_changes;
 
 impl Run<'_> {
@@ -120,14 +120,25 @@ impl Run<'_> {
     async fn read_boards(&self, bundle: &Bundle, review: &Review) -> Boards {
         let heights = self.seen.heights(self.id.as_str());
         let serves = |node: &&NodeRef| heights.contains_key(&node.name);
-        let (own, mut others): (Vec<&NodeRef>, Vec<&NodeRef>) =
+        let (own, orderers): (Vec<&NodeRef>, Vec<&NodeRef>) =
             self.orderers().filter(serves).partition(|node| node.participation.is_some());
         let own: Vec<&NodeRef> =
             own.into_iter().chain(self.input.peers.iter().filter(serves)).collect();
         let mut boards = Boards::read_own(&self.access, &own, bundle).await;
         let peers = anchor_peers(&self.access, bundle, |org| !review.own.contains(&org.msp_id));
-        others.extend(&peers);
-        let others: Vec<NodeRef> = others.into_iter().cloned().collect();
+        let mut asked: Vec<&NodeRef> = Vec::new();
+        let mut unlisted = orderers.clone();
+        for org in bundle.orderer().into_iter().flat_map(|group| group.orgs.values()) {
+            let mut listed = orderers.clone();
+            listed.retain(|node| org.endpoints.contains(&node.endpoint));
+            unlisted.retain(|node| !listed.contains(node));
+            asked.extend(in_turn(listed));
+        }
+        asked.extend(in_turn(unlisted));
+        for of_member in peers.chunk_by(|left, right| left.msp_id == right.msp_id) {
+            asked.extend(in_turn(of_member.iter().collect()));
+        }
+        let others: Vec<NodeRef> = asked.into_iter().cloned().collect();
         boards.read_others(&self.access, &others, bundle).await;
         boards
     }

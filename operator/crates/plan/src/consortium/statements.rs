@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use prost::Message as _;
 use weft_config::Bundle;
-use weft_config::statement::{LIFETIME, MAX_BYTES, MAX_VOTES, Statement};
+use weft_config::statement::{LIFETIME, MAX_BYTES, MAX_CHAINCODES, MAX_VOTES, Statement};
 use weft_msp::SigningIdentity;
 use weft_protos::board;
+use weft_protos::ext::decode_bounded;
 use weft_types::{MspId, Signer as _, Timestamp};
 
 use crate::PlanError;
@@ -15,6 +16,8 @@ use crate::PlanError;
 pub const CONFIG_TOPIC: &str = "";
 /// Room in a statement for its other fields, its certificate and its signature.
 const FRAME_BYTES: usize = 16 * 1024;
+/// After so many statements of one author that do not verify, a node's others of it are not read.
+const MAX_INVALID: usize = 8;
 
 /// Verified statements, by topic and author.
 #[derive(Clone, Debug, Default)]
@@ -38,16 +41,28 @@ impl Statements {
         now: Timestamp,
     ) -> Vec<board::Known> {
         let mut known = Vec::new();
+        // By the author that a statement claims: how many were read, and how many were invalid.
+        let mut counts: BTreeMap<String, (usize, usize)> = BTreeMap::new();
         for signed in received {
+            let claimed = decode_bounded::<board::Statement>("statement", signed.statement.clone());
+            let Ok(claimed) = claimed else { continue };
+            let (read, invalid) = counts.entry(claimed.author).or_default();
+            if *read > MAX_CHAINCODES || *invalid >= MAX_INVALID {
+                continue;
+            }
+            *read += 1;
             let kept = self.0.values().find(|kept| *kept.signed() == signed).cloned();
-            if let Some(statement) = kept.or_else(|| Statement::verify(signed, bundle, now).ok()) {
-                known.push(statement.known());
-                let others = self.iter().filter(|other| other.author() == statement.author());
-                let sizes =
-                    others.map(|other| (other.body().topic.as_str(), other.signed().encoded_len()));
-                if statement.check_room(sizes).is_ok() {
-                    self.insert(statement);
-                }
+            let Some(statement) = kept.or_else(|| Statement::verify(signed, bundle, now).ok())
+            else {
+                *invalid += 1;
+                continue;
+            };
+            known.push(statement.known());
+            let others = self.iter().filter(|other| other.author() == statement.author());
+            let sizes =
+                others.map(|other| (other.body().topic.as_str(), other.signed().encoded_len()));
+            if statement.check_room(sizes).is_ok() {
+                self.insert(statement);
             }
         }
         known
@@ -104,5 +119,34 @@ impl Statements {
         signed
             .map(Some)
             .map_err(|source| PlanError::Sign { what: "a statement".to_owned(), source })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_testkit::clock::NOW;
+
+    use super::*;
+    use crate::consortium::fixture::{Consortium, Fields};
+
+    #[test]
+    fn forgeries_end_the_reading_of_their_author_in_that_answer_only() {
+        let Consortium { companies, bundle } = Consortium::new(Fields::default(), &[1, 0]);
+        let said = |author: usize, signer: usize| {
+            let body = board::Statement {
+                channel: "supply".to_owned(),
+                expires: NOW.saturating_add(LIFETIME).seconds(),
+                ..board::Statement::default()
+            };
+            let admin = &companies[signer].member.admin;
+            Statement::sign(&companies[author].member.msp_id, body, admin).unwrap().signed().clone()
+        };
+        let mut answer = vec![said(0, 1); MAX_INVALID];
+        answer.extend([said(0, 0), said(1, 1)]);
+        let mut statements = Statements::default();
+        let known = statements.receive(answer, &bundle, NOW);
+        let authors: Vec<&str> = known.iter().map(|known| known.author.as_str()).collect();
+        assert_eq!(authors, ["Org2MSP"]);
+        assert_eq!(statements.receive(vec![said(0, 0)], &bundle, NOW).len(), 1);
     }
 }
