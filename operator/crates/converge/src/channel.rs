@@ -304,6 +304,9 @@ impl<'a> Run<'a> {
 
     async fn step(&mut self) -> Result<Progress, LedgerError> {
         if let Some(waiting) = self.exclusion() {
+            if self.revoke_regardless().await {
+                return Ok(Progress::Changed);
+            }
             return Ok(waiting.into());
         }
         let desired = self.input.desired;

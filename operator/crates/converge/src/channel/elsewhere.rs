@@ -18,6 +18,9 @@ use crate::observe::refresh;
 
 /// The most addresses of one organization that are dialled.
 pub(super) const MAX_ADDRESSES: usize = 25;
+/// How often in a row a newer config is followed to other orderers. A member can change its addresses
+/// without end.
+const MAX_ROUNDS: usize = 3;
 
 impl Run<'_> {
     /// The orderers that are run here, and those that are not.
@@ -37,8 +40,8 @@ impl Run<'_> {
 
     /// Asks the orderers that are not run here. They may have a newer config, with others.
     pub(super) async fn find_others(&mut self) {
-        loop {
-            self.trust_config();
+        self.trust_config();
+        for _ in 0..MAX_ROUNDS {
             let others = self.unknown_orderers();
             if others.is_empty() {
                 return;
@@ -46,6 +49,7 @@ impl Run<'_> {
             refresh(&mut self.seen, &self.access, &others, Some(self.id), |_| true).await;
             self.elsewhere.extend(others);
             self.read().await;
+            self.trust_config();
         }
     }
 

@@ -4,7 +4,10 @@
 //! channel's consensus allows for orderers that lie: then its config must follow from one that is
 //! trusted.
 
+use std::time::Duration;
+
 use futures::future::join_all;
+use tokio::time::timeout;
 use weft_client::ClientError;
 use weft_config::{Bundle, block};
 use weft_model::NodeKind;
@@ -19,6 +22,8 @@ use crate::served::config_block;
 
 /// The most config blocks that are fetched to verify one.
 const MAX_STEPS: usize = 200;
+/// The time for that. An orderer that lies may also answer slowly on purpose.
+const VERIFY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The config on the ledger.
 #[derive(Clone)]
@@ -45,16 +50,21 @@ pub(crate) async fn read_later(
 ) -> Option<Current> {
     let (found, _) = read_all(access, orderers, trusted.channel_id()).await;
     let may_lie = trusted.orderer().is_some_and(|orderer| orderer.consensus.bft().is_some());
-    for (node, claimed) in found.into_iter().rev() {
+    let mut checks = Vec::new();
+    for (node, claimed) in found {
         if claimed.bundle.sequence() < trusted.sequence() {
-            break;
+            continue;
         }
-        let is_same = claimed.bundle.config() == trusted.config();
-        if !may_lie || is_same || follows(access, node, trusted, &claimed.block).await {
-            return Some(claimed);
-        }
+        checks.push(async move {
+            if !may_lie || claimed.bundle.config() == trusted.config() {
+                return Some(claimed);
+            }
+            let verdict =
+                timeout(VERIFY_TIMEOUT, follows(access, node, trusted, &claimed.block)).await;
+            matches!(verdict, Ok(true)).then_some(claimed)
+        });
     }
-    None
+    join_all(checks).await.into_iter().flatten().next_back()
 }
 
 /// The different configs that these nodes have, the newest last, and why one of them has none.

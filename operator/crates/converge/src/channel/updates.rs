@@ -8,6 +8,7 @@ use weft_model::channel_config::{self, Edit};
 use weft_model::text::report;
 use weft_msp::SigningIdentity;
 use weft_plan::consenters::{self, Standing};
+use weft_plan::consortium::Review;
 use weft_plan::consortium::review::is_known;
 use weft_plan::signatures::{NeedsSignatures, Signatories, Verdict};
 use weft_plan::{PlanError, Waiting};
@@ -92,6 +93,23 @@ impl Run<'_> {
             return Ok(Edited::Withheld(refusal));
         }
         self.edit_allowed(bundle, &msps).await
+    }
+
+    /// Sends this owner's MSPs although the other owners' orderers refuse it: they may do so wrongly,
+    /// and those here may be a quorum. Returns whether the config has changed.
+    pub(super) async fn revoke_regardless(&mut self) -> bool {
+        let Some(bundle) = self.current.as_ref().map(|current| current.bundle.clone()) else {
+            return false;
+        };
+        let review =
+            Review::of(&bundle, self.input.desired, &self.admins(), self.input.record, now());
+        let mut edits = review.map(|review| review.direct).unwrap_or_default();
+        edits.retain(|edit| matches!(edit, Edit::Msp(_)));
+        let is_served = self.orderers().any(|node| self.chain(node).is_some());
+        if edits.is_empty() || !is_served {
+            return false;
+        }
+        matches!(self.edit_allowed(&bundle, &edits).await, Ok(Edited::Sent(Progress::Changed)))
     }
 
     /// Makes all edits in one update if the signatures made here are enough; otherwise the allowed
