@@ -16,7 +16,7 @@ use weft_crypto::{Certificate, Digest};
 use weft_model::NodeKind;
 use weft_msp::SigningIdentity;
 use weft_plan::exposition::Sample;
-use weft_rpc::tls::TlsIdentity;
+use weft_rpc::tls::{RootSet, TlsIdentity};
 use weft_settings::AddressOverride;
 use weft_types::MspId;
 
@@ -213,7 +213,9 @@ impl Access {
         let roots = |orgs: Vec<&weft_config::Organization>| -> Vec<Certificate> {
             let pems =
                 orgs.iter().flat_map(|org| [org.tls_root_certs(), org.tls_intermediate_certs()]);
-            pems.flatten().filter_map(|pem| Certificate::from_channel_pem(pem).ok()).collect()
+            let cas = pems.flatten().filter_map(|pem| Certificate::from_channel_pem(pem).ok());
+            // One member's CA that TLS cannot use would fail the connections to all members.
+            cas.filter(|ca| RootSet::is_usable(&ca.der().to_vec().into())).collect()
         };
         let ordering = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
         let members = bundle.application().into_iter().flat_map(|group| group.orgs.values());
