@@ -255,7 +255,7 @@ mod tests {
         assert_eq!(of(ConfigState::InSync), Standing::Settled);
         assert_eq!(of(ConfigState::Waiting(wait("NoQuorum"))), Standing::Passing(wait("NoQuorum")));
         assert_eq!(of(refused("QuorumAtRisk")), Standing::UpToOthers(wait("QuorumAtRisk")));
-        assert_eq!(of(refused("KeysUnknown")), Standing::Failed(wait("KeysUnknown")));
+        assert_eq!(of(refused("BundleOutdated")), Standing::Failed(wait("BundleOutdated")));
 
         let outside = ConfigState::Waiting(wait(NOT_A_MEMBER));
         let standing = Standing::new(&outside, Some(&wait("ChannelNotReady")), false);

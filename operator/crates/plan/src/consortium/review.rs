@@ -103,7 +103,7 @@ impl Review {
                 "the channel does not know the CA of the administrator of {unknown} here: restore \
                  the organization's newest CAs"
             );
-            self.obstacles.push(Waiting::new("KeysUnknown", message));
+            self.obstacles.push(Waiting::new("BundleOutdated", message));
             return Ok(());
         }
         self.direct = channel_config::own_differences(bundle, desired)?;
