@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use weft_local::connection::ConnectionFile;
 use weft_local::layout::Layout;
+use weft_local::overview::{REFUSED, REFUSED_REMEDY};
 use weft_local::progress::{Dated, Progress, Terminal};
 use weft_local::state::State;
 use weft_local::{
@@ -129,9 +130,11 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
     if args.dry_run {
         return show_plan(&Runner::dry_run(&options, progress.as_ref()).await?, output);
     }
-    let show = |Started { connection, waits }: &Started| -> Result<(), CommandError> {
+    let show = |Started { connection, waits, is_refused }: &Started| -> Result<(), CommandError> {
         let seconds = begun.elapsed().as_secs_f64();
-        if *waits {
+        if *is_refused {
+            eprintln!("started in {seconds:.1} s, but {REFUSED}; {REFUSED_REMEDY}");
+        } else if *waits {
             eprintln!("started in {seconds:.1} s; a channel waits for other members");
         } else {
             eprintln!("ready in {seconds:.1} s");
@@ -219,6 +222,8 @@ struct Started {
     connection: ConnectionFile,
     /// Whether a channel does not serve until other members act or return.
     waits: bool,
+    /// Whether the orderers of a channel refuse this company.
+    is_refused: bool,
 }
 
 async fn start(
@@ -235,7 +240,7 @@ async fn start(
         runner.resume_copies(accept_loss_at).await?;
     }
     let connection = runner.bring_up().await?;
-    Ok(Started { connection, waits: runner.waits_for_others() })
+    Ok(Started { connection, waits: runner.waits_for_others(), is_refused: runner.is_refused() })
 }
 
 fn hint(dir: &Path, connection: &ConnectionFile, detached: bool) -> Result<(), CommandError> {

@@ -75,6 +75,7 @@ struct Outcome<'a> {
     id: String,
     state: State,
     awaited: Vec<String>,
+    rejected: Vec<String>,
     #[serde(flatten)]
     description: &'a Description,
     /// What a dry run leaves to the manifest.
@@ -82,11 +83,12 @@ struct Outcome<'a> {
     decision: Option<&'a DecisionSpec>,
 }
 
-/// A state, with the proposal's present id and who is awaited.
+/// A state, with the proposal's present id, who is awaited and who has rejected it.
 struct Effect {
     id: ProposalId,
     state: State,
     awaited: Vec<String>,
+    rejected: Vec<String>,
 }
 
 impl Target {
@@ -116,6 +118,7 @@ impl Decision {
             id: self.target.id().to_string(),
             state: State::Planned,
             awaited: Vec::new(),
+            rejected: Vec::new(),
             description: &self.description,
             decision: Some(&self.spec),
         };
@@ -140,16 +143,23 @@ impl Decision {
     ) -> Result<(), CommandError> {
         self.check(session)?;
         if output == Output::Text {
-            put(&self.description.text())?;
+            put(&self.announcement(session))?;
         }
         warn(&self.description.warnings);
         site.decide(&session.channel.id, self.spec.clone()).await?;
-        let Effect { id, state, awaited } =
+        let Effect { id, state, awaited, rejected } =
             patiently("waiting for the decision's effect", self.follow(session)).await?;
         let line = match state {
             State::Planned => "is not made".to_owned(),
             State::Applied => "is applied".to_owned(),
             State::Overtaken => "no longer fits: the channel has changed meanwhile".to_owned(),
+            State::Waiting if !rejected.is_empty() => {
+                let mut line = format!("is rejected by {}", rejected.join(", "));
+                if !awaited.is_empty() {
+                    line += &format!(", and waits for {}", awaited.join(", "));
+                }
+                line
+            }
             State::Waiting if awaited.is_empty() => format!(
                 "waits for no signature, and is not applied yet; `{} status` says why",
                 session.program
@@ -160,7 +170,8 @@ impl Decision {
         };
         let line = format!("proposal {id} {line}");
         let description = &self.description;
-        let outcome = Outcome { id: id.to_string(), state, awaited, description, decision: None };
+        let outcome =
+            Outcome { id: id.to_string(), state, awaited, rejected, description, decision: None };
         put(&output.structured(&outcome)?.unwrap_or_else(|| format!("{line}\n")))?;
         match (&self.intent, state) {
             (Intent::Reject | Intent::Withdraw, State::Applied) => {
@@ -171,6 +182,16 @@ impl Decision {
             }
             _ => Ok(()),
         }
+    }
+
+    /// What is printed before the decision. An imported file may not be shown anywhere else.
+    fn announcement(&self, session: &Session) -> String {
+        if matches!(self.intent, Intent::Carry(_)) {
+            return self.description.text();
+        }
+        let dry_run = if self.spec.at.is_some() { " or --dry-run" } else { "" };
+        let id = self.target.id();
+        self.description.brief(&format!("`{} proposal show {id}`{dry_run}", session.program))
     }
 
     /// No owner signs a change that locks everybody out, so nobody should wait for that.
@@ -234,7 +255,7 @@ impl Decision {
         session.refresh().await?;
         let ended = |is_applied: bool| {
             let state = if is_applied { State::Applied } else { State::Overtaken };
-            Some(Effect { id: self.target.id(), state, awaited: Vec::new() })
+            Some(Effect { id: self.target.id(), state, awaited: Vec::new(), rejected: Vec::new() })
         };
         let id = match &self.target {
             Target::Config(change) if is_made(change, session.bundle.config()) => {
@@ -256,8 +277,10 @@ impl Decision {
         let mut listed = session.proposals().await?.into_iter().map(|open| open.status);
         let status = listed.find(|status| status.id == id.as_str());
         let state = self.intent.state(status.as_ref(), &session.channel);
-        let awaited = status.map(|status| as_text(&status.awaited)).unwrap_or_default();
-        Ok(state.map(|state| Effect { id, state, awaited }))
+        let status = status.unwrap_or_default();
+        let awaited = as_text(&status.awaited);
+        let rejected = as_text(&status.rejected);
+        Ok(state.map(|state| Effect { id, state, awaited, rejected }))
     }
 }
 

@@ -6,7 +6,7 @@ use serde::Serialize;
 use weft_config::Bundle;
 use weft_converge::proposals::{Open, OpenDefinition, Subject};
 use weft_model::membership::fingerprint;
-use weft_model::text::{escaped, report};
+use weft_model::text::{counted, escaped, report};
 use weft_plan::changes;
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::risks;
@@ -27,6 +27,9 @@ pub(super) struct Description {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) invitation_fingerprint: Option<String>,
     pub(super) changes: Vec<String>,
+    /// How many of the last changes only spell out the purposes before them.
+    #[serde(skip)]
+    pub(super) details: usize,
     /// The fingerprints of the MSPs that it adds or changes, by MSP id.
     pub(super) msp_fingerprints: BTreeMap<String, String>,
     pub(super) warnings: Vec<String>,
@@ -73,6 +76,7 @@ impl Description {
         msp_fingerprints.retain(|msp_id, after| before.get(msp_id) != Some(&*after));
         Description {
             changes: as_text(words),
+            details: count_details(&changes::purposes(bundle, change.after()), words),
             msp_fingerprints,
             warnings: as_text(&warnings),
             ..Description::default()
@@ -81,6 +85,20 @@ impl Description {
 
     /// All but the warnings, as lines.
     pub(super) fn text(&self) -> String {
+        self.text_with(&self.changes)
+    }
+
+    /// The same without the details, which `command` prints.
+    pub(super) fn brief(&self, command: &str) -> String {
+        let mut changes = self.changes.clone();
+        changes.truncate(changes.len().saturating_sub(self.details));
+        if self.details > 0 {
+            changes.push(format!("{}: {command}", counted(self.details, "detail")));
+        }
+        self.text_with(&changes)
+    }
+
+    fn text_with(&self, changes: &[String]) -> String {
         let mut lines = Vec::new();
         if let Some(answer) = &self.fingerprint {
             lines.push(format!("fingerprint of the answer: {answer}"));
@@ -89,12 +107,22 @@ impl Description {
             lines.push(format!("fingerprint of its invitation: {invitation}"));
         }
         lines.push("changes:".to_owned());
-        lines.extend(self.changes.iter().map(|change| format!("  {change}")));
+        lines.extend(changes.iter().map(|change| format!("  {change}")));
         for (msp_id, msp) in &self.msp_fingerprints {
             lines.push(format!("fingerprint of {msp_id}: {msp}"));
         }
         lines.join("\n") + "\n"
     }
+}
+
+/// The number of `words` after the `purposes`. None may be left out if an element has no purpose: its
+/// line names only its path.
+pub(super) fn count_details(purposes: &[String], words: &[String]) -> usize {
+    let is_bare = |line: &String| line.starts_with("change ") && line.contains(" /Channel");
+    if purposes.is_empty() || purposes.iter().any(is_bare) {
+        return 0;
+    }
+    words.len().saturating_sub(purposes.len())
 }
 
 /// Prints warnings to standard error.

@@ -4,7 +4,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use weft_model::membership::MAX_TEXT_BYTES;
+use weft_model::membership::{FileKind, MAX_TEXT_BYTES, MembershipError};
+use weft_model::text::report;
 
 use crate::answer::CommandError;
 
@@ -28,6 +29,14 @@ pub(super) fn read(path: &Path, max_bytes: usize) -> Result<Vec<u8>, CommandErro
 /// this also works for UTF-16 and Latin-1.
 pub(super) fn read_text(path: &Path) -> Result<String, CommandError> {
     Ok(String::from_utf8_lossy(&read(path, MAX_TEXT_BYTES)?).into_owned())
+}
+
+/// A lost line can leave text that decodes, and shows only in an encoded MSP.
+pub(super) fn explain_damage(kind: FileKind, error: MembershipError) -> MembershipError {
+    if report(&error).to_lowercase().contains("protobuf") {
+        return MembershipError::Damaged { kind, what: "characters were lost or added".to_owned() };
+    }
+    error
 }
 
 /// Checks that there is no such file, or one that the command has written. `flag` names another.

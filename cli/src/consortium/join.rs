@@ -9,7 +9,7 @@ use weft_api::OrganizationSpec;
 use weft_crypto::sha256;
 use weft_local::{LocalError, read_objects, shell};
 use weft_model::manifest::{Manifest, Object, Reading};
-use weft_model::membership::{AnswerFile, InvitationFile, fingerprint};
+use weft_model::membership::{AnswerFile, FileKind, InvitationFile, fingerprint};
 use weft_model::{Place, Problems};
 use weft_rpc::clock::now;
 
@@ -117,7 +117,8 @@ pub(super) async fn join<S: Site>(
 }
 
 fn read_invitation(path: &Path) -> Result<InvitationFile, CommandError> {
-    let invitation = InvitationFile::read(&files::read_text(path)?)?;
+    let invitation = InvitationFile::read(&files::read_text(path)?)
+        .map_err(|error| files::explain_damage(FileKind::Invitation, error))?;
     invitation.check_time(now())?;
     Ok(invitation)
 }

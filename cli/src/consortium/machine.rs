@@ -10,7 +10,7 @@ use weft_local::layout::{Layout, ORDERING};
 use weft_local::progress::Terminal;
 use weft_local::reach::own_nodes;
 use weft_local::state::State;
-use weft_local::{LocalError, Runner, UpOptions, leave_supervisor, nodes, read_manifest};
+use weft_local::{LocalError, Runner, UpOptions, leave_supervisor, nodes, read_manifest, records};
 use weft_model::manifest::Object;
 use weft_model::membership::{Applicant, Nodes};
 use weft_model::{NodeKind, Place};
@@ -39,9 +39,13 @@ impl Site for Machine {
         let Some(state) = State::load(&layout)?.filter(|_| layout.manifest().exists()) else {
             return Ok(Present::default());
         };
+        let is_refused = |name: &&String| {
+            ChannelId::new(name.as_str()).is_ok_and(|id| records::is_refused(&layout, &id))
+        };
+        let refused = state.channels.keys().filter(is_refused).cloned().collect();
         let hashes = state.channels.into_iter().map(|(name, record)| (name, record.genesis));
         let manifest = read_manifest(&[layout.manifest()])?.manifest;
-        Ok(Present { manifest, genesis_hashes: hashes.collect() })
+        Ok(Present { manifest, genesis_hashes: hashes.collect(), refused })
     }
 
     fn no_channel(&self) -> CommandError {

@@ -8,7 +8,7 @@ use weft_api::DecisionSpec;
 use weft_config::Bundle;
 use weft_model::channel_config::{seats, shared};
 use weft_model::membership::{
-    AnswerFile, ConsensusOptions, Contract, InvitationFile, Terms, fingerprint,
+    AnswerFile, ConsensusOptions, Contract, FileKind, InvitationFile, Terms, fingerprint,
 };
 use weft_model::text::escaped;
 use weft_plan::consortium::change::Change;
@@ -152,7 +152,8 @@ async fn admit(
     args: &ChangeArgs,
     output: Output,
 ) -> Result<(), CommandError> {
-    let answer = AnswerFile::read(&files::read_text(answer)?)?;
+    let answer = AnswerFile::read(&files::read_text(answer)?)
+        .map_err(|error| files::explain_damage(FileKind::Answer, error))?;
     let mut session = Session::open(site, args.channel.as_deref()).await?;
     answer.check(&session.bundle, &session.genesis_hash, now())?;
     let after = shared::admit(&session.bundle, &answer.newcomer)?;

@@ -87,27 +87,29 @@ async fn list(session: &Session, output: Output) -> Result<(), CommandError> {
     let mut table = Table::new(&["ID", "PROPOSED BY", "WAITS FOR", "CHANGE"]);
     for status in &all {
         let proposers = names(session, &status.proposers);
-        table.row(vec![
-            status.id.clone(),
-            proposers,
-            names(session, &status.awaited),
-            summary(status),
-        ]);
+        let awaited = match (status.awaited.as_slice(), status.rejected.as_slice()) {
+            (awaited, []) => names(session, awaited),
+            ([], rejected) => format!("rejected by {}", names(session, rejected)),
+            (awaited, rejected) => {
+                format!("{}; rejected by {}", names(session, awaited), names(session, rejected))
+            }
+        };
+        table.row(vec![status.id.clone(), proposers, awaited, summary(status)]);
     }
     put(&table.render())
 }
 
-/// The first change, and a sign of whatever else there is to read.
-fn summary(status: &ProposalStatus) -> String {
-    let first = status.changes.first().map_or("", String::as_str);
+/// The first change. Its line ends with the count of the others, which is never cut off.
+pub(super) fn summary(status: &ProposalStatus) -> String {
+    let line = status.changes.first().map_or("", String::as_str);
+    let has_count = line.ends_with(" more change)") || line.ends_with(" more changes)");
+    let end = line.rfind(" (and ").filter(|_| has_count);
+    let (first, count) = line.split_at(end.unwrap_or(line.len()));
     let mut text: String = first.chars().take(SUMMARY_LENGTH).collect();
     if text.len() < first.len() {
         text.push('…');
     }
-    if status.changes.len() > 1 {
-        text += &format!(" (and {} more)", status.changes.len() - 1);
-    }
-    text
+    text + count
 }
 
 fn names(session: &Session, msp_ids: &[String]) -> String {

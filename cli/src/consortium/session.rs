@@ -8,6 +8,8 @@ use prost::Message as _;
 use weft_client::{ClientError, Peer, lifecycle};
 use weft_config::{Bundle, block};
 use weft_converge::proposals::{self, Open};
+use weft_local::overview::{REFUSED, REFUSED_REMEDY};
+use weft_model::Place;
 use weft_model::text::report;
 use weft_msp::SigningIdentity;
 use weft_protos::lifecycle::{QueryChaincodeDefinitionResult, QueryChaincodeDefinitionsResult};
@@ -53,6 +55,13 @@ impl Session {
             )
             .into());
         };
+        if present.refused.contains(id.as_str()) {
+            let remedy = match S::PLACE {
+                Place::Machine => REFUSED_REMEDY,
+                Place::Cluster => "if it has left, you can hibernate or delete its network",
+            };
+            eprintln!("warning: {REFUSED}; what follows is its last view of {id}; {remedy}");
+        }
         let is_peer = |node: &OwnNode| matches!(node.service, Service::Peer(_));
         let (peers, orderers): (Vec<OwnNode>, Vec<OwnNode>) =
             site.nodes(&channel).await?.into_iter().partition(is_peer);

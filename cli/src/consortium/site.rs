@@ -1,6 +1,6 @@
 //! Where a company's network runs: what the commands need of a machine or a cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -66,6 +66,8 @@ pub struct Present {
     pub manifest: Manifest,
     /// The hash of the genesis block of each channel that it has a ledger of, by the channel's name.
     pub genesis_hashes: BTreeMap<String, String>,
+    /// The names of the channels whose orderers refuse this company.
+    pub refused: BTreeSet<String>,
 }
 
 /// A channel, as this company's manifest has it.

@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use prost::Message as _;
 use weft_api::{ProposalStatus, StandingConsent};
-use weft_config::{Bundle, Endpoint, genesis, update};
+use weft_config::{Bundle, Endpoint, edit, genesis, update};
 use weft_local::layout::Layout;
 use weft_local::read_manifest;
 use weft_local::state::State as Record;
@@ -25,11 +25,12 @@ use weft_testkit::{OrdererNode, Org};
 use weft_types::MspId;
 
 use super::decision::{Intent, State, is_made};
+use super::description::{Description, count_details};
 use super::join::validate;
 use super::machine::Machine;
 use super::manifest::{Composed, Wishes, compose};
 use super::members::{Listing, leaver, member, terms};
-use super::proposals::{from_file, to_file};
+use super::proposals::{from_file, summary, to_file};
 use super::session::Committed;
 use super::site::{OwnChannel, Present};
 use crate::answer::{CommandError, Output};
@@ -171,7 +172,7 @@ fn composed(founded: &Founded, own: &str, name: Option<&str>) -> Result<Composed
 }
 
 fn own_channel(manifest: Manifest) -> OwnChannel {
-    Present { manifest, genesis_hashes: BTreeMap::new() }.channel(None).unwrap()
+    Present { manifest, ..Present::default() }.channel(None).unwrap()
 }
 
 /// The config after the admission of a company with one peer and one orderer.
@@ -335,6 +336,17 @@ fn an_exported_update_comes_back_with_a_signature_and_only_while_it_fits() {
     assert_eq!(imported.id(), change.id());
     assert_eq!(signers, BTreeSet::from(["Org2MSP".to_owned()]));
 
+    // A newcomer signs its own admission. Any other change needs a member's signature.
+    let (imported, signers) = from_file(bundle, &signed_by(&Org::new("AcmeMSP")), now()).unwrap();
+    assert!(imported.id() == change.id() && signers.is_empty(), "{signers:?}");
+    let mut smaller = bundle.config().clone();
+    edit::remove_application_org(&mut smaller, "Org2MSP").unwrap();
+    let removal = Change::to(bundle, smaller).unwrap();
+    let impostor = Org::new("Org2MSP");
+    let mut foreign = SignedUpdate { update: removal.update().clone(), signatures: Vec::new() };
+    foreign.sign(&impostor.admin).unwrap();
+    let foreign = to_file(bundle, foreign, &impostor.admin, now()).unwrap();
+
     let other_channel = Bundle::new("audit".parse().unwrap(), bundle.config().clone()).unwrap();
     let later =
         bundle.preview(&ConfigUpdate::decode(config_update.clone()).unwrap()).unwrap().config;
@@ -342,7 +354,7 @@ fn an_exported_update_comes_back_with_a_signature_and_only_while_it_fits() {
     let cases = [
         (bundle, exported.clone(), "no config update with a signature"),
         (bundle, b"a letter".to_vec(), "no config update with a signature"),
-        (bundle, signed_by(&Org::new("Org2MSP")), "no administrator of a member has signed"),
+        (bundle, foreign, "no administrator of a member has signed"),
         (&other_channel, signed_by(second), "it is for the channel \"supply\""),
         (&later, signed_by(second), "does not fit the channel's present config"),
     ];
@@ -350,6 +362,25 @@ fn an_exported_update_comes_back_with_a_signature_and_only_while_it_fits() {
         let error = from_file(bundle, &file, now()).unwrap_err().to_string();
         assert!(error.contains(expected), "{expected}: {error}");
     }
+}
+
+#[test]
+fn a_short_description_leaves_out_only_what_a_purpose_covers() {
+    let words = ["remove member B", "remove member organization B"].map(str::to_owned);
+    let details = count_details(&words[..1], &words);
+    let description = Description { changes: words.to_vec(), details, ..Description::default() };
+    assert_eq!(description.brief("`show`"), "changes:\n  remove member B\n  1 detail: `show`\n");
+    assert!(description.text().contains("organization B"));
+    let odd = ["change /Channel/Odd", "set /Channel/Odd: 1"].map(str::to_owned);
+    assert_eq!(count_details(&odd[..1], &odd), 0);
+
+    let listed = |first: String| {
+        let changes = vec![first, "a detail".to_owned()];
+        summary(&ProposalStatus { changes, ..ProposalStatus::default() })
+    };
+    assert_eq!(listed("set the batch".to_owned()), "set the batch");
+    let long = listed(format!("{} (and 1 more change)", "a".repeat(90)));
+    assert_eq!(long, format!("{}… (and 1 more change)", "a".repeat(80)));
 }
 
 #[test]

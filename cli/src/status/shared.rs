@@ -1,13 +1,18 @@
 //! The channels with other owners in `weft status`.
 
 use weft_api::ProposalStatus;
-use weft_local::overview::SharedChannel;
+use weft_local::overview::{REFUSED, REFUSED_REMEDY, SharedChannel};
 use weft_model::text::escaped;
 
 /// The lines of a channel. They quote other members, so control characters are escaped.
 pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
     let name = &channel.name;
     let mut lines = Vec::new();
+    if channel.refused {
+        lines.push(format!(
+            "! channel {name}: {REFUSED}; what follows is its last view; {REFUSED_REMEDY}"
+        ));
+    }
     if !channel.members.is_empty() {
         lines.push(format!("channel {name}: members {}", channel.members.join(", ")));
     }
@@ -76,5 +81,9 @@ mod tests {
             "    version: 2",
         ];
         assert_eq!(lines(&channel), expected);
+
+        let refused = lines(&SharedChannel { refused: true, ..channel });
+        assert!(refused[0].contains("refuse this company") && refused[0].contains("last view"));
+        assert_eq!(refused[1..], expected);
     }
 }

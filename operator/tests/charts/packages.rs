@@ -82,7 +82,8 @@ fn argo_knows_the_reasons_that_pass() {
     let (script, page) = (text("charts/argocd/health.lua"), text("docs/reference/conditions.md"));
     let section = page.split("\n## ").find(|one| one.starts_with("It passes by itself")).unwrap();
     // These are of conditions that `Ready` does not wait for.
-    let apart = ["Trusting", "Reissuing", "Retiring", "NotReady", "OutOfSync"];
+    let apart =
+        ["Trusting", "Reissuing", "Retiring", "NotReady", "OutOfSync", "AddressPending", "NoSeat"];
     let words: Vec<&str> = script.split(|sign: char| !sign.is_ascii_alphabetic()).collect();
     for reason in section.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next()) {
         assert!(apart.contains(&reason) || words.contains(&reason), "{reason}");

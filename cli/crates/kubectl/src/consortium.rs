@@ -67,7 +67,14 @@ impl Site for Cluster {
         let hash = |channel: &Channel| {
             Some((channel.name_any(), channel.status.as_ref()?.genesis_hash.clone()?))
         };
+        // The reason alone also stands for a further organization that waits for its admission.
+        let is_refused = |channel: &&Channel| {
+            let mut conditions = channel.status.iter().flat_map(|status| &status.conditions);
+            conditions.any(|it| it.reason == "NotAMember" && it.message.contains("orderers refuse"))
+        };
+        let refused = objects.channels.iter().filter(is_refused);
         Ok(Present {
+            refused: refused.map(ResourceExt::name_any).collect(),
             manifest: Manifest {
                 networks: specs(&objects.networks),
                 organizations: specs(&objects.organizations),

@@ -262,7 +262,10 @@ impl Runner {
                 let review = review.map_err(LedgerError::from)?;
                 record = Some(with_edits(last.as_ref(), review.record));
             }
-            file.update(|stored| stored.manifest = record)?;
+            file.update(|stored| {
+                stored.manifest = record;
+                stored.refused = outcome.is_excluded();
+            })?;
             return Ok(outcome);
         }
     }

@@ -26,6 +26,7 @@ use super::progress::Silent;
 use super::reach::own_nodes;
 use super::records;
 use super::runner::Runner;
+pub use super::standing::{REFUSED, REFUSED_REMEDY};
 
 /// A channel with other owners.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -45,6 +46,8 @@ pub struct SharedChannel {
     pub tolerance: Option<String>,
     /// Who can stop or fork it alone.
     pub warnings: Vec<String>,
+    /// Whether its orderers refuse this owner. The other fields are then this owner's last view.
+    pub refused: bool,
     /// Why the other fields are incomplete.
     pub problem: Option<String>,
 }
@@ -57,6 +60,7 @@ pub async fn shared_channels(layout: &Layout, read: &LocalManifest) -> Vec<Share
             continue;
         }
         let mut shared = SharedChannel { name: channel.id.to_string(), ..SharedChannel::default() };
+        shared.refused = records::is_refused(layout, &channel.id);
         if !layout.genesis(&channel.id).exists() {
             shared.problem = Some("it has not admitted this owner yet".to_owned());
         } else if let Err(error) = shared.complete(layout, read, channel).await {
@@ -107,7 +111,7 @@ impl SharedChannel {
 }
 
 /// The proposals at the first of these nodes that answers.
-async fn open_proposals(
+pub(super) async fn open_proposals(
     access: &Access,
     nodes: &[NodeRef],
     bundle: &Bundle,

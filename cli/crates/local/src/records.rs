@@ -25,6 +25,11 @@ pub fn chaincode(layout: &Layout, channel: &ChannelId, name: &str) -> Option<Man
     RecordFile::of_chaincode(layout, channel, name).ok()?.stored.manifest
 }
 
+/// Whether the other owners' orderers refused this one at its last turn on a channel.
+pub fn is_refused(layout: &Layout, channel: &ChannelId) -> bool {
+    RecordFile::of_channel(layout, channel).is_ok_and(|file| file.stored.refused)
+}
+
 /// The content of a record's file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -37,6 +42,9 @@ pub(super) struct Stored {
     /// Whether another member runs other code under the chaincode's definition.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) code_differs: bool,
+    /// Whether the channel's orderers refuse this owner, as after its removal.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) refused: bool,
 }
 
 /// A record's file, which may not exist yet. Only the holder of the lock updates it.

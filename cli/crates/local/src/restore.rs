@@ -19,6 +19,7 @@ use futures::TryStreamExt as _;
 use futures::future::join_all;
 use prost::Message as _;
 use tokio::time::{Instant, sleep};
+use weft_config::Bundle;
 use weft_converge::NodeRef;
 use weft_converge::observe::observe;
 use weft_converge::restore::{Restoring, Survey};
@@ -34,6 +35,7 @@ use super::channels::node_ref;
 use super::error::LocalError;
 use super::files::{self, FileError};
 use super::nodes::Node;
+use super::owners::own_msps;
 use super::runner::Runner;
 use ledger::Ledger;
 use marker::Marker;
@@ -177,6 +179,13 @@ impl Runner {
                 self.note(&format!("{name} starts from a copy of {channel}, with {later}"));
                 resumed.insert(name.clone());
             }
+            if !chosen.is_empty() && self.is_alone_in(survey.findings.end.bundle()) {
+                self.note(&format!(
+                    "warning: this copy of {channel} knows no other member, so nobody was asked; if \
+                     one was admitted after the copy was made, this forks the channel: run `weft \
+                     down` now, and restore a later copy"
+                ));
+            }
         }
         for orderer in holders {
             if copied.contains(orderer) && !resumed.contains(&orderer.name) {
@@ -189,6 +198,14 @@ impl Runner {
             }
         }
         Ok(())
+    }
+
+    /// Whether all organizations of a config run here.
+    fn is_alone_in(&self, bundle: &Bundle) -> bool {
+        bundle
+            .organizations()
+            .into_iter()
+            .all(|org| own_msps(&self.network).into_iter().any(|(_, msp_id)| *msp_id == org.msp_id))
     }
 
     async fn chain_ends<'a>(

@@ -371,6 +371,7 @@ impl Runner {
             self.state.record_height(&self.layout, &channel.id, height)?;
         }
         self.note_gaps().await;
+        self.note_open_definitions().await;
         Ok(unready)
     }
 

@@ -1,12 +1,15 @@
 //! A run on a channel with other owners: it does what it can, waits briefly for what passes by itself,
 //! and notes the rest.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use prost::Message as _;
 use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
-use weft_converge::channel::{ChannelOutcome, JOINING_BY_SNAPSHOT, invited_genesis};
+use weft_converge::channel::{
+    ChannelOutcome, JOINING_BY_SNAPSHOT, current_config, invited_genesis,
+};
 use weft_converge::{Access, NodeRef};
 use weft_model::text::{escaped, report};
 use weft_model::{Channel, NodeKind};
@@ -17,9 +20,11 @@ use super::channels::{Founded, node_ref};
 use super::error::LocalError;
 use super::files;
 use super::layout::ORDERING;
-use super::owners::own_members;
+use super::overview::open_proposals;
+use super::owners::{is_shared, own_members};
+use super::records;
 use super::runner::Runner;
-use super::standing::{ChannelFacts, FAULTS_IF_LASTING, Standing, channel_notes};
+use super::standing::{ChannelFacts, FAULTS_IF_LASTING, Standing, awaits_you, channel_notes};
 use super::state::State;
 use super::wait::Patience;
 
@@ -37,6 +42,42 @@ impl Runner {
             facts.is_some_and(|facts| facts.is_stalled || !facts.serves)
                 && !self.channel_peers(channel).is_empty()
         })
+    }
+
+    /// Whether the orderers of a channel refuse this owner, as after its leave or removal.
+    pub fn is_refused(&self) -> bool {
+        self.network.channels.iter().any(|channel| records::is_refused(&self.layout, &channel.id))
+    }
+
+    /// Notes the definitions that wait for this owner, and its own that are rejected. They are read
+    /// after the run's approvals.
+    pub(super) async fn note_open_definitions(&self) {
+        for channel in &self.network.channels {
+            let id = &channel.id;
+            let serves = self.reached.get(id).is_some_and(|facts| facts.serves);
+            if self.takes_turns || !serves || !is_shared(&self.layout, channel) {
+                continue;
+            }
+            let access = self.ledger_access();
+            let peers: Vec<NodeRef> =
+                self.channel_peers(channel).into_iter().map(node_ref).collect();
+            // A note is not worth a failure: `weft status` reports a peer that does not answer.
+            let Ok(bundle) = current_config(&access, &peers, id).await else { continue };
+            let Ok(open) = open_proposals(&access, &peers, &bundle).await else { continue };
+            let is_own =
+                |msp_id: &String| peers.iter().any(|peer| peer.msp_id.as_str() == msp_id.as_str());
+            for proposal in open.iter().filter(|proposal| proposal.chaincode.is_some()) {
+                if proposal.awaited.iter().any(is_own) {
+                    self.note(&format!("channel {id}: {}", awaits_you(proposal).message));
+                } else if proposal.proposers.iter().any(is_own) && !proposal.rejected.is_empty() {
+                    let who = escaped(&proposal.rejected.join(", "));
+                    self.note(&format!(
+                        "channel {id}: proposal {} is rejected by {who}",
+                        proposal.id
+                    ));
+                }
+            }
+        }
     }
 
     /// The channels that [`bring_up`](Self::bring_up) has left without the newest MSPs of this owner,
@@ -93,7 +134,7 @@ impl Runner {
         let mut patience = self.brief_patience();
         let mut known_height = self.known_height(channel);
         let mut last_join = None;
-        let (outcome, standing) = loop {
+        let (mut outcome, standing) = loop {
             let outcome = match self.converge(access, channel, founded, known_height).await {
                 Ok(outcome) => outcome,
                 Err(LocalError::Ledger(error)) if error.can_retry() && patience.lasts().await => {
@@ -127,6 +168,8 @@ impl Runner {
             }
             _ => {}
         }
+        // The run may yet approve a definition, so those are noted at its end.
+        outcome.proposals.retain(|proposal| proposal.chaincode.is_none());
         let (facts, notes) = self.assess(channel, founded, &outcome, &standing);
         for note in notes {
             self.note(&format!("channel {}: {}", channel.id, note.message));
@@ -137,6 +180,9 @@ impl Runner {
         if standing != Standing::Settled {
             did.push("waits".to_owned());
         }
+        // One setting may take several updates, as the endpoints do while consenters change.
+        let mut said = BTreeSet::new();
+        did.retain(|sentence| said.insert(sentence.clone()));
         let summary = if did.is_empty() { "unchanged".to_owned() } else { did.join("; ") };
         Ok((summary, facts))
     }

@@ -2,6 +2,7 @@
 //!
 //! A run fails only for what this owner can fix. Everything else is left to the supervisor.
 
+use weft_api::ProposalStatus;
 use weft_converge::NodeRef;
 use weft_converge::chaincode::{ChaincodeOutcome, ChaincodeState, STRANGERS};
 use weft_converge::channel::{ChannelOutcome, ConfigState, FORKED};
@@ -9,6 +10,12 @@ use weft_model::channel_config::{DesiredChannel, Edit, own_differences};
 use weft_model::text::escaped;
 use weft_plan::Waiting;
 use weft_plan::facts::OrdererChannel;
+
+/// What a company is told that never got the block of its removal.
+pub const REFUSED: &str =
+    "the channel's orderers refuse this company, as after its leave or removal";
+/// What such a company does on a machine.
+pub const REFUSED_REMEDY: &str = "if it has left, `weft down` stops its nodes";
 
 const NOT_A_MEMBER: &str = "NotAMember";
 const NEEDS_SIGNATURES: &str = "NeedsSignatures";
@@ -148,13 +155,32 @@ pub(super) fn explained(waiting: &Waiting) -> Waiting {
             "a member proposes a newcomer with `weft member admit ANSWER`, and the supervisor joins \
              once enough have approved"
         }
-        NEEDS_SIGNATURES => {
-            "they sign with `weft proposal approve ID` or by their standing consent, and the \
-             supervisor does the rest"
-        }
         _ => "the supervisor keeps trying",
     };
     Waiting::new(waiting.reason, format!("{}; {next}", escaped(&waiting.message)))
+}
+
+/// A wait for signatures, with how the others give them. Only a change of consenters is signed
+/// `by_consent`.
+fn unsigned(waiting: &Waiting, by_consent: bool) -> Waiting {
+    let id = waiting.message.strip_prefix("proposal ").and_then(|rest| rest.split(' ').next());
+    let consent = if by_consent { "by their standing consent or " } else { "" };
+    let how =
+        id.map(|id| format!("the others sign {consent}with `weft proposal approve {id}`, and "));
+    let how = how.unwrap_or_default();
+    let message = format!("{}; {how}the supervisor does the rest", waiting.message);
+    Waiting::new(waiting.reason, escaped(&message))
+}
+
+/// The note on a proposal that waits for this owner.
+pub(super) fn awaits_you(proposal: &ProposalStatus) -> Waiting {
+    let id = &proposal.id;
+    let what = escaped(proposal.changes.first().map_or("", String::as_str));
+    let message = format!(
+        "proposal {id} ({what}) waits for you: read it with `weft proposal show {id}`, then \
+         approve or reject it"
+    );
+    Waiting::new("AwaitsYou", message)
 }
 
 /// What this owner should know of a channel, apart from a failure. `orderers` are the names of the
@@ -166,7 +192,13 @@ pub(super) fn channel_notes(
 ) -> Vec<Waiting> {
     let mut notes = Vec::new();
     if let Standing::Passing(waiting) | Standing::UpToOthers(waiting) = standing {
-        notes.push(explained(waiting));
+        notes.push(match waiting.reason {
+            NOT_A_MEMBER if outcome.is_excluded() => {
+                Waiting::new(NOT_A_MEMBER, format!("{REFUSED}; {REFUSED_REMEDY}"))
+            }
+            NEEDS_SIGNATURES => unsigned(waiting, matches!(standing, Standing::Passing(_))),
+            _ => explained(waiting),
+        });
     }
     for trouble in [&outcome.orderers, &outcome.fork, &outcome.addresses].into_iter().flatten() {
         // A fork of a node here is the failure.
@@ -185,13 +217,7 @@ pub(super) fn channel_notes(
     }
     let is_own = |msp_id: &String| outcome.own.iter().any(|own| own.as_str() == msp_id.as_str());
     for proposal in outcome.proposals.iter().filter(|open| open.awaited.iter().any(is_own)) {
-        let id = &proposal.id;
-        let what = escaped(proposal.changes.first().map_or("", String::as_str));
-        let message = format!(
-            "proposal {id} ({what}) waits for you: read it with `weft proposal show {id}`, then \
-             approve or reject it"
-        );
-        notes.push(Waiting::new("AwaitsYou", message));
+        notes.push(awaits_you(proposal));
     }
     notes.extend(behind(&outcome.behind));
     notes
@@ -205,8 +231,8 @@ pub(super) fn chaincode_notes(outcome: &ChaincodeOutcome) -> Vec<Waiting> {
         ChaincodeState::Waiting(waiting) => notes.push(explained(waiting)),
         ChaincodeState::NeedsApprovals { message, .. } => {
             let message = format!(
-                "{}; they edit their Chaincode alike or run `weft proposal approve ID`, and an \
-                 earlier version serves until then",
+                "{}; they edit their Chaincode alike or approve it from `weft proposal list`, and \
+                 an earlier version serves until then",
                 escaped(message)
             );
             notes.push(Waiting::new("NeedsApprovals", message));
@@ -274,6 +300,14 @@ mod tests {
         assert_eq!(Standing::new(&config, None, true), Standing::UpToOthers(unsigned));
         let lag = wait("CatchingUp");
         assert_eq!(Standing::new(&config, Some(&lag), true), Standing::Passing(lag));
+    }
+
+    #[test]
+    fn a_wait_for_signatures_names_the_command_with_its_id() {
+        let waiting = Waiting::new(NEEDS_SIGNATURES, "proposal abc (admit C) waits for B");
+        let note = unsigned(&waiting, false).message;
+        assert!(note.contains("sign with `weft proposal approve abc`"), "{note}");
+        assert!(unsigned(&waiting, true).message.contains("by their standing consent or with"));
     }
 
     #[test]

@@ -60,7 +60,12 @@ pub(super) fn text(channels: &[SharedChannel]) -> String {
         for proposal in proposals {
             let change = proposal.changes.first().cloned().unwrap_or_default();
             let from = proposal.proposers.join(",");
-            let cells = [&proposal.id, name, &from, &proposal.awaited.join(","), &change];
+            let mut awaited = proposal.awaited.join(",");
+            if !proposal.rejected.is_empty() {
+                let gap = if awaited.is_empty() { "" } else { "; " };
+                awaited += &format!("{gap}rejected by {}", proposal.rejected.join(","));
+            }
+            let cells = [&proposal.id, name, &from, &awaited, &change];
             table.row(cells.into_iter().map(|cell| escaped(cell)).collect());
         }
         lines.extend(tolerance.iter().map(|sentence| format!("channel {name}: {sentence}")));

@@ -178,7 +178,7 @@ impl Run<'_> {
         let what = status.changes.first().map(|line| line.chars().take(200).collect::<String>());
         let mut message = format!("proposal {} ({})", status.id, what.unwrap_or_default());
         if !status.rejected.is_empty() {
-            message += &format!(", which {} rejected,", status.rejected.join(" and "));
+            message += &format!(" is rejected by {}, and", status.rejected.join(", "));
         }
         message += &match status.awaited.as_slice() {
             [] => " lacks signatures".to_owned(),

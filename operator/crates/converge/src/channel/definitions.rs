@@ -12,12 +12,11 @@ use weft_protos::lifecycle::chaincode_source::Type;
 use super::run::Run;
 use crate::access::NodeRef;
 use crate::chaincode::policy_of;
-use crate::proposals::{OpenDefinition, Subject, for_client, of_definitions};
+use crate::proposals::{Open, OpenDefinition, Subject, for_client, of_definitions};
 
 impl Run<'_> {
     /// Adds the open definitions to the proposals, and carries out what people have decided on them.
     pub(super) async fn follow_definitions(&mut self) {
-        let Some(boards) = &self.boards else { return };
         let heights = self.seen.heights(self.id.as_str());
         let mut peers: Vec<&NodeRef> = self.input.peers.iter().collect();
         peers.retain(|node| heights.contains_key(&node.name));
@@ -25,10 +24,7 @@ impl Run<'_> {
         peers.sort_by_key(|node| (node.msp_id.clone(), std::cmp::Reverse(heights.get(&node.name))));
         peers.dedup_by_key(|node| node.msp_id.clone());
         let Some(first) = peers.first() else { return };
-        let asked =
-            async { of_definitions(&self.access.peer(first)?, self.id, &boards.statements).await };
-        let open =
-            self.access.within(first, "the proposed definitions", asked).await.unwrap_or_default();
+        let mut open = self.open_definitions(first).await;
         let decided = definitions::decided(&self.input.desired.sharing.decisions);
         let mut did = Vec::new();
         for proposal in &open {
@@ -51,8 +47,20 @@ impl Run<'_> {
                 }
             }
         }
+        // Otherwise a proposal would still wait for the approval that was just given.
+        if !did.is_empty() {
+            open = self.open_definitions(first).await;
+        }
         self.did.extend(did);
         self.proposals.extend(open);
+    }
+
+    /// The open definitions, with the approvals that a peer knows.
+    async fn open_definitions(&self, peer: &NodeRef) -> Vec<Open> {
+        let Some(boards) = &self.boards else { return Vec::new() };
+        let asked =
+            async { of_definitions(&self.access.peer(peer)?, self.id, &boards.statements).await };
+        self.access.within(peer, "the proposed definitions", asked).await.unwrap_or_default()
     }
 
     /// Approves for a peer's organization, commits once enough have, or takes an approval back.

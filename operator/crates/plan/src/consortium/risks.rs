@@ -60,16 +60,16 @@ fn endorsers(
             continue;
         }
         let how_long = if can_satisfy(after, &policy, &all) {
-            format!("until it also runs at {}", awaited.join(", "))
+            format!("until it also runs at {}: this passes once it runs there;", awaited.join(", "))
         } else {
-            "for good".to_owned()
+            "for good:".to_owned()
         };
         let remedy = match majority_of(&staying) {
             Some(text) => format!("first set {field} of its Chaincode to {text}"),
             None => "first run it at a member that stays".to_owned(),
         };
         warnings.push(format!(
-            "afterwards chaincode {name} lacks endorsers, and its calls fail {how_long}: to avoid \
+            "afterwards chaincode {name} lacks endorsers, and its calls fail {how_long} to avoid \
              that, {remedy}"
         ));
     }
@@ -189,8 +189,8 @@ mod tests {
         assert_eq!(
             found[0],
             "afterwards chaincode asset lacks endorsers, and its calls fail until it also runs at \
-             Org2MSP: to avoid that, first set spec.endorsementPolicy of its Chaincode to \
-             OR('Org1MSP.peer')"
+             Org2MSP: this passes once it runs there; to avoid that, first set \
+             spec.endorsementPolicy of its Chaincode to OR('Org1MSP.peer')"
         );
         assert!(found[1].contains("members and policies cannot change without Org2MSP,"));
         assert!(found[2].contains("consenters and batches cannot change without Orderer2MSP,"));

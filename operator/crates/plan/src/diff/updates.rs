@@ -148,9 +148,27 @@ impl Updates<'_> {
                 (Effect::Proposed, format!("proposed here, needs signatures of {awaited}"))
             }
         };
+        let is_open = matches!(effect, Effect::Proposed);
         plan.add(self.subject, effect, format!("config update: {what}; {who}"));
+        if is_open {
+            self.warn_of_removal(plan, wish);
+        }
         self.warn(plan, next);
         Ok(())
+    }
+
+    /// An older file lacks the later members, and applying it is an edit like any other.
+    fn warn_of_removal(&self, plan: &mut Plan, wish: &Wish) {
+        let Setting::Member(msp_id) = &wish.setting else { return };
+        if self.current.application().is_some_and(|group| group.org_of(msp_id).is_some()) {
+            let text = format!(
+                "warning: the manifest no longer has {msp_id}, so your company proposes and approves \
+                 its removal; if that is not meant, as with an older file, run `weft proposal \
+                 withdraw {}`",
+                wish.change.id()
+            );
+            plan.change(self.subject, text);
+        }
     }
 
     /// The CAs of a new organization here are not made yet, so its words have no fingerprint.
