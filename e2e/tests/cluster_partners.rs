@@ -281,6 +281,9 @@ async fn owners_meet_through_load_balancers_and_a_gateway() {
         ChannelId::new(CHANNEL).unwrap(),
         std::sync::Arc::new(user.signer().unwrap()),
     );
+    // The Gateway learns of a ready pod a moment after Kubernetes does.
+    let read = async || Ok(Some(gateway.evaluate(Call::new("asset", "Get", ["early"])).await?));
+    partner.until("the route of the group", read).await.unwrap();
     gateway.submit(Call::new("asset", "Put", ["outside", "outside"])).await.unwrap();
     host.has("org1", "outside").await.unwrap();
 }
