@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use prost::Message;
-use weft_config::{Bundle, update};
+use weft_config::{Bundle, keys, update};
 use weft_crypto::sha256;
 use weft_model::sharing::ProposalId;
 use weft_protos::board::step::Action;
@@ -182,14 +182,22 @@ fn compare_leaves<T: Leaf + PartialEq>(
             None => steps.push(step()),
             Some(present) if *present == next.with_version(present.version()) => {}
             Some(present) => {
-                steps.push(Step {
-                    version: present.version(),
-                    before: present.content_hash(),
-                    ..step()
-                });
+                let step = step();
+                let before = replaced_hash(present, name, step.version);
+                steps.push(Step { version: present.version(), before, ..step });
             }
         }
     }
+}
+
+/// What a step expects of an element that it replaces. The ACLs go with their last entry and return
+/// with version 0, which only the version of their group shows.
+fn replaced_hash(present: &impl Leaf, name: &str, group_version: u64) -> Bytes {
+    let content = present.content_hash();
+    if name != keys::ACLS {
+        return content;
+    }
+    sha256(&[&content[..], &group_version.to_be_bytes()].concat()).into()
 }
 
 /// `None` if the group is not as the step expects it.
@@ -197,8 +205,8 @@ fn take_step(group: &mut ConfigGroup, step: &Step) -> Option<()> {
     let is_recent = is_within_one_step(step.version, group.version);
     let name = step.name.clone();
     let fits = match step.action.as_ref()? {
-        Action::Value(next) => put_leaf(&mut group.values, step, next, is_recent),
-        Action::Policy(next) => put_leaf(&mut group.policies, step, next, is_recent),
+        Action::Value(next) => put_leaf(&mut group.values, step, next, group.version),
+        Action::Policy(next) => put_leaf(&mut group.policies, step, next, group.version),
         Action::RemoveValue(_) => is_recent && remove_leaf(&mut group.values, step),
         Action::RemovePolicy(_) => is_recent && remove_leaf(&mut group.policies, step),
         Action::AddGroup(new) => is_recent && group.groups.insert(name, new.clone()).is_none(),
@@ -215,11 +223,14 @@ fn put_leaf<T: Leaf>(
     all: &mut BTreeMap<String, T>,
     step: &Step,
     next: &T,
-    is_recent: bool,
+    group_version: u64,
 ) -> bool {
     match all.insert(step.name.clone(), next.with_version(0)) {
-        None => is_recent && step.before.is_empty(),
-        Some(present) => present.version() == step.version && present.content_hash() == step.before,
+        None => is_within_one_step(step.version, group_version) && step.before.is_empty(),
+        Some(present) => {
+            present.version() == step.version
+                && replaced_hash(&present, &step.name, group_version) == step.before
+        }
     }
 }
 

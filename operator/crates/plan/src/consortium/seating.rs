@@ -65,7 +65,11 @@ pub fn next(
         Step::Change { edit, .. } => edit,
         Step::Done => {
             let retired = shared::retire_unseated(bundle).map_err(PlanError::Config)?;
-            return Ok(retired.and_then(change).map_or(Seating::Done, Seating::Vacate));
+            let Some(retired) = retired.and_then(change) else { return Ok(Seating::Done) };
+            // The organization that goes still counts towards the majority that removes it.
+            let own = desired.own_ordering(bundle).map(|found| &found.org.name);
+            let is_own = retired.steps().steps.iter().any(|step| Some(&step.name) == own);
+            return Ok(if is_own { Seating::Own(retired) } else { Seating::Vacate(retired) });
         }
     };
     let is_others = |consenter: &Consenter| {

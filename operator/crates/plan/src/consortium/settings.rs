@@ -164,7 +164,9 @@ fn access(bundle: &Bundle, desired: &DesiredChannel) -> Result<Settings, Channel
             present.filter(|path| Some(*path) == written || is_writable_acl(resource, path));
         let [wanted, ledger] = [written, present]
             .map(|path| path.map(|path| digest(path.as_bytes())).unwrap_or_default());
-        let acl = values(wanted, ledger, value_version(elements, keys::ACLS));
+        // The value goes with its last entry, and returns with version 0.
+        let version = (members_version(bundle) << 32) + value_version(elements, keys::ACLS);
+        let acl = values(wanted, ledger, version);
         all.push((Setting::Acl(resource.clone()), acl));
     }
     Ok(all)

@@ -10,7 +10,7 @@ use weft_protos::common::ConfigUpdateEnvelope;
 
 use super::attacks::{ATTACKS, Attack};
 use super::owner::{Engine, orderer};
-use super::world::World;
+use super::world::{RESOURCE, World};
 use crate::consortium::change::Change;
 use crate::consortium::docket::{MAX_PROPOSALS, Proposal};
 use crate::consortium::lockout;
@@ -249,4 +249,25 @@ fn nobody_admits_orderers_whose_blocks_the_peers_would_refuse() {
     edit::remove_policy(&mut after, "/Channel/Orderer/Orderer3MSP", "BlockValidation").unwrap();
     let why = lockout::of(world.bundle.config(), &after).unwrap();
     assert!(why.contains("Orderer3MSP") && why.contains("BlockValidation"), "{why}");
+}
+
+#[test]
+fn an_edit_of_the_acls_is_spent_although_their_version_begins_again() {
+    let mut world = three();
+    let set = |world: &mut World, policy| {
+        world.set_acl(1, policy);
+        world.set_acl(2, policy);
+        world.settle();
+    };
+    world.set_acl(0, Some("/Channel/Application/Admins"));
+    set(&mut world, Some("/Channel/Application/Admins"));
+    world.set_acl(0, None);
+    world.settle();
+    world.owners[0].is_up = false;
+    set(&mut world, None);
+    set(&mut world, Some("/Channel/Application/Admins"));
+    world.owners[0].is_up = true;
+    world.settle();
+    assert!(world.owners[0].open.is_empty());
+    assert_eq!(world.owners[0].behind, [Setting::Acl(RESOURCE.to_owned())]);
 }
