@@ -16,7 +16,7 @@ use super::company::Company;
 use super::story::{PATIENCE, Story, until};
 use crate::support::now;
 
-const UP: &str = "weft up --detach";
+pub const UP: &str = "weft up --detach";
 const RAISE_VERSION: &str = r"sed -i '/ version:/s/1\.0/2.0/' network.yaml";
 /// The time within which a revocation has to be in force at every member.
 const REVOCATION_LIMIT: Duration = Duration::from_secs(30);
@@ -206,7 +206,7 @@ fn majority(members: usize) -> usize {
     members / 2 + 1
 }
 
-fn copy_example(company: &Company, file: &str) {
+pub fn copy_example(company: &Company, file: &str) {
     let example = checkout().join(format!("examples/consortium/{}.yaml", company.name));
     fs::copy(example, company.directory.join(file)).unwrap();
 }
@@ -231,7 +231,7 @@ async fn approve(story: &Story, proposed: &str, approvers: &[&Company]) {
 }
 
 /// Waits until every member has approved the committed definition, which is this one.
-async fn await_approvals(story: &Story, version: &str, sequence: i64) {
+pub async fn await_approvals(story: &Story, version: &str, sequence: i64) {
     let has_approved = async |member: &Company| -> anyhow::Result<()> {
         let definition = member.definition().await?;
         let found = (definition.version.as_str(), definition.sequence);

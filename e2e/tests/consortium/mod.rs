@@ -3,6 +3,7 @@
 
 mod chapters;
 mod company;
+mod handover;
 mod manual;
 mod story;
 
