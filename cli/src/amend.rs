@@ -116,8 +116,10 @@ fn organization<'a>(
 ) -> Result<&'a mut Object<OrganizationSpec>, CommandError> {
     let all = &mut manifest.organizations;
     let error = unknown("organization", org, all.iter().map(|one| one.name.as_str()));
-    let found =
-        all.iter_mut().find(|one| one.name == org || one.spec.msp_id == org).ok_or(error)?;
+    let found = all
+        .iter_mut()
+        .find(|object| object.name == org || object.spec.msp_id == org)
+        .ok_or(error)?;
     if found.spec.external.is_some() { Err(runs_elsewhere(org)) } else { Ok(found) }
 }
 

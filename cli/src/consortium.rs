@@ -14,10 +14,10 @@ mod machine;
 mod manifest;
 mod members;
 mod proposals;
-mod session;
 mod site;
 #[cfg(test)]
 mod tests;
+mod view;
 
 pub use args::{JoinArgs, MemberCommand, ProposalCommand};
 pub use join::write_manifest;

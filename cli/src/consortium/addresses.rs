@@ -6,7 +6,7 @@ use weft_base::address::HostPort;
 use weft_model::sharing::Newcomer;
 use weft_model::text::escaped;
 
-/// The warning about those of these addresses that lead to one machine or into one cluster.
+/// The warning about the addresses that lead to one machine or into one cluster.
 pub(super) fn warning(addresses: &[String]) -> Option<String> {
     let inner: Vec<&str> = addresses.iter().map(String::as_str).filter(|at| is_inner(at)).collect();
     (!inner.is_empty()).then(|| {

@@ -18,8 +18,8 @@ use weft_protos::board::step::Action;
 use weft_protos::common::{Config, ConfigGroup};
 
 use super::description::{Description, as_text, warn};
-use super::session::Session;
 use super::site::{OwnChannel, Site};
+use super::view::ChannelView;
 use crate::answer::{CommandError, Output, patiently, put};
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -111,8 +111,8 @@ impl Target {
 
 impl Decision {
     /// Prints the lines with which a manifest makes this decision.
-    pub(super) fn print(&self, session: &Session, output: Output) -> Result<(), CommandError> {
-        self.check(session)?;
+    pub(super) fn print(&self, view: &ChannelView, output: Output) -> Result<(), CommandError> {
+        self.check(view)?;
         warn(&self.description.warnings);
         let outcome = Outcome {
             id: self.target.id().to_string(),
@@ -128,7 +128,7 @@ impl Decision {
         eprint!("{}", self.description.text());
         eprintln!(
             "to make proposal {}, add this to the end of spec.decisions of Channel {}:",
-            outcome.id, session.channel.id
+            outcome.id, view.channel.id
         );
         let document = to_document(&json!([self.spec]));
         put(document.trim_start_matches("---\n"))
@@ -138,17 +138,17 @@ impl Decision {
     pub(super) async fn make(
         &self,
         site: &impl Site,
-        session: &mut Session,
+        view: &mut ChannelView,
         output: Output,
     ) -> Result<(), CommandError> {
-        self.check(session)?;
+        self.check(view)?;
         if output == Output::Text {
-            put(&self.announcement(session))?;
+            put(&self.announcement(view))?;
         }
         warn(&self.description.warnings);
-        site.decide(&session.channel.id, self.spec.clone()).await?;
+        site.decide(&view.channel.id, self.spec.clone()).await?;
         let Effect { id, state, awaited, rejected } =
-            patiently("waiting for the decision's effect", self.follow(session)).await?;
+            patiently("waiting for the decision's effect", self.follow(view)).await?;
         let line = match state {
             State::Planned => "is not made".to_owned(),
             State::Applied => "is applied".to_owned(),
@@ -162,7 +162,7 @@ impl Decision {
             }
             State::Waiting if awaited.is_empty() => format!(
                 "waits for no signature, and is not applied yet; `{} status` says why",
-                session.program
+                view.program
             ),
             State::Waiting => format!("waits for {}", awaited.join(", ")),
             State::Rejected => "is rejected by your company".to_owned(),
@@ -185,32 +185,32 @@ impl Decision {
     }
 
     /// What is printed before the decision. An imported file may not be shown anywhere else.
-    fn announcement(&self, session: &Session) -> String {
+    fn announcement(&self, view: &ChannelView) -> String {
         if matches!(self.intent, Intent::Carry(_)) {
             return self.description.text();
         }
         let dry_run = if self.spec.at.is_some() { " or --dry-run" } else { "" };
         let id = self.target.id();
-        self.description.brief(&format!("`{} proposal show {id}`{dry_run}", session.program))
+        self.description.brief(&format!("`{} proposal show {id}`{dry_run}", view.program))
     }
 
     /// No owner signs a change that locks everybody out, so nobody should wait for that.
-    fn check(&self, session: &Session) -> Result<(), CommandError> {
+    fn check(&self, view: &ChannelView) -> Result<(), CommandError> {
         let (Intent::Sign, Target::Config(change)) = (&self.intent, &self.target) else {
             return Ok(());
         };
-        match lockout::of(session.bundle.config(), change.after()) {
+        match lockout::of(view.bundle.config(), change.after()) {
             Some(why) => Err(format!("refused to sign proposal {}: {why}", change.id()).into()),
             None => Ok(()),
         }
     }
 
-    async fn follow(&self, session: &mut Session) -> Result<Effect, CommandError> {
+    async fn follow(&self, view: &mut ChannelView) -> Result<Effect, CommandError> {
         let deadline = Instant::now() + EFFECT_LIMIT;
         let mut held: Option<(State, Instant)> = None;
         loop {
             let is_late = Instant::now() >= deadline;
-            let why = match self.observe(session).await {
+            let why = match self.observe(view).await {
                 Ok(Some(effect)) => {
                     let since = held.filter(|(state, _)| *state == effect.state);
                     let since = since.map_or_else(Instant::now, |(_, since)| since);
@@ -222,7 +222,7 @@ impl Decision {
                 }
                 Ok(None) => {
                     held = None;
-                    format!("`{} status` says why", session.program)
+                    format!("`{} status` says why", view.program)
                 }
                 Err(error) => report(&*error),
             };
@@ -230,7 +230,7 @@ impl Decision {
                 return Err(format!(
                     "the decision is in spec.decisions of Channel {}, but shows no effect on \
                      proposal {} after {} s; {why}",
-                    session.channel.id,
+                    view.channel.id,
                     self.target.id(),
                     EFFECT_LIMIT.as_secs()
                 )
@@ -251,32 +251,34 @@ impl Decision {
     }
 
     /// `None` while the decision does not show.
-    async fn observe(&self, session: &mut Session) -> Result<Option<Effect>, CommandError> {
-        session.refresh().await?;
+    async fn observe(&self, view: &mut ChannelView) -> Result<Option<Effect>, CommandError> {
+        view.refresh().await?;
         let ended = |is_applied: bool| {
             let state = if is_applied { State::Applied } else { State::Overtaken };
             Some(Effect { id: self.target.id(), state, awaited: Vec::new(), rejected: Vec::new() })
         };
         let id = match &self.target {
-            Target::Config(change) if is_made(change, session.bundle.config()) => {
+            Target::Config(change) if is_made(change, view.bundle.config()) => {
                 return Ok(ended(true));
             }
-            Target::Config(change) => match Change::follow(&session.bundle, change.steps()) {
+            Target::Config(change) => match Change::follow(&view.bundle, change.steps()) {
                 Some(present) => present.id().clone(),
                 None => return Ok(ended(false)),
             },
             Target::Definition(proposed) => {
-                let committed = session.definition(&proposed.name).await?;
-                if let Some(committed) = committed.filter(|it| it.sequence >= proposed.sequence) {
+                let committed = view.definition(&proposed.name).await?;
+                if let Some(committed) =
+                    committed.filter(|found| found.sequence >= proposed.sequence)
+                {
                     let committed = definitions::of_committed(&proposed.name, &committed);
                     return Ok(ended(is_same(&committed, proposed)));
                 }
                 self.target.id()
             }
         };
-        let mut listed = session.proposals().await?.into_iter().map(|open| open.status);
+        let mut listed = view.proposals().await?.into_iter().map(|open| open.status);
         let status = listed.find(|status| status.id == id.as_str());
-        let state = self.intent.state(status.as_ref(), &session.channel);
+        let state = self.intent.state(status.as_ref(), &view.channel);
         let status = status.unwrap_or_default();
         let awaited = as_text(&status.awaited);
         let rejected = as_text(&status.rejected);
@@ -328,12 +330,11 @@ fn is_taken(step: &Step, group: &ConfigGroup) -> bool {
     let value = group.values.get(&step.name);
     let policy = group.policies.get(&step.name);
     match &step.action {
-        Some(Action::Value(next)) => {
-            value.is_some_and(|it| it.value == next.value && it.mod_policy == next.mod_policy)
-        }
-        Some(Action::Policy(next)) => {
-            policy.is_some_and(|it| it.policy == next.policy && it.mod_policy == next.mod_policy)
-        }
+        Some(Action::Value(next)) => value
+            .is_some_and(|value| value.value == next.value && value.mod_policy == next.mod_policy),
+        Some(Action::Policy(next)) => policy.is_some_and(|policy| {
+            policy.policy == next.policy && policy.mod_policy == next.mod_policy
+        }),
         Some(Action::AddGroup(_)) => group.groups.contains_key(&step.name),
         Some(Action::RemoveValue(_)) => value.is_none(),
         Some(Action::RemovePolicy(_)) => policy.is_none(),

@@ -13,7 +13,7 @@ use weft_plan::consortium::risks;
 use weft_protos::common::ConfigUpdate;
 use weft_protos::ext::decode;
 
-use super::session::Session;
+use super::view::ChannelView;
 use crate::answer::CommandError;
 
 /// Its texts come from other members, and have no control characters.
@@ -38,33 +38,33 @@ pub(super) struct Description {
 impl Description {
     /// The description of a change that this company is about to propose or pass on.
     pub(super) async fn of_change(
-        session: &Session,
+        view: &ChannelView,
         change: &Change,
     ) -> Result<Description, CommandError> {
-        let bundle = &session.bundle;
+        let bundle = &view.bundle;
         let update: ConfigUpdate = decode("config update", change.update().clone())?;
         let words = changes::describe(bundle.channel_id(), &update, Some(bundle.config()));
-        Ok(Description::in_words(session, change, &words).await)
+        Ok(Description::in_words(view, change, &words).await)
     }
 
     /// The description of an open proposal.
-    pub(super) async fn of_open(session: &Session, open: &Open) -> Description {
+    pub(super) async fn of_open(view: &ChannelView, open: &Open) -> Description {
         match &open.subject {
             Subject::Config(proposal) => {
-                Description::in_words(session, &proposal.change, &open.status.changes).await
+                Description::in_words(view, &proposal.change, &open.status.changes).await
             }
             Subject::Definition(definition) => Description {
                 changes: as_text(&open.status.changes),
-                warnings: lagging_peers(session, open, definition).into_iter().collect(),
+                warnings: lagging_peers(view, open, definition).into_iter().collect(),
                 ..Description::default()
             },
         }
     }
 
-    async fn in_words(session: &Session, change: &Change, words: &[String]) -> Description {
-        let bundle = &session.bundle;
+    async fn in_words(view: &ChannelView, change: &Change, words: &[String]) -> Description {
+        let bundle = &view.bundle;
         let mut warnings = Vec::new();
-        let definitions = session.definitions().await.unwrap_or_else(|error| {
+        let definitions = view.definitions().await.unwrap_or_else(|error| {
             warnings.push(format!("its risks for contracts are unknown: {}", report(&*error)));
             Vec::new()
         });
@@ -143,14 +143,16 @@ fn fingerprints(bundle: &Bundle) -> BTreeMap<String, String> {
 }
 
 /// An approval by id names no package for another version.
-fn lagging_peers(session: &Session, open: &Open, definition: &OpenDefinition) -> Option<String> {
+fn lagging_peers(view: &ChannelView, open: &Open, definition: &OpenDefinition) -> Option<String> {
     let proposed = &definition.proposed.definition;
-    let keeps_version =
-        definition.committed.as_ref().is_some_and(|it| it.version == proposed.version);
-    if keeps_version || session.channel.is_among(&open.status.proposers) {
+    let keeps_version = definition
+        .committed
+        .as_ref()
+        .is_some_and(|committed| committed.version == proposed.version);
+    if keeps_version || view.channel.is_among(&open.status.proposers) {
         return None;
     }
-    let mut own = session.channel.chaincodes.iter();
+    let mut own = view.channel.chaincodes.iter();
     let own = own.find(|own| *own.spec.name.as_ref().unwrap_or(&own.name) == proposed.name);
     let remedy = match own {
         Some(own) => format!("edit Chaincode {} to that definition, with its program", own.name),

@@ -127,7 +127,8 @@ fn read_invitation(path: &Path) -> Result<InvitationFile, CommandError> {
 fn check_same_channel(present: &Present, invitation: &InvitationFile) -> Result<(), CommandError> {
     let id = invitation.channel.as_str();
     let found = present.manifest.channels.iter().find(|channel| channel.name == id);
-    let named = found.map(|channel| channel.spec.invitation.as_ref().map(|it| &it.genesis_hash));
+    let named = found
+        .map(|channel| channel.spec.invitation.as_ref().map(|invitation| &invitation.genesis_hash));
     let recorded = present.genesis_hashes.get(id);
     let is_same = |hash: &String| *hash == invitation.location.genesis_hash;
     if recorded.map_or_else(|| named.is_none_or(|hash| hash.is_some_and(is_same)), is_same) {

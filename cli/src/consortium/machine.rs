@@ -49,10 +49,10 @@ impl Site for Machine {
     }
 
     fn no_channel(&self) -> CommandError {
-        let folder = self.directory.clone();
-        match Layout::new(folder.clone()).manifest().exists() {
-            true => format!("the network in {} has no channel", folder.display()).into(),
-            false => LocalError::NoNetwork { folder }.into(),
+        let directory = self.directory.clone();
+        match Layout::new(directory.clone()).manifest().exists() {
+            true => format!("the network in {} has no channel", directory.display()).into(),
+            false => LocalError::NoNetwork { folder: directory }.into(),
         }
     }
 

@@ -363,7 +363,9 @@ fn missing_chaincodes(
     let present: BTreeSet<String> = on_channel.map(contract_name).collect();
     let mut taken: BTreeSet<String> = own.iter().map(name_of).collect();
     let mut comments = String::new();
-    for contract in invitation.terms.contracts.iter().filter(|it| !present.contains(&it.name)) {
+    for contract in
+        invitation.terms.contracts.iter().filter(|contract| !present.contains(&contract.name))
+    {
         let name = free_name(&object_name(&contract.name), &taken);
         let mut chaincode = object("Chaincode", &name);
         set(&mut chaincode, "spec.channelRef", json!(invitation.channel.as_str()));

@@ -23,8 +23,8 @@ use super::decision::{Decision, Intent, Target};
 use super::description::{Description, as_text, warn};
 use super::files;
 use super::join;
-use super::session::{Committed, Session};
 use super::site::{OwnChannel, Site};
+use super::view::{ChannelView, Committed};
 use crate::answer::{CommandError, Output, put, save};
 use crate::table::Table;
 
@@ -39,7 +39,7 @@ pub async fn member<S: Site>(
 ) -> Result<(), CommandError> {
     match command {
         MemberCommand::Invite { out, on } => {
-            invite(&Session::open(site, on.channel.as_deref()).await?, out, output).await
+            invite(&ChannelView::open(site, on.channel.as_deref()).await?, out, output).await
         }
         MemberCommand::Join(args) if args.manifest_only => {
             join::write_manifest(&args, S::PLACE, output)
@@ -47,8 +47,8 @@ pub async fn member<S: Site>(
         MemberCommand::Join(args) => join::join(site, &args, output).await,
         MemberCommand::Admit { answer, change } => admit(site, &answer, &change, output).await,
         MemberCommand::List(on) => {
-            let session = Session::open(site, on.channel.as_deref()).await?;
-            let listing = Listing::of(&session.bundle, &session.channel);
+            let view = ChannelView::open(site, on.channel.as_deref()).await?;
+            let listing = Listing::of(&view.bundle, &view.channel);
             put(&output.structured(&listing)?.unwrap_or_else(|| listing.text()))
         }
         MemberCommand::Leave(change) => remove(site, None, &change, output).await,
@@ -59,23 +59,23 @@ pub async fn member<S: Site>(
 }
 
 async fn invite(
-    session: &Session,
+    view: &ChannelView,
     out: Option<PathBuf>,
     output: Output,
 ) -> Result<(), CommandError> {
-    let Session { channel, bundle, genesis_hash, .. } = session;
+    let ChannelView { channel, bundle, genesis_hash, .. } = view;
     let path = out.unwrap_or_else(|| format!("{}.invitation", channel.id).into());
     files::check_replaceable(&path, "--out", |bytes| {
         InvitationFile::read(&String::from_utf8_lossy(bytes)).is_ok()
     })?;
     let is_ready_to_share = channel.network.spec.ordering.shared && channel.runs_orderers();
-    let definitions = session.definitions().await?;
+    let definitions = view.definitions().await?;
     let (members, terms, mut warnings) = terms(bundle, &definitions, is_ready_to_share)?;
     if terms.shares_ordering {
         warnings.extend(missing_consent(channel));
     }
     let invitation =
-        InvitationFile::write(bundle, genesis_hash, &members, terms, session.admin(), now())?;
+        InvitationFile::write(bundle, genesis_hash, &members, terms, view.admin(), now())?;
     let orgs = bundle.application().into_iter().flat_map(|group| group.orgs.values());
     let own = orgs.filter(|found| channel.is_own(found.org.msp_id.as_str()));
     let mut announced = invitation.location.orderers.clone();
@@ -154,24 +154,24 @@ async fn admit(
 ) -> Result<(), CommandError> {
     let answer = AnswerFile::read(&files::read_text(answer)?)
         .map_err(|error| files::explain_damage(FileKind::Answer, error))?;
-    let mut session = Session::open(site, args.channel.as_deref()).await?;
-    answer.check(&session.bundle, &session.genesis_hash, now())?;
-    let after = shared::admit(&session.bundle, &answer.newcomer)?;
-    Bundle::new(session.channel.id.clone(), after.clone())?;
+    let mut view = ChannelView::open(site, args.channel.as_deref()).await?;
+    answer.check(&view.bundle, &view.genesis_hash, now())?;
+    let after = shared::admit(&view.bundle, &answer.newcomer)?;
+    Bundle::new(view.channel.id.clone(), after.clone())?;
     let spec = DecisionSpec { admit: Some(answer.text.clone()), ..DecisionSpec::default() };
-    let mut decision = proposal(&session, spec, after).await?;
+    let mut decision = proposal(&view, spec, after).await?;
     let description = &mut decision.description;
     description.fingerprint = Some(answer.fingerprint.clone());
     description.invitation_fingerprint = Some(answer.invitation.clone());
     if answer.newcomer.ordering.is_some() {
-        description.warnings.extend(missing_consent(&session.channel));
+        description.warnings.extend(missing_consent(&view.channel));
     }
-    let orderers = session.bundle.orderer_endpoints();
+    let orderers = view.bundle.orderer_endpoints();
     let orderers: Vec<String> = orderers.iter().map(|(_, at)| at.to_string()).collect();
     description.warnings.extend(addresses::warning_about(&answer.newcomer, &orderers));
     match args.dry_run {
-        true => decision.print(&session, output),
-        false => decision.make(site, &mut session, output).await,
+        true => decision.print(&view, output),
+        false => decision.make(site, &mut view, output).await,
     }
 }
 
@@ -182,22 +182,22 @@ async fn remove(
     args: &ChangeArgs,
     output: Output,
 ) -> Result<(), CommandError> {
-    let mut session = Session::open(site, args.channel.as_deref()).await?;
-    let member = leaver(&session.bundle, &session.channel, member)?;
-    let after = shared::remove(&session.bundle, &member)?;
-    if after == *session.bundle.config() {
+    let mut view = ChannelView::open(site, args.channel.as_deref()).await?;
+    let member = leaver(&view.bundle, &view.channel, member)?;
+    let after = shared::remove(&view.bundle, &member)?;
+    if after == *view.bundle.config() {
         return Err(format!(
             "failed to remove {member}: it has no seat left, or runs the channel's last orderers; \
              `{} member list` shows them",
-            session.program
+            view.program
         )
         .into());
     }
     let spec = DecisionSpec { remove: Some(member.to_string()), ..DecisionSpec::default() };
-    let decision = proposal(&session, spec, after).await?;
+    let decision = proposal(&view, spec, after).await?;
     match args.dry_run {
-        true => decision.print(&session, output),
-        false => decision.make(site, &mut session, output).await,
+        true => decision.print(&view, output),
+        false => decision.make(site, &mut view, output).await,
     }
 }
 
@@ -226,7 +226,7 @@ pub(super) fn leaver(
     }
     // The orderers of a company leave with its last member.
     let is_member =
-        |msp_id: &&MspId| bundle.application().is_some_and(|it| it.org_of(msp_id).is_some());
+        |msp_id: &&MspId| bundle.application().is_some_and(|group| group.org_of(msp_id).is_some());
     if own.iter().any(is_member) {
         own.retain(is_member);
     }
@@ -243,15 +243,15 @@ pub(super) fn leaver(
 
 /// The decision that proposes the config `after`.
 async fn proposal(
-    session: &Session,
+    view: &ChannelView,
     spec: DecisionSpec,
     after: Config,
 ) -> Result<Decision, CommandError> {
-    let change = Change::to(&session.bundle, after).ok_or("the channel has that change already")?;
-    let at = u32::try_from(settings::members_version(&session.bundle))?;
+    let change = Change::to(&view.bundle, after).ok_or("the channel has that change already")?;
+    let at = u32::try_from(settings::members_version(&view.bundle))?;
     Ok(Decision {
         spec: DecisionSpec { at: Some(at), ..spec },
-        description: Description::of_change(session, &change).await?,
+        description: Description::of_change(view, &change).await?,
         target: Target::Config(Box::new(change)),
         intent: Intent::Sign,
     })

@@ -28,8 +28,8 @@ use super::args::{ProposalArgs, ProposalCommand};
 use super::decision::{Decision, Intent, POLL_INTERVAL, Target};
 use super::description::{Description, as_text};
 use super::files;
-use super::session::Session;
 use super::site::Site;
+use super::view::ChannelView;
 use crate::answer::{CommandError, Output, patiently, put, save};
 use crate::table::Table;
 
@@ -51,18 +51,18 @@ pub async fn proposal<S: Site>(
 ) -> Result<(), CommandError> {
     match command {
         ProposalCommand::List(on) => {
-            list(&Session::open(site, on.channel.as_deref()).await?, output).await
+            list(&ChannelView::open(site, on.channel.as_deref()).await?, output).await
         }
         ProposalCommand::Show(which) => {
-            let (session, open) = find(site, &which).await?;
-            show(&session, &open, output).await
+            let (view, open) = find(site, &which).await?;
+            show(&view, &open, output).await
         }
         ProposalCommand::Approve(which) => decide(site, &which, Intent::Sign, output).await,
         ProposalCommand::Reject(which) => decide(site, &which, Intent::Reject, output).await,
         ProposalCommand::Withdraw(which) => decide(site, &which, Intent::Withdraw, output).await,
         ProposalCommand::Export { which, out } => {
-            let (session, open) = find(site, &which).await?;
-            export(&session, &open, out, output)
+            let (view, open) = find(site, &which).await?;
+            export(&view, &open, out, output)
         }
         ProposalCommand::Import { file, on } => {
             import(site, &file, on.channel.as_deref(), output).await
@@ -70,10 +70,10 @@ pub async fn proposal<S: Site>(
     }
 }
 
-async fn list(session: &Session, output: Output) -> Result<(), CommandError> {
+async fn list(view: &ChannelView, output: Output) -> Result<(), CommandError> {
     let all: Vec<ProposalStatus> =
-        session.proposals().await?.iter().map(|open| shown(&open.status)).collect();
-    if !session.has_peer() {
+        view.proposals().await?.iter().map(|open| shown(&open.status)).collect();
+    if !view.has_peer() {
         eprintln!(
             "warning: no peer of your company answers, so chaincodes' definitions are missing"
         );
@@ -82,16 +82,16 @@ async fn list(session: &Session, output: Output) -> Result<(), CommandError> {
         return put(&text);
     }
     if all.is_empty() {
-        eprintln!("channel {} has no open proposal", session.channel.id);
+        eprintln!("channel {} has no open proposal", view.channel.id);
     }
     let mut table = Table::new(&["ID", "PROPOSED BY", "WAITS FOR", "CHANGE"]);
     for status in &all {
-        let proposers = names(session, &status.proposers);
+        let proposers = names(view, &status.proposers);
         let awaited = match (status.awaited.as_slice(), status.rejected.as_slice()) {
-            (awaited, []) => names(session, awaited),
-            ([], rejected) => format!("rejected by {}", names(session, rejected)),
+            (awaited, []) => names(view, awaited),
+            ([], rejected) => format!("rejected by {}", names(view, rejected)),
             (awaited, rejected) => {
-                format!("{}; rejected by {}", names(session, awaited), names(session, rejected))
+                format!("{}; rejected by {}", names(view, awaited), names(view, rejected))
             }
         };
         table.row(vec![status.id.clone(), proposers, awaited, summary(status)]);
@@ -112,8 +112,8 @@ pub(super) fn summary(status: &ProposalStatus) -> String {
     text + count
 }
 
-fn names(session: &Session, msp_ids: &[String]) -> String {
-    let name = |msp_id: &String| match session.channel.is_own(msp_id) {
+fn names(view: &ChannelView, msp_ids: &[String]) -> String {
+    let name = |msp_id: &String| match view.channel.is_own(msp_id) {
         true => format!("{msp_id} (you)"),
         false => msp_id.clone(),
     };
@@ -128,9 +128,9 @@ fn shown(status: &ProposalStatus) -> ProposalStatus {
     ProposalStatus { chaincode, changes: as_text(&status.changes), ..status.clone() }
 }
 
-async fn show(session: &Session, open: &Open, output: Output) -> Result<(), CommandError> {
+async fn show(view: &ChannelView, open: &Open, output: Output) -> Result<(), CommandError> {
     let status = shown(&open.status);
-    let description = Description::of_open(session, open).await;
+    let description = Description::of_open(view, open).await;
     let mut whole = serde_json::to_value(&status)?;
     whole["mspFingerprints"] = json!(description.msp_fingerprints);
     whole["warnings"] = json!(description.warnings);
@@ -144,7 +144,7 @@ async fn show(session: &Session, open: &Open, output: Output) -> Result<(), Comm
         ("rejected by", &status.rejected),
         ("waits for", &status.awaited),
     ] {
-        text += &format!("{label}: {}\n", names(session, msp_ids));
+        text += &format!("{label}: {}\n", names(view, msp_ids));
     }
     for warning in &description.warnings {
         text += &format!("! {warning}\n");
@@ -153,30 +153,30 @@ async fn show(session: &Session, open: &Open, output: Output) -> Result<(), Comm
 }
 
 /// The open proposal with an id. A whole id may be one that has not arrived here yet.
-async fn find(site: &impl Site, which: &ProposalArgs) -> Result<(Session, Open), CommandError> {
-    let mut session = Session::open(site, which.channel.as_deref()).await?;
+async fn find(site: &impl Site, which: &ProposalArgs) -> Result<(ChannelView, Open), CommandError> {
+    let mut view = ChannelView::open(site, which.channel.as_deref()).await?;
     let id = which.id.trim().to_ascii_lowercase();
     let wait = if id.parse::<ProposalId>().is_ok() { ARRIVAL_WAIT } else { Duration::ZERO };
-    let found = patiently("looking for the proposal", arrival(&mut session, &id, wait)).await?;
+    let found = patiently("looking for the proposal", arrival(&mut view, &id, wait)).await?;
     let Some(open) = found else {
         return Err(format!(
             "channel {} has no open proposal {id:?}: it may be applied or withdrawn, or have another \
              id since the members changed; `{} proposal list` shows the open ones",
-            session.channel.id, session.program
+            view.channel.id, view.program
         )
         .into());
     };
-    Ok((session, open))
+    Ok((view, open))
 }
 
 async fn arrival(
-    session: &mut Session,
+    view: &mut ChannelView,
     id: &str,
     wait: Duration,
 ) -> Result<Option<Open>, CommandError> {
     let deadline = Instant::now() + wait;
     loop {
-        let mut all = session.proposals().await?;
+        let mut all = view.proposals().await?;
         all.retain(|open| !id.is_empty() && open.status.id.starts_with(id));
         if all.len() > 1 {
             let ids: Vec<&str> = all.iter().map(|open| open.status.id.as_str()).collect();
@@ -186,7 +186,7 @@ async fn arrival(
             return Ok(all.pop());
         }
         tokio::time::sleep(POLL_INTERVAL).await;
-        session.refresh().await?;
+        view.refresh().await?;
     }
 }
 
@@ -196,37 +196,37 @@ async fn decide(
     intent: Intent,
     output: Output,
 ) -> Result<(), CommandError> {
-    let (mut session, open) = find(site, which).await?;
+    let (mut view, open) = find(site, which).await?;
     let ProposalStatus { id, proposers, signed, .. } = &open.status;
-    let is_own = session.channel.is_among(proposers);
+    let is_own = view.channel.is_among(proposers);
     if intent == Intent::Withdraw && !is_own {
         return Err(format!(
             "failed to withdraw proposal {id}: {} made it; `{} proposal reject {id}` says that you \
              do not sign",
             proposers.join(", "),
-            session.program
+            view.program
         )
         .into());
     }
     let mut spec = DecisionSpec::default();
-    let mut description = Description::of_open(&session, &open).await;
+    let mut description = Description::of_open(&view, &open).await;
     if intent == Intent::Sign {
         spec.approve = Some(id.clone());
     } else {
         spec.reject = Some(id.clone());
         description.warnings.clear();
-        if session.channel.is_among(signed) {
+        if view.channel.is_among(signed) {
             let warning = "your company has signed it already: a member who has kept that \
                            signature may still be able to use it";
             description.warnings.push(warning.to_owned());
         }
     }
     let decision = Decision { spec, target: Target::of(&open), intent, description };
-    decision.make(site, &mut session, output).await
+    decision.make(site, &mut view, output).await
 }
 
 fn export(
-    session: &Session,
+    view: &ChannelView,
     open: &Open,
     out: Option<PathBuf>,
     output: Output,
@@ -237,7 +237,7 @@ fn export(
             "failed to export proposal {id}: it defines a chaincode, which a member on Fabric \
              approves with `peer lifecycle chaincode approveformyorg`; `{} proposal show {id}` has \
              the values",
-            session.program
+            view.program
         )
         .into());
     };
@@ -245,11 +245,11 @@ fn export(
     files::check_replaceable(&path, "--out", |bytes| {
         Envelope::decode(bytes).is_ok_and(|envelope| update::update_of(&envelope).is_ok())
     })?;
-    save(&path, &to_file(&session.bundle, proposal.signed(), session.admin(), now())?, true)?;
+    save(&path, &to_file(&view.bundle, proposal.signed(), view.admin(), now())?, true)?;
     eprintln!(
         "the member on Fabric signs it with `peer channel signconfigtx -f FILE`; then `{} proposal \
          import FILE`",
-        session.program
+        view.program
     );
     let path = path.display().to_string();
     let written = json!({"id": id, "file": path, "signed": open.status.signed});
@@ -277,9 +277,9 @@ async fn import(
     output: Output,
 ) -> Result<(), CommandError> {
     let file = files::read(path, MAX_UPDATE_BYTES)?;
-    let mut session = Session::open(site, channel).await?;
-    let (change, signers) = from_file(&session.bundle, &file, now())?;
-    let mut decisions = session.channel.spec.decisions.iter().rev();
+    let mut view = ChannelView::open(site, channel).await?;
+    let (change, signers) = from_file(&view.bundle, &file, now())?;
+    let mut decisions = view.channel.spec.decisions.iter().rev();
     let id = Some(change.id().to_string());
     let last = decisions.find(|decision| decision.approve == id || decision.reject == id);
     if last.is_some_and(|decision| decision.reject.is_some()) {
@@ -292,11 +292,11 @@ async fn import(
     }
     let decision = Decision {
         spec: DecisionSpec { carry: Some(STANDARD.encode(&file)), ..DecisionSpec::default() },
-        description: Description::of_change(&session, &change).await?,
+        description: Description::of_change(&view, &change).await?,
         target: Target::Config(Box::new(change)),
         intent: Intent::Carry(signers),
     };
-    decision.make(site, &mut session, output).await
+    decision.make(site, &mut view, output).await
 }
 
 /// The change in a signed update that fits the config, and the organizations that have signed.

@@ -31,8 +31,8 @@ use super::machine::Machine;
 use super::manifest::{Composed, Wishes, compose};
 use super::members::{Listing, leaver, member, terms};
 use super::proposals::{from_file, summary, to_file};
-use super::session::Committed;
 use super::site::{OwnChannel, Present};
+use super::view::Committed;
 use crate::answer::{CommandError, Output};
 use crate::args::{Cli, Command, Name};
 
@@ -224,7 +224,7 @@ fn a_newcomers_manifest_is_current_with_the_ledger() {
 }
 
 #[test]
-fn a_company_that_cannot_join_is_told_what_to_change() {
+fn a_company_that_cannot_join_learns_what_to_change() {
     let founded = found();
     let several = format!("{OWN}---{}", OWN.replace("name: acme", "name: beta"));
     let other_channel = format!(

@@ -41,7 +41,7 @@ const MAX_DECISIONS: usize = 100;
 /// Answers and carried updates are large, and an API server stores no object above 1.5 MiB.
 const MAX_DECISIONS_BYTES: usize = 512 * 1024;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The manifest is its owner's, who goes on with `kubectl apply`. With this manager and this
+/// The manifest is its owner's, who continues with `kubectl apply`. With this manager and this
 /// annotation, that removes what is edited out of it, on the server's side and on the client's.
 const APPLY_MANAGER: &str = "kubectl";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -54,7 +54,7 @@ struct Reported<'a> {
     group: Group,
     msp_id: &'a str,
     replicas: u32,
-    /// Empty while the status is not that of the present spec.
+    /// Empty while the status does not describe the present spec.
     endpoints: BTreeMap<String, String>,
     message: Option<String>,
 }
@@ -70,7 +70,9 @@ impl Site for Cluster {
         // The reason alone also stands for a further organization that waits for its admission.
         let is_refused = |channel: &&Channel| {
             let mut conditions = channel.status.iter().flat_map(|status| &status.conditions);
-            conditions.any(|it| it.reason == "NotAMember" && it.message.contains("orderers refuse"))
+            conditions.any(|condition| {
+                condition.reason == "NotAMember" && condition.message.contains("orderers refuse")
+            })
         };
         let refused = objects.channels.iter().filter(is_refused);
         Ok(Present {

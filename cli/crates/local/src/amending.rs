@@ -25,18 +25,18 @@ use super::turn::{Logged, Round};
 use super::wait::unless;
 
 impl Runner {
-    /// As [`prepare`](Self::prepare) for the network in `folder`, with a change of the manifest that it
-    /// was last brought up from.
+    /// As [`prepare`](Self::prepare) for the network in `directory`, with a change of the manifest
+    /// that it was last brought up from.
     ///
     /// # Errors
-    /// As [`prepare`](Self::prepare), and those of `change`.
+    /// As [`prepare`](Self::prepare), and the errors of `change`.
     pub fn amend<E: From<LocalError>>(
-        folder: &Path,
+        directory: &Path,
         weft: &Path,
         progress: Arc<dyn Progress>,
         change: impl FnOnce(&mut Manifest, &State) -> Result<(), E>,
     ) -> Result<Runner, E> {
-        let (layout, lock) = lock_network(folder)?;
+        let (layout, lock) = lock_network(directory)?;
         let mut manifest = read_manifest(&[layout.manifest()])?.manifest;
         change(&mut manifest, &existing_state(&layout)?)?;
         let read = recheck(&manifest, &[layout.manifest()])?;
@@ -50,13 +50,13 @@ impl Runner {
     /// [`LocalError`] for a decision that is invalid, which is not recorded; or for a failure of the
     /// turn, after which the decision stays.
     pub async fn decide(
-        folder: &Path,
+        directory: &Path,
         weft: &Path,
         progress: Arc<dyn Progress>,
         channel: &ChannelId,
         decision: DecisionSpec,
     ) -> Result<(), LocalError> {
-        let (layout, lock) = lock_network(folder)?;
+        let (layout, lock) = lock_network(directory)?;
         let mut manifest = read_manifest(&[layout.manifest()])?.manifest;
         let object = manifest.channels.iter_mut().find(|object| object.name == channel.as_str());
         let object = object.ok_or_else(|| LocalError::NoChannel { channel: channel.clone() })?;
@@ -123,11 +123,11 @@ impl Runner {
     }
 }
 
-fn lock_network(folder: &Path) -> Result<(Layout, Lock), LocalError> {
-    let layout = Layout::new(absolute(folder)?);
+fn lock_network(directory: &Path) -> Result<(Layout, Lock), LocalError> {
+    let layout = Layout::new(absolute(directory)?);
     // Read before the lock file is created: any other directory must stay untouched.
     if State::load(&layout)?.is_none() {
-        return Err(LocalError::NoNetwork { folder: folder.to_owned() });
+        return Err(LocalError::NoNetwork { folder: directory.to_owned() });
     }
     let lock = Lock::take(&layout)?;
     Ok((layout, lock))

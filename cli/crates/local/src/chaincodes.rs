@@ -280,7 +280,7 @@ impl Runner {
         let (listens, defined) = join(self.await_listening(&begun), defining).await;
         // Refused before any approval. After another failure the channel may yet switch.
         if matches!(defined, Err(LocalError::Ledger(LedgerError::Plan(_)))) {
-            for service in begun.services.iter().filter(|one| one.next == Move::Replace) {
+            for service in begun.services.iter().filter(|service| service.next == Move::Replace) {
                 self.discard_replacement(&service.name).await?;
             }
         }

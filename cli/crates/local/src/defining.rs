@@ -50,10 +50,10 @@ impl Runner {
         let access = self.ledger_access();
         let has_others = is_shared(&self.layout, channel);
         let mut patience = Patience::new(PATIENCE + 3 * access.delay());
-        let mut strangers = Patience::new(ENDORSERS_PATIENCE);
+        let mut endorsers_patience = Patience::new(ENDORSERS_PATIENCE);
         if has_others && (facts.is_stalled || self.takes_turns) {
             patience = Patience::new(Duration::ZERO);
-            strangers = Patience::new(Duration::ZERO);
+            endorsers_patience = Patience::new(Duration::ZERO);
         } else if has_others {
             patience = self.brief_patience();
         }
@@ -72,11 +72,11 @@ impl Runner {
             changes.add(&outcome);
             if !outcome.did.is_empty() {
                 patience.renew();
-                strangers.renew();
+                endorsers_patience.renew();
             }
             let tries_again = match &outcome.state {
                 ChaincodeState::Waiting(Waiting { reason: STRANGERS, .. }) => {
-                    strangers.lasts().await
+                    endorsers_patience.lasts().await
                 }
                 ChaincodeState::Waiting(_) => patience.lasts().await,
                 _ => false,

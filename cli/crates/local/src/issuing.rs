@@ -39,6 +39,7 @@ pub(super) fn issued_summary(issued: &[Issued]) -> String {
     if issued.is_empty() {
         return "none due".to_owned();
     }
-    let renewed = issued.iter().filter(|one| one.reason != pki::Reason::Missing).count();
+    let renewed =
+        issued.iter().filter(|certificate| certificate.reason != pki::Reason::Missing).count();
     format!("{} issued, {renewed} of them renewed", issued.len())
 }

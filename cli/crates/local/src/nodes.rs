@@ -420,7 +420,7 @@ struct Ports<'a> {
 }
 
 impl Ports<'_> {
-    /// The port of the gRPC services: that of the setting `listen`, or else of the public address.
+    /// The port of the gRPC services: from the setting `listen`, or else from the public address.
     fn grpc(&mut self, addresses: &Addresses) -> Result<u16, StateError> {
         let address = addresses.present.as_ref().filter(|_| !self.overrides.contains_key("listen"));
         let Some(address) = address else { return self.port("grpc", "listen") };

@@ -63,7 +63,9 @@ impl Runner {
         let mut needed = Vec::new();
         for name in self.leaving.iter().map(|node| &node.name) {
             let mut channels = quorums.channels_of(name);
-            channels.retain(|id| self.network.channels.iter().any(|it| it.id.as_str() == *id));
+            channels.retain(|id| {
+                self.network.channels.iter().any(|channel| channel.id.as_str() == *id)
+            });
             if is_shared {
                 channels.extend(quorums.shared_channels_of(name));
             }

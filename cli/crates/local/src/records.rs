@@ -1,5 +1,5 @@
 //! What the manifest said of a channel or a chaincode when it was last compared with the ledger. That
-//! tells an edit, which proposes, from a manifest that merely lags.
+//! distinguishes an edit, which proposes, from a manifest that merely lags.
 //!
 //! The records have files of their own, because released programs refuse unknown fields in
 //! `state.json`.

@@ -32,8 +32,8 @@ impl Runner {
         })
     }
 
-    /// Takes each roll-over one phase further; whether any went on. It waits neither for an overlap nor
-    /// for other owners.
+    /// Takes each rollover one phase further; whether any advanced. It waits neither for an overlap
+    /// nor for other owners.
     pub(super) async fn roll_over(&mut self) -> Result<bool, LocalError> {
         let mut went_on = false;
         for (name, material) in &self.organizations {

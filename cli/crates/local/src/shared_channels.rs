@@ -187,7 +187,7 @@ impl Runner {
         Ok((summary, facts))
     }
 
-    /// The heights of the nodes here. Those of other owners are only claims.
+    /// The heights of the nodes here. Other owners' heights are only claims.
     pub(super) fn own_heights(&self, outcome: &ChannelOutcome) -> Vec<(&str, u64)> {
         let mut heights = Vec::new();
         for node in self.nodes.iter().chain(&self.leaving) {

@@ -11,7 +11,7 @@ use weft_model::text::escaped;
 use weft_plan::Waiting;
 use weft_plan::facts::OrdererChannel;
 
-/// What a company is told that never got the block of its removal.
+/// The message for a company that never got the block of its removal.
 pub const REFUSED: &str =
     "the channel's orderers refuse this company, as after its leave or removal";
 /// What such a company does on a machine.
@@ -206,7 +206,7 @@ pub(super) fn channel_notes(
             notes.push(Waiting::new(trouble.reason, escaped(&trouble.message)));
         }
     }
-    // Some consensus types name no consenters, and a stranger has no seat to wait for.
+    // Some consensus types name no consenters, and a non-member has no seat to wait for.
     if !outcome.consenters.is_empty() && !outcome.own.is_empty() {
         for name in orderers {
             if outcome.consenters.iter().all(|consenter| consenter != name) {

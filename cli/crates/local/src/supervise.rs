@@ -122,7 +122,7 @@ impl Renewal {
     fn from_now(layout: &Layout) -> Renewal {
         let network = read_manifest(&[layout.manifest()]).map(|read| read.network).ok();
         let notices = network.iter().flat_map(|network| {
-            let members = own_organizations(network).map(|one| one.certificates.renew_before);
+            let members = own_organizations(network).map(|org| org.certificates.renew_before);
             members.chain([network.ordering.certificates.renew_before])
         });
         // Three tries before a certificate expires.

@@ -1,6 +1,6 @@
 //! One turn of an owner on its shared channels: each channel, then its contracts.
 //!
-//! A turn goes on with what `weft up` has prepared. It issues no certificate, packs no source and
+//! A turn continues with what `weft up` has prepared. It issues no certificate, packs no source and
 //! leaves the manifest as it is. It first talks to nodes, which may be interrupted at any moment, and
 //! then stops and starts programs.
 
@@ -44,7 +44,7 @@ const COUNTING: [&str; 2] = ["CatchingUp", JOINING_BY_SNAPSHOT];
 pub(super) struct Logged(BTreeMap<String, BTreeSet<String>>);
 
 impl Logged {
-    /// Logs those of a subject's present notes that it did not have last time.
+    /// Logs a subject's present notes that it did not have last time.
     pub(super) fn update(&mut self, progress: &dyn Progress, subject: &str, notes: Vec<Waiting>) {
         let earlier = self.0.remove(subject).unwrap_or_default();
         let mut present = BTreeSet::new();

@@ -220,8 +220,12 @@ impl Access {
         let ordering = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
         let members = bundle.application().into_iter().flat_map(|group| group.orgs.values());
         let mut access =
-            self.asking_elsewhere(organization, roots(ordering.map(|it| &it.org).collect()));
-        access.ask_as(PEERS_ELSEWHERE, organization, roots(members.map(|it| &it.org).collect()));
+            self.asking_elsewhere(organization, roots(ordering.map(|found| &found.org).collect()));
+        access.ask_as(
+            PEERS_ELSEWHERE,
+            organization,
+            roots(members.map(|found| &found.org).collect()),
+        );
         access
     }
 

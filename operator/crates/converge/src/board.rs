@@ -16,7 +16,7 @@ use crate::access::{Access, NodeRef};
 
 /// The most nodes of one other organization whose boards are read in a turn.
 const MAX_NODES_READ: usize = 4;
-/// The most addresses, and the most CAs, of one organization that a node here is told of.
+/// The most addresses, and the most CAs, of one organization that are sent to a node here.
 const MAX_SOURCES: usize = 32;
 /// The size of the largest of those.
 const MAX_SOURCE_BYTES: usize = 8 * 1024;
@@ -80,9 +80,10 @@ impl Boards {
     pub(crate) async fn post(&mut self, access: &Access, channel: &ChannelId, own: Vec<Statement>) {
         own.into_iter().for_each(|statement| self.statements.insert(statement));
         let all: Vec<Known> = self.statements.iter().map(Statement::known).collect();
-        let (statements, all) = (&self.statements, &all);
+        let statements = &self.statements;
+        let all = &all;
         let posts = self.own.iter_mut().map(|(node, known)| async move {
-            let lacking = statements.iter().filter(|it| !known.contains(&it.known()));
+            let lacking = statements.iter().filter(|statement| !known.contains(&statement.known()));
             let post: Vec<_> = lacking.map(|statement| statement.signed().clone()).collect();
             if post.is_empty() {
                 return None;
@@ -104,7 +105,7 @@ impl Boards {
     }
 }
 
-/// Those of one organization's nodes that are read now. It lists them itself, so they take turns.
+/// The nodes of one organization that are read now. It lists them itself, so they take turns.
 pub(crate) fn in_turn(mut nodes: Vec<&NodeRef>) -> Vec<&NodeRef> {
     let first = now().seconds().unsigned_abs() as usize % nodes.len().max(1);
     nodes.rotate_left(first);

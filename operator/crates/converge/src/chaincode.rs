@@ -111,7 +111,7 @@ pub struct ChaincodeInput<'a> {
     pub peers: &'a [NodeRef],
     /// Every member of the channel.
     pub members: &'a [MspId],
-    /// The orderers that the manifest has. Those of other owners come from the channel's config.
+    /// The orderers that the manifest has. Other owners' orderers come from the channel's config.
     pub orderers: &'a [NodeRef],
     /// How the channel is shared.
     pub sharing: &'a Sharing,

@@ -245,7 +245,8 @@ impl<'a> Run<'a> {
         }
         let deadline = Instant::now() + BUDGET;
         let nodes: Vec<NodeRef> = input.orderers.iter().chain(input.peers).cloned().collect();
-        let roots = input.desired.sharing.invitation.iter().flat_map(|it| &it.tls_roots);
+        let roots =
+            input.desired.sharing.invitation.iter().flat_map(|invitation| &invitation.tls_roots);
         let access = access.asking_elsewhere(input.ordering, roots.cloned().collect());
         let is_here = |node: &NodeRef| node.organization != super::ELSEWHERE;
         let (nodes, named): (Vec<NodeRef>, Vec<NodeRef>) = nodes.into_iter().partition(is_here);
@@ -474,8 +475,9 @@ impl<'a> Run<'a> {
         let is_shared = !desired.orders_alone(&current.bundle);
         let listed = seats::consenters(&current.bundle);
         let is_recognized = |standing: &&Standing| {
-            let wanted = desired.orderers.iter().find(|it| it.endpoint == standing.endpoint);
-            let pinned = listed.iter().find(|it| it.endpoint == standing.endpoint);
+            let wanted =
+                desired.orderers.iter().find(|orderer| orderer.endpoint == standing.endpoint);
+            let pinned = listed.iter().find(|consenter| consenter.endpoint == standing.endpoint);
             pinned.zip(wanted).is_some_and(|(pinned, wanted)| match is_shared {
                 true => seating::has_same_keys(pinned, wanted),
                 false => standing.current_certificates,
@@ -487,7 +489,8 @@ impl<'a> Run<'a> {
     /// Whether any has joined.
     async fn join_orderers(&mut self, joins: &[(String, With)]) -> bool {
         let newest = self.current.as_ref().map(|current| &current.block);
-        let (access, input) = (&self.access, self.input);
+        let access = &self.access;
+        let input = self.input;
         let joining = joins.iter().filter_map(|(name, with)| {
             let node = input.orderers.iter().find(|node| node.name == *name)?;
             let block = match with {

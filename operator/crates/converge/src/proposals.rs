@@ -102,7 +102,8 @@ pub(crate) async fn of_definitions(
         let Some(open) = still_open(peer, channel, proposed).await? else { continue };
         let rejected: Vec<String> =
             open.proposed.rejecters.iter().map(ToString::to_string).collect();
-        let members = |has: bool| open.approvals.iter().filter(move |(_, it)| **it == has);
+        let members =
+            |has: bool| open.approvals.iter().filter(move |(_, approved)| **approved == has);
         let members = |has: bool| members(has).map(|(msp_id, _)| msp_id.clone());
         let status = ProposalStatus {
             id: id.to_string(),

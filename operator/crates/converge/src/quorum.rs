@@ -67,7 +67,7 @@ impl Quorums {
         self.find(node, |_| true)
     }
 
-    /// Those of them that other owners order too, or may.
+    /// The channels among them that other owners order too, or may.
     pub fn shared_channels_of(&self, node: &str) -> Vec<&str> {
         self.find(node, Votes::is_shared)
     }

@@ -66,7 +66,7 @@ struct Subject<'a> {
     id: &'a ChannelId,
     /// Whether the manifest says that it belongs to it.
     is_described: bool,
-    /// The nodes here, and those of an external ordering service.
+    /// The nodes here, and the nodes of an external ordering service.
     nodes: &'a [NodeRef],
     /// What the nodes here report.
     seen: &'a Observation,

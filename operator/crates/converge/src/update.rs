@@ -88,7 +88,7 @@ pub async fn advance(
     Ok(UpdateState::Open { changes, signed: signers, missing })
 }
 
-/// The config of the nodes here, which have validated it. Without one, that of the other nodes.
+/// The config of the nodes here, which have validated it. Without one, the other nodes' config.
 async fn known_config(
     access: &Access,
     nodes: &[NodeRef],

@@ -25,7 +25,7 @@ pub struct Sharing {
     pub consents_to_consenters: bool,
     /// This owner's decisions, the latest last.
     pub decisions: Vec<Decision>,
-    /// The names by which a manifest that lags is told what to change.
+    /// The names used to report what to change in a manifest that lags.
     pub names: ObjectNames,
 }
 

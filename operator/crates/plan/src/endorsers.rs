@@ -15,9 +15,12 @@ pub(crate) fn policy_at(bundle: &Bundle, path: &str) -> Option<SignaturePolicyEn
 
 /// Whether these organizations together can satisfy a policy.
 pub fn would_do(policy: &SignaturePolicyEnvelope, msp_ids: &[String]) -> bool {
-    let is_there = |one: Principal| msp_ids.iter().any(|id| one.msp_id() == Some(id));
-    let there: Vec<bool> =
-        policy.identities.iter().map(|one| Principal::decode(one).is_ok_and(is_there)).collect();
+    let is_there = |principal: Principal| msp_ids.iter().any(|id| principal.msp_id() == Some(id));
+    let there: Vec<bool> = policy
+        .identities
+        .iter()
+        .map(|identity| Principal::decode(identity).is_ok_and(is_there))
+        .collect();
     policy.rule.as_ref().is_some_and(|rule| possible(rule, &there).is_some())
 }
 

@@ -159,15 +159,15 @@ impl Observation {
         }
     }
 
-    /// Lowers the heights that these orderers claim to one that is certain, if at most `liars` of them
-    /// lie.
-    pub fn discount(&mut self, channel: &str, unproven: &BTreeSet<String>, liars: usize) {
+    /// Lowers the heights that these orderers claim to one that is certain, if at most
+    /// `max_byzantine` of them are Byzantine.
+    pub fn discount(&mut self, channel: &str, unproven: &BTreeSet<String>, max_byzantine: usize) {
         let (claimed, known): (Vec<_>, Vec<_>) =
             self.heights(channel).into_iter().partition(|(name, _)| unproven.contains(name));
         let mut claimed: Vec<u64> = claimed.into_iter().map(|(_, height)| height).collect();
         claimed.sort_unstable_by(|left, right| right.cmp(left));
         let known = known.into_iter().map(|(_, height)| height);
-        let certain = known.chain(claimed.get(liars).copied()).max();
+        let certain = known.chain(claimed.get(max_byzantine).copied()).max();
         let Some(certain) = certain.or(claimed.last().copied()) else { return };
         for (_, facts) in self.orderers.iter_mut().filter(|(name, _)| unproven.contains(*name)) {
             if let Some(chain) = facts.channels.as_mut().and_then(|all| all.get_mut(channel)) {

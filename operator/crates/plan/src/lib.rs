@@ -18,7 +18,7 @@
 //! | [`collections`] | the collections of a definition, and which changes of them a channel allows |
 //! | [`indexes`] | how the peers' indexes differ from each other, and from a package's |
 //! | [`revision`] | the definition that follows the committed one |
-//! | [`restore`] | what tells one restore from another, and how restored orderers return to a channel |
+//! | [`restore`] | how restores differ, and how restored orderers return to a channel |
 //! | [`preview`] | a plan's lines |
 //! | [`diff`] | the plan of a change from one manifest to another |
 

@@ -1,4 +1,4 @@
-//! What tells one request for a restore from another, and how restored orderers return to a channel.
+//! How requests for a restore differ, and how restored orderers return to a channel.
 //!
 //! A [`ChainEnd`] takes the blocks that follow the backup, from the nodes that [`Others`] finds in each
 //! config. [`decide`] then says which orderers get the ledger, or what they wait for.

@@ -52,7 +52,7 @@ pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
     }
 }
 
-/// Unlike other calls, it goes on after a refusal: during an upgrade only some peers have a board.
+/// Unlike other calls, it continues after a refusal: in an upgrade only some peers have a board.
 async fn ask_peers(network: &Network, channel: &Channel) -> Result<Vec<ProposalStatus>, Problem> {
     let mut failures = Vec::new();
     for node in channel.peers(network, true) {

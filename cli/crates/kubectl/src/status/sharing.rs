@@ -40,7 +40,8 @@ pub(super) fn of(
 fn view(channel: &Channel, own: &[&String]) -> SharedChannel {
     let status = channel.status.clone().unwrap_or_default();
     let mut conditions = status.conditions.iter();
-    let tolerant = conditions.find(|it| it.type_ == kind::FAULT_TOLERANT && it.status == "True");
+    let tolerant = conditions
+        .find(|condition| condition.type_ == kind::FAULT_TOLERANT && condition.status == "True");
     let awaits_us =
         |proposal: &&ProposalStatus| proposal.awaited.iter().any(|msp_id| own.contains(&msp_id));
     let awaiting = status.proposals.iter().filter(awaits_us).map(|proposal| proposal.id.clone());

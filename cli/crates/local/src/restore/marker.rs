@@ -1,4 +1,4 @@
-//! Tells an orderer's data directory from a copy of it.
+//! Distinguishes an orderer's data directory from a copy of it.
 //!
 //! The marker is a file that contains its own inode and time of birth. A copy of the file has another
 //! inode and birth. Each start writes a new marker, so that old contents do not fit either when they

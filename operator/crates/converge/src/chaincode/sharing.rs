@@ -28,7 +28,8 @@ impl Run<'_> {
         for view in views {
             let call = view.peer.config_block(self.input.channel);
             let found = self.access.within(&view.node, "the config", call).await.ok();
-            let Some(bundle) = found.and_then(|it| block::bundle_from_block(&it).ok()) else {
+            let Some(bundle) = found.and_then(|config| block::bundle_from_block(&config).ok())
+            else {
                 continue;
             };
             self.access = self.access.trusting(&view.node.organization, &bundle);
@@ -52,7 +53,7 @@ impl Run<'_> {
         all.rotate_left(first);
         all.sort_by_key(|node| node.participation.is_none());
         let rest: Vec<&NodeRef> =
-            self.input.orderers.iter().filter(|it| !all.contains(it)).collect();
+            self.input.orderers.iter().filter(|node| !all.contains(node)).collect();
         all.extend(rest.into_iter().cloned());
         all
     }
@@ -88,8 +89,9 @@ impl Run<'_> {
             }
             if let Some(code) = &body.code {
                 let others = definitions::with_other_code(&boards.statements, self.name(), code);
-                self.other_code
-                    .extend(others.into_iter().filter(|it| !self.access.signs_for(it.as_str())));
+                self.other_code.extend(
+                    others.into_iter().filter(|msp_id| !self.access.signs_for(msp_id.as_str())),
+                );
             }
             statements.push((&view.node.msp_id, boards.statements.next(body, admin, now())?));
         }
@@ -131,8 +133,9 @@ impl Run<'_> {
             match self.access.within(&view.node, "its approval", call).await {
                 Ok(approval) => {
                     let same = for_client(&definitions::of_committed(self.name(), &committed));
-                    serves &= approval
-                        .is_some_and(|it| super::is_approval_of(&it, &same, &view.package_id));
+                    serves &= approval.is_some_and(|approval| {
+                        super::is_approval_of(&approval, &same, &view.package_id)
+                    });
                 }
                 Err(error) => return self.waiting("PeersNotReady", &report(&error)),
             }

@@ -1,7 +1,7 @@
 //! Nodes that are not ready to be announced at their public addresses. [`weft_plan::moves`] decides.
 //!
 //! Such a node keeps the address that the config has, for all of one call. So the config is in sync
-//! meanwhile, and everything else goes on: revocations, and the orderers' turns for new certificates.
+//! meanwhile, and the rest continues: revocations, and the orderers' turns for new certificates.
 
 use futures::future::join_all;
 use tokio::time::Instant;

@@ -14,7 +14,7 @@ use weft_protos::board::Stance;
 use weft_protos::common::ConfigUpdateEnvelope;
 use weft_types::Timestamp;
 
-/// The decisions that pass on those of the signatures whose change is proposed.
+/// The decisions that pass on the signatures whose change is proposed.
 pub(super) fn to_carry(
     collected: &[SignedUpdate],
     bundle: &Bundle,

@@ -155,12 +155,14 @@ impl Run<'_> {
         if let Some(Refused { reason, message }) = decided.refused.into_iter().next() {
             return ConfigState::Refused(Refused { reason, message });
         }
-        let mut own = decided.proposals.iter().filter(|it| decided.own.contains(it.id()));
+        let mut own =
+            decided.proposals.iter().filter(|proposal| decided.own.contains(proposal.id()));
         if let Some(proposal) = own.next() {
             return ConfigState::NeedsSignatures(self.needs(proposal, own.count(), unheard));
         }
-        let is_member =
-            |msp_id: &MspId| bundle.application().is_some_and(|it| it.org_of(msp_id).is_some());
+        let is_member = |msp_id: &MspId| {
+            bundle.application().is_some_and(|group| group.org_of(msp_id).is_some())
+        };
         let mut members = self.input.desired.own_members();
         if let Some(msp_id) = members.find(|msp_id| review.is_shared() && !is_member(msp_id)) {
             let message = format!(

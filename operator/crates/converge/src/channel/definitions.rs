@@ -72,10 +72,13 @@ impl Run<'_> {
         stance: Stance,
     ) -> Result<Option<String>, ClientError> {
         let proposed = &open.proposed.definition;
-        let (name, version) = (&proposed.name, &proposed.version);
+        let name = &proposed.name;
+        let version = &proposed.version;
         // An organization has one approval of a sequence, and an edit of its manifest comes first.
-        let statement = self.boards.as_ref().and_then(|it| it.statements.get(name, &node.msp_id));
-        let own = statement.and_then(|it| it.body().votes.first()?.definition.as_ref());
+        let statement =
+            self.boards.as_ref().and_then(|boards| boards.statements.get(name, &node.msp_id));
+        let own =
+            statement.and_then(|statement| statement.body().votes.first()?.definition.as_ref());
         if own.is_some_and(|own| own.sequence == proposed.sequence) {
             return Ok(None);
         }
@@ -108,13 +111,18 @@ impl Run<'_> {
         open: &OpenDefinition,
         definition: &Definition,
     ) -> Result<(), ClientError> {
-        let (name, version) = (&definition.name, &definition.version);
+        let name = &definition.name;
+        let version = &definition.version;
         let peer = self.access.peer(node)?;
         // The package of another version would endorse differently from the others' peers.
         let mut package_id = None;
-        if let Some(committed) = open.committed.as_ref().filter(|it| it.version == *version) {
+        if let Some(committed) =
+            open.committed.as_ref().filter(|committed| committed.version == *version)
+        {
             let present = lifecycle::approved(&peer, self.id, name, committed.sequence).await?;
-            if let Some(Type::LocalPackage(local)) = present.and_then(|it| it.source?.r#type) {
+            if let Some(Type::LocalPackage(local)) =
+                present.and_then(|approval| approval.source?.r#type)
+            {
                 package_id = Some(local.package_id);
             }
         }

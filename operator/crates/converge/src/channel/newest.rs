@@ -1,7 +1,7 @@
 //! The newest config of a channel.
 //!
 //! The nodes here have validated their configs. Another company's orderer is believed too, unless the
-//! channel's consensus allows for orderers that lie: then its config must follow from one that is
+//! channel's consensus allows for Byzantine orderers: then its config must follow from one that is
 //! trusted.
 
 use std::time::Duration;
@@ -22,7 +22,7 @@ use crate::served::config_block;
 
 /// The most config blocks that are fetched to verify one.
 const MAX_STEPS: usize = 200;
-/// The time for that. An orderer that lies may also answer slowly on purpose.
+/// The time for that. A Byzantine orderer may also answer slowly on purpose.
 const VERIFY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The config on the ledger.

@@ -1,4 +1,4 @@
-//! The nodes of a channel that are not run here, for the checks that look at the whole channel.
+//! The nodes of a channel that are not run here, for the checks of the whole channel.
 
 use weft_client::ClientError;
 use weft_config::{Bundle, Endpoint};

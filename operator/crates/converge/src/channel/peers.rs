@@ -64,7 +64,8 @@ impl Run<'_> {
                 }
             }
         }
-        let (access, genesis) = (&self.access, self.input.genesis);
+        let access = &self.access;
+        let genesis = self.input.genesis;
         let joining = from_genesis.into_iter().map(|(node, remark)| async move {
             let call = async { access.peer(node)?.join(genesis).await };
             (node.name.clone(), remark, access.within(node, "joining the channel", call).await)

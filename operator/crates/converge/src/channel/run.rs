@@ -208,22 +208,22 @@ impl Run<'_> {
         let trusted = known.as_ref().map_or(&self.founders, |known| &known.bundle);
         let later = read_later(&self.access, &others, trusted).await;
         self.current = later
-            .filter(|it| known.is_none() || it.bundle.sequence() > trusted.sequence())
+            .filter(|later| known.is_none() || later.bundle.sequence() > trusted.sequence())
             .or(known);
         self.has_own_config = has_own_config;
         self.discount_claims();
     }
 
-    /// An orderer that may lie cannot raise the channel's height alone.
+    /// A Byzantine orderer cannot raise the channel's height alone.
     fn discount_claims(&mut self) {
         let bundle = self.bundle();
-        let Some(orderer) = bundle.orderer().filter(|it| it.consensus.bft().is_some()) else {
+        let Some(orderer) = bundle.orderer().filter(|group| group.consensus.bft().is_some()) else {
             return;
         };
-        let liars = orderer.consenters.len().saturating_sub(1) / 3;
+        let max_byzantine = orderer.consenters.len().saturating_sub(1) / 3;
         let others = self.orderers().filter(|node| node.participation.is_none());
         let others: BTreeSet<String> = others.map(|node| node.name.clone()).collect();
-        self.seen.discount(self.id.as_str(), &others, liars);
+        self.seen.discount(self.id.as_str(), &others, max_byzantine);
     }
 
     pub(super) fn chain(&self, node: &NodeRef) -> Option<&OrdererChannel> {

@@ -191,7 +191,7 @@ impl Run<'_> {
         let mut orderers: Vec<&NodeRef> =
             self.orderers().filter(|node| self.chain(node).is_some()).collect();
         orderers.sort_by_key(|node| Some(&node.name) != leader.as_ref());
-        let is_byzantine = bundle.orderer().is_some_and(|it| it.consensus.bft().is_some());
+        let is_byzantine = bundle.orderer().is_some_and(|group| group.consensus.bft().is_some());
         let at_once = if is_byzantine { orderers.len().max(1) } else { 1 };
         let mut last = "no orderer has the channel".to_owned();
         for asked in orderers.chunks(at_once) {

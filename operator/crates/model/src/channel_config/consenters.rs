@@ -67,7 +67,9 @@ fn first_stakes(listed: &[BftConsenter], wanted: &Stake, desired: &DesiredChanne
         options: bft_options(&wanted.bft, &desired.batch),
         stakes: listed
             .iter()
-            .map(|one| (one.id, wanted_stake(one, desired).unwrap_or(USUAL_STAKE)))
+            .map(|consenter| {
+                (consenter.id, wanted_stake(consenter, desired).unwrap_or(USUAL_STAKE))
+            })
             .collect(),
         max_change: wanted.max_change,
         expelled: BTreeMap::new(),

@@ -25,8 +25,9 @@ pub(super) fn keeping(wanted: &FabricMspConfig, on_ledger: &FabricMspConfig) -> 
         let Some(ca) = cas.iter().find(|ca| list.verify_signature(ca).is_ok()) else {
             return false;
         };
-        let same_ca: Vec<&Crl> = own.iter().filter(|it| it.verify_signature(ca).is_ok()).collect();
-        list.entries().keys().any(|serial| same_ca.iter().all(|it| it.entry(serial).is_none()))
+        let same_ca: Vec<&Crl> =
+            own.iter().filter(|crl| crl.verify_signature(ca).is_ok()).collect();
+        list.entries().keys().any(|serial| same_ca.iter().all(|crl| crl.entry(serial).is_none()))
     };
     let more = on_ledger.revocation_list.iter();
     let more = more.filter(|bytes| read(bytes).is_some_and(|list| revokes_more(&list)));

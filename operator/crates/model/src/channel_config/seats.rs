@@ -28,7 +28,7 @@ pub(super) const ORDERER_GROUP: &str = "/Channel/Orderer";
 pub struct Consenter {
     /// Where it serves.
     pub endpoint: Endpoint,
-    /// The organization that runs it; `None` if the config does not tell.
+    /// The organization that runs it; `None` if the config does not name it.
     pub owner: Option<MspId>,
     /// Its id, where the config gives one.
     pub id: Option<u32>,

@@ -89,7 +89,9 @@ pub fn change_consenter(bundle: &Bundle, desired: &DesiredChannel, edit: &Edit) 
     let mut config = apply(bundle, &desired, std::slice::from_ref(edit))?;
     let msp_id = &desired.orderer_msp_id;
     if let Edit::RemoveConsenter(at) = edit
-        && listed.iter().any(|it| it.endpoint == *at && it.owner.as_ref() == Some(msp_id))
+        && listed
+            .iter()
+            .any(|consenter| consenter.endpoint == *at && consenter.owner.as_ref() == Some(msp_id))
         && let Some(found) = bundle.orderer().and_then(|group| group.org_of(msp_id))
     {
         let kept = seats::seats(bundle, &listed, msp_id);
@@ -105,7 +107,8 @@ pub fn change_consenter(bundle: &Bundle, desired: &DesiredChannel, edit: &Edit) 
 /// [`ChannelConfigError::Edit`].
 pub fn retire_unseated(bundle: &Bundle) -> Result<Option<Config>, ChannelConfigError> {
     let ordering = bundle.orderer().into_iter().flat_map(|group| group.orgs.values());
-    let mut unseated = ordering.filter(|it| seats::granted(bundle, &it.org.msp_id) == Some(0));
+    let mut unseated =
+        ordering.filter(|found| seats::granted(bundle, &found.org.msp_id) == Some(0));
     let is_empty = |msp_id: &MspId| seats::count(&seats::consenters(bundle), msp_id) == 0;
     let Some(found) = unseated.find(|found| is_empty(&found.org.msp_id)) else { return Ok(None) };
     let retired = changed(bundle, |config| {
@@ -152,7 +155,11 @@ pub fn set_stake(bundle: &Bundle, at: &Endpoint, stake: u64) -> Changed {
     changed(bundle, |config| {
         let Some(orderer) = bundle.orderer() else { return Ok(()) };
         let Some(mut next) = orderer.consensus.stake().cloned() else { return Ok(()) };
-        let id = orderer.consenters.iter().find(|it| it.endpoint == *at).map(|it| it.id);
+        let id = orderer
+            .consenters
+            .iter()
+            .find(|consenter| consenter.endpoint == *at)
+            .map(|consenter| consenter.id);
         let most = next.max_change;
         if let Some(present) = id.and_then(|id| next.stakes.get_mut(&id)) {
             *present = stake.clamp(present.saturating_sub(most), present.saturating_add(most));

@@ -44,8 +44,12 @@ pub fn relocate(
     let key_of = |pem: &[u8]| Some(Certificate::from_channel_pem(pem).ok()?.public_key().clone());
     let pinned = seats::consenters(bundle);
     let by_key = |at: &Endpoint| {
-        let key = key_of(&pinned.iter().find(|it| it.endpoint == *at)?.server_tls_cert)?;
-        let same = desired.orderers.iter().find(|it| key_of(&it.tls_cert).as_ref() == Some(&key));
+        let key =
+            key_of(&pinned.iter().find(|consenter| consenter.endpoint == *at)?.server_tls_cert)?;
+        let same = desired
+            .orderers
+            .iter()
+            .find(|orderer| key_of(&orderer.tls_cert).as_ref() == Some(&key));
         same.map(|orderer| orderer.endpoint.clone())
     };
     let moved = |at: &Endpoint| {

@@ -105,7 +105,7 @@ impl AnswerFile {
     /// Answers an invitation.
     ///
     /// # Errors
-    /// [`MembershipError::Sign`], and those of [`AnswerFile::read`].
+    /// [`MembershipError::Sign`], and the errors of [`AnswerFile::read`].
     pub fn write(
         invitation: &InvitationFile,
         applicant: &Applicant,

@@ -46,7 +46,7 @@ pub struct InvitationFile {
     pub tls_crypto: CryptoSuite,
     /// The channel's members.
     pub members: Vec<MspId>,
-    /// The MSP ids of all its organizations, those of orderers too.
+    /// The MSP ids of all its organizations, including orderer organizations.
     pub taken: Vec<MspId>,
     /// Its shared settings.
     pub terms: Terms,
@@ -171,7 +171,7 @@ impl InvitationFile {
     /// Invites to the channel with this config. `admin` is a member's.
     ///
     /// # Errors
-    /// [`MembershipError::NotAMember`], and those of [`InvitationFile::read`].
+    /// [`MembershipError::NotAMember`], and the errors of [`InvitationFile::read`].
     pub fn write(
         bundle: &Bundle,
         genesis_hash: &str,

@@ -50,7 +50,7 @@ impl<'a> ChannelMembers<'a> {
     /// Whether the manifest names an organization of orderers with this MSP id.
     fn is_orderer(&self, msp_id: &str) -> bool {
         let external = self.ordering.external.as_ref();
-        self.ordering.msp_id == msp_id || external.is_some_and(|it| it.msp_id == msp_id)
+        self.ordering.msp_id == msp_id || external.is_some_and(|service| service.msp_id == msp_id)
     }
 
     /// How the `Organization` of that name becomes a member.

@@ -24,7 +24,7 @@ pub fn covers(bundle: &Bundle, proposal: &Proposal) -> bool {
     let retired = shared::retire_unseated(bundle).ok().flatten();
     if retired
         .and_then(|config| Change::to(bundle, config))
-        .is_some_and(|it| it.id() == change.id())
+        .is_some_and(|retirement| retirement.id() == change.id())
     {
         return true;
     }
@@ -57,10 +57,10 @@ fn concerns_consenters(bundle: &Bundle, step: &Step) -> bool {
     match &step.action {
         Some(Action::Value(next)) => {
             [keys::CONSENSUS_TYPE, keys::ORDERERS].contains(&name)
-                && group.values.get(name).is_some_and(|it| it.mod_policy == next.mod_policy)
+                && group.values.get(name).is_some_and(|value| value.mod_policy == next.mod_policy)
         }
         Some(Action::Policy(next)) => {
-            let guard = group.policies.get(name).map_or(keys::ADMINS, |it| &it.mod_policy);
+            let guard = group.policies.get(name).map_or(keys::ADMINS, |policy| &policy.mod_policy);
             let mut orgs = group.groups.keys();
             (name == keys::BLOCK_VALIDATION || orgs.any(|org| seats::seats_policy(org) == name))
                 && guard == next.mod_policy
@@ -75,15 +75,15 @@ fn only_owner(before: &Bundle, after: &Bundle) -> Option<MspId> {
     let gone = old.iter().filter(|consenter| !new.contains(consenter));
     let come = new.iter().filter(|consenter| !old.contains(consenter));
     let mut owners: BTreeSet<Option<&MspId>> =
-        gone.chain(come).map(|it| it.owner.as_ref()).collect();
+        gone.chain(come).map(|consenter| consenter.owner.as_ref()).collect();
     let orgs = before.orderer()?.orgs.values().map(|found| &found.org.msp_id);
     owners.extend(
         orgs.filter(|org| seats::granted(before, org) != seats::granted(after, org)).map(Some),
     );
     // The others keep their order, by which they lead.
     let owner = owners.pop_first()??.clone();
-    let [old, new] =
-        [&old, &new].map(|all| all.iter().filter(|it| it.owner.as_ref() != Some(&owner)));
+    let [old, new] = [&old, &new]
+        .map(|all| all.iter().filter(|consenter| consenter.owner.as_ref() != Some(&owner)));
     (owners.is_empty() && old.eq(new)).then(|| owner.clone())
 }
 
@@ -96,7 +96,7 @@ fn keeps_consensus(before: &Bundle, after: &Bundle) -> bool {
     };
     let expected = new.consensus.block_validation(&new.consenters).or_else(|| validation(before));
     let [old_expelled, new_expelled] =
-        [old, new].map(|it| it.consensus.stake().map(|it| &it.expelled));
+        [old, new].map(|group| group.consensus.stake().map(|stake| &stake.expelled));
     old.state == new.state
         && shared::options_of(&old.consensus) == shared::options_of(&new.consensus)
         && old.consensus.bft() == new.consensus.bft()
@@ -112,11 +112,11 @@ fn gains_nothing(before: &Bundle, after: &Bundle, owner: &MspId) -> bool {
     let (own, others): (Vec<&Consenter>, Vec<&Consenter>) =
         new.iter().partition(|consenter| consenter.owner.as_ref() == Some(owner));
     let is_modest = |consenter: &&Consenter| {
-        let earlier = old.iter().find(|it| it.id.is_some() && it.id == consenter.id);
+        let earlier = old.iter().find(|earlier| earlier.id.is_some() && earlier.id == consenter.id);
         consenter.weight <= earlier.map_or(lowest, |earlier| earlier.weight)
             && others.iter().all(|other| is_apart(consenter, other))
     };
-    let keeps_within = own.len() <= allowed || own.iter().all(|it| is_kept(it, &old));
+    let keeps_within = own.len() <= allowed || own.iter().all(|consenter| is_kept(consenter, &old));
     keeps_within && seats::seats(after, &new, owner) <= allowed && own.iter().all(is_modest)
 }
 
@@ -124,12 +124,13 @@ fn is_kept(consenter: &Consenter, old: &[Consenter]) -> bool {
     old.iter().any(|earlier| *earlier == Consenter { weight: earlier.weight, ..consenter.clone() })
 }
 
-/// Whether nodes can tell two consenters apart.
+/// Whether nodes can distinguish two consenters.
 fn is_apart(consenter: &Consenter, other: &Consenter) -> bool {
     let keys = |consenter: &Consenter| -> BTreeSet<Vec<u8>> {
         let all = [&consenter.client_tls_cert, &consenter.server_tls_cert].into_iter();
-        let all =
-            all.chain(&consenter.identity).filter_map(|it| Certificate::from_channel_pem(it).ok());
+        let all = all
+            .chain(&consenter.identity)
+            .filter_map(|pem| Certificate::from_channel_pem(pem).ok());
         all.map(|certificate| certificate.public_key().spki_der().to_vec()).collect()
     };
     consenter.endpoint != other.endpoint && keys(consenter).is_disjoint(&keys(other))

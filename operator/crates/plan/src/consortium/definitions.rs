@@ -107,13 +107,20 @@ fn values(
 ) -> Result<Values, PlanError> {
     let policy = chaincode::policy(chaincode)?;
     let wanted = collections::package(chaincode)?;
-    let ledger = committed.map(|it| {
-        content(&it.version, &it.validation_parameter, it.init_required, it.collections.as_ref())
+    let ledger = committed.map(|committed| {
+        content(
+            &committed.version,
+            &committed.validation_parameter,
+            committed.init_required,
+            committed.collections.as_ref(),
+        )
     });
     Ok(Values {
         wanted: content(&chaincode.version, &policy, chaincode.init_required, wanted.as_ref()),
         ledger: ledger.unwrap_or_default(),
-        version: committed.and_then(|it| u64::try_from(it.sequence).ok()).unwrap_or(0),
+        version: committed
+            .and_then(|committed| u64::try_from(committed.sequence).ok())
+            .unwrap_or(0),
         is_stepwise: false,
     })
 }
@@ -213,7 +220,8 @@ pub fn proposed(statements: &Statements) -> BTreeMap<ProposalId, Proposed> {
         entry.proposers.insert(statement.author().clone());
     }
     for statement in statements.on(CONFIG_TOPIC) {
-        let rejections = statement.body().votes.iter().filter(|it| it.stance() == Stance::Reject);
+        let rejections =
+            statement.body().votes.iter().filter(|vote| vote.stance() == Stance::Reject);
         for definition in rejections.filter_map(|vote| vote.definition.as_ref()) {
             if let Some(entry) = all.get_mut(&id_of(definition)) {
                 entry.rejecters.insert(statement.author().clone());
@@ -264,7 +272,8 @@ pub fn with_other_code(statements: &Statements, name: &str, own: &Code) -> Vec<M
     let differs = |theirs: &Code| {
         theirs.sequence == own.sequence && kind(theirs) == kind(own) && theirs.digest != own.digest
     };
-    let others = statements.on(name).filter(|it| it.body().code.as_ref().is_some_and(differs));
+    let others =
+        statements.on(name).filter(|statement| statement.body().code.as_ref().is_some_and(differs));
     others.map(|statement| statement.author().clone()).collect()
 }
 

@@ -12,7 +12,9 @@ use crate::endorsers::would_do;
 /// Why a change from `before` to `after` would lock everybody out; `None` if it would not.
 pub fn of(before: &Config, after: &Config) -> Option<String> {
     let known = unable_to_sign(before);
-    if let Some((org, policy)) = unable_to_sign(after).into_iter().find(|it| !known.contains(it)) {
+    if let Some((org, policy)) =
+        unable_to_sign(after).into_iter().find(|unable| !known.contains(unable))
+    {
         let [org, policy] = [org, policy].map(|name| escaped(&name));
         return Some(format!(
             "the peers would refuse the blocks of {org}'s orderers, because that organization lacks \
@@ -30,7 +32,8 @@ pub fn of(before: &Config, after: &Config) -> Option<String> {
 /// The orderer organizations that lack the policy which `BlockValidation` asks of each, with its name.
 fn unable_to_sign(config: &Config) -> Vec<(String, String)> {
     let group = config.channel_group.as_ref().and_then(|root| root.groups.get(keys::ORDERER));
-    let policy = group.and_then(|it| it.policies.get(keys::BLOCK_VALIDATION)?.policy.as_ref());
+    let policy =
+        group.and_then(|group| group.policies.get(keys::BLOCK_VALIDATION)?.policy.as_ref());
     let policy = policy.filter(|policy| policy.r#type == i32::from(PolicyType::ImplicitMeta));
     let rule = policy.and_then(|policy| ImplicitMetaPolicy::decode(policy.value.clone()).ok());
     let Some((group, rule)) = group.zip(rule) else { return Vec::new() };
@@ -42,7 +45,8 @@ fn unable_to_sign(config: &Config) -> Vec<(String, String)> {
 fn can_administer(config: &Config, name: &str) -> bool {
     let Some(root) = &config.channel_group else { return false };
     let Some(group) = root.groups.get(name) else { return false };
-    let Some(policy) = group.policies.get(keys::ADMINS).and_then(|it| it.policy.as_ref()) else {
+    let Some(policy) = group.policies.get(keys::ADMINS).and_then(|admins| admins.policy.as_ref())
+    else {
         return false;
     };
     if policy.r#type != i32::from(PolicyType::Signature) {
@@ -50,7 +54,8 @@ fn can_administer(config: &Config, name: &str) -> bool {
     }
     let orgs = root.groups.values().flat_map(|section| section.groups.values());
     let msp_ids: Vec<String> = orgs.filter_map(msp_id_of).collect();
-    SignaturePolicyEnvelope::decode(policy.value.clone()).is_ok_and(|it| would_do(&it, &msp_ids))
+    SignaturePolicyEnvelope::decode(policy.value.clone())
+        .is_ok_and(|envelope| would_do(&envelope, &msp_ids))
 }
 
 fn msp_id_of(org: &ConfigGroup) -> Option<String> {

@@ -212,7 +212,8 @@ fn changed(
         Setting::Batch => shared::set_batch(bundle, desired),
         Setting::Consensus => shared::set_consensus(bundle, desired),
         Setting::Seats => shared::set_own_seats(bundle, desired),
-        Setting::Stake(at) => match desired.orderers.iter().find(|it| it.endpoint == *at) {
+        Setting::Stake(at) => match desired.orderers.iter().find(|orderer| orderer.endpoint == *at)
+        {
             Some(orderer) => shared::set_stake(bundle, at, orderer.stake),
             None => Ok(bundle.config().clone()),
         },

@@ -97,16 +97,20 @@ fn within_seats(
     let needs_seat = taken > seats || (taken == seats && has_candidate);
     let mut all = orderers.to_vec();
     for orderer in &mut all {
-        let Some(consenter) = listed.iter().find(|it| it.endpoint == orderer.endpoint) else {
+        let Some(consenter) =
+            listed.iter().find(|consenter| consenter.endpoint == orderer.endpoint)
+        else {
             orderer.wanted &= taken < seats;
             continue;
         };
         let owner = consenter.owner.as_ref();
         let is_unseated = owner.is_some_and(|owner| seats::granted(bundle, owner) == Some(0));
-        let described = desired.orderers.iter().find(|it| it.endpoint == orderer.endpoint);
+        let described =
+            desired.orderers.iter().find(|candidate| candidate.endpoint == orderer.endpoint);
         let described = described.filter(|_| owner.is_none_or(|owner| owner == own));
-        orderer.current_certificates = described
-            .is_none_or(|it| has_same_keys(consenter, it) && has_same_chain(bundle, consenter, it));
+        orderer.current_certificates = described.is_none_or(|described| {
+            has_same_keys(consenter, described) && has_same_chain(bundle, consenter, described)
+        });
         orderer.wanted = !is_unseated && (described.is_some() || owner != Some(own) || !needs_seat);
         // Another company's orderer that lags counts as down, so that it cannot delay a change.
         let keeps_up = matches!(&orderer.chain, Chain::Has(chain) if chain.keeps_up(height));

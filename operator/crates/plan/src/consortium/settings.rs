@@ -38,7 +38,7 @@ pub enum Setting {
     Decision {
         /// Its position among the manifest's decisions.
         index: usize,
-        /// What tells it from the others, wherever it stands.
+        /// The key that distinguishes it from the others, wherever it stands.
         name: String,
     },
 }
@@ -109,11 +109,13 @@ fn members(bundle: &Bundle, desired: &DesiredChannel) -> Settings {
     for msp_id in &desired.sharing.partners {
         let found = bundle.application().and_then(|group| group.org_of(msp_id));
         let Some((given, found)) = desired.members.get(msp_id).zip(found) else { continue };
-        let own = group(bundle, keys::APPLICATION).and_then(|it| it.groups.get(&found.org.name));
+        let own =
+            group(bundle, keys::APPLICATION).and_then(|group| group.groups.get(&found.org.name));
         let [wanted, ledger] = [&given.msp, &found.org.msp].map(|msp| digest(&msp.encode_to_vec()));
         let msp = values(wanted, ledger, value_version(own, keys::MSP));
         all.push((Setting::PartnerMsp(msp_id.clone()), msp));
-        let [wanted, ledger] = [&given.anchor_peers, &found.anchor_peers].map(|it| anchors(it));
+        let [wanted, ledger] =
+            [&given.anchor_peers, &found.anchor_peers].map(|peers| anchors(peers));
         let anchors = values(wanted, ledger, value_version(own, keys::ANCHOR_PEERS));
         all.push((Setting::PartnerAnchors(msp_id.clone()), anchors));
     }
@@ -130,8 +132,9 @@ fn decisions(bundle: &Bundle, desired: &DesiredChannel) -> Settings {
                 (format!("admit/{msp}/{at}"), is_member(bundle, &newcomer.msp_id))
             }
             Decision::Remove { member, at } => {
-                let is_seated = bundle.orderer().is_some_and(|it| it.org_of(member).is_some())
-                    && seats::granted(bundle, member) != Some(0);
+                let is_seated =
+                    bundle.orderer().is_some_and(|group| group.org_of(member).is_some())
+                        && seats::granted(bundle, member) != Some(0);
                 (format!("remove/{member}/{at}"), !is_member(bundle, member) && !is_seated)
             }
             _ => continue,
@@ -153,7 +156,10 @@ fn access(bundle: &Bundle, desired: &DesiredChannel) -> Result<Settings, Channel
         let policy = found.and_then(|found| found.policy.as_ref());
         let ledger = policy.map(|policy| digest(&policy.encode_to_vec())).unwrap_or_default();
         let wanted = digest(&rule.to_policy().encode_to_vec());
-        all.push((Setting::Policy(name), values(wanted, ledger, found.map_or(0, |it| it.version))));
+        all.push((
+            Setting::Policy(name),
+            values(wanted, ledger, found.map_or(0, |found| found.version)),
+        ));
     }
     let resources: BTreeSet<&String> = desired.acls.keys().chain(application.acls.keys()).collect();
     for resource in resources {
@@ -178,7 +184,7 @@ fn ordering(bundle: &Bundle, desired: &DesiredChannel) -> Settings {
     let listed = seats::consenters(bundle);
     let own = desired.own_ordering(bundle);
     let granted = own.map_or(0, |found| seats::seats(bundle, &listed, &found.org.msp_id));
-    let [wanted, ledger] = [desired.orderers.len(), granted].map(|it| number(it as u64));
+    let [wanted, ledger] = [desired.orderers.len(), granted].map(|count| number(count as u64));
     let vote = own.zip(elements).and_then(|(own, group)| {
         Some(group.policies.get(&seats::seats_policy(&own.org.name))?.version)
     });
@@ -186,16 +192,20 @@ fn ordering(bundle: &Bundle, desired: &DesiredChannel) -> Settings {
     let version = elements.map_or(0, |group| group.version) + vote.unwrap_or(0);
     let mut all = vec![(Setting::Seats, values(wanted, ledger, version))];
     let batch_version =
-        [keys::BATCH_SIZE, keys::BATCH_TIMEOUT].map(|it| value_version(elements, it));
+        [keys::BATCH_SIZE, keys::BATCH_TIMEOUT].map(|key| value_version(elements, key));
     let [wanted, ledger] = [desired.batch, shared::batch_of(orderer)].map(batch);
     all.push((Setting::Batch, values(wanted, ledger, batch_version.iter().sum())));
     let version = value_version(elements, keys::CONSENSUS_TYPE);
     let options = [shared::wanted_options(desired), shared::writable_options(&orderer.consensus)];
-    let [wanted, ledger] = options.map(|it| consensus(&it));
+    let [wanted, ledger] = options.map(|options| consensus(&options));
     all.push((Setting::Consensus, values(wanted, ledger, version)));
     for own in desired.orderers.iter().filter(|_| orderer.consensus.stake().is_some()) {
         let present = listed.iter().find(|consenter| consenter.endpoint == own.endpoint);
-        let stake = values(number(own.stake), number(present.map_or(0, |it| it.weight)), version);
+        let stake = values(
+            number(own.stake),
+            number(present.map_or(0, |consenter| consenter.weight)),
+            version,
+        );
         all.push((Setting::Stake(own.endpoint.clone()), Values { is_stepwise: true, ..stake }));
     }
     all

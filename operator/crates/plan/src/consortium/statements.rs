@@ -32,7 +32,7 @@ impl Statements {
         }
     }
 
-    /// Keeps those of a node's statements that verify, as far as a node would keep them: another
+    /// Keeps a node's statements that verify, as far as a node would keep them: another
     /// member's node may return any number. Returns what the node has.
     pub fn receive(
         &mut self,

@@ -112,7 +112,7 @@ impl Votes {
             return format!("the channel survives the failure of {spare}, but not of {needed}");
         }
         let byzantine = self.most_companies(|weight| self.can_fork(weight)).min(failures);
-        let lies = match (byzantine, failures) {
+        let byzantine_clause = match (byzantine, failures) {
             (0, _) => String::new(),
             (1, 1) => ", even if it is Byzantine".to_owned(),
             _ if byzantine == failures => ", even if they are Byzantine".to_owned(),
@@ -120,7 +120,7 @@ impl Votes {
         };
         let count = if failures == 1 { "one".to_owned() } else { failures.to_string() };
         let all = list(&self.companies, "and");
-        format!("the channel survives the failure of any {count} of {all}{lies}")
+        format!("the channel survives the failure of any {count} of {all}{byzantine_clause}")
     }
 
     fn warnings(&self) -> Vec<String> {
@@ -171,7 +171,7 @@ fn companies(bundle: &Bundle, owners: &[(Option<MspId>, u64)]) -> Vec<Company> {
     all
 }
 
-/// Consenters whose owner the config does not tell count as one company's.
+/// Consenters whose owner the config does not name count as one company's.
 fn names_of(bundle: &Bundle, owner: Option<&MspId>) -> BTreeSet<String> {
     let Some(owner) = owner else { return BTreeSet::from(["an unknown owner".to_owned()]) };
     let mut members = seats::company_of(bundle, owner);

@@ -202,7 +202,8 @@ impl<'a> Turn<'a> {
     /// Whether the consenters are ready for an edit.
     fn is_due(&self, wish: &Wish) -> bool {
         let by_stake = matches!(self.desired.consensus, weft_model::Consensus::ProofOfStake(_));
-        let has_stakes = self.bundle.orderer().is_some_and(|it| it.consensus.stake().is_some());
+        let has_stakes =
+            self.bundle.orderer().is_some_and(|group| group.consensus.stake().is_some());
         let edit = match wish.setting {
             Setting::Consensus if by_stake != has_stakes => Edit::Voting,
             Setting::Consensus | Setting::Stake(_) => Edit::Timing,
@@ -324,7 +325,8 @@ impl<'a> Turn<'a> {
         admin: &SigningIdentity,
     ) -> Option<ConfigSignature> {
         let votes = &self.statements.get(CONFIG_TOPIC, admin.msp_id())?.body().votes;
-        let vote = votes.iter().find(|it| it.update == signed.update && is_signing(it.stance()))?;
+        let vote =
+            votes.iter().find(|vote| vote.update == signed.update && is_signing(vote.stance()))?;
         let signature = vote.signatures.first()?;
         let header: SignatureHeader = decode("header", signature.signature_header.clone()).ok()?;
         (header.creator == admin.serialized_identity()).then(|| signature.clone())

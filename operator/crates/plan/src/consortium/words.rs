@@ -158,7 +158,8 @@ fn policy(encoded: &Bytes) -> String {
     }
 }
 
-/// Where the policy language cannot express a policy, a hash tells it from others that read alike.
+/// Where the policy language cannot express a policy, a hash distinguishes it from others that
+/// read alike.
 fn signature(policy: &SignaturePolicyEnvelope) -> String {
     signature_text(policy).unwrap_or_else(|| {
         let hash = sha256(&policy.encode_to_vec());

@@ -119,7 +119,7 @@ pub struct KnownConfig {
     pub desired: DesiredChannel,
     /// The administrators who sign here, the orderers' first.
     pub admins: Vec<Arc<SigningIdentity>>,
-    /// The record of the channel's manifest, which tells an edit from a manifest that lags.
+    /// The record of the channel's manifest, which distinguishes an edit from a manifest that lags.
     pub record: Option<ManifestRecord>,
 }
 

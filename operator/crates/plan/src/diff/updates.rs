@@ -90,7 +90,7 @@ impl Updates<'_> {
             plan.add(self.subject, Effect::Refused, &obstacle.message);
         }
         let mut edits = review.direct.clone();
-        // These wait for the consenters, so the present config cannot judge them.
+        // These wait for the consenters, so the present config cannot validate them.
         let waits = |edit: &mut Edit| matches!(edit, Edit::Timing | Edit::Voting);
         let later: Vec<Edit> = edits.extract_if(.., waits).collect();
         if !edits.is_empty() {

@@ -79,7 +79,7 @@ impl Others<'_> {
     }
 
     /// The members that a manifest names, where the config is from before the first admission. They
-    /// may have joined since, and no node is known that could tell.
+    /// may have joined since, and no node is known that could report it.
     pub(super) fn admitted_later(self, sharing: &Sharing) -> Vec<MspId> {
         if self.exist() {
             return Vec::new();

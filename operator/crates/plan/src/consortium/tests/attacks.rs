@@ -66,7 +66,8 @@ impl World {
                 .collect(),
             Attack::OtherBytes => self.disguised(hostile).into_iter().collect(),
             _ => Vec::from_iter(
-                self.forbidden(attack, hostile, victim).and_then(|it| self.proposal(hostile, it)),
+                self.forbidden(attack, hostile, victim)
+                    .and_then(|forbidden| self.proposal(hostile, forbidden)),
             ),
         };
         self.say(hostile, &votes);

@@ -30,9 +30,11 @@ pub fn of(bundle: &Bundle) -> Facts {
         }
     }
     for (name, found) in &orderer.orgs {
-        let own = listed.iter().filter(|it| it.owner.as_ref() == Some(&found.org.msp_id));
-        let own: Vec<_> =
-            own.map(|it| format!("{} {}", sha256(&it.server_tls_cert), it.weight)).collect();
+        let own =
+            listed.iter().filter(|consenter| consenter.owner.as_ref() == Some(&found.org.msp_id));
+        let own: Vec<_> = own
+            .map(|consenter| format!("{} {}", sha256(&consenter.server_tls_cert), consenter.weight))
+            .collect();
         facts.insert(format!("consenters/{name}"), own.join(","));
         facts.insert(
             format!("seats/{name}"),

@@ -144,11 +144,11 @@ impl Owner {
             self.manifest
                 .orderers
                 .iter()
-                .map(|it| it.endpoint.clone())
-                .filter(|it| !listed.contains(it)),
+                .map(|orderer| orderer.endpoint.clone())
+                .filter(|endpoint| !listed.contains(endpoint)),
         );
         let standing = |endpoint: Endpoint| {
-            let here = self.manifest.orderers.iter().any(|it| it.endpoint == endpoint);
+            let here = self.manifest.orderers.iter().any(|orderer| orderer.endpoint == endpoint);
             let listed = listed.contains(&endpoint);
             let has = Chain::Has(OrdererChannel {
                 height: HEIGHT,

@@ -185,7 +185,10 @@ fn a_consenter_gets_new_keys_and_returns_by_standing_consent_alone() {
         world.settle();
         assert_eq!(world.bundle.sequence(), sequence + 2, "{engine:?} {:#?}", world.log);
         assert_eq!(channel_config::consenters(&world.bundle).len(), 4);
-        world.owners.iter_mut().for_each(|it| it.manifest.sharing.consents_to_consenters = false);
+        world
+            .owners
+            .iter_mut()
+            .for_each(|owner| owner.manifest.sharing.consents_to_consenters = false);
         world.owners[1].replace_orderer_keys();
         assert_eq!(only_open(&mut world, 0).status(&world.bundle, world.now).awaited.len(), 3);
     }

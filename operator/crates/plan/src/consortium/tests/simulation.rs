@@ -148,7 +148,7 @@ impl Life {
         assert!(members >= 3);
         assert_eq!(
             [listed.len(), world.bundle.orderer().unwrap().orgs.len()]
-                .map(|it| it.abs_diff(members) <= usize::from(world.hostile.is_some())),
+                .map(|count| count.abs_diff(members) <= usize::from(world.hostile.is_some())),
             [true; 2],
             "{:#?}",
             world.log

@@ -200,11 +200,11 @@ impl World {
             |rule: &&str| self.facts["policy/Application/Endorsement"] == facts::policy(rule);
         self.set_endorsement(index, ENDORSEMENT.into_iter().find(is_set).unwrap());
         self.set_acl(index, self.facts.get(&format!("acl/{RESOURCE}")).cloned().as_deref());
-        if let Some(version) = self.committed.as_ref().map(|it| it.version.clone()) {
+        if let Some(version) = self.committed.as_ref().map(|committed| committed.version.clone()) {
             self.set_version(index, &version);
         }
         let application = self.bundle.application().unwrap();
-        let partners = application.msp_ids().filter(|it| *it != self.owners[index].id());
+        let partners = application.msp_ids().filter(|msp_id| *msp_id != self.owners[index].id());
         let partners: BTreeSet<MspId> = partners.cloned().collect();
         let earlier =
             std::mem::replace(&mut self.owners[index].manifest.sharing.partners, partners.clone());
@@ -234,14 +234,14 @@ impl World {
             self.settle();
             let members = self.members();
             let is_theirs = |author: &MspId| {
-                members
-                    .iter()
-                    .any(|it| self.owners[*it].admins().iter().any(|it| it.msp_id() == author))
+                members.iter().any(|index| {
+                    self.owners[*index].admins().iter().any(|admin| admin.msp_id() == author)
+                })
             };
             let is_wanted = |proposal: &&Proposal| {
                 let mut stances = proposal.stances.iter();
-                stances.any(|(author, it)| {
-                    matches!(it, Stance::Propose | Stance::Carry) && is_theirs(author)
+                stances.any(|(author, stance)| {
+                    matches!(stance, Stance::Propose | Stance::Carry) && is_theirs(author)
                 })
             };
             let Some(next) = self.owners[members[0]].open.iter().find(is_wanted).cloned() else {
@@ -301,7 +301,8 @@ impl World {
             !owner.has_ledger && !is_listed && owner.manifest.own_ordering(&bundle).is_some();
         owner.has_ledger |= has_joined;
         let serving = self.owners.iter().filter(|other| other.is_up && other.has_ledger);
-        let orderers = owner.standings(&bundle, |at| serving.clone().any(|it| it.endpoint() == at));
+        let orderers =
+            owner.standings(&bundle, |at| serving.clone().any(|other| other.endpoint() == at));
         let turn = Turn {
             bundle: &bundle,
             genesis: GENESIS,
@@ -376,8 +377,9 @@ impl World {
         for found in self.bundle.application().unwrap().orgs.values() {
             for list in &found.org.msp.revocation_list {
                 let list = Crl::from_pem(std::str::from_utf8(list).unwrap()).unwrap();
-                present
-                    .extend(list.entries().keys().map(|it| (found.org.msp_id.clone(), it.clone())));
+                present.extend(
+                    list.entries().keys().map(|serial| (found.org.msp_id.clone(), serial.clone())),
+                );
             }
         }
         let mut lost = self.revocations.difference(&present);

@@ -25,7 +25,7 @@ const CALL_LIMIT: Duration = Duration::from_secs(10);
 /// A committed definition, with the chaincode's name.
 pub(super) type Committed = (String, QueryChaincodeDefinitionResult);
 
-pub(super) struct Session {
+pub(super) struct ChannelView {
     pub(super) channel: OwnChannel,
     pub(super) genesis_hash: String,
     /// The config when it was last read.
@@ -35,12 +35,12 @@ pub(super) struct Session {
     node: OwnNode,
 }
 
-impl Session {
+impl ChannelView {
     /// Chooses the peer with the newest config, or an orderer if no peer answers.
     pub(super) async fn open<S: Site>(
         site: &S,
         name: Option<&str>,
-    ) -> Result<Session, CommandError> {
+    ) -> Result<ChannelView, CommandError> {
         let program = program(S::PLACE);
         let present = site.present().await?;
         if present.manifest.channels.is_empty() {
@@ -78,7 +78,7 @@ impl Session {
             }
             let newest = found.into_iter().rev().max_by_key(|(_, bundle)| bundle.sequence());
             if let Some((node, bundle)) = newest {
-                return Ok(Session { channel, genesis_hash, bundle, program, node });
+                return Ok(ChannelView { channel, genesis_hash, bundle, program, node });
             }
         }
         Err(failure.unwrap_or_else(|| {
