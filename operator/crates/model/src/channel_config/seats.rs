@@ -78,7 +78,12 @@ fn issuer_of(issuers: &[Issuer<'_>], endpoint: &Endpoint, pem: &[u8]) -> Option<
     let mut issuers: Vec<&Issuer<'_>> = issuers.iter().collect();
     if issuers.len() > 1 {
         let certificate = Certificate::from_channel_pem(pem).ok()?;
-        issuers.retain(|(_, cas)| cas.iter().any(|ca| certificate.verify_signed_by(ca).is_ok()));
+        issuers.retain(|(_, cas)| cas.iter().any(|ca| ca.subject() == certificate.issuer()));
+        // The orderers have verified that a CA of the config issued it, so one name settles it.
+        if issuers.len() > 1 {
+            issuers
+                .retain(|(_, cas)| cas.iter().any(|ca| certificate.verify_signed_by(ca).is_ok()));
+        }
     }
     if issuers.len() > 1 {
         issuers.retain(|(found, _)| found.endpoints.contains(endpoint));

@@ -181,10 +181,11 @@ fn earlier(
 ) -> RecordedItem {
     let recorded = last.and_then(|last| last.items.get(&setting.name())).cloned();
     if let Setting::Decision { index, .. } = setting {
+        // Without a record, the one step since may have been the way back.
         let is_recent = matches!(
             desired.sharing.decisions.get(*index),
             Some(Decision::Admit { at, .. } | Decision::Remove { at, .. })
-                if is_within_one_step(*at, values.version)
+                if *at == values.version || (last.is_some() && is_within_one_step(*at, values.version))
         );
         return recorded.unwrap_or(if is_recent { values.edited() } else { values.unedited() });
     }

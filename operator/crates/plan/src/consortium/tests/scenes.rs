@@ -274,3 +274,15 @@ fn an_edit_of_the_acls_is_spent_although_their_version_begins_again() {
     assert!(world.owners[0].open.is_empty());
     assert_eq!(world.owners[0].behind, [Setting::Acl(RESOURCE.to_owned())]);
 }
+
+#[test]
+fn a_decision_from_before_an_admission_does_not_undo_it_after_a_restore() {
+    let mut world = three();
+    world.remove(2, 3);
+    world.settle();
+    world.admit(0, 3);
+    world.agree();
+    world.owners[2].record = None;
+    world.settle();
+    assert!(world.is_member(3) && world.owners[2].open.is_empty());
+}
