@@ -1,8 +1,8 @@
 //! The newest config of a channel.
 //!
-//! The nodes here have validated their configs. Another company's orderer is believed too, unless the
-//! channel's consensus allows for Byzantine orderers: then its config must follow from one that is
-//! trusted.
+//! The nodes here have validated their configs. The config of another company's orderer must follow
+//! from a trusted one, unless one company runs a crash-tolerant ordering service. Until the nodes here
+//! have more than the genesis block, any crash-tolerant service is believed.
 
 use std::time::Duration;
 
@@ -49,14 +49,15 @@ pub(crate) async fn read_later(
     trusted: &Bundle,
 ) -> Option<Current> {
     let (found, _) = read_all(access, orderers, trusted.channel_id()).await;
-    let may_lie = trusted.orderer().is_some_and(|orderer| orderer.consensus.bft().is_some());
+    let is_shared = trusted.orderer().is_some_and(|orderer| orderer.orgs.len() > 1);
+    let needs_proof = is_byzantine(trusted) || (is_shared && trusted.sequence() > 0);
     let mut checks = Vec::new();
     for (node, claimed) in found {
         if claimed.bundle.sequence() < trusted.sequence() {
             continue;
         }
         checks.push(async move {
-            if !may_lie || claimed.bundle.config() == trusted.config() {
+            if !needs_proof || claimed.bundle.config() == trusted.config() {
                 return Some(claimed);
             }
             let verdict =
@@ -105,8 +106,12 @@ async fn read_all<'a>(
     (found, failure)
 }
 
-/// Whether the consenters of `trusted` have signed a config block, or an earlier one from which it
-/// follows by valid updates.
+fn is_byzantine(bundle: &Bundle) -> bool {
+    bundle.orderer().is_some_and(|orderer| orderer.consensus.bft().is_some())
+}
+
+/// Whether a config block follows by valid updates from `trusted`, or from a config that a Byzantine
+/// quorum of its consenters has signed.
 async fn follows(access: &Access, node: &NodeRef, trusted: &Bundle, claimed: &Block) -> bool {
     let mut later: Vec<Block> = Vec::new();
     let mut block = claimed.clone();
@@ -115,8 +120,12 @@ async fn follows(access: &Access, node: &NodeRef, trusted: &Bundle, claimed: &Bl
         if bundle.sequence() <= trusted.sequence() || later.len() >= MAX_STEPS {
             return false;
         }
-        if block::verify(trusted, &block, ValidAt::Issuance).is_ok() {
+        if is_byzantine(trusted) && block::verify(trusted, &block, ValidAt::Issuance).is_ok() {
             break bundle;
+        }
+        if bundle.sequence() == trusted.sequence() + 1 {
+            later.push(block);
+            break trusted.clone();
         }
         let Some(earlier) = config_before(access, node, trusted.channel_id(), &block).await else {
             return false;
