@@ -112,8 +112,10 @@ impl Life {
             }
             let Some(proposal) = world.owners[index].open.choose(random).cloned() else { continue };
             // Nobody here wants what a hostile member proposes, but a batch size looks harmless.
-            let by_hostile =
-                |hostile: usize| proposal.stances.contains_key(world.owners[hostile].id());
+            let by_hostile = |hostile: usize| {
+                let admins = world.owners[hostile].admins();
+                admins.iter().any(|admin| proposal.stances.contains_key(admin.msp_id()))
+            };
             let is_batch =
                 proposal.change.steps().steps.iter().any(|step| step.name == "BatchSize");
             if world.hostile.is_some_and(by_hostile) && !is_batch || random.random_bool(0.1) {

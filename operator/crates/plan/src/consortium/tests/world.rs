@@ -216,12 +216,10 @@ impl World {
     /// Has the members take turns until nothing changes.
     pub fn settle(&mut self) {
         let everybody: Vec<usize> = (0..COMPANIES).collect();
-        for _ in 0..60 {
-            let mut has_changed = false;
-            for index in 0..COMPANIES {
-                has_changed |= self.turn(index, &everybody);
-            }
-            if !has_changed {
+        let mut idle_turns = 0;
+        for index in (0..COMPANIES).cycle().take(60 * COMPANIES) {
+            idle_turns = if self.turn(index, &everybody) { 0 } else { idle_turns + 1 };
+            if idle_turns == COMPANIES {
                 return;
             }
         }
@@ -230,7 +228,7 @@ impl World {
 
     /// Has all members approve what one of them proposes, until nothing is left.
     pub fn agree(&mut self) {
-        for _ in 0..40 {
+        for round in 0..40 {
             self.settle();
             let members = self.members();
             let is_theirs = |author: &MspId| {
@@ -244,9 +242,9 @@ impl World {
                     matches!(stance, Stance::Propose | Stance::Carry) && is_theirs(author)
                 })
             };
-            let Some(next) = self.owners[members[0]].open.iter().find(is_wanted).cloned() else {
-                return;
-            };
+            // In turn, because one proposal may lack a majority until another has passed.
+            let wanted = self.owners[members[0]].open.iter().filter(is_wanted);
+            let Some(next) = wanted.cycle().nth(round).cloned() else { return };
             members.into_iter().for_each(|index| self.approve(index, &next));
         }
         panic!("proposals stay open although everybody approves: {:#?}", self.log);
