@@ -103,6 +103,10 @@ impl Permits {
             let is_asked = consents || org == own;
             match kind {
                 _ if self.has(name, value) => true,
+                // A consenter has no owner once its organization is gone.
+                "consenters" if self.has(&format!("Orderer/{org}"), "") && value.is_empty() => {
+                    changes.contains_key(&format!("Orderer/{org}")) || is_asked
+                }
                 "consenters" => {
                     let count = value.split_terminator(',').count();
                     is_asked && (count <= seats.unwrap_or(0) || value.len() < before[name].len())

@@ -2,7 +2,8 @@
 //!
 //! [`World`] judges every signature and update. At the end everybody returns, and the channel has to
 //! come to rest with all that its members want. `WEFT_SIM_SEEDS` is the number of seeds, and
-//! `WEFT_SIM_SEED` replays one.
+//! `WEFT_SIM_SEED` replays one. Keys are random and proposals are ordered by their ids, so a replay can
+//! take another course where several are open.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -10,7 +11,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use weft_crypto::Certificate;
-use weft_model::channel_config::seats;
+use weft_model::channel_config::{self, seats};
 
 use super::attacks::ATTACKS;
 use super::owner::{COMPANIES, Engine, Owner};
@@ -87,7 +88,11 @@ impl Life {
         // What had not reached the ledger is lost with the company's data.
         self.revoked.retain(|(owner, user)| *owner != index || world.is_revoked(index, user));
         // No consensus survives the loss of several ledgers at once.
-        let may_lose = world.members().iter().all(|other| world.owners[*other].has_ledger);
+        let listed = channel_config::consenters(&world.bundle);
+        let is_needed = |other: &usize| {
+            world.is_member(*other) || listed.contains(world.owners[*other].endpoint())
+        };
+        let may_lose = (0..COMPANIES).filter(is_needed).all(|other| world.owners[other].has_ledger);
         let has_ledger = world.owners[index].has_ledger && !(may_lose && world.members().len() > 4);
         let mut owner =
             Owner { board: Default::default(), has_ledger, ..self.backups[index].clone() };
