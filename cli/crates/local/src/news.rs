@@ -16,7 +16,7 @@ use weft_model::NodeKind;
 use weft_protos::board::Request;
 use weft_types::ChannelId;
 
-/// A node that takes longer has no news for now.
+/// A node that takes longer counts as having no news in this poll.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The nodes that are polled, and their last answers.
