@@ -96,7 +96,7 @@ pub struct ChangeArgs {
 /// An open proposal.
 #[derive(Debug, Args)]
 pub struct ProposalArgs {
-    /// The proposal's id, or a beginning that no other has.
+    /// The proposal's id. Except to approve, a beginning that no other has will do.
     pub id: String,
     /// The channel; the only one when absent.
     #[arg(long, value_name = "NAME")]

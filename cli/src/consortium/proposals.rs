@@ -208,6 +208,16 @@ async fn decide(
         )
         .into());
     }
+    // After a person has read a proposal, its author could replace it with one that begins alike.
+    if intent == Intent::Sign && !which.id.trim().eq_ignore_ascii_case(id) {
+        return Err(format!(
+            "failed to approve proposal {}: another change can begin alike; copy the whole id from \
+             the proposal that you have read with `{} proposal show`",
+            which.id.trim(),
+            view.program
+        )
+        .into());
+    }
     let mut spec = DecisionSpec::default();
     let mut description = Description::of_open(&view, &open).await;
     if intent == Intent::Sign {

@@ -224,6 +224,10 @@ async fn approve(story: &Story, proposed: &str, approvers: &[&Company]) {
     if let Some(reader) = approvers.first() {
         story.read(reader, &format!("weft proposal show {id}")).await;
         assert!(story.read(reader, "weft proposal list").await.contains(id));
+        let short =
+            reader.shell(&format!("weft proposal approve {}", &id[..8]), 60).output().unwrap();
+        let said = String::from_utf8_lossy(&short.stdout);
+        assert!(!short.status.success() && said.contains("the whole id"), "{said}");
     }
     for approver in approvers {
         story.run(approver, &format!("weft proposal approve {id}")).await;

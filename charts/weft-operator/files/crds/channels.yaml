@@ -118,7 +118,7 @@ spec:
                     approve:
                       description: Signs the proposal with this id.
                       nullable: true
-                      pattern: ^[a-z2-7]{20}$
+                      pattern: ^[a-z2-7]{32}$
                       type: string
                     at:
                       description: |-
@@ -140,7 +140,7 @@ spec:
                     reject:
                       description: Rejects the proposal with this id, or withdraws it if it is this owner's.
                       nullable: true
-                      pattern: ^[a-z2-7]{20}$
+                      pattern: ^[a-z2-7]{32}$
                       type: string
                     remove:
                       description: Proposes to remove the member with this MSP id, and its orderers. Needs `at`.

@@ -19,7 +19,8 @@ fn removal(member: &str) -> DecisionSpec {
 async fn a_decision_joins_the_others_as_they_are_also_after_a_clash() {
     let server = ApiServer::new();
     let mut channel = serde_json::to_value(&objects().channels[1]).unwrap();
-    let newer = json!({"approve": "abcdefghijklmnopqrst", "reason": "of a later release"});
+    let newer =
+        json!({"approve": "abcdefghijklmnopqrstuvwxyz234567", "reason": "of a later release"});
     channel["spec"]["decisions"] = json!([newer]);
     server.put(&channel, NAMESPACE);
     let cluster = cluster(&server);

@@ -84,7 +84,7 @@ async fn a_decision_is_recorded_while_no_node_answers_and_outlives_the_next_mani
 
     decide("no id").await.unwrap_err();
     assert!(recorded().channels[0].spec.decisions.is_empty());
-    decide(&"a".repeat(20)).await.unwrap();
+    decide(&"a".repeat(32)).await.unwrap();
     let decided = recorded();
     assert_eq!(decided.channels[0].spec.decisions.len(), 1);
 

@@ -84,13 +84,13 @@ pub const CHANNEL_IDS: &str = "^([*]|[a-z][a-z0-9.-]*)$";
 pub const COLLECTION_PATH: &str = "^[A-Za-z0-9_-]+/[A-Za-z0-9._-]+$";
 
 /// Id of a proposal.
-pub const PROPOSAL_ID: &str = "^[a-z2-7]{20}$";
+pub const PROPOSAL_ID: &str = "^[a-z2-7]{32}$";
 
 /// Hash of a block's header.
 pub const BLOCK_HASH: &str = "^[0-9a-f]{64}$";
 
 const WORDS: &[(&str, &str)] = &[
-    (PROPOSAL_ID, "the id of a proposal: 20 of a-z and 2-7"),
+    (PROPOSAL_ID, "the id of a proposal: 32 of a-z and 2-7"),
     (BLOCK_HASH, "a hash of 64 lower-case hexadecimal digits"),
     (URL_PATH, "a URL without a query, such as https://example.com/path"),
     (HOST_NAME, "a host name, without a port"),

@@ -108,8 +108,8 @@ pub struct NewOrdering {
     pub endpoints: Vec<Endpoint>,
 }
 
-/// The name of a proposal: 100 bits of the hash of what it changes, in base32. A member cannot find
-/// another change for an id that somebody has approved.
+/// The name of a proposal: 160 bits of the hash of what it changes, in base32. An approval names only
+/// the id, and the proposer chooses the change, so the id has to resist collisions.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProposalId(String);
 
@@ -119,7 +119,7 @@ pub struct ProposalId(String);
 pub struct NoProposalId;
 
 impl ProposalId {
-    const LENGTH: usize = 20;
+    const LENGTH: usize = 32;
     const DIGITS: &'static [u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
 
     /// The id of the proposal that these bytes encode.

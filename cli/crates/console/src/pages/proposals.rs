@@ -63,7 +63,7 @@ mod tests {
 
     fn seen_by(own_msp_id: &str) -> Value {
         let status = ProposalStatus {
-            id: "abcdefghijklmnopqrst".to_owned(),
+            id: "abcdefghijklmnopqrstuvwxyz234567".to_owned(),
             chaincode: Some("<img src=x>".to_owned()),
             changes: vec!["add <script>{{ 7*7 }}\u{202e}".to_owned()],
             proposers: vec!["AcmeMSP".to_owned()],
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn a_proposal_says_whom_it_waits_for_and_its_words_stay_text() {
         let [section, hint] = pages("en", seen_by("DeltaMSP"));
-        let command = "weft proposal approve abcdefghijklmnopqrst --channel trade";
+        let command = "weft proposal approve abcdefghijklmnopqrstuvwxyz234567 --channel trade";
         let mut rest = section.as_str();
         for text in [
             AWAITED,

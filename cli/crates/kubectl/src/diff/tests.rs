@@ -206,7 +206,7 @@ async fn one_object_is_compared_among_those_of_the_cluster_and_nothing_is_writte
 
 #[tokio::test]
 async fn a_file_without_decisions_keeps_those_that_commands_have_added() {
-    let decided = "[org1, org2], decisions: [{approve: abcdefghijklmnopqrst}]";
+    let decided = "[org1, org2], decisions: [{approve: abcdefghijklmnopqrstuvwxyz234567}]";
     let server = serving(&LIVE.replace("[org1, org2]", decided));
     let plan = told(&server, LIVE).await;
     assert!(!plan.contains("spec.decisions"), "{plan}");

@@ -40,7 +40,7 @@ spec: {channelRef: supply, version: '1', image: asset}
 
 const ORDERING: &str = "consensus: BFT, replicas: 1, shared: true";
 const EXTERNAL: &str = "external: {mspId: OrdererMSP, bundleRef: {name: a}, endpoints: ['a:1']}";
-const ID: &str = "abcdefghijklmnopqrst";
+const ID: &str = "abcdefghijklmnopqrstuvwxyz234567";
 
 fn checked(text: &str) -> Result<Network, Vec<String>> {
     let mut reading = Reading::default();
