@@ -546,7 +546,11 @@ fn endpoints(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Endpoint> {
 /// The same among the orderers of several companies. An organization is never without an address.
 fn own_endpoints(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Endpoint> {
     let mut own = seats::consenters(bundle);
-    own.retain(|consenter| consenter.owner.as_ref() == Some(&desired.orderer_msp_id));
+    own.retain(|consenter| match &consenter.owner {
+        Some(owner) => *owner == desired.orderer_msp_id,
+        // Another organization claims it too, and would own it as the only one with its address.
+        None => desired.endpoints().contains(&consenter.endpoint),
+    });
     let listed = own.into_iter().map(|consenter| consenter.endpoint).collect();
     let present = desired.own_ordering(bundle).map(|found| found.endpoints.clone());
     let choices = [listed, desired.endpoints(), present.unwrap_or_default()];

@@ -92,6 +92,20 @@ impl World {
         self.say(hostile, &[vote]);
     }
 
+    /// Adds the victim's TLS CA and one of its addresses to the hostile member's own organization.
+    pub fn claim(&mut self, victim: usize) {
+        let hostile = self.hostile.unwrap();
+        let [owner, victim] = [hostile, victim].map(|index| &self.owners[index]);
+        let mut config = self.bundle.config().clone();
+        let mut msp = owner.ordering.msp_config();
+        msp.tls_root_certs.extend(victim.ordering.msp_config().tls_root_certs);
+        edit::set_msp(&mut config, &owner.ordering.msp_id, &msp).unwrap();
+        let endpoints = [owner.endpoint().clone(), victim.endpoint().clone()];
+        edit::set_endpoints(&mut config, owner.ordering.msp_id.as_str(), &endpoints).unwrap();
+        let update = Change::to(&self.bundle, config).unwrap().update().clone();
+        assert!(self.send(hostile, SignedUpdate { update, signatures: Vec::new() }));
+    }
+
     fn forbidden(&self, attack: Attack, hostile: usize, victim: usize) -> Option<Config> {
         let mut owner = self.owners[hostile].clone();
         let own = owner.ordering.msp_id.clone();

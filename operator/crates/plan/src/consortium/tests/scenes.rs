@@ -234,6 +234,29 @@ fn a_hostile_member_gets_no_signature() {
 }
 
 #[test]
+fn a_claim_to_the_ca_and_the_address_of_a_consenter_does_not_remove_it() {
+    let mut world = three();
+    let second = orderer(&world.owners[1].ordering, "second.example");
+    world.owners[1].manifest.orderers.push(second);
+    world.permit(1, "seats/Orderer1MSP", "2");
+    world.agree();
+    let before = channel_config::consenters(&world.bundle);
+    world.hostile = Some(2);
+    world.claim(1);
+    world.settle();
+    world.attack(Attack::RemoveConsenter, 1);
+    let sequence = world.bundle.sequence();
+    world.settle();
+    assert_eq!(world.bundle.sequence(), sequence, "{:#?}", world.log);
+    // The vote that expels the member takes only its own consenter.
+    world.remove(0, 2);
+    world.agree();
+    let after = channel_config::consenters(&world.bundle);
+    let gone: Vec<_> = before.iter().filter(|at| !after.contains(at)).collect();
+    assert_eq!(gone, [world.owners[2].endpoint()]);
+}
+
+#[test]
 fn nobody_signs_a_change_that_locks_everybody_out() {
     let mut world = three();
     world.set_admins(0, "AND('Org0MSP.admin', 'Org2MSP.admin')");
