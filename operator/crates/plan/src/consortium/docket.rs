@@ -84,9 +84,17 @@ impl Docket {
         })
     }
 
-    /// All of them.
+    /// All of them, by what they touch and who makes them. Ids depend on keys, so their order would
+    /// differ between two runs of the same events.
     pub(super) fn into_all(self) -> impl Iterator<Item = Proposal> {
-        self.0.into_values()
+        let mut all: Vec<Proposal> = self.0.into_values().collect();
+        all.sort_by_cached_key(|proposal| {
+            let steps = proposal.change.steps().steps.iter();
+            let touched: Vec<(Vec<String>, String)> =
+                steps.map(|step| (step.group.clone(), step.name.clone())).collect();
+            (touched, proposal.stances.clone())
+        });
+        all.into_iter()
     }
 
     /// The proposals that somebody still makes.

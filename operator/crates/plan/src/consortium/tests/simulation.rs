@@ -2,8 +2,7 @@
 //!
 //! [`World`] judges every signature and update. At the end everybody returns, and the channel has to
 //! come to rest with all that its members want. `WEFT_SIM_SEEDS` is the number of seeds, and
-//! `WEFT_SIM_SEED` replays one. Keys are random and proposals are ordered by their ids, so a replay can
-//! take another course where several are open.
+//! `WEFT_SIM_SEED` replays one and prints its events.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -132,7 +131,7 @@ impl Life {
         }
     }
 
-    fn end(mut self) {
+    fn end(&mut self) {
         let world = &mut self.world;
         world.owners.iter_mut().for_each(|owner| owner.is_up = true);
         world.agree();
@@ -183,6 +182,9 @@ fn live(seed: u64) {
         }
     }
     life.end();
+    if std::env::var_os("WEFT_SIM_SEED").is_some() {
+        println!("{}", life.world.log.join("\n"));
+    }
 }
 
 #[test]
