@@ -15,7 +15,7 @@ use super::chapters::{UP, await_approvals, copy_example};
 use super::company::Company;
 use super::story::{PATIENCE, Story, until};
 
-const MANIFEST: &str = "network.yaml";
+pub const MANIFEST: &str = "network.yaml";
 /// The orderer that a manifest with two replicas lacks.
 const SURPLUS_ORDERER: &str = "orderer2";
 const LIST_LIMIT_SECONDS: u32 = 15;
@@ -107,7 +107,7 @@ async fn give_up_seat(story: &Story, founder: &Company, partner: &Company) {
     until("the surplus orderer stops", Instant::now() + PATIENCE, has_stopped).await;
 }
 
-fn edit(company: &Company, file: &str, change: impl FnOnce(&mut Manifest)) {
+pub fn edit(company: &Company, file: &str, change: impl FnOnce(&mut Manifest)) {
     let path = company.directory.join(file);
     let mut manifest = Manifest::parse(&fs::read_to_string(&path).unwrap()).unwrap();
     change(&mut manifest);
@@ -126,8 +126,9 @@ async fn await_seat_proposal(founder: &Company, partner: &Company) -> String {
         let shell = founder.shell("weft proposal list -o json", LIST_LIMIT_SECONDS);
         let output = Command::from(shell).kill_on_drop(true).output().await?;
         let printed = String::from_utf8(output.stdout)?;
-        let open: Vec<ProposalStatus> =
+        let mut listed: serde_json::Value =
             serde_json::from_str(&printed).with_context(|| printed.clone())?;
+        let open: Vec<ProposalStatus> = serde_json::from_value(listed["proposals"].take())?;
         let Some(seat) = open.iter().find(is_seat) else { bail!("the proposals are {open:?}") };
         id.borrow_mut().clone_from(&seat.id);
         Ok(())
@@ -137,7 +138,7 @@ async fn await_seat_proposal(founder: &Company, partner: &Company) -> String {
 }
 
 /// Waits until the config has one consenter for each entry of `owners`, and no other.
-async fn await_consenters(story: &Story, owners: &[&Company]) {
+pub async fn await_consenters(story: &Story, owners: &[&Company]) {
     let mut expected = Vec::from_iter(owners.iter().map(|owner| Some(owner.orderer_msp_id())));
     expected.sort();
     let check = async |member: &Company| -> anyhow::Result<()> {

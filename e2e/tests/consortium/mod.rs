@@ -5,6 +5,7 @@ mod chapters;
 mod company;
 mod handover;
 mod manual;
+mod restarts;
 mod story;
 
 use std::env;

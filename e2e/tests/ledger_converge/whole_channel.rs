@@ -1,5 +1,6 @@
 //! Checks of an owner that runs only some of a channel's nodes.
 
+use futures::future::join_all;
 use weft_converge::quorum::Quorums;
 use weft_converge::rollover::Goal;
 use weft_local::layout::ORDERING;
@@ -59,4 +60,27 @@ async fn the_only_orderer_here_does_not_stop_while_another_owners_is_down() {
     assert_eq!(quorums.shared_channels_of("orderer0"), ["supply"]);
     let refused = quorums.may_stop("orderer0").unwrap_err();
     assert!(refused.message.contains(&orderers[2].endpoint.to_string()), "{refused:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn of_three_owners_that_want_to_restart_together_one_gets_its_turn() {
+    let case = Case::start(3, 3, &[ORDERING]).await;
+    let orderers = case.of(NodeKind::Orderer);
+    let mut owners = Vec::new();
+    for own in orderers.chunks(1) {
+        let name = own[0].name.as_str();
+        eventually("three consenters", || async {
+            Quorums::ask(&case.access, own).await.check_turn(name).await.is_ok()
+        })
+        .await;
+        // The owner of all three announces nothing.
+        Quorums::ask(&case.access, &orderers).await.claim_turn(name).await.unwrap();
+        owners.push((name, Quorums::ask(&case.access, own).await));
+    }
+    let turns = join_all(owners.iter().map(|(name, quorums)| quorums.claim_turn(name))).await;
+    assert_eq!(turns.iter().filter(|turn| turn.is_ok()).count(), 1, "{turns:?}");
+    // The others have withdrawn, and wait.
+    for ((name, quorums), turn) in owners.iter().zip(turns) {
+        assert_eq!(quorums.check_turn(name).await.is_ok(), turn.is_ok(), "{name}");
+    }
 }

@@ -176,7 +176,12 @@ async fn move_next(
     if let Err(shortfall) = holdings::check_unforked(&after, &chosen.name) {
         return Ok(under_way(&chosen.name, &format!("not while {shortfall}")));
     }
-    if let Err(refused) = Quorums::of(&access, &refs, &after).await.may_lose(&chosen.name) {
+    let quorums = Quorums::of(&access, &refs, &after).await;
+    let turn = async {
+        quorums.may_lose(&chosen.name)?;
+        quorums.claim_turn(&chosen.name).await
+    };
+    if let Err(refused) = turn.await {
         return Ok(under_way(&chosen.name, &format!("not while {}", refused.message)));
     }
     if spec.quorum.is_none() {

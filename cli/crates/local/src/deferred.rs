@@ -46,7 +46,7 @@ impl Runner {
         }
         let orderers: Vec<&Node> = self.nodes_of(NodeKind::Orderer).collect();
         for node in orderers {
-            if self.needs_restart(node) && !self.defers_restart(node, false).await {
+            if self.needs_restart(node) && self.could_restart(node).await {
                 deferred.may_restart = true;
             }
         }

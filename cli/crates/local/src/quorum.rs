@@ -8,6 +8,7 @@ use weft_converge::observe::observe;
 use weft_converge::quorum::Quorums;
 use weft_model::NodeKind;
 use weft_model::text::escaped;
+use weft_plan::Refused;
 
 use super::channels::node_ref;
 use super::files;
@@ -30,10 +31,9 @@ impl Runner {
     }
 
     /// Whether a node should restart, and must not now. `after_start` gives time to the nodes that this
-    /// run has started.
+    /// run has started. Otherwise the restart is announced to the other owners, and has to follow.
     pub(super) async fn defers_restart(&self, node: &Node, after_start: bool) -> bool {
-        let is_shared = self.network.ordering.shared && node.kind == NodeKind::Orderer;
-        if !is_shared || !self.needs_restart(node) {
+        if !self.restarts_in_turn(node) || !self.needs_restart(node) {
             return false;
         }
         let access = self.ledger_access();
@@ -42,12 +42,30 @@ impl Runner {
         let mut patience = Patience::new(limit);
         loop {
             let quorums = Quorums::ask(&access, &orderers).await;
-            let Err(refused) = quorums.may_stop(&node.name) else { return false };
+            let Err(refused) = quorums.claim_turn(&node.name).await else { return false };
             if !patience.lasts().await {
-                self.note(&format!("{} restarts later: {}", node.name, escaped(&refused.message)));
+                self.note_deferral(node, &refused);
                 return true;
             }
         }
+    }
+
+    /// Whether a run could restart a node now.
+    pub(super) async fn could_restart(&self, node: &Node) -> bool {
+        if !self.restarts_in_turn(node) {
+            return true;
+        }
+        let quorums = Quorums::ask(&self.ledger_access(), &self.all_orderers()).await;
+        let checked = quorums.check_turn(&node.name).await;
+        checked.inspect_err(|refused| self.note_deferral(node, refused)).is_ok()
+    }
+
+    fn restarts_in_turn(&self, node: &Node) -> bool {
+        self.network.ordering.shared && node.kind == NodeKind::Orderer
+    }
+
+    fn note_deferral(&self, node: &Node, refused: &Refused) {
+        self.note(&format!("{} restarts later: {}", node.name, escaped(&refused.message)));
     }
 
     /// The surplus orderers that keep running, because a channel still has them as consenters.

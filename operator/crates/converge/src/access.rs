@@ -1,6 +1,6 @@
 //! Connections to nodes, one a node and identity, kept between calls.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -148,6 +148,8 @@ pub struct Access {
     delay: Duration,
     overrides: Vec<AddressOverride>,
     unaware: Vec<String>,
+    /// The addresses elsewhere that are no longer asked. `None` where every call is made.
+    silent: Option<Arc<Mutex<BTreeSet<String>>>>,
 }
 
 impl Access {
@@ -192,6 +194,11 @@ impl Access {
     #[must_use]
     pub fn with_unaware(self, unaware: Vec<String>) -> Access {
         Access { unaware, ..self }
+    }
+
+    /// An access for one turn. It and its clones wait only once for a silent node of another owner.
+    pub(crate) fn for_one_turn(self) -> Access {
+        Access { silent: Some(Arc::default()), ..self }
     }
 
     pub(crate) fn unaware(&self) -> &[String] {
@@ -385,7 +392,26 @@ impl Access {
         what: &'static str,
         call: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, ClientError> {
-        self.limited(CALL, node, what, call).await
+        let is_elsewhere = [ELSEWHERE, PEERS_ELSEWHERE].contains(&node.organization.as_str());
+        let silent = self.silent.as_ref().filter(|_| is_elsewhere);
+        if silent.is_some_and(|silent| silent.lock().contains(&node.address)) {
+            let node = node.name.clone();
+            return Err(ClientError::Timeout {
+                node,
+                what: "an earlier call",
+                seconds: CALL.as_secs(),
+            });
+        }
+        let began = Instant::now();
+        let answer = self.limited(CALL, node, what, call).await;
+        // A dial that an earlier call began runs out of time before this call does.
+        if let Some(silent) = silent
+            && answer.is_err()
+            && began.elapsed() >= CALL / 2
+        {
+            silent.lock().insert(node.address.clone());
+        }
+        answer
     }
 
     /// The same for a call that waits for a block.
@@ -414,7 +440,7 @@ impl Access {
         answer
     }
 
-    fn actor(&self, organization: &str) -> Result<&Actor, ClientError> {
+    pub(crate) fn actor(&self, organization: &str) -> Result<&Actor, ClientError> {
         self.admin(organization).ok_or_else(|| ClientError::Answer {
             node: organization.to_owned(),
             what: "the organization has no administrator here".to_owned(),
@@ -432,5 +458,42 @@ impl Access {
             roots: roots.unwrap_or_default(),
             client: Some(actor.tls.clone()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use futures::future::join;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_turn_waits_once_for_a_silent_node_of_another_owner() {
+        let turn = Access::default().for_one_turn();
+        let peer = |address: &str| {
+            turn.elsewhere_as(
+                NodeKind::Peer,
+                address.parse().unwrap(),
+                MspId::new("Org2MSP").unwrap(),
+            )
+        };
+        let silent = peer("127.0.0.1:1");
+        let own = NodeRef { organization: "org1".to_owned(), ..peer("127.0.0.1:2") };
+        let no_answer = pending::<Result<(), ClientError>>;
+        let _ = join(
+            turn.within(&silent, "a call", no_answer()),
+            turn.within(&own, "a call", no_answer()),
+        )
+        .await;
+
+        let is_asked = async |access: Access, node: &NodeRef| {
+            access.within(node, "a call", ready(Ok(()))).await.is_ok()
+        };
+        assert!(!is_asked(turn.clone(), &silent).await);
+        assert!(is_asked(turn.clone(), &own).await);
+        assert!(is_asked(turn.clone(), &peer("127.0.0.1:3")).await);
+        assert!(is_asked(turn.clone().for_one_turn(), &silent).await);
     }
 }

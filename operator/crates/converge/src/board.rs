@@ -8,6 +8,7 @@ use weft_client::ClientError;
 use weft_config::Bundle;
 use weft_config::statement::{MAX_BYTES, Statement};
 use weft_plan::consortium::statements::Statements;
+use weft_plan::restarts::RESTART_TOPIC;
 use weft_protos::board::{Answer, Known, Request, Source, Sources};
 use weft_rpc::clock::now;
 use weft_types::ChannelId;
@@ -60,8 +61,7 @@ impl Boards {
     ) {
         let known = self.statements.iter().map(Statement::known).collect();
         let request = Request { known, ..Request::default() };
-        // What a node keeps of each organization, and the frames around it.
-        let max_bytes = bundle.organizations().len() * (2 * MAX_BYTES + 8 * 1024);
+        let max_bytes = max_bytes(bundle);
         let request = &request;
         let mut asked = Vec::new();
         for node in nodes {
@@ -76,14 +76,15 @@ impl Boards {
         }
     }
 
-    /// Adds this owner's statements, and gives each node here all that it lacks.
-    pub(crate) async fn post(&mut self, access: &Access, channel: &ChannelId, own: Vec<Statement>) {
-        own.into_iter().for_each(|statement| self.statements.insert(statement));
+    /// Gives each node here the statements that it lacks.
+    pub(crate) async fn post(&mut self, access: &Access, channel: &ChannelId) {
         let all: Vec<Known> = self.statements.iter().map(Statement::known).collect();
         let statements = &self.statements;
         let all = &all;
         let posts = self.own.iter_mut().map(|(node, known)| async move {
             let lacking = statements.iter().filter(|statement| !known.contains(&statement.known()));
+            // An announcement is about the orderer that has it, and has to end with that process.
+            let lacking = lacking.filter(|statement| statement.body().topic != RESTART_TOPIC);
             let post: Vec<_> = lacking.map(|statement| statement.signed().clone()).collect();
             if post.is_empty() {
                 return None;
@@ -103,6 +104,11 @@ impl Boards {
     pub(crate) fn is_served(&self) -> bool {
         !self.own.is_empty()
     }
+}
+
+/// What a node keeps of all organizations, and the frames around it.
+pub(crate) fn max_bytes(bundle: &Bundle) -> usize {
+    bundle.organizations().len() * (2 * MAX_BYTES + 8 * 1024)
 }
 
 /// The nodes of one organization that are read now. It lists them itself, so they take turns.

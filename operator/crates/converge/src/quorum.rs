@@ -12,13 +12,15 @@ use weft_plan::votes::{Voter, Votes};
 use weft_types::ChannelId;
 
 use crate::access::{Access, NodeRef};
+use crate::board::max_bytes;
 use crate::channel::{Others, read_config};
 use crate::observe::{observe, observe_channel};
+use crate::restarts::{self, Consenters};
 
 /// The consenters of every channel that an orderer here has.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub struct Quorums {
-    channels: Vec<Votes>,
+    channels: Vec<Consenters>,
     /// A channel whose config no orderer returns, with an orderer that claims to be its consenter.
     unread: Vec<(String, String)>,
 }
@@ -44,13 +46,32 @@ impl Quorums {
         all
     }
 
-    /// Checks that an orderer may restart now.
+    /// Checks that enough consenters run for an orderer to restart.
     ///
     /// # Errors
     /// [`Refused`] names a channel that would stop.
     pub fn may_stop(&self, node: &str) -> Result<(), Refused> {
         self.check_known(node)?;
-        self.channels.iter().try_for_each(|votes| votes.may_stop(node))
+        self.votes().try_for_each(|votes| votes.may_stop(node))
+    }
+
+    /// Checks that [`claim_turn`](Self::claim_turn) is worth an attempt. It announces nothing.
+    ///
+    /// # Errors
+    /// As [`may_stop`](Self::may_stop).
+    pub async fn check_turn(&self, node: &str) -> Result<(), Refused> {
+        self.may_stop(node)?;
+        restarts::check(&self.contested(node), node).await
+    }
+
+    /// Checks that an orderer may restart, and keeps the other owners from counting on it. The caller
+    /// then stops it at once. Without other owners it calls no node.
+    ///
+    /// # Errors
+    /// As [`may_stop`](Self::may_stop).
+    pub async fn claim_turn(&self, node: &str) -> Result<(), Refused> {
+        self.may_stop(node)?;
+        restarts::claim(&self.contested(node), node).await
     }
 
     /// Checks that an orderer may lose its ledgers now.
@@ -59,7 +80,7 @@ impl Quorums {
     /// As [`may_stop`](Self::may_stop).
     pub fn may_lose(&self, node: &str) -> Result<(), Refused> {
         self.check_known(node)?;
-        self.channels.iter().try_for_each(|votes| votes.may_lose(node))
+        self.votes().try_for_each(|votes| votes.may_lose(node))
     }
 
     /// The channels of which an orderer is a consenter, or may be one.
@@ -72,8 +93,18 @@ impl Quorums {
         self.find(node, Votes::is_shared)
     }
 
+    fn votes(&self) -> impl Iterator<Item = &Votes> {
+        self.channels.iter().map(|consenters| &consenters.votes)
+    }
+
+    /// The channels on which an orderer's restart competes with other owners' restarts.
+    fn contested(&self, node: &str) -> Vec<&Consenters> {
+        let shared = self.channels.iter().filter(|consenters| consenters.votes.is_shared());
+        shared.filter(|consenters| consenters.votes.guards(node)).collect()
+    }
+
     fn find(&self, node: &str, matches: impl Fn(&Votes) -> bool) -> Vec<&str> {
-        let known = self.channels.iter().filter(|votes| votes.has(node) && matches(votes));
+        let known = self.votes().filter(|votes| votes.has(node) && matches(votes));
         let unread = self.unread.iter().filter(|(_, orderer)| orderer == node);
         let known = known.map(|votes| votes.channel.as_str());
         known.chain(unread.map(|(channel, _)| channel.as_str())).collect()
@@ -114,21 +145,39 @@ async fn of_channel(
         pairs.any(|(consenter, runner)| runner.is_none() && consenter.endpoint == node.endpoint)
     });
     let elsewhere = observe_channel(&others.access, &others.orderers, channel).await;
-    // An owner that was removed while it was away never gets the block that says so.
-    let is_removed = elsewhere.orderers.values().any(|facts| facts.forbids)
+    let is_refused = elsewhere.orderers.values().any(|facts| facts.forbids)
         && elsewhere.heights(channel.as_str()).is_empty();
-    if is_removed {
-        return Quorums::default();
-    }
     let voters = consenters.iter().zip(&runners).map(|(consenter, runner)| {
         let name = runner.map_or_else(|| consenter.endpoint.to_string(), |node| node.name.clone());
         let reports = if runner.is_some() { seen } else { &elsewhere };
         let chain = served(reports, &name, channel).cloned();
-        Voter { name, is_here: runner.is_some(), weight: consenter.weight, chain }
+        Voter {
+            name,
+            address: consenter.endpoint.to_string(),
+            is_here: runner.is_some(),
+            is_announced: false,
+            weight: consenter.weight,
+            chain,
+        }
     });
     let quorum = quorum_of(&current.bundle);
     let votes = Votes { channel: channel.to_string(), quorum, voters: voters.collect() };
-    Quorums { channels: vec![votes], unread: Vec::new() }
+    // An owner that was removed while it was away never gets the block that says so.
+    if is_refused && votes.others_can_order() {
+        return Quorums::default();
+    }
+    let nodes = consenters.iter().zip(&runners).map(|(consenter, runner)| {
+        let remote = || others.access.elsewhere(consenter.endpoint.clone(), highest.msp_id.clone());
+        (runner.cloned().unwrap_or_else(remote), consenter.owner.clone())
+    });
+    let found = Consenters {
+        channel: channel.clone(),
+        votes,
+        nodes: nodes.collect(),
+        access: others.access,
+        max_board_bytes: max_bytes(&current.bundle),
+    };
+    Quorums { channels: vec![found], unread: Vec::new() }
 }
 
 /// For each consenter, the orderer here that runs it. The config has an orderer that has just moved

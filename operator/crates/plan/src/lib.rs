@@ -10,6 +10,7 @@
 //! | [`snapshots`] | which snapshot a new peer joins by |
 //! | [`consenters`] | which change of a channel's consenters comes next |
 //! | [`votes`] | whether a channel can do without one of its consenters |
+//! | [`restarts`] | how several owners take turns to stop their consenters |
 //! | [`moves`] | when a config may name a node by its public address |
 //! | [`consortium`] | what one of several owners proposes, signs and sends |
 //! | [`endorsers`] | whether some organizations can satisfy a policy |
@@ -38,6 +39,7 @@ pub mod indexes;
 pub mod joining;
 pub mod moves;
 pub mod preview;
+pub mod restarts;
 pub mod restore;
 pub mod revision;
 pub mod signatures;

@@ -23,8 +23,12 @@ pub struct Votes {
 pub struct Voter {
     /// Its name, or its endpoint when it does not run here.
     pub name: String,
+    /// Its endpoint in the config.
+    pub address: String,
     /// Whether it runs here.
     pub is_here: bool,
+    /// Whether its owner has announced that it stops.
+    pub is_announced: bool,
     /// Its stake, or 1.
     pub weight: u64,
     /// Its ledger; `None` when it does not answer, or lacks the channel.
@@ -42,16 +46,31 @@ impl Votes {
         self.voters.iter().any(|voter| !voter.is_here)
     }
 
+    /// Whether the consenters elsewhere are a quorum, and so can write a block that none here has.
+    pub fn others_can_order(&self) -> bool {
+        let others = self.voters.iter().filter(|voter| !voter.is_here);
+        let quorum = match self.quorum {
+            Quorum::Stake => stake_quorum(self.total()),
+            quorum => quorum.of(self.voters.len()) as u64,
+        };
+        others.map(|voter| voter.weight).sum::<u64>() >= quorum
+    }
+
     /// Checks that an orderer may restart. A channel that can never do without it is no reason to wait,
     /// and neither is one that it does not serve.
     ///
     /// # Errors
     /// [`Refused`] names the consenters that are missing.
     pub fn may_stop(&self, node: &str) -> Result<(), Refused> {
-        let Some(voter) = self.voter(node) else { return Ok(()) };
+        if self.guards(node) { self.may_lose(node) } else { Ok(()) }
+    }
+
+    /// Whether an orderer's restart depends on the other consenters.
+    pub fn guards(&self, node: &str) -> bool {
+        let Some(voter) = self.voter(node) else { return false };
         let serves = voter.chain.as_ref().is_some_and(|chain| !chain.has_failed());
         let is_dispensable = self.total() - voter.weight >= self.needed();
-        if serves && is_dispensable { self.may_lose(node) } else { Ok(()) }
+        serves && is_dispensable
     }
 
     /// Checks that the others continue the channel if an orderer loses its ledger.
@@ -65,6 +84,8 @@ impl Votes {
             |voter: &&Voter| voter.chain.as_ref().is_some_and(|chain| chain.takes_part(height));
         let others = self.voters.iter().filter(|voter| voter.name != node);
         let (present, absent): (Vec<&Voter>, Vec<&Voter>) = others.partition(takes_part);
+        let (announced, present): (Vec<&Voter>, Vec<&Voter>) =
+            present.into_iter().partition(|voter| voter.is_announced);
         let left: u64 = present.iter().map(|voter| voter.weight).sum();
         let needed = self.needed();
         if left >= needed {
@@ -76,14 +97,16 @@ impl Votes {
             self.channel,
             self.total()
         );
-        let absent: Vec<&str> = absent.iter().map(|voter| voter.name.as_str()).collect();
-        if !absent.is_empty() {
-            message += &format!("; down or behind: {}", absent.join(", "));
+        for (state, voters) in [("down or behind", absent), ("about to restart", announced)] {
+            let names: Vec<&str> = voters.iter().map(|voter| voter.name.as_str()).collect();
+            if !names.is_empty() {
+                message += &format!("; {state}: {}", names.join(", "));
+            }
         }
         Err(Refused::new("QuorumAtRisk", message))
     }
 
-    fn voter(&self, node: &str) -> Option<&Voter> {
+    pub(crate) fn voter(&self, node: &str) -> Option<&Voter> {
         self.voters.iter().find(|voter| voter.name == node)
     }
 
@@ -110,7 +133,9 @@ mod tests {
     fn votes(quorum: Quorum, voters: &str) -> Votes {
         let voter = |(index, word): (usize, &str)| Voter {
             name: format!("o{index}"),
+            address: format!("o{index}:7050"),
             is_here: index == 0,
+            is_announced: false,
             weight: word.trim_end_matches(['?', 'q', '~', '!']).parse().unwrap(),
             chain: (!word.ends_with('?')).then(|| OrdererChannel {
                 height: if word.ends_with('~') { 9 } else { 1000 },
@@ -149,6 +174,13 @@ mod tests {
             refused.message,
             "channel supply would have 2 of 4 orderers without o0, and needs 3; down or behind: o3"
         );
+    }
+
+    #[test]
+    fn only_a_quorum_of_others_can_have_removed_this_owner_unnoticed() {
+        assert!(votes(Quorum::Majority, "1 1? 1?").others_can_order());
+        assert!(!votes(Quorum::Majority, "1 1?").others_can_order());
+        assert!(!votes(Quorum::Stake, "40 20 20 20").others_can_order());
     }
 
     #[test]

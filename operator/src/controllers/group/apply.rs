@@ -2,12 +2,13 @@
 //! run change one node at a time ([`rollout`]): it is the one step that waits. An object that is
 //! refused holds back only the nodes that need it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
 use kube::ResourceExt;
+use weft_converge::quorum::Quorums;
 use weft_objects::conditions::Finding;
 use weft_objects::group::rollout::{self, ByTurn, NodeState, Rollout, Template};
 use weft_objects::group::{GroupSpec, NodeObjects, Planned, Volume, is_blank};
@@ -60,7 +61,7 @@ pub struct Nodes {
 }
 
 /// The state of orderers' channels, on which a rollout depends.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub struct OrdererState {
     /// Nodes that lead a channel.
     pub leaders: BTreeSet<String>,
@@ -69,8 +70,8 @@ pub struct OrdererState {
     /// Nodes that order nothing, as with a wrong password for Kafka's brokers. A new template may be
     /// the remedy for one, or the cause, which must not reach the others.
     pub out_of_service: BTreeSet<String>,
-    /// Nodes that must not stop now, each with the reason.
-    pub held: BTreeMap<String, String>,
+    /// The consenters of their channels.
+    pub quorums: Quorums,
 }
 
 /// Writes everything that the group should have. The orderers are asked for their state only when a
@@ -168,7 +169,7 @@ async fn roll_out(
         true => state().await,
         false => OrdererState::default(),
     };
-    let states: Vec<NodeState> = nodes
+    let mut states: Vec<NodeState> = nodes
         .iter()
         .zip(templates)
         .zip(&sets)
@@ -179,10 +180,16 @@ async fn roll_out(
                 && !orderers.out_of_service.contains(&one.node.name),
             caught_up: !orderers.behind.contains(&one.node.name),
             leads: orderers.leaders.contains(&one.node.name),
-            held: orderers.held.get(&one.node.name).cloned(),
+            held: None,
         })
         .collect();
-    let rollout = rollout::decide(&states);
+    let mut rollout = rollout::decide(&states);
+    if let Some(next) = states.iter_mut().find(|node| rollout.stops(node))
+        && let Err(refused) = orderers.quorums.claim_turn(&next.name).await
+    {
+        next.held = Some(refused.message);
+        rollout = rollout::decide(&states);
+    }
     for one in nodes {
         let is_blocked = blocked.contains(one.node.name.as_str());
         if let Some(set) = one.set.due(&rollout).filter(|_| !is_blocked) {

@@ -23,15 +23,11 @@ pub(super) async fn state(
     let seen = observe::observe(&access, &refs).await;
     let quorums = Quorums::of(&access, &refs, &seen).await;
     let names = || nodes.iter().map(|node| node.name.clone());
-    let held = |name: String| {
-        let refused = quorums.may_stop(&name).err()?;
-        Some((name, refused.message))
-    };
     OrdererState {
         leaders: names().filter(|name| seen.leads(name)).collect(),
         behind: names().filter(|name| is_behind(&seen, name)).collect(),
         out_of_service: names().filter(|name| seen.orders_nothing(name)).collect(),
-        held: names().filter_map(held).collect(),
+        quorums,
     }
 }
 

@@ -73,9 +73,19 @@ pub struct Rollout {
     pub because: Option<String>,
 }
 
+impl Rollout {
+    /// Whether it stops this node while the node serves. That is true of one node at most.
+    pub fn stops(&self, node: &NodeState) -> bool {
+        !is_free(node) && self.apply.contains(&node.name)
+    }
+}
+
+fn is_free(node: &NodeState) -> bool {
+    node.template != Template::Outdated || !node.ready
+}
+
 /// Decides which nodes change now.
 pub fn decide(nodes: &[NodeState]) -> Rollout {
-    let is_free = |node: &NodeState| node.template != Template::Outdated || !node.ready;
     let (free, rest): (Vec<&NodeState>, Vec<&NodeState>) =
         nodes.iter().partition(|node| is_free(node));
     let mut rollout = Rollout::default();
@@ -142,6 +152,16 @@ mod tests {
         check("a!* b- c!", "b", "a c");
         check("a!* b c!", "b c", "a");
         check("a!* b c", "b c a", "");
+    }
+
+    #[test]
+    fn only_the_serving_node_whose_turn_it_is_counts_as_stopped() {
+        let stopped = |nodes: [&str; 3]| {
+            let nodes = nodes.map(node);
+            nodes.each_ref().map(|node| decide(&nodes).stops(node))
+        };
+        assert_eq!(stopped(["a", "b!*", "c!"]), [false, false, true]);
+        assert_eq!(stopped(["a?", "b!-", "c!"]), [false; 3]);
     }
 
     #[test]
