@@ -190,6 +190,8 @@ pub fn of_channel(channel: &Channel, stores: &Stores, seen: &mut Seen) -> Vec<Ta
     // A definition that is no longer proposed may have been committed.
     let definitions = status.proposals.into_iter().filter(|proposal| proposal.chaincode.is_some());
     let definitions: Vec<_> = definitions.map(|proposal| (proposal.id, proposal.signed)).collect();
+    // The orderers' PodDisruptionBudget depends on which of the other owners' answer.
+    let answering: Vec<_> = status.orderer_heights.into_keys().filter(|_| is_shared).collect();
     let (own, others) = seen.changed(
         channel,
         (
@@ -200,6 +202,7 @@ pub fn of_channel(channel: &Channel, stores: &Stores, seen: &mut Seen) -> Vec<Ta
             status.organizations,
             is_shared,
             definitions,
+            answering,
         ),
     );
     let name = channel.name_any();

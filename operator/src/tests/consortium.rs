@@ -1,13 +1,13 @@
 //! An owner among several: its objects before it is admitted, its records, and its deletions.
 
 use serde_json::{Value, json};
-use weft_api::ManifestRecord;
+use weft_api::{ChannelStatus, ManifestRecord};
 use weft_apiserver::ApiServer;
 
 use super::operator::{NAMESPACE, Operator, apply_manifest};
 use super::runs::{SMALL, bring_about, condition};
-use crate::controllers::channel;
 use crate::controllers::stores::find;
+use crate::controllers::{channel, network};
 
 /// A company without orderers, and a partner without a bundle. `ORDERING` is replaced.
 const GUEST: &str = "
@@ -175,5 +175,41 @@ async fn a_channel_is_not_deleted_with_its_ledgers_while_others_count_on_a_conse
         if stays {
             assert_eq!(reason(&server, "Channel", "supply"), "StillConsenter");
         }
+    }
+}
+
+#[tokio::test]
+async fn the_disruption_budget_counts_the_consenters_of_all_owners() {
+    for (own, others, answering, min_available) in [
+        (1, 2, 2, Some(0)),
+        (1, 2, 1, Some(1)),
+        (2, 1, 1, Some(1)),
+        (3, 2, 0, Some(3)),
+        // A channel of two never spares one, and must not block every drain.
+        (1, 1, 1, Some(0)),
+        (1, 0, 0, None),
+    ] {
+        let ordering = format!("{{replicas: {own}, shared: true}}");
+        let server = ApiServer::new();
+        bring_about(&server, &SMALL.replacen("{replicas: 1}", &ordering, 1), None).await;
+        let here = (0..own).map(|index| format!("basic-orderer-{index}"));
+        let elsewhere = (0..others).map(|index| format!("o{index}.example.com:7050"));
+        let names: Vec<String> = here.chain(elsewhere).collect();
+        let status = ChannelStatus {
+            consenters: names.iter().map(|name| (name.clone(), String::new())).collect(),
+            orderer_heights: names
+                .into_iter()
+                .take(own + answering)
+                .map(|name| (name, 9))
+                .collect(),
+            ..ChannelStatus::default()
+        };
+        server.set_status("Channel", NAMESPACE, "supply", json!(status));
+        let operator = Operator::start(&server).await;
+        let object = find(&operator.context.stores.networks, NAMESPACE, "basic").unwrap();
+        network::reconcile(&operator.context, &object).await.unwrap();
+        let budget = server.object("PodDisruptionBudget", NAMESPACE, "basic-orderer").unwrap();
+        let found = budget["spec"]["minAvailable"].as_u64();
+        assert_eq!(found, min_available, "{own} here, {answering} of {others} elsewhere");
     }
 }

@@ -2,7 +2,7 @@
 
 use weft_api::{LedgerNetwork, UserRole, UserSpec};
 use weft_model::{Network, pki};
-use weft_objects::group::{GroupSpec, Recorded, Renewal};
+use weft_objects::group::{GroupSpec, Recorded, Renewal, evictable};
 use weft_objects::names::Group;
 use weft_objects::topology::Node;
 
@@ -26,6 +26,10 @@ pub(super) fn ordering_service(
     // With shared ordering, a surplus orderer can stay a consenter, and nobody pins it again.
     let pinned = if network.ordering.shared { &orderers.wanted } else { &nodes };
     let free = retained.is_in_sync() && channels_pin(context, snapshot, &network.name, pinned);
+    let quorum = network.ordering.consensus.quorum();
+    let channels = context.stores.channels_of(&snapshot.namespace, &network.name);
+    let statuses: Vec<_> = channels.iter().filter_map(|channel| channel.status.as_ref()).collect();
+    let evictable = evictable(quorum, &nodes, &statuses).filter(|_| network.ordering.shared);
     GroupSpec {
         group: Group::Ordering(network.name.clone()),
         namespace: snapshot.namespace.clone(),
@@ -38,7 +42,8 @@ pub(super) fn ordering_service(
         packages: Default::default(),
         node: network.ordering.node.clone(),
         nodes: endpoints::placed(context, snapshot, nodes),
-        quorum: Some(network.ordering.consensus.quorum()),
+        quorum: Some(quorum),
+        evictable,
         renewal: Renewal::ByTurn { free },
         owner: report::owner(object),
         recorded: Recorded { identity: status.ca_fingerprint, tls: status.tls_ca_fingerprint },

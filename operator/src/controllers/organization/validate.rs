@@ -59,6 +59,7 @@ pub(super) fn member<'a>(
         node: member.node.clone(),
         nodes: endpoints::placed(context, snapshot, (0..member.peers).map(node).collect()),
         quorum: None,
+        evictable: None,
         renewal: Renewal::Together,
         owner: report::owner(organization),
         recorded: Recorded { identity: status.ca_fingerprint, tls: status.tls_ca_fingerprint },

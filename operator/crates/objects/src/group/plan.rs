@@ -163,7 +163,7 @@ pub fn plan(spec: &GroupSpec, cas: &CaPair, existing: &Existing, node_image: &st
         services: shared.into_iter().chain(single).collect(),
         routes: route::routes(&group, &spec.nodes, owner),
         policy: network_policy::policy(&group, owner),
-        budget: group::disruption_budget(&group, owner),
+        budget: group::disruption_budget(&group, spec.evictable, owner),
         nodes: check_addresses(spec).and(check_archives(spec, existing)).and_then(|()| {
             spec.nodes.iter().map(|one| node(one, spec, cas, existing, node_image)).collect()
         }),

@@ -42,6 +42,8 @@ pub struct GroupSpec {
     pub nodes: Vec<Node>,
     /// How many of them have to take part, if they are orderers.
     pub quorum: Option<Quorum>,
+    /// How many may be [evicted](super::evictable), if other owners order beside them.
+    pub evictable: Option<usize>,
     /// Which nodes may renew their TLS certificate now.
     pub renewal: Renewal,
     /// The object that the group is made for.

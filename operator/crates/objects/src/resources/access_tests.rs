@@ -140,6 +140,6 @@ fn only_load_balancers_get_a_class_and_source_ranges() {
 
 #[test]
 fn a_node_that_does_not_serve_blocks_no_drain() {
-    let budget = json!(group::disruption_budget(&objects("{}").0, &Default::default()));
+    let budget = json!(group::disruption_budget(&objects("{}").0, None, &Default::default()));
     assert_eq!(budget["spec"]["unhealthyPodEvictionPolicy"], "AlwaysAllow");
 }

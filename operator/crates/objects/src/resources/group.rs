@@ -135,11 +135,18 @@ fn service(group: &NodeGroup, name: &str, spec: ServiceSpec, owner: &OwnerRefere
 
 /// How many nodes an administrator of the cluster may evict at a time. No more orderers are missing
 /// than may fail; peers go one by one. A single orderer may be evicted: a budget of none would block
-/// every drain of its machine.
-pub fn disruption_budget(group: &NodeGroup, owner: &OwnerReference) -> PodDisruptionBudget {
+/// every drain of its machine. `evictable` is the number that channels of several owners allow.
+pub fn disruption_budget(
+    group: &NodeGroup,
+    evictable: Option<usize>,
+    owner: &OwnerReference,
+) -> PodDisruptionBudget {
     let nodes = |count: usize| Some(IntOrString::Int(i32::try_from(count).unwrap_or(i32::MAX)));
-    let (min_available, max_unavailable) = match group.quorum {
-        Some(quorum) if group.replicas > 1 => (nodes(quorum.least_running(group.replicas)), None),
+    let (min_available, max_unavailable) = match (evictable, group.quorum) {
+        (Some(evictable), _) => (nodes(group.replicas.saturating_sub(evictable)), None),
+        (None, Some(quorum)) if group.replicas > 1 => {
+            (nodes(quorum.least_running(group.replicas)), None)
+        }
         _ => (None, nodes(1)),
     };
     let spec = PodDisruptionBudgetSpec {

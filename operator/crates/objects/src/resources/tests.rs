@@ -110,7 +110,7 @@ impl Case {
         vec![
             json(&group::headless(group, &owner())),
             json(&group::client_service(group, &owner())),
-            json(&group::disruption_budget(group, &owner())),
+            json(&group::disruption_budget(group, None, &owner())),
             json(&network_policy::policy(group, &owner())),
         ]
     }
@@ -457,7 +457,7 @@ fn budgets_spare_as_many_orderers_as_may_fail_and_move_one_peer_at_a_time() {
             service: ServiceOptions::default(),
             callers: group::Callers::Own,
         };
-        let budget = json(&group::disruption_budget(&group, &owner()));
+        let budget = json(&group::disruption_budget(&group, None, &owner()));
         budget["spec"].clone()
     };
     let check = |quorum, orderers, least| {
