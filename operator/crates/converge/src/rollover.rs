@@ -215,8 +215,8 @@ impl Goal<'_> {
         if let Some(behind) = members.find(lacks_block) {
             return Err(subject.missing(&format!("is behind at {}", behind.name), needs_others));
         }
-        match newest.elsewhere.iter().find(|(_, last)| *last < newest.block) {
-            Some((behind, _)) => Err(subject.missing(&format!("is behind at {behind}"), true)),
+        match awaited(&newest.elsewhere, newest.block) {
+            Some(behind) => Err(subject.missing(&format!("is behind at {behind}"), true)),
             None => Ok(()),
         }
     }
@@ -254,6 +254,14 @@ impl Subject<'_> {
         let has_failed = self.seen.peers.values().any(|peer| peer.failures.contains_key(channel));
         self.seen.height(channel) == 0 && !has_failed && !error.can_retry()
     }
+}
+
+/// An orderer elsewhere that lacks a config block, unless most of them have it. The rest can then fetch
+/// it from those, and one stuck orderer must not keep another company on a compromised CA.
+fn awaited(elsewhere: &[(String, u64)], block: u64) -> Option<&str> {
+    let behind: Vec<_> = elsewhere.iter().filter(|(_, last)| *last < block).collect();
+    let (name, _) = behind.first().copied()?;
+    (2 * behind.len() >= elsewhere.len()).then_some(name.as_str())
 }
 
 /// The channels that a node has joined.
@@ -301,4 +309,19 @@ fn pinned(bundle: &Bundle) -> impl Iterator<Item = Certificate> {
         all.extend(listed.flat_map(|one| [&one.client_tls_cert, &one.server_tls_cert]));
     }
     all.into_iter().filter_map(|pem| Certificate::from_pem(&String::from_utf8_lossy(pem)).ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_phase_waits_for_most_orderers_elsewhere_and_not_for_a_stuck_one() {
+        let all =
+            [("stuck", 3), ("mill", 7), ("shop", 9)].map(|(name, last)| (name.to_owned(), last));
+        assert_eq!(awaited(&all, 7), None);
+        assert_eq!(awaited(&all, 8), Some("stuck"));
+        assert_eq!(awaited(&all[..2], 7), Some("stuck"));
+        assert_eq!(awaited(&[], 7), None);
+    }
 }
