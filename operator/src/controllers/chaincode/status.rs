@@ -158,6 +158,11 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     use weft_api::ManifestRecord;
+    use weft_config::statement::Statement;
+    use weft_plan::consortium::definitions::with_other_code;
+    use weft_plan::consortium::statements::Statements;
+    use weft_protos::board::{self, Code};
+    use weft_testkit::Org;
     use weft_types::MspId;
 
     use super::*;
@@ -217,7 +222,22 @@ mod tests {
 
     #[test]
     fn other_code_under_one_definition_is_reported_beside_ready() {
-        let report = among_owners(ChaincodeState::Ready, &["PartnerMSP"]);
+        let code = |sequence, digest: &str| Code { sequence, digest: digest.to_owned() };
+        let mut statements = Statements::default();
+        for (msp_id, theirs) in [
+            ("PartnerMSP", code(2, "package:b")),
+            ("SameMSP", code(2, "package:a")),
+            ("LateMSP", code(1, "package:b")),
+            ("ImageMSP", code(2, "image:b")),
+        ] {
+            let org = Org::new(msp_id);
+            let topic = "asset".to_owned();
+            let body = board::Statement { topic, code: Some(theirs), ..Default::default() };
+            statements.insert(Statement::sign(&org.msp_id, body, &org.admin).unwrap());
+        }
+        let differing = with_other_code(&statements, "asset", &code(2, "package:a"));
+        let differing: Vec<&str> = differing.iter().map(MspId::as_str).collect();
+        let report = among_owners(ChaincodeState::Ready, &differing);
         assert_eq!(Finding::roll_up(&report.parts, "").status, Some(true));
         assert_eq!(others(&report), ["Current", "CodeDiffers"]);
         assert!(report.ready.ends_with("differs from that of PartnerMSP"), "{}", report.ready);

@@ -85,6 +85,14 @@ async fn a_channel_that_is_behind_and_awaits_a_signature_is_ready_and_says_both(
 }
 
 #[tokio::test]
+async fn the_height_at_another_owners_orderer_is_a_series_that_shows_lag_here() {
+    let orderer = "partner.example.com:7050";
+    let (_, series) = after(|done| done.outcome.heights = [(orderer.to_owned(), 9)].into()).await;
+    let mut heights = series.iter().filter(|name| name.starts_with("weft_operator_ledger_height"));
+    assert!(heights.any(|name| name.contains(orderer)), "{series:?}");
+}
+
+#[tokio::test]
 async fn an_orderer_without_a_seat_is_reported_beside_ready() {
     let (report, _) =
         after(|done| done.desired.orderer_msp_id = MspId::new("OwnOrdererMSP").unwrap()).await;
