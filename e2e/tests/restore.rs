@@ -5,6 +5,7 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use crate::ledger_converge::access;
 use crate::support::faults::{check, loaded};
@@ -20,9 +21,8 @@ use weft_e2e::LocalNetwork;
 use weft_e2e::load::Load;
 use weft_local::layout::ORDERING;
 use weft_model::pki::RootUse;
-use weft_model::sharing::Sharing;
 use weft_plan::facts::Observation;
-use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, decide};
+use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, Signs, decide};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record, Store};
 use weft_protos::common::Block;
@@ -161,8 +161,8 @@ async fn a_restore_takes_later_blocks_from_a_partners_peer_or_waits_for_consent(
         Restoring { access: &access, organizations: &organizations, peers: &[], seen: &seen };
     let backup = ChainEnd::new(&blocks[0], &blocks[0]).unwrap();
     let orderers = BTreeMap::new();
-    let sharing = Sharing::default();
-    let owner = Owner { orderers: &orderers, sharing: &sharing, accept_loss_at: &[] };
+    let signs = Signs::default();
+    let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at: &[] };
 
     let survey = restoring.survey(backup.clone(), None).await;
     assert_eq!(decide(&survey.findings, owner), Ok(Restart::Together));
@@ -210,8 +210,7 @@ async fn weft_up_gives_a_copied_orderer_of_a_shared_channel_the_later_blocks() {
     let data = node_named(&network, "orderer0").folder.join("data");
     let copy = data.with_extension("copy");
     network.kill("orderer0").await.unwrap();
-    let copied = std::process::Command::new("cp").arg("-a").arg(&data).arg(&copy).status();
-    assert!(copied.unwrap().success());
+    copy_directory(&data, &copy);
     network.up().await.unwrap();
     let mut keys = write_some(&network).await;
     network.settled().await.unwrap();
@@ -219,9 +218,105 @@ async fn weft_up_gives_a_copied_orderer_of_a_shared_channel_the_later_blocks() {
     network.kill("orderer0").await.unwrap();
     std::fs::rename(&data, data.with_extension("lost")).unwrap();
     std::fs::rename(&copy, &data).unwrap();
-    network.up().await.unwrap();
+    let refusal = network.up().await.unwrap_err().to_string();
+    assert!(refusal.contains("the manifest has ordering.shared"), "{refusal}");
+    let manifest = network.dir().with_file_name("manifest.yaml");
+    run(
+        &network,
+        &format!("up --detach -f {} --accept-loss-at unknown.supply", manifest.display()),
+    );
     keys.extend(write_some(&network).await);
     check(&network, &keys).await;
+}
+
+const FOUNDER: &str = "
+{apiVersion: weft.dev/v1alpha1, kind: LedgerNetwork, metadata: {name: net}, spec: {ordering: {replicas: 1}}}
+---
+{apiVersion: weft.dev/v1alpha1, kind: Organization, metadata: {name: org1}, spec: {networkRef: net, mspId: Org1MSP}}
+---
+{apiVersion: weft.dev/v1alpha1, kind: Channel, metadata: {name: supply}, spec: {networkRef: net, organizations: [org1]}}
+";
+
+/// Runs a command of `weft` that must succeed. Returns its standard error.
+fn run(network: &LocalNetwork, line: &str) -> String {
+    let output = network.weft(&Vec::from_iter(line.split(' '))).unwrap();
+    let notes = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.success(), "{line}: {notes}");
+    notes
+}
+
+fn copy_directory(from: &Path, to: &Path) {
+    if to.exists() {
+        std::fs::remove_dir_all(to).unwrap();
+    }
+    assert!(
+        std::process::Command::new("cp").arg("-a").arg(from).arg(to).status().unwrap().success()
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_of_one_owner_waits_for_consent_once_a_manifest_expects_others() {
+    let network = LocalNetwork::start(FOUNDER).await.unwrap();
+    let marker = node_named(&network, "orderer0").folder.join("data/INSTANCE");
+    let backup = network.dir().with_file_name("backup");
+    network.down().await.unwrap();
+    copy_directory(&network.dir(), &backup);
+    let expecting = FOUNDER.replace("[org1]", "[org1], standingConsent: Consenters");
+    // The original needs no consent.
+    network.apply(&expecting).await.unwrap();
+
+    for is_of_earlier_release in [false, true] {
+        network.down().await.unwrap();
+        copy_directory(&backup, &network.dir());
+        if is_of_earlier_release {
+            std::fs::remove_file(&marker).unwrap();
+        }
+        for manifest in [expecting.as_str(), FOUNDER] {
+            let refusal = network.apply(manifest).await.unwrap_err().to_string();
+            assert!(refusal.contains("accept the loss at unknown.supply"), "{refusal}");
+            assert!(!network.state().unwrap().processes.contains_key("orderer0"));
+        }
+    }
+    network.down().await.unwrap();
+    copy_directory(&backup, &network.dir());
+    network.apply(FOUNDER).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_from_before_an_admission_asks_the_member_that_a_surviving_peer_knows() {
+    let founder = LocalNetwork::start(FOUNDER).await.unwrap();
+    let peer_data = node_named(&founder, "peer0.org1").folder.join("data");
+    let [backup, survivor] = ["backup", "survivor"].map(|name| founder.dir().with_file_name(name));
+    founder.down().await.unwrap();
+    copy_directory(&founder.dir(), &backup);
+    founder.up().await.unwrap();
+    let partner = LocalNetwork::empty().unwrap();
+    let [invitation, answer, manifest] = ["invitation", "answer", "network.yaml"]
+        .map(|name| partner.dir().with_file_name(name).display().to_string());
+    run(&founder, &format!("member invite --out {invitation}"));
+    run(
+        &partner,
+        &format!("member join {invitation} --name org2 --out {manifest} --answer {answer}"),
+    );
+    run(&founder, &format!("member admit {answer}"));
+    let up = format!("up --detach -f {manifest}");
+    let notes = run(&partner, &up);
+    assert!(notes.contains("ready in"), "{notes}");
+    partner.down().await.unwrap();
+    founder.down().await.unwrap();
+
+    copy_directory(&peer_data, &survivor);
+    copy_directory(&backup, &founder.dir());
+    copy_directory(&survivor, &peer_data);
+    let refusal = founder.up().await.unwrap_err().to_string();
+    assert!(refusal.contains("failed to ask Org2MSP"), "{refusal}");
+
+    // Without that peer, only the partner can notice the loss.
+    founder.down().await.unwrap();
+    copy_directory(&backup, &founder.dir());
+    founder.up().await.unwrap();
+    let notes = run(&partner, &up);
+    assert!(notes.contains("orderers refuse") && !notes.contains("ready in"), "{notes}");
 }
 
 async fn orderers_go_on_from_blocks_alone(consensus: &str, replicas: u32) {

@@ -5,7 +5,8 @@
 //! or is set aside, as [`weft_plan::restore`] decides for clusters too.
 //!
 //! A [`marker`] shows a copy. A snapshot of the file system keeps the marker intact; then only the
-//! others' later blocks can show it. A network that never had another owner has no markers.
+//! others' later blocks can show it. Every orderer has a marker, because a partner may be admitted after
+//! the copy was made. Without any [`Signs`] of other owners, a copy starts as it is.
 
 mod ledger;
 mod marker;
@@ -19,23 +20,21 @@ use futures::TryStreamExt as _;
 use futures::future::join_all;
 use prost::Message as _;
 use tokio::time::{Instant, sleep};
-use weft_config::Bundle;
 use weft_converge::NodeRef;
 use weft_converge::observe::observe;
 use weft_converge::restore::{Restoring, Survey};
 use weft_crypto::Certificate;
-use weft_model::sharing::Sharing;
+use weft_model::NodeKind;
 use weft_model::text::{counted, report};
-use weft_model::{Channel, NodeKind};
 use weft_plan::facts::Observation;
-use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, decide};
+use weft_plan::restore::{ChainEnd, Obstacle, Others, Owner, Restart, Signs, decide};
 use weft_types::ChannelId;
 
 use super::channels::node_ref;
 use super::error::LocalError;
 use super::files::{self, FileError};
 use super::nodes::Node;
-use super::owners::own_msps;
+use super::records;
 use super::runner::Runner;
 use ledger::Ledger;
 use marker::Marker;
@@ -66,17 +65,24 @@ impl Runner {
         for orderer in &orderers {
             markers.push(marker::read(&orderer.data_dir())?);
         }
-        if !self.expects_other_owners() && markers.iter().all(|found| *found == Marker::Absent) {
-            return Ok(());
-        }
         let mut copied = Vec::new();
         for (orderer, found) in orderers.iter().zip(&markers) {
             if *found == Marker::Copied && !self.is_running(&orderer.name) {
                 copied.push(orderer.clone());
             }
         }
+        let shared = self.find_shared(&orderers, &copied).await?;
+        if shared.is_empty() {
+            // One owner's orderers start without a marker too, and report a full disk themselves.
+            let _ = self.renew_markers(&orderers, &markers);
+            return Ok(());
+        }
+        // Before any refusal, which an earlier manifest must not end.
+        for orderer in &orderers {
+            marker::note_shared(&orderer.data_dir(), &shared)?;
+        }
         let are_stopped = orderers.iter().all(|orderer| !self.is_running(&orderer.name));
-        if copied.is_empty() && are_stopped && self.is_overtaken(&orderers).await {
+        if copied.is_empty() && are_stopped && self.is_outdated(&orderers, &markers).await? {
             // The next run must know it too, when the proof may be out of reach.
             for orderer in &orderers {
                 marker::invalidate(&orderer.data_dir())?;
@@ -90,38 +96,103 @@ impl Runner {
                 self.resume_channel(&channel, &copied, &seen, accept_loss_at).await?;
             }
         }
+        Ok(self.renew_markers(&orderers, &markers)?)
+    }
+
+    fn renew_markers(&self, orderers: &[Node], markers: &[Marker]) -> Result<(), FileError> {
         for (orderer, found) in orderers.iter().zip(markers) {
-            if found != Marker::Original || !self.is_running(&orderer.name) {
+            if *found != Marker::Original || !self.is_running(&orderer.name) {
                 marker::renew(&orderer.data_dir())?;
             }
         }
         Ok(())
     }
 
-    /// Whether the manifest knows of another owner. After an admission only a decision may name one.
-    fn expects_other_owners(&self) -> bool {
-        let is_shared = |channel: &Channel| {
-            channel.sharing.names_others() || !channel.sharing.decisions.is_empty()
-        };
-        self.network.ordering.shared || self.network.channels.iter().any(is_shared)
+    /// The signs of a channel's other owners in the manifest and in the network's directory.
+    fn signs_of_others(&self, channel: &ChannelId) -> Result<Signs, FileError> {
+        let mut signs = Signs::default();
+        signs.add_manifest("the manifest", &self.manifest, channel.as_str());
+        if records::channel(&self.layout, channel).is_some_and(|record| record.shared) {
+            signs.add("the channel has had another owner".to_owned());
+        }
+        for orderer in self.nodes_of(NodeKind::Orderer) {
+            if marker::shared(&orderer.data_dir())?.contains(channel) {
+                signs.add("an earlier `weft up` expected other owners".to_owned());
+            }
+        }
+        Ok(signs)
     }
 
-    /// Whether other owners prove blocks that these orderers would have, had they only been stopped.
-    async fn is_overtaken(&self, orderers: &[Node]) -> bool {
+    /// The channels that may have other owners.
+    async fn find_shared(
+        &mut self,
+        orderers: &[Node],
+        copied: &[Node],
+    ) -> Result<BTreeSet<ChannelId>, LocalError> {
+        let mut channels = channels_at(orderers);
+        channels.extend(self.network.channels.iter().map(|channel| channel.id.clone()));
+        let mut shared = BTreeSet::new();
+        for channel in channels {
+            if self.signs_of_others(&channel)?.exist() {
+                shared.insert(channel);
+            }
+        }
+        if !shared.is_empty() || copied.is_empty() {
+            return Ok(shared);
+        }
+        let seen = self.start_witnesses().await?;
+        Ok(self.joined_since(copied, &seen).await)
+    }
+
+    /// The channels in which a peer here knows of an owner that the copies lack.
+    async fn joined_since(&self, copied: &[Node], seen: &Observation) -> BTreeSet<ChannelId> {
+        let access = self.ledger_access();
+        let organizations: Vec<String> = self.organizations.keys().cloned().collect();
+        let peers: Vec<NodeRef> = self.nodes_of(NodeKind::Peer).map(node_ref).collect();
+        let restoring =
+            Restoring { access: &access, organizations: &organizations, peers: &peers, seen };
+        let mut joined = BTreeSet::new();
+        for channel in channels_at(copied) {
+            let mut others = restoring.others_at_peers(&channel).await;
+            if others.is_empty() {
+                continue;
+            }
+            // An organization that the manifest has dropped since is no other owner.
+            let ends = self.chain_ends(&channel, copied).await.unwrap_or_default();
+            for org in ends.iter().flat_map(|(_, end)| end.bundle().organizations()) {
+                others.remove(&org.msp_id);
+            }
+            if !others.is_empty() {
+                joined.insert(channel.clone());
+            }
+        }
+        joined
+    }
+
+    /// Whether the ledgers count as copies although no marker says so: other owners prove blocks that
+    /// these orderers would have, had they only been stopped. Ledgers without markers also count if
+    /// they name nobody who could prove that.
+    async fn is_outdated(&self, orderers: &[Node], markers: &[Marker]) -> Result<bool, FileError> {
         let access = self.ledger_access();
         let organizations: Vec<String> = self.organizations.keys().cloned().collect();
         let seen = Observation::default();
         let restoring =
             Restoring { access: &access, organizations: &organizations, peers: &[], seen: &seen };
+        let own = restoring.msp_ids();
+        let is_unmarked = !markers.contains(&Marker::Original);
         let mut asked = Vec::new();
         for channel in channels_at(orderers) {
             // The orderer reports a ledger that cannot be read, and serves its other channels.
             let Ok(ends) = self.chain_ends(&channel, orderers).await else { continue };
             if let Some((_, end)) = longest(&ends) {
+                let others = Others { bundle: end.bundle(), own: &own };
+                if is_unmarked && self.signs_of_others(&channel)?.contradict(others) {
+                    return Ok(true);
+                }
                 asked.push(restoring.is_overtaken(end.clone()));
             }
         }
-        join_all(asked).await.contains(&true)
+        Ok(join_all(asked).await.contains(&true))
     }
 
     /// Keeps a supervisor from starting these orderers as they are.
@@ -179,13 +250,6 @@ impl Runner {
                 self.note(&format!("{name} starts from a copy of {channel}, with {later}"));
                 resumed.insert(name.clone());
             }
-            if !chosen.is_empty() && self.is_alone_in(survey.findings.end.bundle()) {
-                self.note(&format!(
-                    "warning: this copy of {channel} knows no other member, so nobody was asked; if \
-                     one was admitted after the copy was made, this forks the channel: run `weft \
-                     down` now, and restore a later copy"
-                ));
-            }
         }
         for orderer in holders {
             if copied.contains(orderer) && !resumed.contains(&orderer.name) {
@@ -198,14 +262,6 @@ impl Runner {
             }
         }
         Ok(())
-    }
-
-    /// Whether all organizations of a config run here.
-    fn is_alone_in(&self, bundle: &Bundle) -> bool {
-        bundle
-            .organizations()
-            .into_iter()
-            .all(|org| own_msps(&self.network).into_iter().any(|(_, msp_id)| *msp_id == org.msp_id))
     }
 
     async fn chain_ends<'a>(
@@ -245,10 +301,8 @@ impl Runner {
             let tls = Certificate::from_pem(&pem).map_err(|error| failed(report(&error)))?;
             orderers.insert(orderer.name.clone(), tls);
         }
-        let undescribed = Sharing::default();
-        let described = self.network.channels.iter().find(|found| found.id == *channel);
-        let sharing = described.map_or(&undescribed, |found| &found.sharing);
-        let owner = Owner { orderers: &orderers, sharing, accept_loss_at };
+        let signs = self.signs_of_others(channel)?;
+        let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at };
         let access = self.ledger_access();
         let organizations: Vec<String> = self.organizations.keys().cloned().collect();
         let peers: Vec<NodeRef> = self.nodes_of(NodeKind::Peer).map(node_ref).collect();

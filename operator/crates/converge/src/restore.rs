@@ -65,6 +65,20 @@ impl Restoring<'_> {
         None
     }
 
+    /// The other owners' organizations in a channel's config, at any of the owner's peers.
+    pub async fn others_at_peers(self, channel: &ChannelId) -> BTreeSet<MspId> {
+        let mut found: BTreeSet<MspId> = BTreeSet::new();
+        for Holder { node, .. } in self.own_holders(channel) {
+            let call = async { self.access.peer(&node)?.config(channel).await };
+            if let Ok(config) = self.access.within(&node, "the config", call).await
+                && let Ok(bundle) = Bundle::new(channel.clone(), config)
+            {
+                found.extend(bundle.organizations().iter().map(|org| org.msp_id.clone()));
+            }
+        }
+        &found - &self.msp_ids()
+    }
+
     /// Verifies the blocks that follow `start`, up to the height `until` or as far as any node has them.
     /// Each later config names the nodes that are asked next.
     pub async fn survey(self, start: ChainEnd, until: Option<u64>) -> Survey {

@@ -1,11 +1,13 @@
 //! How requests for a restore differ, and how restored orderers return to a channel.
 //!
 //! A [`ChainEnd`] takes the blocks that follow the backup, from the nodes that [`Others`] finds in each
-//! config. [`decide`] then says which orderers get the ledger, or what they wait for.
+//! config. [`decide`] then says which orderers get the ledger, or what they wait for. [`Signs`]
+//! show the members that no config names.
 
 mod chain;
 mod others;
 mod restart;
+mod signs;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +17,7 @@ pub use chain::ChainEnd;
 pub use others::{Others, Source};
 pub use restart::{Findings, Obstacle, Owner, Restart, decide, usual_lead};
 use serde_json::{Value, json};
+pub use signs::Signs;
 
 /// The fields of a `restoreFrom` that say where backups are, as JSON pointers.
 const PLACE: [&str; 5] = [

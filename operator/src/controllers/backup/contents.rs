@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use kube::core::object::HasStatus;
+use kube::core::object::{HasSpec, HasStatus};
 use kube::{Resource, ResourceExt};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use weft_api::{Chaincode, Channel, LedgerNetwork, LedgerNetworkSpec, Organization, Stored};
+use weft_model::manifest::{self, Manifest};
 use weft_objects::names::{annotation, component, key, label};
 use weft_objects::resources::labels::label_of;
 
@@ -100,6 +101,21 @@ impl Contents {
         })
     }
 
+    /// The network of this name, if its spec can be read, with its organizations and channels.
+    pub(super) fn manifest(&self, name: &str) -> Manifest {
+        let network = self.network().map(|spec| manifest::Object { name: name.to_owned(), spec });
+        Manifest {
+            networks: network.into_iter().collect(),
+            organizations: self
+                .organizations
+                .iter()
+                .map(|stored| described(&stored.object))
+                .collect(),
+            channels: self.channels.iter().map(|stored| described(&stored.object)).collect(),
+            chaincodes: Vec::new(),
+        }
+    }
+
     /// Refuses the backup of another network of this name.
     pub(super) async fn check(
         &self,
@@ -156,6 +172,13 @@ impl Contents {
         create(context, namespace, self.channels).await?;
         create(context, namespace, self.chaincodes).await
     }
+}
+
+/// An object as a manifest has it.
+pub(super) fn described<K: Resource + HasSpec<Spec: Clone>>(
+    object: &K,
+) -> manifest::Object<K::Spec> {
+    manifest::Object { name: object.name_any(), spec: object.spec().clone() }
 }
 
 fn is_of<K: Resource>(object: &K, network: &str, components: &[&str]) -> bool {

@@ -9,7 +9,6 @@ use weft_archive::{Backup, Index};
 use weft_config::block::{BlockError, last_config_index};
 use weft_converge::restore::{Restoring, Survey};
 use weft_converge::{Access, NodeRef};
-use weft_model::sharing::Sharing;
 use weft_model::text::report;
 use weft_objects::names::{self, Group};
 use weft_objects::restore::Record;
@@ -23,6 +22,7 @@ use weft_types::ChannelId;
 use super::contents::Contents;
 use super::error::BackupError;
 use super::request::Restore;
+use super::signs::Evidence;
 use crate::controllers::channel::genesis::block_of;
 use crate::controllers::endpoints;
 
@@ -72,7 +72,7 @@ impl Later<'_> {
         // Peers also keep the ledgers of channels that were deleted.
         let mut names: BTreeSet<String> = self.index.contents.heights.keys().cloned().collect();
         names.extend(network.channels.iter().map(|channel| channel.id.to_string()));
-        let undescribed = Sharing::default();
+        let evidence = Evidence::gather(self.restore, self.backup, &self.index.contents).await;
         let mut chains = Vec::new();
         for name in names {
             let Some(chain) = self.chain(&name, None).await? else {
@@ -82,10 +82,9 @@ impl Later<'_> {
                 }
                 continue;
             };
-            let described = network.channels.iter().find(|channel| channel.id.as_str() == name);
-            let sharing = described.map_or(&undescribed, |channel| &channel.sharing);
+            let signs = evidence.signs(&name);
             let owner =
-                Owner { orderers: &orderers, sharing, accept_loss_at: &from.accept_loss_at };
+                Owner { orderers: &orderers, signs: &signs, accept_loss_at: &from.accept_loss_at };
             let decided = decide(&chain.survey.findings, owner);
             let restart = decided.map_err(|obstacle| chain.error(&obstacle, refusal))?;
             let end = chain.survey.findings.end;
@@ -172,7 +171,12 @@ impl Chain {
             (Obstacle::Gap { .. }, Some(trouble)) => BackupError::Waiting(trouble.to_owned()),
             (Obstacle::Gap { .. }, None) => refusal(text),
             (Obstacle::Led { .. }, _) => BackupError::Waiting(text),
-            (Obstacle::Unheard { .. } | Obstacle::Lagging { .. }, _) => BackupError::Consent(text),
+            (
+                Obstacle::Unheard { .. }
+                | Obstacle::UnknownMembers { .. }
+                | Obstacle::Lagging { .. },
+                _,
+            ) => BackupError::Consent(text),
         }
     }
 }

@@ -15,6 +15,7 @@ mod packages;
 mod request;
 pub mod restore;
 pub mod schedule;
+mod signs;
 mod take;
 
 use std::sync::Arc;

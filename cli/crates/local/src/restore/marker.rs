@@ -3,7 +3,11 @@
 //! The marker is a file that contains its own inode and time of birth. A copy of the file has another
 //! inode and birth. Each start writes a new marker, so that old contents do not fit either when they
 //! are copied over the file.
+//!
+//! A second file lists the channels that may have other owners. A copy keeps it, whichever manifest
+//! it is started with.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
@@ -12,15 +16,17 @@ use std::time::UNIX_EPOCH;
 
 use weft_files::PRIVATE;
 use weft_files::durable::sync_directory;
+use weft_types::ChannelId;
 
 use crate::files::{self, FileError};
 
 const NAME: &str = "INSTANCE";
+const SHARED: &str = "SHARED";
 
 /// What the marker says about a directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Marker {
-    /// There is none: the directory is new, or its network never had another owner.
+    /// There is none: the directory is new, or from an earlier release.
     Absent,
     /// The orderer last ran from this very directory.
     Original,
@@ -57,6 +63,26 @@ pub(super) fn renew(directory: &Path) -> Result<(), FileError> {
 /// Marks a directory as a copy, until it is renewed.
 pub(super) fn invalidate(directory: &Path) -> Result<(), FileError> {
     files::write(&directory.join(NAME), b"copy\n")
+}
+
+/// The channels that were noted as shared.
+pub(super) fn shared(directory: &Path) -> Result<BTreeSet<ChannelId>, FileError> {
+    let path = directory.join(SHARED);
+    // The node reports what is wrong with its directory.
+    let text = if path.exists() { files::read_text(&path)? } else { None };
+    Ok(text.unwrap_or_default().lines().filter_map(|line| ChannelId::new(line).ok()).collect())
+}
+
+/// Notes that these channels may have other owners.
+pub(super) fn note_shared(
+    directory: &Path,
+    channels: &BTreeSet<ChannelId>,
+) -> Result<(), FileError> {
+    if shared(directory)? == *channels {
+        return Ok(());
+    }
+    let lines: Vec<String> = channels.iter().map(|channel| format!("{channel}\n")).collect();
+    files::write(&directory.join(SHARED), lines.concat().as_bytes())
 }
 
 /// The device is left out, because its number may change with a reboot. Some file systems record no

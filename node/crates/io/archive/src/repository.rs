@@ -92,11 +92,11 @@ impl Repository {
         Ok(Self(Kind::Objects(Arc::new(PrefixStore::new(store, folder)), None)))
     }
 
-    /// The id of a network's newest backup that has an index.
+    /// The ids of a network's backups, the newest last. An unfinished backup has an id too.
     ///
     /// # Errors
-    /// [`ArchiveError::Missing`], [`ArchiveError::Destination`].
-    pub async fn newest(&self, network: &str) -> Result<String, ArchiveError> {
+    /// [`ArchiveError::Destination`].
+    pub async fn ids(&self, network: &str) -> Result<Vec<String>, ArchiveError> {
         let ids = match &self.0 {
             Kind::Registry(artifacts) => artifacts.registry.tags().await,
             Kind::Objects(store, _) => match store.list_with_delimiter(None).await {
@@ -107,6 +107,15 @@ impl Repository {
         let mut ids = ids.map_err(ArchiveError::at("list the backups"))?;
         ids.retain(|id| id.split_once('_').is_some_and(|(name, _)| name == network));
         ids.sort();
+        Ok(ids)
+    }
+
+    /// The id of a network's newest backup that has an index.
+    ///
+    /// # Errors
+    /// [`ArchiveError::Missing`], [`ArchiveError::Destination`].
+    pub async fn newest(&self, network: &str) -> Result<String, ArchiveError> {
+        let mut ids = self.ids(network).await?;
         while let Some(id) = ids.pop() {
             if self.has(&id).await? {
                 return Ok(id);

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use weft_config::{Bundle, Endpoint, keys};
+use weft_config::{Bundle, Endpoint};
 use weft_model::NodeKind;
 use weft_model::channel_config::seats::{self, Consenter};
-use weft_model::sharing::{Decision, Sharing};
 use weft_types::MspId;
 
 /// The most addresses of one organization that are asked.
@@ -76,22 +75,6 @@ impl Others<'_> {
             !self.own.contains(msp_id) && peers.iter().all(|peer| peer.msp_id != *msp_id)
         });
         msp_ids
-    }
-
-    /// The members that a manifest names, where the config is from before the first admission. They
-    /// may have joined since, and no node is known that could report it.
-    pub(super) fn admitted_later(self, sharing: &Sharing) -> Vec<MspId> {
-        if self.exist() {
-            return Vec::new();
-        }
-        let root = self.bundle.config().channel_group.as_ref();
-        let members = root.and_then(|root| root.groups.get(keys::APPLICATION));
-        let version = members.map_or(0, |group| group.version);
-        let admitted = sharing.decisions.iter().filter_map(|decision| match decision {
-            Decision::Admit { newcomer, at } if *at >= version => Some(&newcomer.msp_id),
-            _ => None,
-        });
-        admitted.chain(&sharing.partners).cloned().collect()
     }
 
     /// A consenter as a node of another owner; `None` for one of the restored owner.

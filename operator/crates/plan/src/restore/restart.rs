@@ -6,7 +6,8 @@
 //! 1. If the survivors have a quorum, no restored orderer gets the ledger. Each is removed from the
 //!    consenters, and returns under a new id. No block can be lost, so no answer is awaited.
 //! 2. Otherwise the channel stands still, and the restored orderers continue its chain. They need every
-//!    block that any node has. Each other member must answer, or a person accepts the loss.
+//!    block that any node has. Each other member must answer, or a person accepts the loss. That
+//!    includes members of which there are only [`Signs`].
 //! 3. Without survivors, all restored orderers begin again together.
 //! 4. With survivors, only as many get the ledger as a quorum needs besides them. Every quorum then
 //!    includes all survivors, and nothing is decided against a promise that one of them made. The
@@ -22,12 +23,12 @@ use weft_config::Bundle;
 use weft_crypto::Certificate;
 use weft_model::Quorum;
 use weft_model::channel_config::seats::{self, Consenter};
-use weft_model::sharing::Sharing;
 use weft_model::text::escaped;
 use weft_types::{ChannelId, MspId};
 
 use super::chain::ChainEnd;
 use super::others::{Others, Source};
+use super::signs::Signs;
 use crate::consortium::seating::quorum_of;
 use crate::facts::OrdererChannel;
 
@@ -56,9 +57,9 @@ pub struct Findings {
 pub struct Owner<'a> {
     /// The TLS certificates of its restored orderers, by their names.
     pub orderers: &'a BTreeMap<String, Certificate>,
-    /// What its manifest says about the other owners.
-    pub sharing: &'a Sharing,
-    /// The MSP ids whose blocks a person has given up.
+    /// What it knows of other owners, apart from the chain.
+    pub signs: &'a Signs,
+    /// The MSP ids whose blocks a person has given up; `unknown.CHANNEL` for unknown members.
     pub accept_loss_at: &'a [String],
 }
 
@@ -89,6 +90,19 @@ pub enum Obstacle {
         height: u64,
         /// The members, each with the reason.
         members: BTreeMap<MspId, String>,
+    },
+    /// Members may have joined later, and nothing names them.
+    #[error(
+        "the restored config of {channel} has no other member to ask, but {sign}: if one was \
+         admitted later, all transactions from block {height} on are lost, and the channel forks"
+    )]
+    UnknownMembers {
+        /// The channel.
+        channel: ChannelId,
+        /// The height from which the orderers would continue.
+        height: u64,
+        /// Why the channel may have other members.
+        sign: String,
     },
     /// A peer of the owner has blocks that the orderers cannot get.
     #[error("no peer has all blocks of {channel} from {first} to {last}")]
@@ -133,13 +147,29 @@ impl Obstacle {
             Obstacle::Unheard { members, .. } => {
                 let reasons: Vec<&str> = members.values().map(String::as_str).collect();
                 let reasons = reasons.join("; ");
-                format!("{self}; wait for them, or accept the loss with {consent} ({reasons})")
+                format!(
+                    "{self}; wait for them, use a newer backup, or accept the loss with {consent} \
+                     ({reasons})"
+                )
             }
-            Obstacle::Gap { .. } => format!("{self}: use a newer backup, or replace the peers too"),
+            Obstacle::UnknownMembers { channel, .. } => format!(
+                "{self}; use a backup from after the admission, or accept the loss at {} with \
+                 {consent}",
+                unknown_members(channel)
+            ),
+            Obstacle::Gap { .. } => format!(
+                "{self}: use a newer backup, or save the peers' volumes and replace the peers too"
+            ),
             Obstacle::Led { .. } => format!("{self}: if that lasts, stop the earlier orderers"),
             Obstacle::Lagging { .. } => format!("{self} with {consent}"),
         }
     }
+}
+
+/// The name under which a person accepts the loss at a channel's unknown members. It has the form of
+/// an MSP id, and covers no other channel.
+fn unknown_members(channel: &ChannelId) -> String {
+    format!("unknown.{channel}")
 }
 
 fn names(members: &BTreeMap<MspId, String>) -> String {
@@ -201,7 +231,7 @@ impl Findings {
     fn check_complete(&self, owner: Owner<'_>) -> Result<(), Obstacle> {
         let channel = self.end.bundle().channel_id().clone();
         let height = self.end.height();
-        let mut members = self.unheard(owner.sharing);
+        let mut members = self.unheard(owner.signs);
         members.retain(|msp_id, _| owner.accept_loss_at.iter().all(|id| id != msp_id.as_str()));
         if !members.is_empty() {
             return Err(Obstacle::Unheard { channel, height, members });
@@ -209,16 +239,21 @@ impl Findings {
         if self.at_own_peers > height {
             return Err(Obstacle::Gap { channel, first: height, last: self.at_own_peers - 1 });
         }
+        if let Some(sign) = owner.signs.of_unknown_members(self.others())
+            && !owner.accept_loss_at.contains(&unknown_members(&channel))
+        {
+            return Err(Obstacle::UnknownMembers { channel, height, sign: sign.to_owned() });
+        }
         Ok(())
     }
 
     /// The members that may have later blocks, each with the reason.
-    fn unheard(&self, sharing: &Sharing) -> BTreeMap<MspId, String> {
+    fn unheard(&self, signs: &Signs) -> BTreeMap<MspId, String> {
         let others = self.others();
         let mut members = BTreeMap::new();
-        for msp_id in others.admitted_later(sharing) {
-            let reason = format!("the backup is older than the admission of {msp_id}");
-            members.insert(msp_id, reason);
+        // A node that answers would have shown a later admission.
+        if self.heights.is_empty() {
+            members.extend(signs.admitted_later(others));
         }
         for msp_id in others.without_address() {
             let reason = format!("{msp_id} has no anchor peer");

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use weft_config::genesis::{self, ChannelProfile, OrgProfile};
 use weft_config::{AnchorPeer, edit};
 use weft_model::NodeKind;
-use weft_model::sharing::Sharing;
+use weft_model::manifest::Manifest;
 use weft_protos::common::{Block, Envelope};
 use weft_testkit::{Network, OrdererNode, Org, tx};
 use weft_types::block::metadata;
@@ -14,6 +14,15 @@ use weft_types::{MspId, Signer};
 use super::*;
 
 const CHANNEL: &str = "supply";
+const MANIFEST: &str = "
+{apiVersion: weft.dev/v1alpha1, kind: LedgerNetwork, metadata: {name: net}, spec: {ordering: {replicas: 1}}}
+---
+{apiVersion: weft.dev/v1alpha1, kind: Organization, metadata: {name: later}, spec: {networkRef: net, mspId: LaterMSP, external: {}}}
+---
+{apiVersion: weft.dev/v1alpha1, kind: Channel, metadata: {name: supply}, spec: {networkRef: net, organizations: [org1]}}
+---
+{apiVersion: weft.dev/v1alpha1, kind: Channel, metadata: {name: other}, spec: {networkRef: net, organizations: [later]}}
+";
 
 fn own() -> BTreeSet<MspId> {
     ["OrdererMSP", "Org1MSP"].map(|msp_id| MspId::new(msp_id).unwrap()).into()
@@ -31,6 +40,7 @@ fn envelopes() -> [Envelope; 1] {
 struct Scene {
     network: Network,
     findings: Findings,
+    signs: Signs,
     accepted: Vec<String>,
 }
 
@@ -66,7 +76,7 @@ impl Scene {
             led: BTreeSet::new(),
             failures: BTreeMap::new(),
         };
-        Scene { network, findings, accepted: Vec::new() }
+        Scene { network, findings, signs: Signs::default(), accepted: Vec::new() }
     }
 
     fn raft(ours: u16, theirs: u16) -> Scene {
@@ -86,6 +96,11 @@ impl Scene {
         self
     }
 
+    fn knowing(mut self, manifest: &str) -> Scene {
+        self.signs.add_manifest("the manifest", &Manifest::parse(manifest).unwrap(), CHANNEL);
+        self
+    }
+
     fn accepting(mut self, msp_id: &str) -> Scene {
         self.accepted.push(msp_id.to_owned());
         self
@@ -95,9 +110,8 @@ impl Scene {
         let orderers = self.network.orderers.iter();
         let orderers: BTreeMap<_, _> =
             orderers.map(|node| (node.name.clone(), node.tls.certificate.clone())).collect();
-        let sharing = Sharing::default();
         let owner =
-            Owner { orderers: &orderers, sharing: &sharing, accept_loss_at: &self.accepted };
+            Owner { orderers: &orderers, signs: &self.signs, accept_loss_at: &self.accepted };
         decide(&self.findings, owner)
     }
 
@@ -182,11 +196,40 @@ fn a_member_without_a_known_address_counts_as_silent() {
 
     scene.findings.own.insert(network.org(2).msp_id.clone());
     assert_eq!(scene.decide(), Ok(Restart::Together), "one owner asks nobody");
-    let partners = [MspId::new("LaterMSP").unwrap()].into();
-    let sharing = Sharing { partners, ..Sharing::default() };
-    let owner = Owner { orderers: &BTreeMap::new(), sharing: &sharing, accept_loss_at: &[] };
-    let text = decide(&scene.findings, owner).unwrap_err().explain("the flag");
-    assert!(text.contains("older than the admission of LaterMSP"), "{text}");
+}
+
+#[test]
+fn a_config_without_others_waits_for_consent_if_a_manifest_expects_some() {
+    let alone = |manifest: &str| {
+        let mut scene = Scene::raft(1, 0).reporting(NodeKind::Peer, None).knowing(manifest);
+        scene.findings.own.insert(MspId::new("Org2MSP").unwrap());
+        scene
+    };
+    assert_eq!(alone(MANIFEST).decide(), Ok(Restart::Together), "the partner has another channel");
+    for (old, new, sign) in [
+        ("replicas: 1", "shared: true", "ordering.shared"),
+        ("[org1]", "[org1], standingConsent: Consenters", "standingConsent"),
+        ("[org1]", "[org1], decisions: [{remove: FormerMSP, at: 1}]", "decisions"),
+        ("[later]", "[org1]", "the external Organization later"),
+    ] {
+        let scene = alone(&MANIFEST.replace(old, new)).accepting("unknown.other");
+        let text = scene.decide().unwrap_err().explain("the flag");
+        for part in [sign, "from block 10 on", "unknown.supply"] {
+            assert!(text.contains(part), "{text}");
+        }
+        assert_eq!(scene.accepting("unknown.supply").decide(), Ok(Restart::Together));
+    }
+    let scene = alone(&MANIFEST.replace("[org1]", "[org1, later]")).accepting("unknown.supply");
+    assert_eq!(scene.unheard(), ["LaterMSP"]);
+    assert_eq!(scene.accepting("LaterMSP").decide(), Ok(Restart::Together));
+}
+
+#[test]
+fn the_loss_at_one_member_does_not_cover_a_member_that_joined_later() {
+    let scene = Scene::raft(1, 0).knowing(&MANIFEST.replace("[org1]", "[org1, later]"));
+    assert_eq!(scene.decide(), Ok(Restart::Together), "a peer of Org2MSP has no later block");
+    let scene = scene.reporting(NodeKind::Peer, None).accepting("Org2MSP");
+    assert_eq!(scene.unheard(), ["LaterMSP"]);
 }
 
 #[test]

@@ -1,0 +1,119 @@
+//! Signs that a channel has members which a restored chain does not name.
+//!
+//! A config from before the first admission names no node to ask. Only manifests and records can show
+//! then that ordering from it would fork the channel.
+
+use std::collections::BTreeMap;
+
+use weft_api::ChannelSpec;
+use weft_config::keys;
+use weft_model::manifest::Manifest;
+use weft_model::membership::read_answer;
+use weft_types::MspId;
+
+use super::others::Others;
+
+/// What is known of one channel's other owners, apart from its chain. The default is nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Signs {
+    named: Vec<Named>,
+    /// The first sign that names no member.
+    unnamed: Option<String>,
+}
+
+/// A member that runs elsewhere, according to a manifest.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Named {
+    msp_id: MspId,
+    /// The version of the application group at its admission, if a decision names it.
+    admitted_at: Option<u64>,
+    origin: String,
+}
+
+impl Signs {
+    /// Adds the signs in one network's manifest, which need not be valid. `origin` names the manifest
+    /// in messages.
+    pub fn add_manifest(&mut self, origin: &str, manifest: &Manifest, channel: &str) {
+        let described = manifest.channels.iter().find(|object| object.name == channel);
+        for organization in &manifest.organizations {
+            if organization.spec.external.is_none() {
+                continue;
+            }
+            let lists = |spec: &ChannelSpec| spec.organizations.contains(&organization.name);
+            if described.is_some_and(|object| lists(&object.spec))
+                && let Ok(msp_id) = MspId::new(&organization.spec.msp_id)
+            {
+                self.named.push(Named { msp_id, admitted_at: None, origin: origin.to_owned() });
+            } else if !manifest.channels.iter().any(|object| lists(&object.spec)) {
+                // It is about to join a channel. A member of another channel is no sign for this one.
+                self.add(format!("{origin} has the external Organization {}", organization.name));
+            }
+        }
+        if let Some(object) = described {
+            self.add_channel(origin, &object.spec);
+        }
+        for network in &manifest.networks {
+            if network.spec.ordering.shared {
+                self.add(format!("{origin} has ordering.shared"));
+            } else if network.spec.ordering.external.is_some() {
+                self.add(format!("{origin} has ordering.external"));
+            }
+        }
+    }
+
+    fn add_channel(&mut self, origin: &str, spec: &ChannelSpec) {
+        for decision in &spec.decisions {
+            self.add(format!("{origin} has decisions"));
+            if let Some(Ok(newcomer)) = decision.admit.as_deref().map(read_answer) {
+                self.named.push(Named {
+                    msp_id: newcomer.msp_id,
+                    admitted_at: decision.at.map(u64::from),
+                    origin: origin.to_owned(),
+                });
+            }
+        }
+        if spec.standing_consent.is_some() {
+            self.add(format!("{origin} has standingConsent"));
+        }
+    }
+
+    /// Adds a sign that names no member, as a clause.
+    pub fn add(&mut self, sign: String) {
+        self.unnamed.get_or_insert(sign);
+    }
+
+    /// Whether there is any.
+    pub fn exist(&self) -> bool {
+        self.unnamed.is_some() || !self.named.is_empty()
+    }
+
+    /// Whether a config has no other owner, although there are signs of one.
+    pub fn contradict(&self, others: Others<'_>) -> bool {
+        !others.exist() && (self.unnamed.is_some() || !self.admitted_later(others).is_empty())
+    }
+
+    /// The members that may have joined after a config, each with the reason.
+    pub(super) fn admitted_later(&self, others: Others<'_>) -> BTreeMap<MspId, String> {
+        let root = others.bundle.config().channel_group.as_ref();
+        let application = root.and_then(|root| root.groups.get(keys::APPLICATION));
+        let version = application.map_or(0, |group| group.version);
+        let organizations = others.bundle.organizations();
+        let mut members = BTreeMap::new();
+        for Named { msp_id, admitted_at, origin } in &self.named {
+            let is_known = organizations.iter().any(|org| org.msp_id == *msp_id);
+            if !is_known && admitted_at.is_none_or(|at| at >= version) {
+                members.entry(msp_id.clone()).or_insert_with(|| {
+                    format!("{origin} names {msp_id}, which the restored config lacks")
+                });
+            }
+        }
+        members
+    }
+
+    /// A sign of other members, where neither a config nor a manifest names one.
+    pub(super) fn of_unknown_members(&self, others: Others<'_>) -> Option<&str> {
+        self.unnamed
+            .as_deref()
+            .filter(|_| !others.exist() && self.admitted_later(others).is_empty())
+    }
+}
