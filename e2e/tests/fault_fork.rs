@@ -124,10 +124,14 @@ async fn peers_that_an_old_copy_of_the_orderer_leaves_behind_stop_endorsing() {
     let orderer0 = node_named(&network, "orderer0");
     let data = orderer0.folder.join("data");
     let old_copy = orderer0.folder.join("old");
+    let backup = orderer0.folder.join("backup");
+    let peer_address = node_named(&network, "peer0.org1").grpc.parse().unwrap();
     let common = order(&network, "orderer0").await;
     network.kill("orderer0").await.unwrap();
-    let copied = std::process::Command::new("cp").arg("-a").arg(&data).arg(&old_copy).status();
-    assert!(copied.unwrap().success());
+    for copy in [&old_copy, &backup] {
+        let copied = std::process::Command::new("cp").arg("-a").arg(&data).arg(copy).status();
+        assert!(copied.unwrap().success());
+    }
     network.up().await.unwrap();
     order(&network, "orderer0").await;
     let height = order(&network, "orderer0").await;
@@ -163,4 +167,25 @@ async fn peers_that_an_old_copy_of_the_orderer_leaves_behind_stop_endorsing() {
     let fork = find_fork(&owner, &own, &channel).await.unwrap();
     let expected = format!("orderer0 and {} {differ}", partner[0].endpoint);
     assert!(fork.message.contains(&expected), "{fork:?}");
+
+    // The runbook: the orderer is restored with the blocks of the peers, which remember the fork.
+    network.down().await.unwrap();
+    network.start_at("peer0.org1", peer_address).unwrap();
+    eventually("the stored fork", || async {
+        metric(&network, "peer0.org1", gauge).await == Some(1.0)
+    })
+    .await;
+    std::fs::remove_dir_all(&data).unwrap();
+    std::fs::rename(&backup, &data).unwrap();
+    // Only the copy of a shared channel takes later blocks.
+    std::fs::write(data.join("SHARED"), "supply\n").unwrap();
+    let manifest = network.dir().with_file_name("manifest.yaml").display().to_string();
+    let up = ["up", "--detach", "-f", &manifest, "--accept-loss-at", "unknown.supply"];
+    let restored = network.weft(&up).unwrap();
+    assert!(restored.status.success(), "{}", String::from_utf8_lossy(&restored.stderr));
+    eventually("the end of the fork", || async {
+        metric(&network, "peer0.org1", gauge).await == Some(0.0)
+    })
+    .await;
+    assert_eq!(order(&network, "orderer0").await, height + 1);
 }

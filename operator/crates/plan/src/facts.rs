@@ -106,7 +106,11 @@ impl Observation {
     /// Whether a peer has reported the height of each of its ledgers.
     pub fn has_all_heights(&self, peer: &str) -> bool {
         let facts = self.peers.get(peer);
-        facts.is_some_and(|facts| facts.heights.is_some() && facts.failures.is_empty())
+        facts.is_some_and(|facts| {
+            // A forked channel still serves its height and its blocks.
+            let serves = |channel: &String| facts.fork(channel).is_some();
+            facts.heights.is_some() && facts.failures.keys().all(serves)
+        })
     }
 
     /// The orderer that leads a channel. Of several that claim to, the one with the latest term.

@@ -27,7 +27,7 @@ use weft_snapshot::Snapshot;
 use weft_types::ChannelId;
 use weft_validation::Progress;
 
-use crate::channel::{Channel, Snapshots};
+use crate::channel::{Channel, Fork, Snapshots};
 use crate::commit::{ConfigListener, Pipeline, Pool};
 use crate::error::{JoinError, OpenError};
 use crate::joins::SnapshotJoin;
@@ -398,9 +398,12 @@ impl Channels {
         let roots = Arc::new(ChannelRoots(deps.tls.clone()));
         roots.configured(&bundle);
         let ledger = Arc::new(ledger);
+        let fork = Fork::load(&ledger)
+            .map_err(|source| OpenError::Store { channel: id.clone(), source })?;
         let snapshots = Snapshots::new(Arc::clone(&ledger), deps.snapshot_dir.as_deref());
         snapshots.resume().map_err(|source| OpenError::Store { channel: id.clone(), source })?;
         let channel = Channel::new(ledger, bundle, Arc::clone(&snapshots), deps.max_waiters);
+        channel.set_fork(fork);
         let channel = Arc::new(channel);
         lacking::begin_search(&channel, deps.metrics.as_ref());
         lacking::update(&channel, &deps.identity, deps.metrics.as_ref());

@@ -2,6 +2,7 @@
 //!
 //! [`Channel`] is what the peer's services see. Blocks are committed to it by [`crate::commit`].
 
+mod fork;
 mod published;
 mod recent;
 mod snapshots;
@@ -17,11 +18,12 @@ use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::watch;
 use weft_blocking::{blocking, reading};
 use weft_channels::Cure;
-use weft_config::{Bundle, fork};
+use weft_config::Bundle;
 use weft_ledger::{BlockStoreError, Ledger};
 use weft_protos::common::Block;
 use weft_types::{BlockNumber, ChannelId, ValidationCode};
 
+pub use fork::Fork;
 pub use published::PublishedBlock;
 use recent::RecentBlocks;
 pub use snapshots::{RequestError, Snapshots};
@@ -92,21 +94,6 @@ pub struct Fault {
     pub reason: String,
     /// Whether opening the channel again can help.
     pub cure: Cure,
-}
-
-/// The orderers have signed other blocks than this peer has. Its state may not be the channel's, and
-/// its blocks may be the last copy of committed transactions.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{}: orderer {orderer} has another block {block} with valid signatures; this peer keeps its \
-     blocks and does not endorse, see docs/runbooks/ChannelForked.md",
-    fork::REASON
-)]
-pub struct Fork {
-    /// The first block that is known to differ.
-    pub block: BlockNumber,
-    /// `host:port` of the orderer that has the other one.
-    pub orderer: String,
 }
 
 /// The status of a transaction is not available.

@@ -5,8 +5,8 @@
 //! that the receiver turns to is asked for its headers, and now and then another one. Peers are never
 //! asked. [`weft_config::fork`] says what counts as proof.
 //!
-//! The mark is not stored. It is found again after a restart, and it ends when no orderer shows the
-//! other branch and one of them has this peer's.
+//! The mark outlasts a restart. It ends when no orderer shows the other branch and one of them has this
+//! peer's.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +15,7 @@ use futures::StreamExt as _;
 use futures::future::join_all;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
+use weft_base::report;
 use weft_blocking::blocking;
 use weft_config::Bundle;
 use weft_config::fork::{Divergence, Link};
@@ -35,7 +36,7 @@ pub(super) struct ForkWatch {
     pub(super) channel: Arc<Channel>,
     pub(super) source: Arc<dyn BlockSource>,
     pub(super) metrics: Option<CommitMetrics>,
-    /// The pause between two comparisons of a forked channel.
+    /// The longest pause between two comparisons of a forked channel.
     pub(super) recheck: Duration,
 }
 
@@ -55,20 +56,17 @@ enum Compared {
 impl ForkWatch {
     /// Runs until it is dropped. `opened` has the address of the last stream that the receiver opened.
     pub(super) async fn run(self, mut opened: watch::Receiver<String>) {
-        self.set_gauge(false);
+        self.set_gauge(self.channel.fork().is_some());
         for turn in 0_usize.. {
-            if self.channel.fork().is_some() {
-                sleep(self.recheck).await;
-            } else {
-                let address = tokio::select! {
-                    Ok(()) = opened.changed() => Some(opened.borrow_and_update().clone()),
-                    () = sleep(AUDIT_INTERVAL) => None,
-                };
-                if !self.is_suspect(address, turn).await {
-                    continue;
-                }
+            let is_forked = self.channel.fork().is_some();
+            let pause = if is_forked { self.recheck } else { AUDIT_INTERVAL };
+            let address = tokio::select! {
+                Ok(()) = opened.changed() => Some(opened.borrow_and_update().clone()),
+                () = sleep(pause) => None,
+            };
+            if is_forked || self.is_suspect(address, turn).await {
+                self.compare_all().await;
             }
-            self.compare_all().await;
         }
     }
 
@@ -99,6 +97,11 @@ impl ForkWatch {
                 tracing::info!({ field::CHANNEL } = %channel, "the orderers have this ledger again");
             }
             _ => {}
+        }
+        // A full disk must not keep the peer endorsing. The next comparison stores the fork again.
+        if let Err(error) = blocking(|| Fork::store(fork.as_ref(), self.channel.ledger())).await {
+            let error = report(&error);
+            tracing::warn!({ field::CHANNEL } = %channel, error, "failed to store the fork's state");
         }
         self.set_gauge(fork.is_some());
         self.channel.set_fork(fork);

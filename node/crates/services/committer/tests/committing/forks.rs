@@ -56,6 +56,9 @@ async fn a_fork_is_found_whether_the_orderer_is_shorter_or_longer() {
         assert_eq!(channel.block(4).unwrap().unwrap().header, world.chain[4].header);
         let status = channel.commit_status("pending").await;
         assert!(matches!(status, Err(StatusError::Forked(_))), "{status:?}");
+        // The next round must not begin with this round's fork.
+        world.orderers[0].replace(world.chain.clone());
+        until("the end of the fork", || channel.fork().is_none()).await;
         channels.shutdown().await;
     }
 }
@@ -76,6 +79,32 @@ async fn a_fork_ends_when_the_orderer_has_the_peers_blocks_again() {
     world.order_many(1);
     reaches(&channel, 4).await;
     channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fork_and_its_end_outlast_a_restart() {
+    let mut world = World::new(1).await;
+    world.orderers[0].set_fault(Fault::OneBlockAStream);
+    world.order_many(2);
+    let (channels, channel) = world.joined().await;
+    reaches(&channel, 3).await;
+    world.orderers[0].replace(branch(&world, &world.chain[..1], 4));
+    forks_at(&channel, 1).await;
+    let found = channel.fork();
+    channels.shutdown().await;
+    drop(channel);
+
+    world.orderers[0].replace(world.chain.clone());
+    for expected in [found, None] {
+        world.orderers[0].set_fault(Fault::Unavailable);
+        let channels = world.channels();
+        channels.open_existing(vec![ChannelId::new(CHANNEL).unwrap()]).await;
+        let channel = channels.get_str(CHANNEL).unwrap();
+        assert_eq!(channel.fork(), expected);
+        world.orderers[0].set_fault(Fault::None);
+        until("the end of the fork", || channel.fork().is_none()).await;
+        channels.shutdown().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
