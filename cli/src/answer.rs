@@ -2,7 +2,7 @@
 
 use std::fs::{self, Permissions};
 use std::future::Future;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal as _, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
@@ -92,6 +92,17 @@ pub(crate) fn create_shared_directory(path: &Path) -> Result<(), CommandError> {
 pub(crate) fn is_closed(error: &CommandError) -> bool {
     let io = error.downcast_ref::<std::io::Error>();
     io.is_some_and(|error| error.kind() == std::io::ErrorKind::BrokenPipe)
+}
+
+/// Asks a question, and returns whether standard input answers it with yes.
+pub(crate) fn consents(question: &str) -> io::Result<bool> {
+    eprint!("{question} [y/N] ");
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    if !io::stdin().is_terminal() {
+        eprintln!();
+    }
+    Ok(matches!(answer.trim(), "y" | "yes"))
 }
 
 /// Awaits the work, and prints what it waits for when that takes longer than a second.

@@ -285,7 +285,7 @@ async fn upgrade_while_one_is_late(punctual: &[&Company], late: &Company) {
     late.until_contract_has(2).await;
     late.has("upgraded").await;
     let open = proposer.weft_json("proposal list").await;
-    assert_eq!(open, json!([]));
+    assert_eq!(open["proposals"], json!([]));
 }
 
 async fn revoke_a_user(owner: &Company, members: &[&Company]) {

@@ -50,7 +50,14 @@ pub enum ProposalCommand {
     /// Show all that a proposal changes, its risks, and who has decided.
     Show(ProposalArgs),
     /// Sign another member's proposal.
-    Approve(ProposalArgs),
+    Approve {
+        /// The proposal.
+        #[command(flatten)]
+        which: ProposalArgs,
+        /// Do not ask on a terminal, even after a warning.
+        #[arg(long)]
+        yes: bool,
+    },
     /// Tell the members that your company does not sign a proposal.
     Reject(ProposalArgs),
     /// Take back a proposal of your company.
@@ -91,6 +98,9 @@ pub struct ChangeArgs {
     /// Propose nothing, and print the lines that do so in the Channel's manifest.
     #[arg(long)]
     pub dry_run: bool,
+    /// Do not ask on a terminal.
+    #[arg(long)]
+    pub yes: bool,
 }
 
 /// An open proposal.

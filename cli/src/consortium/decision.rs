@@ -1,6 +1,7 @@
 //! A decision of this company: recorded in its Channel, and followed until its effect shows.
 
 use std::collections::BTreeSet;
+use std::io::{IsTerminal as _, stderr, stdin};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
@@ -12,7 +13,7 @@ use weft_model::sharing::ProposalId;
 use weft_model::text::report;
 use weft_plan::consortium::change::Change;
 use weft_plan::consortium::definitions::{self, Definition};
-use weft_plan::consortium::lockout;
+use weft_plan::consortium::{lockout, settings};
 use weft_protos::board::Step;
 use weft_protos::board::step::Action;
 use weft_protos::common::{Config, ConfigGroup};
@@ -20,7 +21,7 @@ use weft_protos::common::{Config, ConfigGroup};
 use super::description::{Description, as_text, warn};
 use super::site::{OwnChannel, Site};
 use super::view::ChannelView;
-use crate::answer::{CommandError, Output, patiently, put};
+use crate::answer::{CommandError, Output, consents, patiently, put};
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a decision may take to show at the company's own node.
@@ -52,6 +53,20 @@ pub(super) enum Intent {
     Withdraw,
     /// Adds the signatures of these organizations.
     Carry(BTreeSet<String>),
+}
+
+/// When a person is asked before a decision is recorded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Confirm {
+    OnTerminal,
+    Never,
+}
+
+impl Confirm {
+    /// For a command with the flag `--yes`.
+    pub(super) fn unless(yes: bool) -> Confirm {
+        if yes { Confirm::Never } else { Confirm::OnTerminal }
+    }
 }
 
 /// What has become of a proposal.
@@ -139,13 +154,18 @@ impl Decision {
         &self,
         site: &impl Site,
         view: &mut ChannelView,
+        confirm: Confirm,
         output: Output,
     ) -> Result<(), CommandError> {
         self.check(view)?;
-        if output == Output::Text {
-            put(&self.announcement(view))?;
+        if confirm == Confirm::OnTerminal && stdin().is_terminal() && stderr().is_terminal() {
+            self.ask(view).await?;
+        } else {
+            if output == Output::Text {
+                put(&self.announcement(view))?;
+            }
+            warn(&self.description.warnings);
         }
-        warn(&self.description.warnings);
         site.decide(&view.channel.id, self.spec.clone()).await?;
         let Effect { id, state, awaited, rejected } =
             patiently("waiting for the decision's effect", self.follow(view)).await?;
@@ -182,6 +202,28 @@ impl Decision {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Fails unless the person at the terminal consents. Standard output may lead elsewhere.
+    async fn ask(&self, view: &mut ChannelView) -> Result<(), CommandError> {
+        eprint!("{}", self.announcement(view));
+        warn(&self.description.warnings);
+        let question = match self.description.fingerprint {
+            Some(_) => "does the newcomer see the same fingerprints, and do you sign?",
+            None => "sign?",
+        };
+        if !consents(question)? {
+            return Err("not signed".into());
+        }
+        // The answer may have taken a phone call, and the warnings were about the members before it.
+        let shown = settings::members_version(&view.bundle);
+        view.refresh().await?;
+        if settings::members_version(&view.bundle) != shown {
+            return Err(
+                "not signed: the members have changed meanwhile; run the command again".into()
+            );
+        }
+        Ok(())
     }
 
     /// What is printed before the decision. An imported file may not be shown anywhere else.
@@ -276,8 +318,13 @@ impl Decision {
                 self.target.id()
             }
         };
-        let mut listed = view.proposals().await?.into_iter().map(|open| open.status);
-        let status = listed.find(|status| status.id == id.as_str());
+        let listed = view.proposals().await?;
+        let mut statuses = listed.open.into_iter().map(|open| open.status);
+        let status = statuses.find(|status| status.id == id.as_str());
+        // A node that has restarted lists nothing, which shows no withdrawal.
+        if status.is_none() && listed.unheard.contains(&view.admin().msp_id().to_string()) {
+            return Ok(None);
+        }
         let state = self.intent.state(status.as_ref(), &view.channel);
         let status = status.unwrap_or_default();
         let awaited = as_text(&status.awaited);
@@ -335,11 +382,24 @@ fn is_taken(step: &Step, group: &ConfigGroup) -> bool {
         Some(Action::Policy(next)) => policy.is_some_and(|policy| {
             policy.policy == next.policy && policy.mod_policy == next.mod_policy
         }),
-        Some(Action::AddGroup(_)) => group.groups.contains_key(&step.name),
+        Some(Action::AddGroup(added)) => {
+            group.groups.get(&step.name).is_some_and(|found| is_added(added, found))
+        }
         Some(Action::RemoveValue(_)) => value.is_none(),
         Some(Action::RemovePolicy(_)) => policy.is_none(),
         Some(Action::RemoveGroup(_)) => !group.groups.contains_key(&step.name),
         Some(Action::ModPolicy(next)) => group.mod_policy == *next,
         None => false,
     }
+}
+
+/// Another proposal may have added a group of that name with other CAs. A value with a later version
+/// shows nothing: the group's owner has changed it since.
+fn is_added(added: &ConfigGroup, found: &ConfigGroup) -> bool {
+    added.values.iter().all(|(name, proposed)| {
+        found
+            .values
+            .get(name)
+            .is_none_or(|value| value.version > 0 || value.value == proposed.value)
+    })
 }

@@ -19,7 +19,7 @@ use weft_types::MspId;
 
 use super::addresses;
 use super::args::{ChangeArgs, MemberCommand};
-use super::decision::{Decision, Intent, Target};
+use super::decision::{Confirm, Decision, Intent, Target};
 use super::description::{Description, as_text, warn};
 use super::files;
 use super::join;
@@ -171,7 +171,7 @@ async fn admit(
     description.warnings.extend(addresses::warning_about(&answer.newcomer, &orderers));
     match args.dry_run {
         true => decision.print(&view, output),
-        false => decision.make(site, &mut view, output).await,
+        false => decision.make(site, &mut view, Confirm::unless(args.yes), output).await,
     }
 }
 
@@ -197,7 +197,7 @@ async fn remove(
     let decision = proposal(&view, spec, after).await?;
     match args.dry_run {
         true => decision.print(&view, output),
-        false => decision.make(site, &mut view, output).await,
+        false => decision.make(site, &mut view, Confirm::unless(args.yes), output).await,
     }
 }
 

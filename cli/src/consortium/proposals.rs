@@ -10,7 +10,7 @@ use prost::Message as _;
 use serde_json::json;
 use weft_api::{DecisionSpec, ProposalStatus};
 use weft_config::{Bundle, update};
-use weft_converge::proposals::{Open, Subject};
+use weft_converge::proposals::{Listed, Open, Subject, unheard_warning};
 use weft_crypto::random_bytes;
 use weft_model::sharing::ProposalId;
 use weft_model::text::{escaped, report};
@@ -25,8 +25,8 @@ use weft_rpc::clock::now;
 use weft_types::Timestamp;
 
 use super::args::{ProposalArgs, ProposalCommand};
-use super::decision::{Decision, Intent, POLL_INTERVAL, Target};
-use super::description::{Description, as_text};
+use super::decision::{Confirm, Decision, Intent, POLL_INTERVAL, Target};
+use super::description::{Description, as_text, warn};
 use super::files;
 use super::site::Site;
 use super::view::ChannelView;
@@ -57,9 +57,15 @@ pub async fn proposal<S: Site>(
             let (view, open) = find(site, &which).await?;
             show(&view, &open, output).await
         }
-        ProposalCommand::Approve(which) => decide(site, &which, Intent::Sign, output).await,
-        ProposalCommand::Reject(which) => decide(site, &which, Intent::Reject, output).await,
-        ProposalCommand::Withdraw(which) => decide(site, &which, Intent::Withdraw, output).await,
+        ProposalCommand::Approve { which, yes } => {
+            decide(site, &which, Intent::Sign, Confirm::unless(yes), output).await
+        }
+        ProposalCommand::Reject(which) => {
+            decide(site, &which, Intent::Reject, Confirm::Never, output).await
+        }
+        ProposalCommand::Withdraw(which) => {
+            decide(site, &which, Intent::Withdraw, Confirm::Never, output).await
+        }
         ProposalCommand::Export { which, out } => {
             let (view, open) = find(site, &which).await?;
             export(&view, &open, out, output)
@@ -71,17 +77,15 @@ pub async fn proposal<S: Site>(
 }
 
 async fn list(view: &ChannelView, output: Output) -> Result<(), CommandError> {
-    let all: Vec<ProposalStatus> =
-        view.proposals().await?.iter().map(|open| shown(&open.status)).collect();
-    if !view.has_peer() {
-        eprintln!(
-            "warning: no peer of your company answers, so chaincodes' definitions are missing"
-        );
-    }
-    if let Some(text) = output.structured(&all)? {
+    let listed = view.proposals().await?;
+    let all: Vec<ProposalStatus> = listed.open.iter().map(|open| shown(&open.status)).collect();
+    let warnings = gaps(view, &listed);
+    let whole = json!({"proposals": all, "unheard": listed.unheard, "warnings": warnings});
+    if let Some(text) = output.structured(&whole)? {
         return put(&text);
     }
-    if all.is_empty() {
+    warn(&warnings);
+    if all.is_empty() && warnings.is_empty() {
         eprintln!("channel {} has no open proposal", view.channel.id);
     }
     let mut table = Table::new(&["ID", "PROPOSED BY", "WAITS FOR", "CHANGE"]);
@@ -97,6 +101,17 @@ async fn list(view: &ChannelView, output: Output) -> Result<(), CommandError> {
         table.row(vec![status.id.clone(), proposers, awaited, summary(status)]);
     }
     put(&table.render())
+}
+
+/// What a list may lack, a sentence each.
+fn gaps(view: &ChannelView, listed: &Listed) -> Vec<String> {
+    let mut gaps = Vec::from_iter(unheard_warning(&listed.unheard));
+    if !view.has_peer() {
+        gaps.push(
+            "no peer of your company answers, so chaincodes' definitions are missing".to_owned(),
+        );
+    }
+    gaps
 }
 
 /// The first change. Its line ends with the count of the others, which is never cut off.
@@ -176,13 +191,16 @@ async fn arrival(
 ) -> Result<Option<Open>, CommandError> {
     let deadline = Instant::now() + wait;
     loop {
-        let mut all = view.proposals().await?;
+        let listed = view.proposals().await?;
+        let warnings = gaps(view, &listed);
+        let mut all = listed.open;
         all.retain(|open| !id.is_empty() && open.status.id.starts_with(id));
         if all.len() > 1 {
             let ids: Vec<&str> = all.iter().map(|open| open.status.id.as_str()).collect();
             return Err(format!("several ids begin with {id}: {}; name one", ids.join(", ")).into());
         }
         if !all.is_empty() || Instant::now() >= deadline {
+            warn(&warnings);
             return Ok(all.pop());
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -194,6 +212,7 @@ async fn decide(
     site: &impl Site,
     which: &ProposalArgs,
     intent: Intent,
+    confirm: Confirm,
     output: Output,
 ) -> Result<(), CommandError> {
     let (mut view, open) = find(site, which).await?;
@@ -231,8 +250,10 @@ async fn decide(
             description.warnings.push(warning.to_owned());
         }
     }
+    // The id names the change, so only a warning is news.
+    let confirm = if description.warnings.is_empty() { Confirm::Never } else { confirm };
     let decision = Decision { spec, target: Target::of(&open), intent, description };
-    decision.make(site, &mut view, output).await
+    decision.make(site, &mut view, confirm, output).await
 }
 
 fn export(
@@ -306,7 +327,7 @@ async fn import(
         target: Target::Config(Box::new(change)),
         intent: Intent::Carry(signers),
     };
-    decision.make(site, &mut view, output).await
+    decision.make(site, &mut view, Confirm::Never, output).await
 }
 
 /// The change in a signed update that fits the config, and the organizations that have signed.

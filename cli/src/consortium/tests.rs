@@ -316,6 +316,16 @@ fn the_members_are_listed_and_a_company_leaves_with_its_member() {
 }
 
 #[test]
+fn an_admission_is_not_applied_if_another_company_got_its_msp_id() {
+    let founded = found();
+    let [proposed, rival] =
+        [(); 2].map(|()| admit(&founded, &Org::new("AcmeMSP"), &Org::new("AcmeOrdererMSP")));
+    let change = Change::to(&founded.bundle, proposed.config().clone()).unwrap();
+    assert!(is_made(&change, proposed.config()));
+    assert!(!is_made(&change, rival.config()));
+}
+
+#[test]
 fn an_exported_update_comes_back_with_a_signature_and_only_while_it_fits() {
     let founded = found();
     let Founded { bundle, orgs: [first, second], .. } = &founded;

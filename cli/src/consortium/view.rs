@@ -7,7 +7,7 @@ use futures::future::join_all;
 use prost::Message as _;
 use weft_client::{ClientError, Peer, lifecycle};
 use weft_config::{Bundle, block};
-use weft_converge::proposals::{self, Open};
+use weft_converge::proposals::{self, Listed};
 use weft_local::overview::{REFUSED, REFUSED_REMEDY};
 use weft_model::Place;
 use weft_model::text::report;
@@ -104,9 +104,10 @@ impl ChannelView {
     }
 
     /// The open proposals; without a peer, only those for the config.
-    pub(super) async fn proposals(&self) -> Result<Vec<Open>, CommandError> {
+    pub(super) async fn proposals(&self) -> Result<Listed, CommandError> {
         let listed = proposals::list(&self.node.board, self.peer().ok(), &self.bundle);
-        ask(&self.node, "the proposals", listed).await
+        let listed = ask(&self.node, "the proposals", listed).await?;
+        Ok(listed.for_owner(&self.bundle, |msp_id| self.channel.is_own(msp_id)))
     }
 
     /// The committed definition of a chaincode.

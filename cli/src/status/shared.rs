@@ -1,6 +1,7 @@
 //! The channels with other owners in `weft status`.
 
 use weft_api::ProposalStatus;
+use weft_converge::proposals::unheard_warning;
 use weft_local::overview::{REFUSED, REFUSED_REMEDY, SharedChannel};
 use weft_model::text::escaped;
 
@@ -22,7 +23,8 @@ pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
         lines.push(format!("  proposal {}: {what}", proposal.id));
         lines.push(format!("    {}", votes(proposal, &channel.own)));
     }
-    let troubles = channel.problem.iter().chain(&channel.warnings);
+    let unheard = unheard_warning(&channel.unheard);
+    let troubles = channel.problem.iter().chain(&unheard).chain(&channel.warnings);
     lines.extend(troubles.map(|trouble| format!("! channel {name}: {trouble}")));
     if !channel.behind.is_empty() {
         lines.push(format!("! channel {name}: the manifest is behind; change it:"));

@@ -8,7 +8,7 @@ use weft_wallet::{Mnemonic, MnemonicError, Wallet, new_mnemonic};
 use zeroize::Zeroizing;
 
 use super::files::{self, WalletFile};
-use crate::answer::{CommandError, put, save};
+use crate::answer::{CommandError, consents, put, save};
 
 /// Makes the wallet's file, and returns its first address.
 pub(super) fn new(file: &WalletFile, restore: bool) -> Result<Address, CommandError> {
@@ -42,7 +42,7 @@ fn told_mnemonic() -> Result<Mnemonic, CommandError> {
 pub(super) fn sign(file: &WalletFile, path: &Path, yes: bool) -> Result<(), CommandError> {
     let (mut draft, keyring) = (files::draft(path)?, file.open()?);
     put(&keyring.review(&draft)?.to_string())?;
-    if !yes && !consents()? {
+    if !yes && !consents("sign?")? {
         return Err("not signed".into());
     }
     keyring.sign(&mut draft);
@@ -56,14 +56,4 @@ pub(super) fn sign(file: &WalletFile, path: &Path, yes: bool) -> Result<(), Comm
     save(path, &draft.to_json()?, false)?;
     eprintln!("{next} {}", path.display());
     Ok(())
-}
-
-fn consents() -> std::io::Result<bool> {
-    eprint!("sign? [y/N] ");
-    let mut answer = String::new();
-    stdin().read_line(&mut answer)?;
-    if !stdin().is_terminal() {
-        eprintln!();
-    }
-    Ok(matches!(answer.trim(), "y" | "yes"))
 }

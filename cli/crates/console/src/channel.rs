@@ -15,6 +15,14 @@ use crate::network::Network;
 use crate::problem::Problem;
 use crate::profile::Node;
 
+/// The open proposals that a peer knows.
+#[derive(Clone)]
+pub(crate) struct KnownProposals {
+    pub open: Vec<ProposalStatus>,
+    /// MSP ids of the organizations whose proposals and decisions may be missing.
+    pub unheard: Vec<String>,
+}
+
 /// A channel that the console follows.
 pub(crate) struct Channel {
     pub id: ChannelId,
@@ -27,7 +35,7 @@ pub(crate) struct Channel {
     /// Somebody looks at the nodes, so they are asked more often.
     pub viewed: Notify,
     /// The open proposals, or why no peer gave them; `None` until the peers were asked.
-    pub proposals: watch::Sender<Option<Result<Vec<ProposalStatus>, Problem>>>,
+    pub proposals: watch::Sender<Option<Result<KnownProposals, Problem>>>,
     pub webhooks_changed: Notify,
     /// The metadata of each contract, with the sequence of the definition that it was read under.
     pub metadata: Mutex<HashMap<String, (i64, Arc<serde_json::Value>)>>,

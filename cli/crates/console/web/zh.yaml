@@ -291,6 +291,8 @@ Proposal: 提案
 Open proposals: 待决提案
 Your signature is awaited: 等待您的签名
 The open proposals are not known: 无法获知待决提案
+Proposals may be missing: 提案可能不完整
+"The peer has no recent statement of these organizations:": 该节点没有以下组织的近期声明：
 Proposed by: 提案方
 Rejected by: 已拒绝
 Waiting for: 正在等待

@@ -40,6 +40,8 @@ pub struct SharedChannel {
     pub own: Vec<String>,
     /// The open proposals.
     pub proposals: Vec<ProposalStatus>,
+    /// MSP ids of the organizations whose proposals and decisions may be missing.
+    pub unheard: Vec<String>,
     /// The lines to change in a manifest that lags behind the ledger.
     pub behind: Vec<String>,
     /// Whose failure the channel survives.
@@ -102,7 +104,10 @@ impl SharedChannel {
         // An orderer does not know which definitions are open.
         let boards = if peers.is_empty() { &nodes } else { &peers };
         let listed = open_proposals(&access, boards, &bundle).await;
-        self.proposals = listed.map_err(LocalError::step("list the proposals"))?;
+        let listed = listed.map_err(LocalError::step("list the proposals"))?;
+        let listed = listed.for_owner(&bundle, |msp_id| self.own.iter().any(|own| own == msp_id));
+        self.proposals = listed.open.into_iter().map(|open| open.status).collect();
+        self.unheard = listed.unheard;
         if !peers.is_empty() {
             self.behind.extend(lagging_definitions(layout, &access, &peers, channel).await?);
         }
@@ -115,14 +120,14 @@ pub(super) async fn open_proposals(
     access: &Access,
     nodes: &[NodeRef],
     bundle: &Bundle,
-) -> Result<Vec<ProposalStatus>, ClientError> {
+) -> Result<proposals::Listed, ClientError> {
     let what = "no node of it runs here".to_owned();
     let mut failure = ClientError::Answer { node: bundle.channel_id().to_string(), what };
     for node in nodes {
         let board = access.board(node)?;
         let peer = (node.kind == NodeKind::Peer).then(|| access.peer(node)).transpose()?;
         failure = match timeout(CALL, proposals::list(&board, peer.as_ref(), bundle)).await {
-            Ok(Ok(open)) => return Ok(open.into_iter().map(|proposal| proposal.status).collect()),
+            Ok(Ok(listed)) => return Ok(listed),
             Ok(Err(error)) => error,
             Err(_) => {
                 let seconds = CALL.as_secs();

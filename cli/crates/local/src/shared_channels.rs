@@ -63,10 +63,11 @@ impl Runner {
                 self.channel_peers(channel).into_iter().map(node_ref).collect();
             // A note is not worth a failure: `weft status` reports a peer that does not answer.
             let Ok(bundle) = current_config(&access, &peers, id).await else { continue };
-            let Ok(open) = open_proposals(&access, &peers, &bundle).await else { continue };
+            let Ok(listed) = open_proposals(&access, &peers, &bundle).await else { continue };
             let is_own =
                 |msp_id: &String| peers.iter().any(|peer| peer.msp_id.as_str() == msp_id.as_str());
-            for proposal in open.iter().filter(|proposal| proposal.chaincode.is_some()) {
+            let open = listed.open.iter().map(|open| &open.status);
+            for proposal in open.filter(|proposal| proposal.chaincode.is_some()) {
                 if proposal.awaited.iter().any(is_own) {
                     self.note(&format!("channel {id}: {}", awaits_you(proposal).message));
                 } else if proposal.proposers.iter().any(is_own) && !proposal.rejected.is_empty() {

@@ -105,8 +105,15 @@ impl ChannelFacts {
             ConfigState::Waiting(waiting) => waiting.reason,
             _ => "",
         };
+        let edits =
+            outcome.bundle.as_ref().and_then(|bundle| own_differences(bundle, desired).ok());
+        let has_msp_edit = edits.map(|edits| edits.iter().any(|edit| matches!(edit, Edit::Msp(_))));
         if reason == NOT_A_MEMBER {
-            return ChannelFacts::default();
+            // Orderers may refuse a member wrongly, and then its revocation is not in force.
+            return ChannelFacts {
+                lacks_msp: has_msp_edit == Some(true),
+                ..ChannelFacts::default()
+            };
         }
         let newest = outcome.heights.values().copied().max().unwrap_or(0);
         let keeps_up = |peer: &NodeRef| {
@@ -114,13 +121,10 @@ impl ChannelFacts {
             height > 0 && height.saturating_add(OrdererChannel::LAG) >= newest
         };
         let is_forked = outcome.peers.as_ref().is_some_and(|lack| lack.reason == FORKED);
-        let edits =
-            outcome.bundle.as_ref().and_then(|bundle| own_differences(bundle, desired).ok());
-        let is_msp = |edit: &Edit| matches!(edit, Edit::Msp(_));
         ChannelFacts {
             serves: !is_forked && peers.iter().any(keeps_up),
             is_stalled: STALLS.contains(&reason),
-            lacks_msp: edits.is_none_or(|edits| edits.iter().any(is_msp)),
+            lacks_msp: has_msp_edit.unwrap_or(true),
         }
     }
 }

@@ -254,8 +254,8 @@ scenario('two companies on Weft and one on Fabric', async (check) => {
         writeFounder(farm, { [RESOURCE]: policy });
         await farm.up();
         const proposed = async () => {
-            const open = await farm.weftJson('proposal', 'list');
-            return open.find(({ changes }) => changes.join().includes(RESOURCE));
+            const { proposals } = await farm.weftJson('proposal', 'list');
+            return proposals.find(({ changes }) => changes.join().includes(RESOURCE));
         };
         const { id, awaited } = await until('the proposal', proposed, PATIENCE);
         assert.deepEqual(awaited, [mill.mspId, mspId(MEMBER)]);

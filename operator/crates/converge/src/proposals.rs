@@ -16,6 +16,41 @@ use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_rpc::clock::now;
 use weft_types::ChannelId;
 
+use crate::presence;
+
+/// The open proposals at one node.
+#[derive(Clone, Debug)]
+pub struct Listed {
+    /// The proposals.
+    pub open: Vec<Open>,
+    /// MSP ids of the organizations of which the node has no recent statement. Their proposals and
+    /// decisions may be missing. On a channel of one owner nobody makes statements.
+    pub unheard: Vec<String>,
+}
+
+impl Listed {
+    /// The same for a reader that knows its own organizations. A sole owner misses nothing.
+    #[must_use]
+    pub fn for_owner(mut self, bundle: &Bundle, is_own: impl Fn(&str) -> bool) -> Listed {
+        if bundle.organizations().iter().all(|org| org.is_idemix || is_own(org.msp_id.as_str())) {
+            self.unheard.clear();
+        }
+        self
+    }
+}
+
+/// The warning on a list that lacks the statements of these organizations, if there are any.
+pub fn unheard_warning(unheard: &[String]) -> Option<String> {
+    (!unheard.is_empty()).then(|| {
+        format!(
+            "proposals and decisions of {} may be missing: your node has no recent statement of \
+             theirs; it has just restarted, a supervisor or operator is stopped or cut off, or they \
+             run Fabric",
+            unheard.join(", ")
+        )
+    })
+}
+
 /// An open proposal.
 #[derive(Clone, Debug)]
 pub struct Open {
@@ -53,7 +88,7 @@ pub async fn list(
     board: &Board,
     peer: Option<&Peer>,
     bundle: &Bundle,
-) -> Result<Vec<Open>, ClientError> {
+) -> Result<Listed, ClientError> {
     let channel = bundle.channel_id();
     let answer = board.exchange(channel, &Request::default()).await?;
     let answer = answer.ok_or_else(|| ClientError::Answer {
@@ -72,7 +107,7 @@ pub async fn of_statements(
     received: Vec<SignedStatement>,
     peer: Option<&Peer>,
     bundle: &Bundle,
-) -> Result<Vec<Open>, ClientError> {
+) -> Result<Listed, ClientError> {
     let channel = bundle.channel_id();
     let mut statements = Statements::default();
     statements.receive(received, bundle, now());
@@ -81,7 +116,7 @@ pub async fn of_statements(
     if let Some(peer) = peer {
         all.extend(of_definitions(peer, channel, &statements).await?);
     }
-    Ok(all)
+    Ok(Listed { open: all, unheard: presence::unheard(&statements, bundle, now()) })
 }
 
 pub(crate) fn of_changes(bundle: &Bundle, proposals: Vec<Proposal>) -> Vec<Open> {

@@ -6,15 +6,26 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 use weft_api::ProposalStatus;
-use weft_index::read::Page;
 use weft_types::ChannelId;
 
-use super::parameters::{Answer, Nothing, whole};
+use super::parameters::{Answer, Nothing};
+use crate::channel::KnownProposals;
 use crate::problem::{Kind, Problem};
 use crate::scope::Scope;
 
 /// How long the first request waits for a peer's first answer.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The open proposals of a channel.
+#[derive(Default, Serialize, JsonSchema)]
+pub(crate) struct OpenProposals {
+    /// The proposals.
+    pub items: Vec<OpenProposal>,
+    /// The organizations of which the peer has no recent statement, so that their proposals and
+    /// decisions may be missing. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unheard: Vec<String>,
+}
 
 /// An open proposal, as read from the members' signed statements some seconds ago.
 #[derive(Serialize, JsonSchema)]
@@ -57,14 +68,14 @@ impl OpenProposal {
     }
 }
 
-pub(crate) async fn proposals(scope: Scope, _: Nothing) -> Answer<Page<OpenProposal>> {
+pub(crate) async fn proposals(scope: Scope, _: Nothing) -> Answer<OpenProposals> {
     let mut results = scope.channel.proposals.subscribe();
     let _ = tokio::time::timeout(FIRST_ANSWER_TIMEOUT, results.wait_for(Option::is_some)).await;
     let last = results.borrow().clone();
-    let open =
+    let KnownProposals { open, unheard } =
         last.ok_or_else(|| Problem::new(Kind::Unavailable, "no peer has answered yet"))??;
     let own_msp_id = &scope.network.profile().msp_id;
     let open =
         open.into_iter().map(|status| OpenProposal::new(status, &scope.channel.id, own_msp_id));
-    Ok(whole(open.collect()))
+    Ok(OpenProposals { items: open.collect(), unheard })
 }

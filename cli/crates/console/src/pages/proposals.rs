@@ -1,40 +1,30 @@
 //! The open proposals, as the overview and the config's page show them.
 
 use serde_json::{Value, json};
-use weft_index::read::Page;
 
 use crate::operations::config::{Member, Ordering};
 use crate::operations::parameters::{Answer, Nothing};
-use crate::operations::proposals::{OpenProposal, proposals};
+use crate::operations::proposals::{OpenProposals, proposals};
 use crate::problem::Kind;
-use crate::profile::Profile;
 use crate::scope::Scope;
+use crate::status::proposals::may_have_other_owners;
 
 pub(super) async fn view(scope: &Scope, members: &[Member], ordering: Option<&Ordering>) -> Value {
     let answer = proposals(scope.clone(), Nothing {}).await;
-    content(answer, may_have_other_owners(scope.network.profile(), members, ordering))
-}
-
-/// The ledger does not say who owns an organization. A sole owner's profile has every member's peers.
-fn may_have_other_owners(
-    profile: &Profile,
-    members: &[Member],
-    ordering: Option<&Ordering>,
-) -> bool {
-    let has_peer = |member: &Member| profile.peers.iter().any(|peer| peer.msp_id == member.msp_id);
-    let orders_jointly = ordering.is_some_and(|ordering| ordering.organizations.len() > 1);
-    orders_jointly || !members.iter().all(has_peer)
+    let members: Vec<&str> = members.iter().map(|member| member.msp_id.as_str()).collect();
+    let ordering_count = ordering.map_or(0, |ordering| ordering.organizations.len());
+    content(answer, may_have_other_owners(scope.network.profile(), &members, ordering_count))
 }
 
 /// An outage hides nothing from a sole owner. A refusal lasts, so the overview leaves it to the
 /// config's page.
-fn content(answer: Answer<Page<OpenProposal>>, may_have_other_owners: bool) -> Value {
+fn content(answer: Answer<OpenProposals>, may_have_other_owners: bool) -> Value {
     match answer {
-        Ok(open) => json!({"items": open.items}),
+        Ok(open) => json!({"items": open.items, "unheard": open.unheard}),
         Err(problem) => {
             let is_outage = problem.status == Kind::Unavailable.describe().0;
             let detail = (may_have_other_owners || !is_outage).then_some(problem.detail);
-            json!({"items": [], "failure": detail, "isOutage": is_outage})
+            json!({"items": [], "unheard": [], "failure": detail, "isOutage": is_outage})
         }
     }
 }
@@ -46,9 +36,9 @@ mod tests {
     use weft_types::ChannelId;
 
     use super::*;
-    use crate::operations::parameters::whole;
+    use crate::operations::proposals::OpenProposal;
     use crate::pages::templates;
-    use crate::profile::Node;
+    use crate::profile::{Node, Profile};
     use crate::status::proposals::{PeerError, problem_of};
 
     const UNKNOWN: &str = "The open proposals are not known";
@@ -72,7 +62,7 @@ mod tests {
             awaited: vec!["DeltaMSP".to_owned()],
         };
         let proposal = OpenProposal::new(status, &ChannelId::new("trade").unwrap(), own_msp_id);
-        content(Ok(whole(vec![proposal])), true)
+        content(Ok(OpenProposals { items: vec![proposal], unheard: Vec::new() }), true)
     }
 
     fn no_board() -> PeerError {
@@ -131,14 +121,25 @@ mod tests {
     }
 
     #[test]
+    fn an_empty_list_says_whose_statements_it_lacks() {
+        let open = OpenProposals { items: Vec::new(), unheard: vec!["BoltMSP".to_owned()] };
+        for page in pages("en", content(Ok(open), true)) {
+            assert!(
+                page.contains("Proposals may be missing") && page.contains("BoltMSP"),
+                "{page}"
+            );
+            assert!(!page.contains(" hidden"), "{page}");
+        }
+    }
+
+    #[test]
     fn a_channel_of_one_owner_shows_nothing() {
         let peer = Node { msp_id: "AcmeMSP".to_owned(), ..Node::default() };
         let profile = Profile { peers: vec![peer], ..Profile::default() };
-        let members = ["AcmeMSP", "BoltMSP"]
-            .map(|msp_id| Member { msp_id: msp_id.to_owned(), anchor_peers: Vec::new() });
-        assert!(may_have_other_owners(&profile, &members, None));
-        assert!(!may_have_other_owners(&profile, &members[..1], None));
-        for answer in [Ok(whole(Vec::new())), Err(problem_of(&[silent()]))] {
+        let members = ["AcmeMSP", "BoltMSP"];
+        assert!(may_have_other_owners(&profile, &members, 1));
+        assert!(!may_have_other_owners(&profile, &members[..1], 1));
+        for answer in [Ok(OpenProposals::default()), Err(problem_of(&[silent()]))] {
             let [section, hint] = pages("en", content(answer, false));
             assert_eq!(section.trim(), "");
             assert!(hint.contains(" hidden") && !hint.contains("notice"), "{hint}");

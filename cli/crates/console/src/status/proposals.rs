@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use weft_api::ProposalStatus;
 use weft_base::report;
 use weft_client::{Board, ClientError, Peer};
 use weft_config::Bundle;
@@ -13,9 +12,10 @@ use weft_protos::board::Request;
 use weft_types::ChannelId;
 
 use crate::app::App;
-use crate::channel::Channel;
+use crate::channel::{Channel, KnownProposals};
 use crate::network::{Network, within};
 use crate::problem::{Kind, Problem};
+use crate::profile::Profile;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -53,13 +53,14 @@ pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
 }
 
 /// Unlike other calls, it continues after a refusal: in an upgrade only some peers have a board.
-async fn ask_peers(network: &Network, channel: &Channel) -> Result<Vec<ProposalStatus>, Problem> {
+async fn ask_peers(network: &Network, channel: &Channel) -> Result<KnownProposals, Problem> {
     let mut failures = Vec::new();
     for node in channel.peers(network, true) {
         let Some(board) = network.reader.board(node) else { continue };
         let Some(peer) = network.reader.peer(node) else { continue };
         let name = node.name.clone();
-        match within(ANSWER_TIMEOUT, &node.name, ask_peer(board, peer, &channel.id)).await {
+        let asked = ask_peer(board, peer, &channel.id, network.profile());
+        match within(ANSWER_TIMEOUT, &node.name, asked).await {
             Ok(Some(open)) => return Ok(open),
             Ok(None) => failures.push(PeerError::NoBoard { peer: name }),
             Err(error) => failures.push(PeerError::Call { peer: name, source: Box::new(error) }),
@@ -73,19 +74,37 @@ async fn ask_peer(
     board: &Board,
     peer: &Peer,
     channel: &ChannelId,
-) -> Result<Option<Vec<ProposalStatus>>, ClientError> {
+    profile: &Profile,
+) -> Result<Option<KnownProposals>, ClientError> {
     let Some(answer) = board.exchange(channel, &Request::default()).await? else { return Ok(None) };
-    if answer.statements.is_empty() {
-        return Ok(Some(Vec::new()));
-    }
     // The index may lag, and no proposal fits an earlier config.
     let config = peer.config(channel).await?;
     let bundle = Bundle::new(channel.clone(), config).map_err(|error| ClientError::Answer {
         node: peer.address().to_owned(),
         what: report(&error),
     })?;
-    let open = proposals::of_statements(answer.statements, Some(peer), &bundle).await?;
-    Ok(Some(open.into_iter().map(|proposal| proposal.status).collect()))
+    let members = bundle.application().into_iter().flat_map(|group| group.orgs.values());
+    let members = members.filter(|member| !member.org.is_idemix);
+    let members: Vec<&str> = members.map(|member| member.org.msp_id.as_str()).collect();
+    let ordering_count = bundle.orderer().map_or(0, |group| group.orgs.len());
+    let is_shared =
+        !answer.statements.is_empty() || may_have_other_owners(profile, &members, ordering_count);
+    let listed = proposals::of_statements(answer.statements, Some(peer), &bundle).await?;
+    Ok(Some(KnownProposals {
+        open: listed.open.into_iter().map(|proposal| proposal.status).collect(),
+        unheard: if is_shared { listed.unheard } else { Vec::new() },
+    }))
+}
+
+/// The ledger does not say who owns an organization. A sole owner's profile has every member's peers,
+/// and its channel has one organization of orderers.
+pub(crate) fn may_have_other_owners(
+    profile: &Profile,
+    members: &[&str],
+    ordering_count: usize,
+) -> bool {
+    let has_peer = |member: &&str| profile.peers.iter().any(|peer| peer.msp_id == *member);
+    ordering_count > 1 || !members.iter().all(has_peer)
 }
 
 /// The problem of a request when no peer gave the proposals.

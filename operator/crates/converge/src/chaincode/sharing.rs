@@ -95,8 +95,10 @@ impl Run<'_> {
             }
             statements.push((&view.node.msp_id, boards.statements.next(body, admin, now())?));
         }
-        let statements = statements.into_iter().filter_map(|(_, next)| next).collect();
-        boards.post(&self.access, self.input.channel, statements).await;
+        for statement in statements.into_iter().filter_map(|(_, next)| next) {
+            boards.statements.insert(statement);
+        }
+        boards.post(&self.access, self.input.channel).await;
         Ok(())
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use weft_api::ManifestRecord;
 use weft_config::Bundle;
+use weft_config::statement::Statement;
 use weft_model::channel_config::{seats, shared};
 use weft_model::sharing::Decision;
 use weft_plan::consenters::Standing;
@@ -15,6 +16,7 @@ use weft_plan::consortium::settings::Setting;
 use weft_plan::consortium::{Decided, Review, Turn, decide};
 use weft_plan::signatures::NeedsSignatures;
 use weft_plan::{Refused, Waiting};
+use weft_protos::board;
 use weft_rpc::clock::now;
 use weft_types::MspId;
 
@@ -24,6 +26,7 @@ use super::run::{ConfigState, Progress, Run};
 use crate::LedgerError;
 use crate::access::NodeRef;
 use crate::board::{Boards, in_turn};
+use crate::presence;
 use crate::proposals::of_changes;
 
 impl Run<'_> {
@@ -60,7 +63,8 @@ impl Run<'_> {
             now: now(),
         };
         let mut decided = decide(&turn)?;
-        boards.post(&self.access, self.id, std::mem::take(&mut decided.statements)).await;
+        self.add_own_statements(&mut boards, bundle, std::mem::take(&mut decided.statements))?;
+        boards.post(&self.access, self.id).await;
         let unheard = boards.problem.clone().filter(|_| !boards.is_served());
         self.boards = Some(boards);
         let mut sent = None;
@@ -85,6 +89,27 @@ impl Run<'_> {
         self.proposed = Some(own.collect());
         let state = sent.or_else(|| obstacle(review));
         Ok(Progress::Settled(state.unwrap_or_else(|| self.state(bundle, review, decided, unheard))))
+    }
+
+    /// Adds this owner's `changed` statements, and keeps the rest recent.
+    fn add_own_statements(
+        &self,
+        boards: &mut Boards,
+        bundle: &Bundle,
+        changed: Vec<Statement>,
+    ) -> Result<(), LedgerError> {
+        for statement in changed {
+            boards.statements.insert(statement);
+        }
+        let blank = board::Statement {
+            channel: self.id.to_string(),
+            genesis: self.genesis_hash.clone(),
+            ..board::Statement::default()
+        };
+        for admin in self.admins().into_iter().filter(|admin| is_known(bundle, admin)) {
+            presence::renew(&mut boards.statements, &blank, admin, now())?;
+        }
+        Ok(())
     }
 
     /// The turn of an owner that has no manifest of the channel any more. It asks only for changes of
