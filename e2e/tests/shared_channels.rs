@@ -1,15 +1,21 @@
 //! Two companies, each with its own directory and supervisor.
 
 use std::fs;
+use std::io::Write as _;
 use std::path::PathBuf;
+use std::process::{Command, Stdio};
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use weft_client::Call;
-use weft_e2e::{LocalNetwork, in_suite};
+use weft_config::Bundle;
+use weft_converge::CALL;
+use weft_e2e::{LocalNetwork, in_suite, programs};
+use weft_model::channel_config::consenters;
 use weft_model::manifest::Manifest;
 use weft_types::MspId;
 
-use crate::support::eventually;
+use crate::support::{PATIENCE, eventually};
 
 const FOUNDER: &str = "
 {apiVersion: weft.dev/v1alpha1, kind: LedgerNetwork, metadata: {name: net}, spec: {ordering: {replicas: 1}}}
@@ -27,6 +33,15 @@ const NEWCOMER: &str = "
 {apiVersion: weft.dev/v1alpha1, kind: Chaincode, metadata: {name: asset}, spec: {channelRef: supply, version: '1', command: [asset-contract]}}
 ";
 
+/// Its two orderers are a quorum without the newcomer's.
+const SHARING_FOUNDER: &str = "
+{apiVersion: weft.dev/v1alpha1, kind: LedgerNetwork, metadata: {name: net}, spec: {ordering: {replicas: 2, shared: true}}}
+---
+{apiVersion: weft.dev/v1alpha1, kind: Organization, metadata: {name: org1}, spec: {networkRef: net, mspId: Org1MSP, users: [{name: ada}, {name: bob}, {name: eve}]}}
+---
+{apiVersion: weft.dev/v1alpha1, kind: Channel, metadata: {name: supply}, spec: {networkRef: net, organizations: [org1], standingConsent: Consenters}}
+";
+
 struct Company(LocalNetwork);
 
 impl Company {
@@ -41,6 +56,35 @@ impl Company {
         let notes = String::from_utf8(output.stderr).unwrap();
         assert!(output.status.success(), "{line}: {notes}");
         (String::from_utf8(output.stdout).unwrap(), notes)
+    }
+
+    /// Runs a command on a terminal, and types a line. Returns whether it succeeded, and the screen.
+    fn run_on_terminal(&self, line: &str, typed: &str) -> (bool, String) {
+        let mut script = Command::new("script");
+        script.args([
+            "--quiet",
+            "--return",
+            "--command",
+            &format!("\"$PROGRAM\" {line}"),
+            "/dev/null",
+        ]);
+        script.env("PROGRAM", programs().unwrap().join("weft")).env("WEFT_DIR", self.0.dir());
+        let mut child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let mut keyboard = child.stdin.take().unwrap();
+        writeln!(keyboard, "{typed}").unwrap();
+        let output = child.wait_with_output().unwrap();
+        (output.status.success(), String::from_utf8(output.stdout).unwrap())
+    }
+
+    fn proposals(&self) -> Value {
+        serde_json::from_str(&self.run("proposal list -o json").0).unwrap()
+    }
+
+    /// The channel's config at its peer.
+    async fn config(&self) -> Bundle {
+        let peer = self.0.peer(0, 0).unwrap();
+        let block = peer.config_block(&self.0.channel().unwrap()).await.unwrap();
+        weft_config::block::bundle_from_block(&block).unwrap()
     }
 
     fn up(&self) -> String {
@@ -77,18 +121,27 @@ impl Drop for Company {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn the_supervisors_finish_what_weft_up_leaves_to_the_other_company() {
+/// A founder that runs, a newcomer that has answered its invitation, and the file of that answer.
+fn invite(founders_manifest: &str, newcomers_objects: &str) -> (Company, Company, String) {
     let founder = Company(LocalNetwork::empty().unwrap());
     let newcomer = Company(LocalNetwork::empty().unwrap());
-    fs::write(founder.file("network.yaml"), in_suite(FOUNDER).unwrap()).unwrap();
-    fs::write(newcomer.file("own.yaml"), NEWCOMER).unwrap();
+    fs::write(founder.file("network.yaml"), in_suite(founders_manifest).unwrap()).unwrap();
+    fs::write(newcomer.file("own.yaml"), newcomers_objects).unwrap();
     let [invitation, answer, own, manifest] = ["invitation", "answer", "own.yaml", "network.yaml"]
         .map(|name| newcomer.file(name).display().to_string());
     founder.up();
     founder.run(&format!("member invite --out {invitation}"));
     newcomer.run(&format!("member join {invitation} -f {own} --out {manifest} --answer {answer}"));
+    (founder, newcomer, answer)
+}
 
+fn without_contract(manifest: &str) -> &str {
+    manifest.rsplit_once("---").unwrap().0
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_supervisors_finish_what_weft_up_leaves_to_the_other_company() {
+    let (founder, newcomer, answer) = invite(FOUNDER, NEWCOMER);
     let notes = newcomer.up();
     assert!(notes.contains("not joined yet") && !notes.contains("ready in"), "{notes}");
     founder.run(&format!("member admit {answer}"));
@@ -117,13 +170,119 @@ async fn the_supervisors_finish_what_weft_up_leaves_to_the_other_company() {
     .await;
 
     newcomer.run("identity revoke org2 eve");
-    let peer = founder.0.peer(0, 0).unwrap();
-    let id = founder.0.channel().unwrap();
     eventually("the founder has the revocation", || async {
-        let block = peer.config_block(&id).await.unwrap();
-        let bundle = weft_config::block::bundle_from_block(&block).unwrap();
+        let bundle = founder.config().await;
         let member = bundle.application().unwrap().org_of(&MspId::new("Org2MSP").unwrap()).unwrap();
         !member.org.msp.revocation_list.is_empty()
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revocation_does_not_wait_for_a_partner_that_never_answers() {
+    let (founder, partner, answer) = invite(SHARING_FOUNDER, without_contract(NEWCOMER));
+    partner.up();
+    founder.run(&format!("member admit {answer}"));
+    eventually("the partner has a consenter", || async {
+        consenters(&founder.config().await).len() == 3
+    })
+    .await;
+    for node in ["orderer0", "peer0.org2"] {
+        partner.0.signal(node, Signal::STOP).unwrap();
+    }
+
+    let own_msp = async || {
+        let bundle = founder.config().await;
+        bundle
+            .application()
+            .unwrap()
+            .org_of(&MspId::new("Org1MSP").unwrap())
+            .unwrap()
+            .org
+            .msp
+            .clone()
+    };
+    // A revocation that waits for the partner never beats the timeout of a call. On a busy machine
+    // any other may miss it too, so there are several attempts.
+    for user in ["ada", "bob", "eve"] {
+        let before = own_msp().await;
+        let mut command = tokio::process::Command::new(programs().unwrap().join("weft"));
+        command.arg("--dir").arg(founder.0.dir()).args(["identity", "revoke", "org1", user]);
+        let in_force = eventually("the revocation", || async { own_msp().await != before });
+        let (in_force, status) =
+            tokio::join!(tokio::time::timeout(CALL, in_force), command.status());
+        assert!(status.unwrap().success());
+        if in_force.is_ok() {
+            return;
+        }
+    }
+    panic!("every revocation has waited for the partner");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_list_of_proposals_says_whose_statements_it_lacks() {
+    let (founder, partner, answer) = invite(without_contract(FOUNDER), without_contract(NEWCOMER));
+    assert!(founder.run("proposal list").1.contains("has no open proposal"));
+    founder.run(&format!("member admit {answer}"));
+    let notes = founder.run("proposal list").1;
+    assert!(notes.contains("Org2MSP may be missing") && !notes.contains("has no open"), "{notes}");
+    assert!(founder.run("status").0.contains("Org2MSP may be missing"));
+    partner.up();
+    eventually("all are heard", || async { founder.proposals()["unheard"] == json!([]) }).await;
+
+    // The peer restarts, and nobody takes a turn.
+    founder.run("member remove Org2MSP");
+    let state = founder.0.state().unwrap();
+    state.running_supervisor().unwrap().process.stop("the supervisor", PATIENCE).await.unwrap();
+    founder.0.kill("peer0.org1").await.unwrap();
+    // `start_at` finds the nodes in the manifest of that name.
+    fs::copy(founder.file("network.yaml"), founder.file("manifest.yaml")).unwrap();
+    let port = state.ports["peer0.org1/grpc"];
+    founder.0.start_at("peer0.org1", ([127, 0, 0, 1], port).into()).unwrap();
+    eventually("the peer answers", || async { founder.proposals()["proposals"] == json!([]) })
+        .await;
+    assert_eq!(founder.proposals()["unheard"], json!(["OrdererMSP", "Org1MSP", "Org2MSP"]));
+
+    founder.up();
+    let listed = founder.proposals();
+    assert_eq!(listed["proposals"][0]["awaited"], json!(["Org2MSP"]), "{listed}");
+    assert_eq!(listed["warnings"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn on_a_terminal_a_change_of_members_is_shown_before_it_is_signed() {
+    let (founder, _newcomer, answer) = invite(FOUNDER, NEWCOMER);
+    let recorded = || fs::read_to_string(founder.0.layout().manifest()).unwrap();
+    let admit = format!("member admit {answer}");
+    let before = recorded();
+    let (has_succeeded, screen) = founder.run_on_terminal(&admit, "");
+    assert!(!has_succeeded && screen.contains("not signed"), "{screen}");
+    let (shown, _) = screen.split_once("[y/N]").unwrap();
+    assert!(shown.contains("fingerprint of the answer") && shown.contains("warning: "), "{screen}");
+    assert_eq!(recorded(), before);
+    let (has_succeeded, screen) = founder.run_on_terminal(&admit, "y");
+    assert!(has_succeeded && screen.contains("is applied"), "{screen}");
+
+    let before = recorded();
+    let (has_succeeded, screen) = founder.run_on_terminal("member remove Org2MSP", "n");
+    assert!(!has_succeeded && screen.contains("not signed"), "{screen}");
+    assert_eq!(recorded(), before);
+    let (has_succeeded, screen) = founder.run_on_terminal("member remove Org2MSP --yes", "n");
+    assert!(has_succeeded && screen.contains("waits for Org2MSP"), "{screen}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_revocation_that_the_orderers_refuse_is_no_success() {
+    let ruling =
+        without_contract(FOUNDER).replace("[org1]", "[org1], policies: {admins: ANY Admins}");
+    let (founder, partner, answer) = invite(&ruling, without_contract(NEWCOMER));
+    founder.run(&format!("member admit {answer}"));
+    partner.up();
+    // Its peer never gets the block of the removal.
+    partner.run("down");
+    founder.run("member remove Org2MSP");
+
+    let output = partner.0.weft(&["identity", "revoke", "org2", "eve"]).unwrap();
+    let notes = String::from_utf8(output.stderr).unwrap();
+    assert!(!output.status.success() && notes.contains("not in force yet"), "{notes}");
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tokio::time::timeout;
 use weft_client::{
     Board, ClientError, Connection, ConnectionSpec, Copies, Operations, Orderer, Participation,
@@ -149,7 +150,7 @@ pub struct Access {
     overrides: Vec<AddressOverride>,
     unaware: Vec<String>,
     /// The addresses elsewhere that are no longer asked. `None` where every call is made.
-    silent: Option<Arc<Mutex<BTreeSet<String>>>>,
+    silent: Option<watch::Sender<BTreeSet<String>>>,
 }
 
 impl Access {
@@ -198,7 +199,7 @@ impl Access {
 
     /// An access for one turn. It and its clones wait only once for a silent node of another owner.
     pub(crate) fn for_one_turn(self) -> Access {
-        Access { silent: Some(Arc::default()), ..self }
+        Access { silent: Some(watch::Sender::new(BTreeSet::new())), ..self }
     }
 
     pub(crate) fn unaware(&self) -> &[String] {
@@ -393,23 +394,27 @@ impl Access {
         call: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, ClientError> {
         let is_elsewhere = [ELSEWHERE, PEERS_ELSEWHERE].contains(&node.organization.as_str());
-        let silent = self.silent.as_ref().filter(|_| is_elsewhere);
-        if silent.is_some_and(|silent| silent.lock().contains(&node.address)) {
-            let node = node.name.clone();
-            return Err(ClientError::Timeout {
-                node,
-                what: "an earlier call",
-                seconds: CALL.as_secs(),
-            });
-        }
+        let mut known = self.silent.as_ref().filter(|_| is_elsewhere).map(watch::Sender::subscribe);
+        // Another call may find the node silent while this call waits.
+        let is_silent = async {
+            let Some(known) = &mut known else { return false };
+            known.wait_for(|silent| silent.contains(&node.address)).await.is_ok()
+        };
         let began = Instant::now();
-        let answer = self.limited(CALL, node, what, call).await;
+        let answer = tokio::select! {
+            biased;
+            true = is_silent => {
+                let node = node.name.clone();
+                Err(ClientError::Timeout { node, what: "an earlier call", seconds: CALL.as_secs() })
+            }
+            answer = self.limited(CALL, node, what, call) => answer,
+        };
         // A dial that an earlier call began runs out of time before this call does.
-        if let Some(silent) = silent
+        if let Some(silent) = &self.silent
             && answer.is_err()
             && began.elapsed() >= CALL / 2
         {
-            silent.lock().insert(node.address.clone());
+            silent.send_if_modified(|silent| silent.insert(node.address.clone()));
         }
         answer
     }

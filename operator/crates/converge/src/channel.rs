@@ -3,6 +3,7 @@
 //! One call of [`converge`] does as much as can be done now, in this order: orderers join, the
 //! config is changed update by update, peers of members join. It reads the state of the nodes first,
 //! and may be interrupted anywhere. Its caller keeps one thing between calls: the record of the manifest.
+//! An owner's changed MSPs are sent before any node of another owner is asked.
 
 mod addresses;
 mod collected;
@@ -25,6 +26,7 @@ use std::time::Duration;
 pub(crate) use elsewhere::config_orderers;
 pub use elsewhere::{anchor_peers, invited_genesis, is_genesis};
 pub use forks::{FORKED, find_fork};
+use futures::FutureExt as _;
 use futures::future::{join, join_all};
 pub(crate) use newest::{read_config, read_later};
 pub(crate) use others::{Others, header, own_config};
@@ -39,10 +41,11 @@ use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, sea
 use weft_model::sharing::Sharing;
 use weft_protos::common::Block;
 use weft_types::ChannelId;
+use weft_types::seek::Position;
 
 use super::LedgerError;
 use super::access::{Access, NodeRef};
-use super::observe::{observe_channel, refresh};
+use super::observe::observe_channel;
 use weft_plan::Waiting;
 use weft_plan::consenters::{self, Chain, Standing, Step};
 use weft_plan::consortium::{Review, lines, seating};
@@ -76,7 +79,22 @@ pub async fn converge_with(
     input: &ChannelInput<'_>,
     collected: &[SignedUpdate],
 ) -> Result<ChannelOutcome, LedgerError> {
-    let run = Run { collected, ..Run::start(access, *input).await? };
+    let mut run = Run { collected, ..Run::start(access, *input).await? };
+    Box::pin(run.send_msps_first()).await;
+    // Other owners' silent peers are found while their silent orderers are waited for.
+    let nodes = [input.orderers, input.peers].concat();
+    let Others { access, peers, .. } = Others::of(&run.access, run.bundle(), &nodes);
+    let mut probes = Vec::new();
+    for peer in &peers {
+        probes.push(header(&access, peer, &input.desired.id, Position::Newest).map(drop));
+    }
+    join(join_all(probes), Box::pin(finish(run))).await.1
+}
+
+/// The part of a call that needs the answers of all owners' nodes.
+async fn finish(mut run: Run<'_>) -> Result<ChannelOutcome, LedgerError> {
+    let id = run.id;
+    run.ask_others().await;
     let held = run.held().await;
     let mut run = run.holding(held.as_ref());
     let comparison = run.comparison();
@@ -90,7 +108,7 @@ pub async fn converge_with(
     let (config, peers) = changed?;
     let addresses = run.address_notice(held.as_ref());
     let mut outcome = ChannelOutcome { addresses, ..run.outcome(config, peers)? };
-    conflicts.add_to(&mut outcome, &input.desired.id);
+    conflicts.add_to(&mut outcome, id);
     Ok(outcome)
 }
 
@@ -141,7 +159,8 @@ pub async fn keep_consenters(
         record: None,
         successor: None,
     };
-    let run = Run::start(access, input).await?;
+    let mut run = Run::start(access, input).await?;
+    run.ask_others().await;
     let held = run.held().await;
     let mut run = run.holding(held.as_ref());
     run.consenters_only = true;
@@ -234,6 +253,7 @@ pub async fn current_config(
 }
 
 impl<'a> Run<'a> {
+    /// Asks the nodes here.
     async fn start(access: &Access, input: ChannelInput<'a>) -> Result<Run<'a>, LedgerError> {
         let id = &input.desired.id;
         let founders = config_block::bundle_from_block(input.genesis).map_err(|source| {
@@ -244,12 +264,12 @@ impl<'a> Run<'a> {
             return Err(LedgerError::NotFirst { channel: id.clone(), number });
         }
         let deadline = Instant::now() + BUDGET;
-        let nodes: Vec<NodeRef> = input.orderers.iter().chain(input.peers).cloned().collect();
+        let mut nodes = [input.orderers, input.peers].concat();
+        nodes.retain(|node| node.organization != super::ELSEWHERE);
         let roots =
             input.desired.sharing.invitation.iter().flat_map(|invitation| &invitation.tls_roots);
-        let access = access.asking_elsewhere(input.ordering, roots.cloned().collect());
-        let is_here = |node: &NodeRef| node.organization != super::ELSEWHERE;
-        let (nodes, named): (Vec<NodeRef>, Vec<NodeRef>) = nodes.into_iter().partition(is_here);
+        let access =
+            access.asking_elsewhere(input.ordering, roots.cloned().collect()).for_one_turn();
         let seen = observe_channel(&access, &nodes, id).await;
         let genesis_hash = hash_of(input.genesis);
         let peers_genesis = first_blocks(&access, input.peers, &seen, id).await;
@@ -279,13 +299,8 @@ impl<'a> Run<'a> {
         };
         run.set_aside();
         run.read().await;
-        if !named.is_empty() {
-            // The config here says in whose name, and under which CAs, they are asked.
-            run.trust_config();
-            refresh(&mut run.seen, &run.access, &named, Some(id), |_| true).await;
-            run.read().await;
-        }
-        run.find_others().await;
+        // The config here says in whose name, and under which CAs, the others are asked.
+        run.trust_config();
         Ok(run)
     }
 
@@ -305,9 +320,6 @@ impl<'a> Run<'a> {
 
     async fn step(&mut self) -> Result<Progress, LedgerError> {
         if let Some(waiting) = self.exclusion() {
-            if self.revoke_regardless().await {
-                return Ok(Progress::Changed);
-            }
             return Ok(waiting.into());
         }
         let desired = self.input.desired;

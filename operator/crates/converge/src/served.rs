@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use weft_client::ClientError;
+use weft_model::NodeKind;
 use weft_plan::facts::OrdererChannel;
 use weft_protos::common::Block;
 use weft_types::ChannelId;
@@ -11,12 +12,15 @@ use weft_types::seek::Position;
 
 use crate::access::{Access, NodeRef};
 
-/// The newest config block of an orderer; `None` when it has not joined.
+/// The newest config block of a node; `None` when an orderer has not joined.
 pub(crate) async fn config_block(
     access: &Access,
     node: &NodeRef,
     channel: &ChannelId,
 ) -> Result<Option<Block>, ClientError> {
+    if node.kind == NodeKind::Peer {
+        return access.peer(node)?.config_block(channel).await.map(Some);
+    }
     if node.participation.is_some() {
         return access.participation(node)?.config_block(channel).await;
     }

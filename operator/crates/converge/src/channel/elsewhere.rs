@@ -39,14 +39,15 @@ impl Run<'_> {
     }
 
     /// Asks the orderers that are not run here. They may have a newer config, with others.
-    pub(super) async fn find_others(&mut self) {
+    pub(super) async fn ask_others(&mut self) {
         self.trust_config();
         for _ in 0..MAX_ROUNDS {
-            let others = self.unknown_orderers();
+            let mut others = self.unasked_orderers();
             if others.is_empty() {
                 return;
             }
             refresh(&mut self.seen, &self.access, &others, Some(self.id), |_| true).await;
+            others.retain(|node| !self.runs(node));
             self.elsewhere.extend(others);
             self.read().await;
             self.trust_config();
@@ -67,7 +68,8 @@ impl Run<'_> {
         self.access = self.access.trusting(self.asking, &bundle);
     }
 
-    fn unknown_orderers(&self) -> Vec<NodeRef> {
+    /// The orderers of the manifest and of the newest config that this call has not asked yet.
+    pub(super) fn unasked_orderers(&self) -> Vec<NodeRef> {
         let bundle = self.bundle();
         let desired = self.input.desired;
         let mut named = channel_config::consenters(bundle);
@@ -79,7 +81,12 @@ impl Run<'_> {
         if let (Some(invitation), false) = (&desired.sharing.invitation, self.has_own_config) {
             named.extend(invitation.orderers.iter().cloned());
         }
-        let mut others: Vec<NodeRef> = Vec::new();
+        let mut others = self.input.orderers.to_vec();
+        others.retain(|node| !self.seen.orderers.contains_key(&node.name));
+        // Without a config here, the manifest's orderers know better than the genesis block.
+        if !others.is_empty() && !self.has_own_config {
+            return others;
+        }
         for at in named {
             if !self.orderers().chain(&others).any(|node| node.endpoint == at) {
                 others.push(self.access.elsewhere(at, desired.orderer_msp_id.clone()));

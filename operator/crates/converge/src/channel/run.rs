@@ -184,11 +184,16 @@ impl Run<'_> {
     }
 
     pub(super) async fn refresh(&mut self) {
+        self.ask_again().await;
+        self.ask_others().await;
+    }
+
+    /// Asks the nodes that have answered in this call once more.
+    pub(super) async fn ask_again(&mut self) {
         let nodes: Vec<NodeRef> = self.orderers().chain(self.input.peers).cloned().collect();
         again(&mut self.seen, &self.access, &nodes, self.id).await;
         self.set_aside();
         self.read().await;
-        self.find_others().await;
     }
 
     /// Reads the newest config: at the nodes here, then at the orderers elsewhere.

@@ -95,21 +95,27 @@ impl Run<'_> {
         self.edit_allowed(bundle, &msps).await
     }
 
-    /// Sends this owner's MSPs although the other owners' orderers refuse it: they may do so wrongly,
-    /// and those here may be a quorum. Returns whether the config has changed.
-    pub(super) async fn revoke_regardless(&mut self) -> bool {
+    /// Sends this owner's changed MSPs by the config of the nodes here. A revocation must not wait for
+    /// other owners' nodes, which may be silent, or refuse this owner wrongly. If that config has an
+    /// outdated version of the MSP, the orderers refuse the update; the later steps then repeat it,
+    /// and report any failure.
+    pub(super) async fn send_msps_first(&mut self) {
         let Some(bundle) = self.current.as_ref().map(|current| current.bundle.clone()) else {
-            return false;
+            return;
         };
+        // Without orderers elsewhere, nobody else is asked before the usual update.
+        if self.unasked_orderers().is_empty() {
+            return;
+        }
         let review =
             Review::of(&bundle, self.input.desired, &self.admins(), self.input.record, now());
         let mut edits = review.map(|review| review.direct).unwrap_or_default();
         edits.retain(|edit| matches!(edit, Edit::Msp(_)));
-        let is_served = self.orderers().any(|node| self.chain(node).is_some());
-        if edits.is_empty() || !is_served {
-            return false;
+        if !edits.is_empty()
+            && matches!(self.edit_allowed(&bundle, &edits).await, Ok(Edited::Sent(_)))
+        {
+            self.ask_again().await;
         }
-        matches!(self.edit_allowed(&bundle, &edits).await, Ok(Edited::Sent(Progress::Changed)))
     }
 
     /// Makes all edits in one update if the signatures made here are enough; otherwise the allowed
@@ -180,19 +186,21 @@ impl Run<'_> {
 
     /// Sends an update to the leader, or else to any orderer that accepts it, and polls for a
     /// moment until it is on the ledger. A leader that may lie could hold it back: then all get it at
-    /// once, and replace one that does.
+    /// once, and replace one that does. All get it too while some were not asked yet, and may be silent.
     pub(super) async fn send(
         &mut self,
         bundle: &Bundle,
         envelope: Envelope,
         why: String,
     ) -> Progress {
+        let unasked = self.unasked_orderers();
         let leader = self.seen.leader(self.id.as_str()).map(str::to_owned);
         let mut orderers: Vec<&NodeRef> =
             self.orderers().filter(|node| self.chain(node).is_some()).collect();
         orderers.sort_by_key(|node| Some(&node.name) != leader.as_ref());
         let is_byzantine = bundle.orderer().is_some_and(|group| group.consensus.bft().is_some());
-        let at_once = if is_byzantine { orderers.len().max(1) } else { 1 };
+        orderers.extend(&unasked);
+        let at_once = if is_byzantine || !unasked.is_empty() { orderers.len().max(1) } else { 1 };
         let mut last = "no orderer has the channel".to_owned();
         for asked in orderers.chunks(at_once) {
             let errors = match self.send_to(asked, &envelope, bundle.sequence() + 1).await {
@@ -236,7 +244,7 @@ impl Run<'_> {
                     std::future::pending().await
                 };
                 return Ok(tokio::select! {
-                    is_there = self.is_on_ledger(node, sequence) => is_there,
+                    is_there = self.is_on_ledger(self.witness(node), sequence) => is_there,
                     never = others => never,
                 });
             };
@@ -261,6 +269,17 @@ impl Run<'_> {
             return Progress::Changed;
         }
         Waiting::new(UPDATE_REFUSED, format!("the orderers refuse a config update: {why}")).into()
+    }
+
+    /// The node that is polled for an update: the orderer that has accepted it, or the furthest node
+    /// that has answered if that orderer was not asked yet.
+    fn witness<'a>(&'a self, accepting: &'a NodeRef) -> &'a NodeRef {
+        if self.chain(accepting).is_some() {
+            return accepting;
+        }
+        let heights = self.seen.heights(self.id.as_str());
+        let nodes = self.input.peers.iter().chain(self.input.orderers);
+        nodes.max_by_key(|node| heights.get(&node.name)).unwrap_or(accepting)
     }
 
     async fn is_on_ledger(&self, node: &NodeRef, sequence: u64) -> bool {
