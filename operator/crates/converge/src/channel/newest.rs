@@ -6,11 +6,11 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
+use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::timeout;
 use weft_client::ClientError;
 use weft_config::{Bundle, block};
-use weft_model::NodeKind;
 use weft_model::text::report;
 use weft_msp::ValidAt;
 use weft_protos::common::Block;
@@ -48,27 +48,76 @@ pub(crate) async fn read_later(
     orderers: &[&NodeRef],
     trusted: &Bundle,
 ) -> Option<Current> {
-    let (found, _) = read_all(access, orderers, trusted.channel_id()).await;
-    let is_shared = trusted.orderer().is_some_and(|orderer| orderer.orgs.len() > 1);
-    let needs_proof = is_byzantine(trusted) || (is_shared && trusted.sequence() > 0);
-    let mut checks = Vec::new();
+    let channel = trusted.channel_id();
+    let (found, _) = read_all(access, orderers, channel).await;
+    let mut claims = Vec::new();
     for (node, claimed) in found {
-        if claimed.bundle.sequence() < trusted.sequence() {
-            continue;
-        }
-        checks.push(async move {
-            if !needs_proof || claimed.bundle.config() == trusted.config() {
-                return Some(claimed);
-            }
-            let verdict =
-                timeout(VERIFY_TIMEOUT, follows(access, node, trusted, &claimed.block)).await;
-            matches!(verdict, Ok(true)).then_some(claimed)
-        });
+        claims.push((RemoteLedger { access, node, channel }, claimed));
     }
-    join_all(checks).await.into_iter().flatten().next_back()
+    newest_proven(&claims, trusted).await
 }
 
-/// The different configs that these nodes have, the newest last, and why one of them has none.
+/// The blocks with which an orderer proves its config.
+trait BlockSource {
+    fn block(&self, number: u64) -> BoxFuture<'_, Option<Block>>;
+}
+
+struct RemoteLedger<'a> {
+    access: &'a Access,
+    node: &'a NodeRef,
+    channel: &'a ChannelId,
+}
+
+impl BlockSource for RemoteLedger<'_> {
+    fn block(&self, number: u64) -> BoxFuture<'_, Option<Block>> {
+        Box::pin(async move {
+            let orderer = self.access.orderer(self.node, &self.node.organization).ok()?;
+            let call = orderer.block(self.channel, Position::Block(number));
+            self.access.within(self.node, "a block", call).await.ok()
+        })
+    }
+}
+
+/// The newest of the claimed configs that counts. `claims` has the newest last.
+async fn newest_proven<S: BlockSource>(
+    claims: &[(S, Current)],
+    trusted: &Bundle,
+) -> Option<Current> {
+    let newest_claimed = claims.last()?.1.bundle.sequence();
+    let mut checks = FuturesUnordered::new();
+    for (source, claimed) in claims.iter().rev() {
+        checks.push(proven(source, trusted, claimed));
+    }
+    let mut newest: Option<&Current> = None;
+    while let Some(checked) = checks.next().await {
+        newest = checked.into_iter().chain(newest).max_by_key(|found| found.bundle.sequence());
+        // One proof is enough, and the other orderers may never give theirs.
+        if newest.is_some_and(|found| found.bundle.sequence() == newest_claimed) {
+            break;
+        }
+    }
+    newest.cloned()
+}
+
+/// The claimed config, unless it is earlier than `trusted` or lacks a proof that it needs.
+async fn proven<'a>(
+    source: &impl BlockSource,
+    trusted: &Bundle,
+    claimed: &'a Current,
+) -> Option<&'a Current> {
+    if claimed.bundle.sequence() < trusted.sequence() {
+        return None;
+    }
+    let is_shared = trusted.orderer().is_some_and(|orderer| orderer.orgs.len() > 1);
+    let needs_proof = is_byzantine(trusted) || (is_shared && trusted.sequence() > 0);
+    if !needs_proof || claimed.bundle.config() == trusted.config() {
+        return Some(claimed);
+    }
+    let verdict = timeout(VERIFY_TIMEOUT, follows(source, trusted, &claimed.block)).await;
+    matches!(verdict, Ok(true)).then_some(claimed)
+}
+
+/// The config of each node, the newest last, and why one of them has none.
 async fn read_all<'a>(
     access: &Access,
     nodes: &[&'a NodeRef],
@@ -76,12 +125,7 @@ async fn read_all<'a>(
 ) -> (Vec<(&'a NodeRef, Current)>, ClientError) {
     let silent = |node: &NodeRef, what| ClientError::Answer { node: node.name.clone(), what };
     let asked = nodes.iter().map(|node| async move {
-        let asked = async {
-            match node.kind {
-                NodeKind::Orderer => config_block(access, node, channel).await,
-                NodeKind::Peer => access.peer(node)?.config_block(channel).await.map(Some),
-            }
-        };
+        let asked = config_block(access, node, channel);
         let newest = access.within(node, "the config", asked).await?;
         newest.ok_or_else(|| silent(node, "it has no block of the channel".to_owned()))
     });
@@ -92,11 +136,16 @@ async fn read_all<'a>(
     };
     for (node, answer) in nodes.iter().zip(join_all(asked).await) {
         match answer {
-            Ok(block) if found.iter().any(|(_, known)| known.block.data == block.data) => {}
-            Ok(block) => match block::bundle_from_block(&block) {
-                Ok(bundle) => found.push((node, Current { block, bundle })),
-                Err(error) => failure = silent(node, report(&error)),
-            },
+            Ok(block) => {
+                let parsed = match found.iter().find(|(_, known)| known.block.data == block.data) {
+                    Some((_, known)) => Ok(known.bundle.clone()),
+                    None => block::bundle_from_block(&block),
+                };
+                match parsed {
+                    Ok(bundle) => found.push((node, Current { block, bundle })),
+                    Err(error) => failure = silent(node, report(&error)),
+                }
+            }
             Err(error) => failure = error,
         }
     }
@@ -112,7 +161,7 @@ fn is_byzantine(bundle: &Bundle) -> bool {
 
 /// Whether a config block follows by valid updates from `trusted`, or from a config that a Byzantine
 /// quorum of its consenters has signed.
-async fn follows(access: &Access, node: &NodeRef, trusted: &Bundle, claimed: &Block) -> bool {
+async fn follows(source: &impl BlockSource, trusted: &Bundle, claimed: &Block) -> bool {
     let mut later: Vec<Block> = Vec::new();
     let mut block = claimed.clone();
     let base = loop {
@@ -127,7 +176,7 @@ async fn follows(access: &Access, node: &NodeRef, trusted: &Bundle, claimed: &Bl
             later.push(block);
             break trusted.clone();
         }
-        let Some(earlier) = config_before(access, node, trusted.channel_id(), &block).await else {
+        let Some(earlier) = config_before(source, &block).await else {
             return false;
         };
         later.push(std::mem::replace(&mut block, earlier));
@@ -139,18 +188,14 @@ async fn follows(access: &Access, node: &NodeRef, trusted: &Bundle, claimed: &Bl
     later.iter().rev().try_fold(base, next).is_some()
 }
 
-async fn config_before(
-    access: &Access,
-    node: &NodeRef,
-    channel: &ChannelId,
-    block: &Block,
-) -> Option<Block> {
-    let orderer = access.orderer(node, &node.organization).ok()?;
-    let fetch =
-        |number| access.within(node, "a block", orderer.block(channel, Position::Block(number)));
-    let previous = fetch(block.header.as_ref()?.number.checked_sub(1)?).await.ok()?;
+async fn config_before(source: &impl BlockSource, block: &Block) -> Option<Block> {
+    let previous = source.block(block.header.as_ref()?.number.checked_sub(1)?).await?;
     if block::is_config_block(&previous) {
         return Some(previous);
     }
-    fetch(block::last_config_index(&previous).ok()?).await.ok()
+    source.block(block::last_config_index(&previous).ok()?).await
 }
+
+#[cfg(test)]
+#[path = "newest_tests.rs"]
+mod tests;
