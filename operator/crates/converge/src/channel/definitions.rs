@@ -1,8 +1,12 @@
 //! The definitions that other owners propose, and this owner's approvals of them by id. An owner that
 //! edits its `Chaincode` approves in [`crate::chaincode`] instead.
 
+use std::collections::BTreeMap;
+
+use weft_api::ProposalStatus;
 use weft_client::lifecycle::{self, Definition};
 use weft_client::{ClientError, Orderer};
+use weft_model::sharing::{Decision, ProposalId};
 use weft_model::text::report;
 use weft_plan::consortium::definitions;
 use weft_plan::endorsers::would_do;
@@ -25,7 +29,8 @@ impl Run<'_> {
         peers.dedup_by_key(|node| node.msp_id.clone());
         let Some(first) = peers.first() else { return };
         let mut open = self.open_definitions(first).await;
-        let decided = definitions::decided(&self.input.desired.sharing.decisions);
+        let statuses: Vec<ProposalStatus> = open.iter().map(|open| open.status.clone()).collect();
+        let decided = to_follow(&statuses, &self.input.desired.sharing.decisions);
         let mut did = Vec::new();
         for proposal in &open {
             let Subject::Definition(definition) = &proposal.subject else { continue };
@@ -131,5 +136,51 @@ impl Run<'_> {
         let orderers: Vec<Orderer> = orderers.collect::<Result<_, _>>()?;
         lifecycle::approve(&[peer], &orderers, self.id, definition, package_id.as_deref()).await?;
         Ok(())
+    }
+}
+
+/// The decisions to carry out. An organization has one approval of a chaincode's next definition, so of
+/// several open ones only the last approved counts: they would replace each other in every turn.
+fn to_follow(open: &[ProposalStatus], decisions: &[Decision]) -> BTreeMap<ProposalId, Stance> {
+    let mut decided = definitions::decided(decisions);
+    let mut last_approved = BTreeMap::new();
+    for decision in decisions {
+        if let Decision::Approve(id) = decision
+            && decided.get(id) == Some(&Stance::Approve)
+            && let Some(proposal) = open.iter().find(|proposal| proposal.id == id.as_str())
+        {
+            last_approved.insert(&proposal.chaincode, id);
+        }
+    }
+    decided.retain(|id, stance| {
+        *stance == Stance::Reject || last_approved.values().any(|last| *last == id)
+    });
+    decided
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_rival_definitions_only_the_last_approved_is_followed() {
+        let [second, third, other, closed] = ["asset 2", "asset 3", "notary 2", "asset 1"]
+            .map(|text| ProposalId::of(text.as_bytes()));
+        let open = [(&second, "asset"), (&third, "asset"), (&other, "notary")].map(|(id, name)| {
+            ProposalStatus {
+                id: id.to_string(),
+                chaincode: Some(name.to_owned()),
+                ..ProposalStatus::default()
+            }
+        });
+        let mut decisions =
+            [&other, &second, &third, &closed].map(|id| Decision::Approve(id.clone())).to_vec();
+        let expected = [(other.clone(), Stance::Approve), (third.clone(), Stance::Approve)];
+        assert_eq!(to_follow(&open, &decisions), BTreeMap::from(expected));
+
+        decisions.push(Decision::Reject(third.clone()));
+        let expected =
+            [(other, Stance::Approve), (second, Stance::Approve), (third, Stance::Reject)];
+        assert_eq!(to_follow(&open, &decisions), BTreeMap::from(expected));
     }
 }
