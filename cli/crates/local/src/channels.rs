@@ -264,7 +264,7 @@ impl Runner {
             }
             file.update(|stored| {
                 stored.manifest = record;
-                stored.refused = outcome.is_excluded();
+                stored.refused = outcome.is_refused();
             })?;
             return Ok(outcome);
         }

@@ -12,8 +12,8 @@ use weft_plan::Waiting;
 use weft_plan::facts::OrdererChannel;
 
 /// The message for a company that never got the block of its removal.
-pub const REFUSED: &str =
-    "the channel's orderers refuse this company, as after its leave or removal";
+pub const REFUSED: &str = "the channel's orderers refuse this company, as after its removal or their \
+                           restore from before its admission";
 /// What such a company does on a machine.
 pub const REFUSED_REMEDY: &str = "if it has left, `weft down` stops its nodes";
 
@@ -197,7 +197,7 @@ pub(super) fn channel_notes(
     let mut notes = Vec::new();
     if let Standing::Passing(waiting) | Standing::UpToOthers(waiting) = standing {
         notes.push(match waiting.reason {
-            NOT_A_MEMBER if outcome.is_excluded() => {
+            NOT_A_MEMBER if outcome.is_refused() => {
                 Waiting::new(NOT_A_MEMBER, format!("{REFUSED}; {REFUSED_REMEDY}"))
             }
             NEEDS_SIGNATURES => unsigned(waiting, matches!(standing, Standing::Passing(_))),

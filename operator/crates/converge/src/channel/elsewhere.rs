@@ -8,6 +8,7 @@ use weft_model::channel_config;
 use weft_model::sharing::Invitation;
 use weft_plan::Waiting;
 use weft_plan::consortium::review::is_known;
+use weft_plan::consortium::tolerance::{Refusal, refusal_of};
 use weft_protos::common::Block;
 use weft_types::ChannelId;
 use weft_types::seek::Position;
@@ -100,12 +101,28 @@ impl Run<'_> {
         let others = self.orderers().filter(|node| node.participation.is_none());
         let facts: Vec<_> = others.filter_map(|node| self.seen.orderers.get(&node.name)).collect();
         let is_served = facts.iter().any(|facts| facts.channels.is_some());
-        (!is_served && facts.iter().any(|facts| facts.forbids)).then(not_a_member)
+        if is_served || !facts.iter().any(|facts| facts.forbids) {
+            return None;
+        }
+        let desired = self.input.desired;
+        let Some(own) = desired.own_ordering(self.bundle()).filter(|_| self.has_own_config) else {
+            return Some(not_a_member());
+        };
+        match refusal_of(self.bundle(), &own.org.msp_id) {
+            Refusal::MayBeRemoved => Some(not_a_member()),
+            Refusal::Stalemate => Some(stalemate()),
+            Refusal::Outvoted => None,
+        }
     }
 }
 
 impl ChannelOutcome {
-    /// Whether the other owners' orderers refuse this one. Its own nodes then have an earlier config.
+    /// Whether the other owners' orderers refuse this one, and it cannot order without them.
+    pub fn is_refused(&self) -> bool {
+        self.is_excluded() || self.config == ConfigState::Waiting(stalemate())
+    }
+
+    /// Whether they may also have removed it. Its own nodes then have an earlier config.
     pub fn is_excluded(&self) -> bool {
         self.config == ConfigState::Waiting(not_a_member())
     }
@@ -125,6 +142,12 @@ pub(crate) fn config_orderers(access: &Access, bundle: &Bundle) -> Vec<NodeRef> 
 pub(super) fn not_a_member() -> Waiting {
     let message = "the channel's orderers refuse this owner: the members have not admitted it yet, \
                    or have removed it";
+    Waiting::new("NotAMember", message)
+}
+
+fn stalemate() -> Waiting {
+    let message = "the other owners' orderers refuse this owner, although they cannot have removed it \
+                   without its consenters; ask whether they were restored from before its admission";
     Waiting::new("NotAMember", message)
 }
 

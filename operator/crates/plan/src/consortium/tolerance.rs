@@ -31,6 +31,31 @@ pub fn of(bundle: &Bundle) -> Tolerance {
     Tolerance { sentence: votes.sentence(), warnings: votes.warnings() }
 }
 
+/// What it means that the other companies' orderers refuse an owner.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// They may have removed it, in a block that it never got.
+    MayBeRemoved,
+    /// They cannot have removed it without its consenters, but it cannot order without theirs.
+    Stalemate,
+    /// Its own consenters are a quorum.
+    Outvoted,
+}
+
+/// The meaning of a refusal, by the newest config that the owner of these orderers has.
+pub fn refusal_of(bundle: &Bundle, orderers: &MspId) -> Refusal {
+    let listed = seats::consenters(bundle);
+    let own = listed.iter().filter(|consenter| consenter.owner.as_ref() == Some(orderers));
+    let weight: u64 = own.map(|consenter| consenter.weight).sum();
+    // A consenter can vote for its own removal and still miss the block.
+    let is_leaving = seats::granted(bundle, orderers) == Some(0);
+    match Votes::of(bundle).filter(|votes| !is_leaving && votes.can_stop(weight)) {
+        None => Refusal::MayBeRemoved,
+        Some(votes) if weight < votes.quorum => Refusal::Stalemate,
+        Some(_) => Refusal::Outvoted,
+    }
+}
+
 /// The consenters of one company.
 struct Company {
     /// Its members, or else the organization of its orderers.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use prost::Message as _;
-use weft_config::edit;
+use weft_config::{Bundle, edit};
 use weft_model::channel_config::{self, shared};
 use weft_model::sharing::Decision;
 use weft_protos::common::ConfigUpdateEnvelope;
@@ -16,6 +16,7 @@ use crate::consortium::docket::{MAX_PROPOSALS, Proposal};
 use crate::consortium::lockout;
 use crate::consortium::record::PROPOSAL_LIFETIME;
 use crate::consortium::settings::Setting;
+use crate::consortium::tolerance::{Refusal, refusal_of};
 use crate::signatures::SignedUpdate;
 
 fn three() -> World {
@@ -254,6 +255,27 @@ fn a_claim_to_the_ca_and_the_address_of_a_consenter_does_not_remove_it() {
     let after = channel_config::consenters(&world.bundle);
     let gone: Vec<_> = before.iter().filter(|at| !after.contains(at)).collect();
     assert_eq!(gone, [world.owners[2].endpoint()]);
+}
+
+#[test]
+fn a_refusal_means_a_removal_only_if_the_others_could_have_ordered_one() {
+    let meaning = |world: &World, index: usize| {
+        refusal_of(&world.bundle, &world.owners[index].ordering.msp_id)
+    };
+    assert_eq!(meaning(&three(), 0), Refusal::MayBeRemoved);
+    let mut world = World::of(2, Engine::Raft);
+    assert_eq!(meaning(&world, 0), Refusal::Stalemate);
+    assert_eq!(meaning(&world, 2), Refusal::MayBeRemoved, "it runs no consenter");
+    let left = shared::remove(&world.bundle, world.owners[0].id()).unwrap();
+    let left = Bundle::new(world.bundle.channel_id().clone(), left).unwrap();
+    assert_eq!(refusal_of(&left, &world.owners[0].ordering.msp_id), Refusal::MayBeRemoved);
+
+    let second = orderer(&world.owners[0].ordering, "second.example");
+    world.owners[0].manifest.orderers.push(second);
+    world.permit(0, "seats/Orderer0MSP", "2");
+    world.agree();
+    assert_eq!(meaning(&world, 0), Refusal::Outvoted);
+    assert_eq!(meaning(&world, 1), Refusal::MayBeRemoved);
 }
 
 #[test]
