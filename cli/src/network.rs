@@ -69,6 +69,7 @@ pub struct UpArgs {
     dry_run: bool,
     /// Start orderers from a copy of their data although this member cannot be asked for later blocks.
     /// Transactions that only its nodes have are LOST. Repeat the flag for several members.
+    /// `unknown.CHANNEL` stands for members that the copy does not name.
     #[arg(long, value_name = "MSPID", conflicts_with = "dry_run")]
     accept_loss_at: Vec<String>,
     /// Do not say what to try next.

@@ -62,6 +62,7 @@ pub struct RestoreArgs {
     pub replace: Vec<String>,
     /// Go on although this member cannot be asked for later blocks. Transactions that only its nodes
     /// have are LOST. A restore that is under way continues, and does not begin again.
+    /// `unknown.CHANNEL` stands for members that the backup does not name.
     #[arg(long, value_name = "MSPID")]
     pub accept_loss_at: Vec<String>,
     /// Bring the whole network up in this namespace, which has to exist. It gets copies of the

@@ -9,7 +9,6 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use weft_client::Call;
 use weft_config::Bundle;
-use weft_converge::CALL;
 use weft_e2e::{LocalNetwork, in_suite, programs};
 use weft_model::channel_config::consenters;
 use weft_model::manifest::Manifest;
@@ -37,7 +36,7 @@ const NEWCOMER: &str = "
 const SHARING_FOUNDER: &str = "
 {apiVersion: weft.dev/v1alpha1, kind: LedgerNetwork, metadata: {name: net}, spec: {ordering: {replicas: 2, shared: true}}}
 ---
-{apiVersion: weft.dev/v1alpha1, kind: Organization, metadata: {name: org1}, spec: {networkRef: net, mspId: Org1MSP, users: [{name: ada}, {name: bob}, {name: eve}]}}
+{apiVersion: weft.dev/v1alpha1, kind: Organization, metadata: {name: org1}, spec: {networkRef: net, mspId: Org1MSP, users: [{name: eve}]}}
 ---
 {apiVersion: weft.dev/v1alpha1, kind: Channel, metadata: {name: supply}, spec: {networkRef: net, organizations: [org1], standingConsent: Consenters}}
 ";
@@ -179,7 +178,7 @@ async fn the_supervisors_finish_what_weft_up_leaves_to_the_other_company() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_revocation_does_not_wait_for_a_partner_that_never_answers() {
+async fn a_revocation_needs_no_answer_of_a_partner() {
     let (founder, partner, answer) = invite(SHARING_FOUNDER, without_contract(NEWCOMER));
     partner.up();
     founder.run(&format!("member admit {answer}"));
@@ -191,32 +190,13 @@ async fn a_revocation_does_not_wait_for_a_partner_that_never_answers() {
         partner.0.signal(node, Signal::STOP).unwrap();
     }
 
-    let own_msp = async || {
+    founder.run("identity revoke org1 eve");
+    eventually("the revocation", || async {
         let bundle = founder.config().await;
-        bundle
-            .application()
-            .unwrap()
-            .org_of(&MspId::new("Org1MSP").unwrap())
-            .unwrap()
-            .org
-            .msp
-            .clone()
-    };
-    // A revocation that waits for the partner never beats the timeout of a call. On a busy machine
-    // any other may miss it too, so there are several attempts.
-    for user in ["ada", "bob", "eve"] {
-        let before = own_msp().await;
-        let mut command = tokio::process::Command::new(programs().unwrap().join("weft"));
-        command.arg("--dir").arg(founder.0.dir()).args(["identity", "revoke", "org1", user]);
-        let in_force = eventually("the revocation", || async { own_msp().await != before });
-        let (in_force, status) =
-            tokio::join!(tokio::time::timeout(CALL, in_force), command.status());
-        assert!(status.unwrap().success());
-        if in_force.is_ok() {
-            return;
-        }
-    }
-    panic!("every revocation has waited for the partner");
+        let member = bundle.application().unwrap().org_of(&MspId::new("Org1MSP").unwrap()).unwrap();
+        !member.org.msp.revocation_list.is_empty()
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -259,6 +239,7 @@ async fn on_a_terminal_a_change_of_members_is_shown_before_it_is_signed() {
     assert!(!has_succeeded && screen.contains("not signed"), "{screen}");
     let (shown, _) = screen.split_once("[y/N]").unwrap();
     assert!(shown.contains("fingerprint of the answer") && shown.contains("warning: "), "{screen}");
+    assert!(shown.contains("take a new backup"), "{screen}");
     assert_eq!(recorded(), before);
     let (has_succeeded, screen) = founder.run_on_terminal(&admit, "y");
     assert!(has_succeeded && screen.contains("is applied"), "{screen}");

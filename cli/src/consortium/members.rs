@@ -166,6 +166,12 @@ async fn admit(
     if answer.newcomer.ordering.is_some() {
         description.warnings.extend(missing_consent(&view.channel));
     }
+    let organizations = view.bundle.organizations();
+    if organizations.iter().all(|org| view.channel.is_own(org.msp_id.as_str())) {
+        let warning = "take a new backup after this admission: an earlier one knows no other member, \
+                       and its restore would fork the channel";
+        description.warnings.push(warning.to_owned());
+    }
     let orderers = view.bundle.orderer_endpoints();
     let orderers: Vec<String> = orderers.iter().map(|(_, at)| at.to_string()).collect();
     description.warnings.extend(addresses::warning_about(&answer.newcomer, &orderers));
