@@ -9,8 +9,11 @@ use weft_board::{BoardParts, BoardService, Host, Suggestion};
 use weft_config::Bundle;
 use weft_config::statement::Statement;
 use weft_msp::SigningIdentity;
+use weft_plan::consortium::change::Change;
+use weft_plan::consortium::docket::Docket;
+use weft_plan::consortium::{consent, risks, words};
 use weft_protos::board::{self, Answer, Request, SignedStatement};
-use weft_protos::common::{ConfigUpdate, HeaderType};
+use weft_protos::common::HeaderType;
 use weft_protos::ext::decode_bounded;
 use weft_rpc::budget::Refusals;
 use weft_rpc::clock::now;
@@ -42,9 +45,19 @@ pub(crate) fn statement(data: &[u8]) {
     assert_eq!(*statement.author(), org.msp_id);
     assert_eq!(statement.body().channel, CHANNEL);
     for vote in &statement.body().votes {
-        if let Ok(update) = decode_bounded::<ConfigUpdate>("update", vote.update.clone()) {
-            let _ = config.preview(&update);
+        let _ = Change::of_update(&config, &vote.update);
+        for line in vote.definition.iter().flat_map(|found| words::of_definition(found, None)) {
+            assert!(!line.contains(char::is_control), "{line:?}");
         }
+    }
+    for proposal in Docket::read(&config, [&statement], NOW).into_open() {
+        let status = proposal.status(&config, NOW);
+        assert!(status.signed.is_empty(), "a signature that no member has made");
+        let warnings = risks::of_change(&config, proposal.change.after(), &[]);
+        for line in status.changes.iter().chain(&warnings) {
+            assert!(!line.contains(char::is_control), "{line:?}");
+        }
+        assert!(!consent::covers(&config, &proposal), "its author has no consenter");
     }
 }
 

@@ -5,11 +5,17 @@ use weft_coin::{
     Address, Amount, Coin, Encoding as _, Input, Key, Lock, OutPoint, Output, Payment, Scope,
     Signature, SignedPayment,
 };
+use weft_config::genesis::PolicyRule;
 use weft_crypto::{Suite, Timestamp, sha256};
 use weft_fuzzing::parts::join;
+use weft_plan::consortium::definitions::Definition;
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record, Store};
-use weft_protos::board::{Known, Request, SignedStatement, Source, Sources, Statement, Vote};
+use weft_protos::board::step::Action;
+use weft_protos::board::{
+    Change, Known, Request, SignedStatement, Source, Sources, Statement, Step, Vote,
+};
+use weft_protos::common::ConfigPolicy;
 use weft_testkit::board::body;
 use weft_testkit::clock::NOW;
 use weft_types::block;
@@ -60,8 +66,27 @@ fn backups() -> [Seed; 4] {
     ]
 }
 
+/// Votes for a new policy, for the removal of a member, and for a definition.
+fn votes() -> Vec<Vote> {
+    let proposal = Vote { stance: 1, update: "\n\x06supply".into(), ..Vote::default() };
+    let changing = |group: &str, name: &str, action: Action| {
+        let group = vec![group.to_owned()];
+        let step = Step { group, name: name.to_owned(), action: Some(action), ..Step::default() };
+        Vote { change: Some(Change { steps: vec![step] }), ..proposal.clone() }
+    };
+    let rule = PolicyRule::parse("OR('OrdererMSP.admin')").unwrap().to_policy();
+    let policy = ConfigPolicy { version: 0, policy: Some(rule), mod_policy: "Admins".to_owned() };
+    let definition =
+        Definition { name: "asset".to_owned(), version: "2".to_owned(), ..Definition::default() };
+    vec![
+        changing("Orderer", "WeftSeats.OrdererMSP", Action::Policy(policy)),
+        changing("Application", "Org2MSP", Action::RemoveGroup(true)),
+        Vote { definition: Some(definition), ..proposal.clone() },
+    ]
+}
+
 fn boards() -> [Seed; 4] {
-    let votes = vec![Vote { stance: 1, update: "\n\x06supply".into(), ..Vote::default() }];
+    let votes = votes();
     let own = Statement { author: "Org1MSP".to_owned(), votes, ..body("", 1, NOW) };
     let others = Statement { author: "Org2MSP".to_owned(), expires: 0, ..body("asset", 2, NOW) };
     let statement = others.encode_to_vec().into();
