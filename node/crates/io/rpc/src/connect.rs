@@ -3,6 +3,7 @@
 
 mod dial;
 mod error;
+mod inflow;
 mod resolve;
 
 use std::num::NonZeroUsize;
@@ -14,6 +15,7 @@ use lru::LruCache;
 use parking_lot::Mutex;
 use rustls_pki_types::{CertificateDer, ServerName};
 use tokio::sync::OnceCell;
+use tokio::time::Instant;
 use tonic::transport::{Channel, Uri};
 use tower::service_fn;
 use weft_base::address::HostPort;
@@ -22,16 +24,21 @@ use weft_settings::{AddressOverride, Limits};
 
 pub(crate) use dial::Dialer;
 pub use error::{ConnectError, explain};
+pub use inflow::Inflow;
 pub use resolve::resolve;
 
 use crate::coalesce::Coalesced;
 use crate::tls::{Alpn, ReloadingTls, RootSet, TlsError, TlsIdentity, TlsSession};
+use crate::window::{self, Window, bytes_in};
 use dial::{DialTls, Dialed, Io};
 
 /// Bytes that a server may send on one stream before this side reads them. Blocks are large and the
 /// number of outgoing connections small, so this is larger than a server's window.
 const STREAM_WINDOW: u32 = 2 * 1024 * 1024;
 const CONNECTION_WINDOW: u32 = 4 * 1024 * 1024;
+/// The window for blocks, for each millisecond that their connection took to open. That is three round
+/// trips, so the window fills a link of 1 Gbit/s.
+const WINDOW_BYTES_PER_DIAL_MS: usize = 42_000;
 /// A server writes each frame of a block with a system call of its own. The default is 16 KiB.
 const MAX_FRAME_BYTES: u32 = 60 * 1024;
 
@@ -209,16 +216,30 @@ impl Connector {
         let dialer = self.dialer(endpoint, Alpn::H2)?;
         let transport = self.transport(&dialer)?;
         let Dialed { io, served, session } = dialer.dial_shown().await?;
-        let (address, ended) = (dialer.address.clone(), dialer.ended());
-        let once = Arc::new(Mutex::new(Some(io)));
-        let connector = service_fn(move |_: Uri| {
-            let io = once.lock().take().map(for_http2).ok_or_else(|| ended.clone());
-            async move { io }
-        });
-        let channel = transport.connect_with_connector(connector).await;
-        let channel =
-            channel.map_err(|error| ConnectError::Http2 { address, source: Arc::new(error) })?;
+        let channel = channel_over(io, transport, &dialer).await?;
         Ok(Connection { channel, served, session })
+    }
+
+    /// A single connection for a stream of blocks, with a window that follows its distance.
+    ///
+    /// # Errors
+    /// [`ConnectError`] when the connection cannot be made.
+    pub async fn connect_for_blocks(
+        &self,
+        endpoint: &Endpoint,
+    ) -> Result<(Channel, Inflow), ConnectError> {
+        let dialer = self.dialer(endpoint, Alpn::H2)?;
+        let began = Instant::now();
+        let io = dialer.dial().await?;
+        let dial_time = began.elapsed();
+        let mut window = Window::new(&window::BUDGET, STREAM_WINDOW);
+        window.grow_to(&None, bytes_in(dial_time, WINDOW_BYTES_PER_DIAL_MS));
+        let transport = self
+            .transport(&dialer)?
+            .initial_stream_window_size(STREAM_WINDOW + window.growth())
+            .initial_connection_window_size(CONNECTION_WINDOW + window.growth());
+        let (io, inflow) = Inflow::of(io, dial_time, window);
+        Ok((channel_over(io, transport, &dialer).await?, inflow))
     }
 
     /// The server's present certificate, checked as for a call; the connection is then closed.
@@ -292,6 +313,23 @@ impl Connector {
         }
         Ok(transport)
     }
+}
+
+/// A channel that ends with this connection.
+async fn channel_over(
+    io: Box<dyn Io>,
+    transport: tonic::transport::Endpoint,
+    dialer: &Dialer,
+) -> Result<Channel, ConnectError> {
+    let address = dialer.address.clone();
+    let ended = dialer.ended();
+    let once = Arc::new(Mutex::new(Some(io)));
+    let connector = service_fn(move |_: Uri| {
+        let io = once.lock().take().map(for_http2).ok_or_else(|| ended.clone());
+        async move { io }
+    });
+    let channel = transport.connect_with_connector(connector).await;
+    channel.map_err(|error| ConnectError::Http2 { address, source: Arc::new(error) })
 }
 
 fn for_http2(io: Box<dyn Io>) -> TokioIo<Coalesced<Box<dyn Io>>> {

@@ -1,9 +1,8 @@
 //! Ends calls at their deadline with gRPC's code for it.
 //!
-//! A client states its timeout in the header `grpc-timeout` (gRPC over HTTP/2, Requests). `tonic`
-//! ends such a call with CANCELLED; clients, like Fabric's, wait for DEADLINE_EXCEEDED. Otherwise
-//! the code would depend on whose timer fires first. The deadline applies until the head of the
-//! response: an open stream continues.
+//! A client states its timeout in the header `grpc-timeout` (gRPC over HTTP/2, Requests). Clients,
+//! like Fabric's, expect DEADLINE_EXCEEDED whichever timer fires first. The deadline applies until
+//! the head of the response: an open stream continues.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -15,7 +14,7 @@ use tokio::time::{Instant, Sleep, sleep_until};
 use tonic::Status;
 use tower::{Layer, Service};
 
-/// The lead over `tonic`'s timeout, more than a step of the timer.
+/// The lead over the client's timeout, more than a step of the timer.
 const AHEAD: Duration = Duration::from_millis(2);
 /// Digits of a `grpc-timeout` at most.
 const MAX_DIGITS: usize = 8;

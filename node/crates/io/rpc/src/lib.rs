@@ -29,5 +29,6 @@ pub mod sample;
 pub mod server;
 mod shortcut;
 pub mod tls;
+mod window;
 
 pub use deadline::Deadline;

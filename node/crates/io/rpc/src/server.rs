@@ -5,37 +5,33 @@
 //! generated service has one more, which is smaller by default: pass `limits.max_message_bytes`
 //! to its `max_decoding_message_size` and `max_encoding_message_size`.
 
+mod connection;
+mod pings;
+mod stream;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::TryStreamExt as _;
 use http::Request;
-use tokio::sync::oneshot;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 use tonic::body::Body;
 use tonic::server::NamedService;
 use tonic::service::Routes;
-use tonic::transport::Server;
-use tower::Service;
-use tower::layer::util::{Identity, Stack};
+use tower::{Service, ServiceBuilder};
 use weft_settings::Limits;
 
 use crate::budget::{Budget, BudgetLayer, BudgetOptions, Refusals};
-use crate::coalesce::Coalesced;
 use crate::deadline::DeadlineLayer;
 use crate::listen::{Connections, ListenError, ListenOptions, Listener, Security};
 use crate::metrics::{GrpcMetrics, MetricsLayer};
 use crate::missing::MissingLayer;
 use crate::shortcut::{Answer, Shortcut};
 use crate::tls::Alpn;
-
-/// Bytes that a client may send on one stream before the server has read them. Larger than
-/// HTTP/2's 64 KiB for throughput over distance, small enough for many streams.
-const STREAM_WINDOW: u32 = 256 * 1024;
-/// The same for all streams of a connection.
-const CONNECTION_WINDOW: u32 = 1024 * 1024;
-/// Largest sum of a request's headers, bytes.
-const MAX_HEADER_LIST: u32 = 16 * 1024;
+use connection::Serving;
+use pings::Keepalive;
 
 /// The failure of a server.
 #[derive(Debug, thiserror::Error)]
@@ -87,10 +83,6 @@ pub struct GrpcServer {
     budget: Budget,
     shortcut: Option<Arc<Shortcut>>,
 }
-
-/// The layers of a server.
-type Layers =
-    Stack<MissingLayer, Stack<BudgetLayer, Stack<DeadlineLayer, Stack<MetricsLayer, Identity>>>>;
 
 impl GrpcServer {
     /// Binds `host:port` (port 0 picks a free one).
@@ -146,62 +138,48 @@ impl GrpcServer {
     /// should end themselves at shutdown, or they delay it by the whole timeout.
     ///
     /// # Errors
-    /// [`ServeError`] when the transport fails.
+    /// None at present: a failure ends only its connection.
     pub async fn serve(
         self,
         routes: Routes,
         shutdown: impl Future<Output = ()> + Send,
     ) -> Result<(), ServeError> {
-        let address = self.local_addr();
-        let connections = self.connections();
-        let (begun, draining) = oneshot::channel();
-        let deadline = self.options.shutdown_timeout;
+        let Self { listener, options, metrics, budget, shortcut } = self;
         let mut routes = routes.prepare();
-        let shortcut = self.shortcut.clone();
-        let services = tower::service_fn(move |request: Request<Body>| -> Answer {
-            match &shortcut {
-                Some(shortcut) if shortcut.takes(&request) => shortcut.call(request),
-                _ => Box::pin(routes.call(request)),
+        let service = ServiceBuilder::new()
+            .layer(MetricsLayer(metrics))
+            .layer(DeadlineLayer)
+            .layer(BudgetLayer(budget))
+            .layer(MissingLayer)
+            .service_fn(move |request: Request<Body>| -> Answer {
+                match &shortcut {
+                    Some(shortcut) if shortcut.takes(&request) => shortcut.call(request),
+                    _ => Box::pin(routes.call(request)),
+                }
+            });
+        let keepalive =
+            Keepalive { interval: options.keepalive_interval, timeout: options.keepalive_timeout };
+        let serving = Serving { service, max_streams: options.max_concurrent_streams, keepalive };
+        let connections = listener.connections();
+        let tasks = TaskTracker::new();
+        let stopping = CancellationToken::new();
+        let accepting = async {
+            // However this ends, the socket closes and the connections take no more calls.
+            let _stop = stopping.clone().drop_guard();
+            let mut incoming = listener.into_incoming();
+            while let Some(io) = incoming.next().await {
+                tasks.spawn(serving.clone().serve(io, stopping.child_token()));
             }
-        });
-        let server = self.builder().serve_with_incoming_shutdown(
-            services,
-            self.listener.into_incoming().map_ok(Coalesced::new),
-            async {
-                shutdown.await;
-                let _ = begun.send(());
-            },
-        );
-        let overdue = async {
-            // An error means that the server ended by itself.
-            if draining.await.is_ok() {
-                tokio::time::sleep(deadline).await;
-                connections.close_all();
-            }
-            std::future::pending::<()>().await;
         };
         tokio::select! {
-            result = server => result.map_err(|source| ServeError { address, source }),
-            () = overdue => Ok(()),
+            () = accepting => {}
+            () = shutdown => {}
         }
-    }
-
-    fn builder(&self) -> Server<Layers> {
-        let interval = self.options.keepalive_interval;
-        let streams = self.options.max_concurrent_streams;
-        Server::builder()
-            .max_concurrent_streams(streams)
-            // A client may give up all its calls at once. With the default, 20, the rest of the
-            // connection would end with them.
-            .http2_max_pending_accept_reset_streams(usize::try_from(streams).ok())
-            .initial_stream_window_size(STREAM_WINDOW)
-            .initial_connection_window_size(CONNECTION_WINDOW)
-            .http2_max_header_list_size(MAX_HEADER_LIST)
-            .http2_keepalive_interval(Some(interval).filter(|interval| !interval.is_zero()))
-            .http2_keepalive_timeout(Some(self.options.keepalive_timeout))
-            .layer(MetricsLayer(self.metrics.clone()))
-            .layer(DeadlineLayer)
-            .layer(BudgetLayer(self.budget.clone()))
-            .layer(MissingLayer)
+        tasks.close();
+        if timeout(options.shutdown_timeout, tasks.wait()).await.is_err() {
+            connections.close_all();
+            tasks.wait().await;
+        }
+        Ok(())
     }
 }

@@ -2,6 +2,7 @@
 //! bytes are sent.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
@@ -12,6 +13,7 @@ use weft_base::shares::Share;
 use weft_protos::methods::Requests;
 
 use super::framing::Framing;
+use super::intake::Intake;
 use super::method::Method;
 use super::refusals::reason;
 use super::{ALLOWANCE, Call, counted};
@@ -38,13 +40,20 @@ pub(super) struct CountedBody {
     /// The next deadline; `None` between the messages of a stream.
     timer: Option<(Pin<Box<Sleep>>, Awaited)>,
     failed: bool,
+    intake: Option<Arc<Intake>>,
 }
 
 impl CountedBody {
     pub(super) fn new(inner: tonic::body::Body, call: Call, method: Method) -> Self {
         let first = call.budget().options.first_message;
         let timer = Some((Box::pin(sleep(first)), Awaited::FirstMessage));
-        Self { inner, call, method, framing: Framing::default(), held: 0, timer, failed: false }
+        let framing = Framing::default();
+        Self { inner, call, method, framing, held: 0, timer, failed: false, intake: None }
+    }
+
+    /// Counts its bytes for its connection too.
+    pub(super) fn reporting_to(self, intake: Option<Arc<Intake>>) -> Self {
+        Self { intake, ..self }
     }
 
     /// Whether all bytes so far belong to complete messages.
@@ -89,6 +98,9 @@ impl CountedBody {
             self.timer = Some((Box::pin(sleep(limit)), Awaited::End));
         } else if self.framing.begun() > 0 && self.framing.unfinished() == 0 && !awaits_end {
             self.timer = None;
+        }
+        if let Some(intake) = &self.intake {
+            intake.count(self.call.holder(), data.len());
         }
         self.held += data.len();
         self.call.receive(self.held)

@@ -3,6 +3,7 @@
 use std::future::Future;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use http::{Request, Response};
@@ -12,6 +13,7 @@ use tower::{Layer, Service};
 use weft_protos::methods::Requests;
 
 use super::body::{CountedBody, HeldBody};
+use super::intake::Intake;
 use super::method::Method;
 use super::requests::SharedBody;
 use super::{Budget, Call};
@@ -59,8 +61,9 @@ where
         };
         let method = Method::of(request.uri().path(), &self.budget.0.options);
         let (mut parts, body) = request.into_parts();
+        let intake = parts.extensions.remove::<Arc<Intake>>();
         parts.extensions.insert(call.clone());
-        let body = CountedBody::new(body, call.clone(), method);
+        let body = CountedBody::new(body, call.clone(), method).reporting_to(intake);
         let body = match method.requests {
             Requests::One => Body::new(body),
             Requests::Many => {

@@ -13,12 +13,14 @@
 //! | early streams | from the deadline of a first message until that message begins | DEADLINE_EXCEEDED |
 //! | slots of a service | by the service, once the caller is authenticated | RESOURCE_EXHAUSTED |
 //!
-//! A message must begin and end in time: see [`BudgetOptions`]. HTTP/2 windows are not counted:
-//! bytes stay in them only while a call does not read, which unauthenticated calls always do. Those
-//! of organizations are bounded by their share of the connections.
+//! A message must begin and end in time: see [`BudgetOptions`]. The first HTTP/2 windows of a
+//! connection are not counted: bytes stay in them only while a call does not read, which
+//! unauthenticated calls always do, and organizations have a share of the connections. Windows grow
+//! beyond that only for members, within a budget of their own.
 
 mod body;
 mod framing;
+mod intake;
 mod layer;
 mod method;
 mod pools;
@@ -40,6 +42,7 @@ pub use crate::holder::Holder;
 use weft_base::memory::{PROCESS, Size};
 use weft_base::shares::{Exhausted, Share};
 
+pub(crate) use intake::Intake;
 pub use layer::BudgetLayer;
 pub(crate) use pools::Pools;
 pub use pools::{Quota, counted};
