@@ -10,6 +10,7 @@ use weft_engine::consenter_set::Change;
 use weft_engine::engine::{Action, Engine, Statement};
 use weft_engine::entry::Entry;
 use weft_engine::error::{EngineError, MessageError};
+use weft_engine::link::transfer_ms;
 use weft_engine::proposal::Proposal;
 use weft_engine::units::NodeId;
 
@@ -150,7 +151,7 @@ impl BftEngine {
         let digest = proposal.digest.clone();
         self.round.stage = Stage::Adopted(Arc::clone(&proposal), block);
         if self.leads() {
-            self.broadcast(&Message::PrePrepare { slot, proposal });
+            self.send_proposal(proposal, self.voters.others(self.node));
         }
         self.round.prepares.insert(self.node, digest.clone());
         self.broadcast(&Message::Prepare { slot, digest });
@@ -274,13 +275,26 @@ impl BftEngine {
         Some(Message::Commit { slot: self.slot(), digest, signature })
     }
 
-    /// Sends this leader's proposal again to those that have not adopted it.
+    /// Sends this leader's proposal again to those that have not adopted it. On a slow link, an early
+    /// copy would only delay the next block.
     pub(super) fn repeat_proposal(&mut self) {
-        let slot = self.slot();
         let Stage::Adopted(proposal, _) = &self.round.stage else { return };
-        let message = Message::PrePrepare { slot, proposal: Arc::clone(proposal) };
+        let now = self.clock.now();
         let mut missing = self.voters.others(self.node);
         missing.retain(|node| !self.round.prepares.contains_key(node));
-        missing.into_iter().for_each(|node| self.send(node, &message));
+        missing.retain(|node| self.round.in_transit.get(node).is_none_or(|until| *until <= now));
+        self.send_proposal(Arc::clone(proposal), missing);
+    }
+
+    fn send_proposal(&mut self, proposal: Arc<Proposal>, nodes: Vec<NodeId>) {
+        if nodes.is_empty() {
+            return;
+        }
+        let message = Message::PrePrepare { slot: self.slot(), proposal }.encode();
+        let arrival = self.clock.now().plus(transfer_ms(message.len()));
+        for to in nodes {
+            self.round.in_transit.insert(to, arrival);
+            self.actions.push(Action::Send { to, message: message.clone() });
+        }
     }
 }

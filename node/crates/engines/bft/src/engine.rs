@@ -9,6 +9,7 @@ use super::clock::{Alarm, Clock, Service};
 use super::message::{Message, Metadata, SignedReport, Slot};
 use super::options::Options;
 use super::promises::{Entrance, Promises};
+use super::protobuf;
 use super::reports::{Binding, Reports};
 use super::round::Round;
 use super::store::Store;
@@ -17,6 +18,7 @@ use weft_engine::block::{Applied, ConsenterSignature, Delivered, ProposedBlock};
 use weft_engine::consenter_set::{ConsenterSet, ConsenterSetError};
 use weft_engine::engine::{Action, Engine, Event, Properties, Role, Status};
 use weft_engine::error::{EngineError, MessageError};
+use weft_engine::link::Lane;
 use weft_engine::proposal::Decision;
 use weft_engine::units::{Index, Millis, NodeId};
 
@@ -444,7 +446,11 @@ impl Engine for BftEngine {
             self.ring(alarm);
         }
         let received = match event {
-            Event::Tick | Event::Unreachable { .. } => Ok(()),
+            Event::Tick => Ok(()),
+            Event::Unreachable { node } => {
+                self.round.in_transit.remove(&node);
+                Ok(())
+            }
             Event::Propose(entry) => self.propose(entry),
             Event::Message { from, message } => self
                 .receive_message(from, message)
@@ -483,6 +489,11 @@ impl Engine for BftEngine {
 
     fn limit_entries(&mut self, bytes: usize) {
         self.limit = bytes;
+    }
+
+    fn lane(&self, message: &Bytes) -> Lane {
+        // Fabric's orderers drop votes that arrive before the beginning of their view.
+        if self.is_smart() { Lane::Data } else { protobuf::lane(message) }
     }
 
     fn wakeup(&self) -> Option<Millis> {

@@ -9,6 +9,7 @@ use super::clock::Service;
 use super::engine::{BftEngine, Question};
 use super::message::{Message, Report, Slot};
 use weft_engine::engine::Action;
+use weft_engine::link::transfer_ms;
 use weft_engine::proposal::Decision;
 use weft_engine::units::{Index, NodeId};
 
@@ -93,6 +94,11 @@ impl BftEngine {
 
     /// Sends a decided block. Its signatures prove it, so the report that has it needs none.
     pub(super) fn help(&mut self, node: NodeId, last: Decision) {
+        // The node asks again while a large block travels.
+        if let Some(served) = self.served.get_mut(&(node, Service::Block)) {
+            let travel_ms = transfer_ms(last.proposal.payload.len());
+            *served = served.plus(travel_ms.min(self.options.view_change_timeout_ms / 2));
+        }
         let (next_view, sequence) = (self.promises.view, self.applied.index);
         let (in_flight, adopted) = (None, BTreeMap::new());
         let report = Report { next_view, last, sequence, in_flight, adopted };

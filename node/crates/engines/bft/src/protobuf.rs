@@ -4,6 +4,7 @@
 
 use bytes::Bytes;
 use prost::{Message as Protobuf, Oneof};
+use weft_engine::link::Lane;
 
 #[derive(Clone, PartialEq, Protobuf)]
 pub struct Message {
@@ -33,6 +34,16 @@ pub enum Content {
     StateTransferRequest(StateTransferRequest),
     #[prost(message, tag = "10")]
     StateTransferResponse(Position),
+}
+
+/// The lane of an encoded [`Message`], by the tag of its [`Content`]. Questions for the last block stay
+/// in order with the blocks.
+pub fn lane(mut message: &[u8]) -> Lane {
+    const VOTES_AND_HEARTBEATS: [u32; 5] = [2, 3, 4, 7, 8];
+    match prost::encoding::decode_key(&mut message) {
+        Ok((tag, _)) if VOTES_AND_HEARTBEATS.contains(&tag) => Lane::Control,
+        _ => Lane::Data,
+    }
 }
 
 #[derive(Clone, PartialEq, Protobuf)]

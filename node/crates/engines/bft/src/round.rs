@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::voters::Voters;
 use weft_engine::block::{ConsenterSignature, ProposedBlock};
 use weft_engine::proposal::Proposal;
-use weft_engine::units::NodeId;
+use weft_engine::units::{Millis, NodeId};
 
 /// One attempt to decide a block, on one node.
 #[derive(Debug, Default)]
@@ -17,6 +17,8 @@ pub struct Round {
     /// The block is decided and removes this node, which stays until the others have it: they may
     /// need its votes.
     pub leaving: bool,
+    /// Until when this leader's proposal may still be travelling to each node.
+    pub in_transit: BTreeMap<NodeId, Millis>,
     /// The digest that each node adopted, this one included.
     pub prepares: BTreeMap<NodeId, String>,
     /// The signature of each node, this one included.

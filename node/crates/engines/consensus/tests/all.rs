@@ -15,6 +15,7 @@ mod codec;
 mod conformance;
 mod consenter_changes;
 mod consenter_set;
+mod distance;
 mod failover;
 mod hostile;
 mod mutants;

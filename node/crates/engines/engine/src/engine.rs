@@ -66,6 +66,7 @@ use crate::block::{Applied, ConsenterSignature, Delivered, ProposedBlock};
 use crate::consenter_set::{ConsenterSet, ConsenterSetError};
 use crate::entry::Entry;
 use crate::error::EngineError;
+use crate::link::Lane;
 use crate::mining::{Mining, Puzzle};
 use crate::partition;
 use crate::proposal::{Decision, Proposal};
@@ -99,6 +100,12 @@ pub trait Engine: Send {
     /// than its options say. Engines that keep none ignore it.
     fn limit_log(&mut self, bytes: usize) {
         let _ = bytes;
+    }
+
+    /// The lane of a message that this engine has written.
+    fn lane(&self, message: &Bytes) -> Lane {
+        let _ = message;
+        Lane::Data
     }
 
     /// The latest time for the next [`Event::Tick`]; `None` if the engine needs no timer.

@@ -9,6 +9,7 @@
 //! | [`entry`] | the content of a block: a batch of envelopes, and its encoding |
 //! | [`consenter_set`] | the consenters with their ids, and the rules for changes |
 //! | [`units`] | node ids, log indices, times |
+//! | [`link`] | the lanes between consenters, and the time that large messages may take |
 //! | [`rng`] | random choices that a seed repeats |
 //! | [`leaderless`] | what engines share in which every consenter proposes |
 //! | [`partition`] | requests to a log that Kafka keeps, and its replies |
@@ -24,6 +25,7 @@ pub mod engine;
 pub mod entry;
 pub mod error;
 pub mod leaderless;
+pub mod link;
 pub mod mining;
 pub mod partition;
 pub mod proposal;
@@ -39,6 +41,7 @@ pub use engine::{
 };
 pub use entry::{Entry, EntryError, EntryKind, Hashes, LoggedBlock, ReadKind};
 pub use error::{EngineError, MessageError, Severity};
+pub use link::{Lane, transfer_ms};
 pub use mining::{Mining, Puzzle};
 pub use proposal::{Decision, Proposal};
 pub use units::{Index, Millis, NodeId};

@@ -7,11 +7,12 @@ use raft::{ProgressState, SnapshotStatus, StateRole};
 use super::elections::Lateness;
 use super::engine::RaftEngine;
 use super::store::Quarantine;
+use weft_engine::link::transfer_ms;
 use weft_engine::units::{Millis, NodeId};
 
 impl RaftEngine {
     pub(super) fn redraw_timeout(&mut self) {
-        self.timeout.redraw(&self.options, &mut self.raw.raft);
+        self.timeout.redraw(&self.options, &mut self.raw.raft, self.now);
     }
 
     pub(super) fn advance_time(&mut self, now: Millis) {
@@ -56,7 +57,8 @@ impl RaftEngine {
             return;
         }
         let may = self.quarantine == Quarantine::None && self.raw.raft.promotable();
-        if !early.is_due(self.now) || !may {
+        // A pre-vote can be repeated at no cost, but a candidate would void the votes on their way.
+        if !early.is_due(self.now) || !may || self.raw.raft.state == StateRole::Candidate {
             return;
         }
         self.flush_ready();
@@ -76,7 +78,9 @@ impl RaftEngine {
         let (committed, last) = (raft.raft_log.committed, raft.raft_log.last_index());
         let much = self.in_flight.bytes() > self.options.max_append_bytes;
         let late = self.lateness.record(self.now, committed, last, much);
-        if late >= self.options.lateness_limit_ms() {
+        let uncommitted = (committed + 1..=last).filter_map(|index| raft.store().entry(index));
+        let bytes = uncommitted.map(|entry| entry.data.len()).sum();
+        if late >= self.options.lateness_limit_ms().saturating_add(transfer_ms(bytes)) {
             let term = raft.term;
             self.raw.raft.become_follower(term, raft::INVALID_ID);
             self.redraw_timeout();

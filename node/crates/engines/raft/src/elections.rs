@@ -1,7 +1,7 @@
 //! When elections take place: timeouts with a random part, campaigns right after a start, and
 //! leaders that commit too late. Pure values; the engine applies them.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use raft::{Raft, StateRole};
@@ -28,11 +28,28 @@ pub(super) struct Timeout {
     /// The state for which it was drawn; `None` before the first draw.
     drawn_for: Option<State>,
     ticks: usize,
+    /// When this node began to campaign, until it knows a leader.
+    asked: Option<Millis>,
+    /// The milliseconds from then to each node's first answer.
+    round_trips: BTreeMap<NodeId, u64>,
 }
 
 impl Timeout {
     pub(super) fn new(seed: u64) -> Self {
-        Self { rng: Rng::new(seed), drawn_for: None, ticks: 0 }
+        Self {
+            rng: Rng::new(seed),
+            drawn_for: None,
+            ticks: 0,
+            asked: None,
+            round_trips: BTreeMap::new(),
+        }
+    }
+
+    /// Notes a node's answer to a pre-vote.
+    pub(super) fn on_pre_vote(&mut self, from: NodeId, now: Millis) {
+        if let Some(asked) = self.asked {
+            self.round_trips.entry(from).or_insert(now.since(asked));
+        }
     }
 
     /// The timeout in ticks of the `raft` crate.
@@ -46,7 +63,12 @@ impl Timeout {
     }
 
     /// Draws a timeout if the `raft` crate drew one, and sets it there.
-    pub(super) fn redraw(&mut self, options: &Options, raft: &mut Raft<Log>) {
+    pub(super) fn redraw(&mut self, options: &Options, raft: &mut Raft<Log>, now: Millis) {
+        if is_campaigning(raft.state) {
+            self.asked.get_or_insert(now);
+        } else if raft.leader_id != raft::INVALID_ID && self.asked.take().is_some() {
+            self.round_trips.clear();
+        }
         let (before, state) = (self.drawn_for, (raft.term, raft.state, raft.leader_id));
         let just_reset = raft.election_elapsed == 0;
         if before != Some(state) {
@@ -65,10 +87,16 @@ impl Timeout {
     }
 
     /// Repeats a vote that was split or unanswered before a whole timeout has passed: the node
-    /// already knows that there is no leader.
+    /// already knows that there is no leader. A new campaign voids the votes of the last one, so a
+    /// candidate also waits for their round trip. Its random part grows too: candidates that begin
+    /// within half a round trip of each other split the vote again.
     fn shorten_backoff(&mut self, options: &Options, raft: &mut Raft<Log>) {
         let timeout = options.fine_election_ticks() as u64;
-        let wait = self.rng.range(timeout / 6, timeout * 2 / 5) as usize;
+        let slowest =
+            self.round_trips.values().max().filter(|_| raft.state == StateRole::Candidate);
+        let round_trip = slowest.map_or(0, |ms| ms / options.fine_tick_ms());
+        let wait =
+            self.rng.range(timeout / 6 + round_trip, timeout * 2 / 5 + 2 * round_trip) as usize;
         raft.election_elapsed = self.ticks.saturating_sub(wait.max(1));
     }
 }

@@ -13,12 +13,14 @@ use super::guard::{self, Guard};
 use super::log::{Base, Log};
 use super::options::Options;
 use super::store::Quarantine;
+use super::transit::Transit;
 use super::voters::Voters;
 use weft_engine::block::Applied;
 use weft_engine::consenter_set::{Change, ConsenterSet, ConsenterSetError, Difference};
 use weft_engine::engine::{Action, Engine, Event, Progress, Properties, Role, Status};
 use weft_engine::entry::{Entry, ReadKind};
 use weft_engine::error::{EngineError, MessageError};
+use weft_engine::link::{Lane, SMALL_BYTES};
 use weft_engine::units::{Index, Millis, NodeId};
 
 /// More elections than can take place without any other node knowing.
@@ -71,6 +73,7 @@ pub struct RaftEngine {
     pub(super) timeout: Timeout,
     pub(super) early: Option<EarlyCampaign>,
     pub(super) lateness: Lateness,
+    pub(super) transit: Transit,
     pub(super) leaderless_since: Option<Millis>,
     pub(super) heard: BTreeMap<NodeId, Millis>,
     pub(super) snapshots_since: BTreeMap<NodeId, Millis>,
@@ -235,6 +238,15 @@ impl RaftEngine {
         let kind = MessageType::from_i32(message.msg_type).unwrap_or_default();
         if self.quarantine != Quarantine::None && !self.admit_to_quarantine(&message, kind) {
             return Ok(());
+        }
+        if self.transit.on_answer(&message, self.now, self.options.election_timeout_ms()) {
+            if let Some(progress) = self.raw.raft.mut_prs().get_mut(from) {
+                progress.recent_active = true;
+            }
+            return Ok(());
+        }
+        if kind == MessageType::MsgRequestPreVoteResponse {
+            self.timeout.on_pre_vote(from, self.now);
         }
         match kind {
             // Nothing is applied while blocks are fetched, so the log only grows. A leader that
@@ -421,6 +433,14 @@ impl Engine for RaftEngine {
 
     fn limit_entries(&mut self, bytes: usize) {
         self.options.max_entry_bytes = bytes;
+    }
+
+    fn lane(&self, message: &Bytes) -> Lane {
+        let small = guard::decode(message, SMALL_BYTES).ok();
+        match small.and_then(|message| MessageType::from_i32(message.msg_type)) {
+            Some(MessageType::MsgAppend | MessageType::MsgSnapshot) | None => Lane::Data,
+            Some(_) => Lane::Control,
+        }
     }
 
     fn wakeup(&self) -> Option<Millis> {

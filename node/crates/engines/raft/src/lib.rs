@@ -15,6 +15,7 @@
 //! | `engine` | events: what each does ([`RaftEngine`]) |
 //! | `membership` | changes of the voters: when they are proposed, counted and obeyed |
 //! | `clock` | time: ticks, and what is due without an event |
+//! | `transit` | large entries that are sent and not acknowledged |
 //! | `rest` | the heartbeats of a leader without work |
 //! | `ready` | actions: what follows from decisions, in order |
 //! | `trace` | the log lines of the `raft` crate |
@@ -64,6 +65,11 @@
 //! one message holds, throughput is the limit, and another leader would have no more of it; then
 //! the leader stays as long as anything is committed. The first consenter may campaign right after
 //! its start ([`Options::early_campaign_ms`]).
+//!
+//! **Distance.** Entries and snapshots have one [lane](weft_engine::Lane), and all other messages
+//! another. A heartbeat may overtake entries, as it commits only what its receiver has acknowledged.
+//! A candidate adds the round trip of its pre-vote to its wait, and a leader adds the
+//! [time of a slow link](weft_engine::transfer_ms) for its uncommitted entries.
 //!
 //! **Compaction.** When the log in memory exceeds `snapshot_interval_size`, or the memory that the
 //! orderer has for it, the older half of the applied entries is dropped. A node that needs dropped
@@ -144,6 +150,7 @@ mod ready;
 mod rest;
 mod start;
 mod trace;
+mod transit;
 mod voters;
 mod wire;
 

@@ -98,6 +98,7 @@ impl RaftEngine {
                 }
                 metadata.conf_state = Some(self.voters.to_conf_state());
             }
+            self.transit.on_send(&mut message, self.now);
             self.actions.push(Action::Send { to, message: message.encode_to_vec().into() });
         }
     }

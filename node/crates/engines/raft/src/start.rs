@@ -11,6 +11,7 @@ use super::log::{Base, Log};
 use super::options::Options;
 use super::store::{Persisted, Quarantine, RestoreError, Writer};
 use super::trace;
+use super::transit::Transit;
 use super::voters::{VoterChange, Voters};
 use weft_engine::block::Applied;
 use weft_engine::consenter_set::ConsenterSet;
@@ -112,6 +113,7 @@ impl RaftEngine {
             worked: now,
             beat: now,
             lateness: Lateness::default(),
+            transit: Transit::default(),
             leaderless_since: Some(now),
             heard: BTreeMap::new(),
             snapshots_since: BTreeMap::new(),

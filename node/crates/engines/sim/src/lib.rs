@@ -30,7 +30,7 @@ pub use blocks::{config_envelope, digest, random, read_kind};
 pub use chaos::{Bounds, Chaos, Failure, Report, explore, explore_within};
 pub use clock::HASH_MS;
 pub use invariants::Violation;
-pub use net::Network;
+pub use net::{Distance, Network};
 pub use witness::{Promise, Reader, no_promises};
 pub use world::{Counts, Sent, Trap, World, WorldOptions, one_vote};
 

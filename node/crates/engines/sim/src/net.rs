@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use weft_engine::link::Lane;
 use weft_engine::rng::Rng;
 
 /// Planned events by virtual time in milliseconds; those of one time in the order of their
@@ -79,6 +80,31 @@ impl Network {
     pub fn copies(&self, rng: &mut Rng) -> Vec<u64> {
         let copies = if rng.range(0, 1000) < self.repeated { 2 } else { 1 };
         (0..copies).map(|_| self.delay(rng)).collect()
+    }
+}
+
+/// Far links with a limited rate. Messages of one lane arrive in order, as on a connection.
+#[derive(Clone, Debug)]
+pub struct Distance {
+    round_trip_ms: u64,
+    bytes_per_ms: u64,
+    /// When each lane has sent its last byte, in microseconds.
+    busy_until: BTreeMap<(u64, u64, Lane), u64>,
+}
+
+impl Distance {
+    /// The same link between any two nodes, in each direction.
+    #[must_use]
+    pub fn new(round_trip_ms: u64, megabits_per_second: u64) -> Self {
+        assert!(megabits_per_second > 0, "a link carries something");
+        Self { round_trip_ms, bytes_per_ms: megabits_per_second * 125, busy_until: BTreeMap::new() }
+    }
+
+    /// Sends bytes from one node to another, and returns the milliseconds until they have arrived.
+    pub fn carry(&mut self, way: (u64, u64, Lane), bytes: usize, now: u64) -> u64 {
+        let busy_until = self.busy_until.entry(way).or_default();
+        *busy_until = (*busy_until).max(now * 1000) + bytes as u64 * 1000 / self.bytes_per_ms;
+        *busy_until / 1000 - now + self.round_trip_ms / 2
     }
 }
 

@@ -16,7 +16,7 @@ use super::brokers::Brokers;
 use super::clock::Clock;
 use super::disk::Disk;
 use super::invariants::{Violation, no_refusal};
-use super::net::{Calendar, Cuts, Network};
+use super::net::{Calendar, Cuts, Distance, Network};
 use super::record::Record;
 use super::witness::{Promise, Reader, Witness, no_promises};
 use super::{Make, identity};
@@ -176,6 +176,8 @@ pub struct World {
     pub options: WorldOptions,
     /// If it is there, every message is added to it.
     pub transcript: Option<Vec<Sent>>,
+    /// If it is there, it replaces the network's delays.
+    pub distance: Option<Distance>,
     /// The brokers, for engines that use them.
     pub brokers: Brokers,
     rng: Rng,
@@ -232,6 +234,7 @@ impl World {
             make,
             options,
             transcript: None,
+            distance: None,
             brokers: Brokers::default(),
             rng: Rng::new(seed),
             calendar: Calendar::default(),
@@ -501,11 +504,19 @@ impl World {
         let clog = self.clogs.get(&from).max(self.clogs.get(&to));
         let held = clog.map_or(0, |until| until.saturating_sub(self.now()));
         for delay in network.copies(&mut self.rng) {
+            let delay = self.carry(from, to, &message).unwrap_or(delay);
             let late = self.rng.range(0, 1000) < self.options.late;
             let delay = held + delay + if late { self.rng.range(0, LATE_MS) } else { 0 };
             self.last_arrival = self.last_arrival.max(self.now() + delay);
             self.at(delay, What::Arrive { from, to, message: message.clone() });
         }
+    }
+
+    /// The delay of a message over the distance, if there is one.
+    fn carry(&mut self, from: NodeId, to: NodeId, message: &Bytes) -> Option<u64> {
+        let distance = self.distance.as_mut()?;
+        let lane = self.nodes.get(&from)?.engine.as_ref()?.lane(message);
+        Some(distance.carry((from, to, lane), message.len(), self.calendar.now()))
     }
 
     fn promised(&mut self, node: NodeId, promise: Promise) {
