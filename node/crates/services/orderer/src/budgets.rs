@@ -36,7 +36,7 @@ const READS: Size = PROCESS.part(4).yielding();
 /// A block's size is known only afterwards. This is a usual one, as it is stored and decoded.
 const READ_BYTES: usize = 4 << 20;
 /// Smaller messages, such as heartbeats and votes, are limited by their number alone.
-pub(crate) const SMALL_MESSAGE_BYTES: usize = 16 << 10;
+pub(crate) const SMALL_MESSAGE_BYTES: usize = weft_engine::link::SMALL_BYTES;
 
 /// Whose envelopes share a part of the queues. So neither a busy organization nor a channel without a
 /// quorum stops another.

@@ -23,6 +23,8 @@ pub struct Context {
     pub tls: ReloadingTls,
     /// Connections to other orderers.
     pub pool: ChannelPool,
+    /// Further ones for votes and heartbeats: TCP sends the streams of a connection in one queue.
+    pub control_pool: ChannelPool,
     /// The orderers of later configs than the ledgers have.
     pub later: LaterOrderers,
     /// The memory that the channels share.

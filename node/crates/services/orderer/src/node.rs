@@ -123,12 +123,14 @@ impl Orderer {
         let grpc_metrics = GrpcMetrics::register(&parts.registry).map_err(StartError::Metrics)?;
         let settings = &parts.settings;
         let options = ConnectOptions::new(settings.cluster.dial_timeout, &settings.limits);
-        let connector = Connector::new(parts.tls.clone(), options);
+        let connector =
+            Connector::new(parts.tls.clone(), options).overriding(&settings.address_overrides);
         let budgets = Arc::new(Budgets::new(settings));
         budgets.register(&parts.registry).map_err(StartError::Metrics)?;
         let context = Arc::new(Context {
             budgets,
-            pool: ChannelPool::new(connector.overriding(&settings.address_overrides), CONNECTIONS),
+            pool: ChannelPool::new(connector.clone(), CONNECTIONS),
+            control_pool: ChannelPool::new(connector, CONNECTIONS),
             later: LaterOrderers::new(parts.tls.clone()),
             settings: settings.clone(),
             identity: parts.identity.clone(),

@@ -27,7 +27,7 @@ use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
 use weft_protos::orderer::deliver_response::Type;
 use weft_protos::orderer::seek_info::{SeekBehavior, SeekErrorResponse};
 use weft_rpc::clock::now;
-use weft_rpc::connect::{ConnectError, Endpoint};
+use weft_rpc::connect::{ConnectError, Endpoint, Inflow};
 use weft_types::block;
 use weft_types::seek::{Position, Seek};
 use weft_types::{BlockNumber, ChannelId, SignError};
@@ -60,8 +60,8 @@ pub enum PullError {
     Refused(#[source] RefusedBlock),
 }
 
-/// Time to ask the other orderers of a new channel for the next block.
-const PROBE: Duration = Duration::from_secs(1);
+/// Time to ask the other orderers of a new channel for the next block, which takes four round trips.
+const PROBE: Duration = Duration::from_secs(2);
 /// Blocks that may wait for the store.
 const AHEAD: usize = 8;
 
@@ -178,12 +178,12 @@ impl Work {
             true => SeekBehavior::BlockUntilReady,
             false => SeekBehavior::FailIfNotReady,
         };
-        let mut blocks = match self.open(source, behavior).await {
-            Ok(blocks) => blocks,
+        let (mut blocks, mut inflow) = match self.open(source, behavior).await {
+            Ok(opened) => opened,
             Err(error) => return Left::Failed(error),
         };
         while self.pull.wants_more() {
-            let block = self.receive(&mut blocks).await;
+            let block = self.receive(&mut blocks, &mut inflow).await;
             let pulled =
                 match block.and_then(|block| self.pull.take(block).map_err(PullError::Refused)) {
                     Ok(pulled) => pulled,
@@ -200,26 +200,38 @@ impl Work {
         &self,
         source: &Source,
         behavior: SeekBehavior,
-    ) -> Result<Streaming<DeliverResponse>, PullError> {
+    ) -> Result<(Streaming<DeliverResponse>, Inflow), PullError> {
         let stop = self.pull.until().map_or(u64::MAX, |until| until.saturating_sub(1));
         let (start, stop) = (Position::Block(self.pull.height()), Position::Block(stop));
         let mut seek = Seek::range(start, stop, behavior);
         seek.error_response = SeekErrorResponse::BestEffort;
-        let opening = open(&self.context, self.pull.channel(), source, seek);
+        let opening = async {
+            let endpoint = Endpoint::tls(source.address.clone());
+            let connected = self.context.pool.connector().connect_for_blocks(&endpoint).await;
+            let (transport, inflow) = connected.map_err(PullError::Connect)?;
+            Ok((request(&self.context, self.pull.channel(), transport, seek).await?, inflow))
+        };
         let limit = self.context.settings.cluster.replication.pull_timeout;
         timeout(limit, opening).await.map_err(|_| PullError::Stalled(limit))?
     }
 
     /// A followed chain may be idle for long. Another source is tried nevertheless, as this one may
     /// withhold blocks.
-    async fn receive(&self, blocks: &mut Streaming<DeliverResponse>) -> Result<Block, PullError> {
+    async fn receive(
+        &self,
+        blocks: &mut Streaming<DeliverResponse>,
+        inflow: &mut Inflow,
+    ) -> Result<Block, PullError> {
         let replication = &self.context.settings.cluster.replication;
         let limit = match self.pull.until() {
             Some(_) => replication.pull_timeout,
             None => replication.refresh_interval.max(replication.pull_timeout),
         };
-        let next = timeout(limit, blocks.message());
-        let next = next.await.map_err(|_| PullError::Stalled(limit))?;
+        let next = tokio::select! {
+            biased;
+            next = blocks.message() => next,
+            () = inflow.stalled(limit) => return Err(PullError::Stalled(limit)),
+        };
         block_of(next.map_err(|status| PullError::Call(Box::new(status)))?)
     }
 }
@@ -242,6 +254,15 @@ async fn open(
 ) -> Result<Streaming<DeliverResponse>, PullError> {
     let endpoint = Endpoint::tls(source.address.clone());
     let transport = context.pool.get(&endpoint).map_err(PullError::Connect)?;
+    request(context, channel, transport, seek).await
+}
+
+async fn request(
+    context: &Context,
+    channel: &ChannelId,
+    transport: Transport,
+    seek: Seek,
+) -> Result<Streaming<DeliverResponse>, PullError> {
     let nonce = nonce().map_err(PullError::Sign)?;
     let binding = context.tls.identity().map(|identity| identity.leaf_sha256());
     let binding = binding.map(|hash| Bytes::copy_from_slice(&hash)).unwrap_or_default();

@@ -70,6 +70,7 @@ static ORDERER: LazyLock<Orderer> = LazyLock::new(|| {
         identity: msp.identity().clone(),
         tls: no_tls(),
         pool: ChannelPool::new(connector(), 1),
+        control_pool: ChannelPool::new(connector(), 1),
         later: LaterOrderers::new(no_tls()),
         metrics: Metrics::register(&registry).expect("an empty registry"),
         runtime: PEER.handle.clone(),

@@ -10,7 +10,7 @@ use rayon::prelude::*;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 use tracing::{debug, error, warn};
-use weft_engine::{Millis, NodeId, Role};
+use weft_engine::{Lane, Millis, NodeId, Role};
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::carry;
 use weft_ordering::chain::{Answer, Check, Core, Effect, Input, Now, Submit, Ticket, View};
@@ -299,7 +299,7 @@ impl Actor {
 
     fn execute_elsewhere(&mut self, effect: Effect) -> Result<(), ChainError> {
         match effect {
-            Effect::Send { to, message } => self.send(to, message),
+            Effect::Send { to, lane, message } => self.send(to, lane, message),
             Effect::Forward { ticket, to, envelope, sequence } => {
                 self.forward(ticket, to, envelope, sequence);
             }
@@ -369,8 +369,8 @@ impl Actor {
         Ok((msgprocessor::encode(&configured.envelope), bundle.sequence()))
     }
 
-    fn send(&mut self, to: NodeId, message: Bytes) {
-        if !self.channel.cluster.load().links.send(to, message) {
+    fn send(&mut self, to: NodeId, lane: Lane, message: Bytes) {
+        if !self.channel.cluster.load().links.send(to, lane, message) {
             self.channel.context.metrics.messages_dropped.inc();
             self.answers.push_back(Input::Unreachable(to));
         }

@@ -9,11 +9,12 @@
 //! that for the outcome.
 
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
-use weft_engine::NodeId;
+use weft_engine::{NodeId, transfer_ms};
 use weft_ordering::chain::ChannelStatus;
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, Status};
@@ -63,8 +64,9 @@ impl Channel {
         };
         let (channel, status) = (Arc::downgrade(self), self.watch_status());
         let is_small = envelope.payload.len() <= SMALL_MESSAGE_BYTES;
+        let transfer = Duration::from_millis(transfer_ms(envelope.payload.len()));
         let forwarded = Forwarded { channel, status, envelope, room, sequence, config };
-        let limit = self.published.context.settings.cluster.rpc_timeout;
+        let limit = self.published.context.settings.cluster.rpc_timeout.saturating_add(transfer);
         let outcome = async move {
             let answered = timeout(limit, forwarded.follow(leader, answer)).await;
             answered.unwrap_or_else(|_| unavailable("the leader did not answer in time"))

@@ -42,7 +42,7 @@ pub(super) async fn exchange(
     first: Outgoing,
     queue: &mut mpsc::Receiver<Outgoing>,
 ) -> Result<(), Lost> {
-    let transport = target.options.pool.get(&target.endpoint);
+    let transport = target.pool.get(&target.endpoint);
     let transport = transport.map_err(|error| Lost::broken(error.to_string()))?;
     let max_message = target.options.max_message;
     let mut client = ClusterClient::new(transport)
@@ -61,7 +61,7 @@ pub(super) async fn exchange(
     // Answers may still arrive when there is nothing more to send.
     while open || !stream.waiting.is_empty() {
         let silent = target.options.silent.contains(target.id);
-        let limit = if silent { OPENING } else { target.options.rpc_timeout };
+        let limit = if silent { OPENING } else { target.patience() };
         let overdue = stream.waiting.front().map(|(since, _)| *since + limit);
         tokio::select! {
             next = queue.recv(), if open => match next {
@@ -132,6 +132,10 @@ impl Stream<'_> {
         let Some(Answer::SubmitRes(response)) = response.payload else { return };
         if let Some((_, waiter)) = self.waiting.pop_front() {
             let _ = waiter.send(response);
+        }
+        // The next envelope could not arrive before this one.
+        if let Some((since, _)) = self.waiting.front_mut() {
+            *since = Instant::now();
         }
     }
 

@@ -1,8 +1,8 @@
 //! Connections to the other consenters of a channel (Fabric: `orderer/common/cluster`).
 //!
-//! A node opens two streams to every other consenter when it first has a message for it: one for the
-//! engine's messages and one for envelopes that are forwarded to the leader, so that neither waits
-//! behind the other. Queues are bounded, and broken streams are opened again.
+//! A node opens up to three streams to every other consenter, each with its first message: one for
+//! each [`Lane`] of the engine, and one for envelopes that are forwarded to the leader, which shares
+//! the connection for data. Queues are bounded, and broken streams are opened again.
 //!
 //! | Module | Owns |
 //! | --- | --- |
@@ -16,6 +16,7 @@ mod target;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,11 +25,11 @@ use tokio::time::{Instant, sleep};
 use tracing::debug;
 use weft_base::Backoff;
 use weft_base::shares::Shares;
-use weft_engine::NodeId;
+use weft_engine::{Lane, NodeId};
 use weft_ordering::consenters::{ClusterView, Node};
 use weft_protos::orderer::{SubmitRequest, SubmitResponse};
 use weft_rpc::budget::counted;
-use weft_rpc::connect::{ClientIdentity, Endpoint, EndpointTls, Roots};
+use weft_rpc::connect::{ChannelPool, ClientIdentity, Endpoint, EndpointTls, Roots};
 use weft_rpc::tls::certificates_from_pem;
 use weft_types::ChannelId;
 
@@ -45,7 +46,8 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_
 struct Link {
     /// This node's id, and the other node.
     ends: (NodeId, Node),
-    messages: mpsc::Sender<Outgoing>,
+    data: mpsc::Sender<Outgoing>,
+    control: mpsc::Sender<Outgoing>,
     submits: mpsc::Sender<Outgoing>,
     channel: ChannelId,
     /// The large messages of all channels that wait for the other node.
@@ -53,13 +55,17 @@ struct Link {
 }
 
 impl Link {
-    fn send(&self, mut message: Bytes) -> bool {
+    fn send(&self, lane: Lane, mut message: Bytes) -> bool {
         if message.len() > SMALL_MESSAGE_BYTES {
             let bytes = self.unsent.fitted(message.len());
             let Ok(share) = self.unsent.try_take(&self.channel, bytes) else { return false };
             message = counted(message, share);
         }
-        self.messages.try_send(Outgoing::Message(message)).is_ok()
+        let queue = match lane {
+            Lane::Data => &self.data,
+            Lane::Control => &self.control,
+        };
+        queue.try_send(Outgoing::Message(message)).is_ok()
     }
 }
 
@@ -93,8 +99,8 @@ impl Links {
     }
 
     /// Queues a message of the engine; `false` if the node is unknown or its queue is full.
-    pub(crate) fn send(&self, to: NodeId, message: Bytes) -> bool {
-        self.links.get(&to).is_some_and(|link| link.send(message))
+    pub(crate) fn send(&self, to: NodeId, lane: Lane, message: Bytes) -> bool {
+        self.links.get(&to).is_some_and(|link| link.send(lane, message))
     }
 
     /// Queues an envelope for the leader; `None` if the node is unknown or its queue is full.
@@ -108,22 +114,26 @@ impl Links {
 
 fn open(channel: &ChannelId, id: NodeId, ends: (NodeId, Node), options: &LinkOptions) -> Link {
     let (own_id, node) = &ends;
-    let start = |buffer: usize| {
+    let start = |pool: &ChannelPool, buffer: usize| {
         let (sender, queue) = mpsc::channel(buffer.max(1));
         let target = Target {
             channel: channel.clone(),
             own_id: *own_id,
             id,
             endpoint: endpoint(node),
+            pool: pool.clone(),
+            recent_bytes: AtomicUsize::new(0),
             options: options.clone(),
         };
         let task = Task { target, signs: node.identity.is_some(), queue };
         options.runtime.spawn(task.run());
         sender
     };
-    let (messages, submits) = (start(options.send_buffer), start(SUBMIT_QUEUE));
+    let data = start(&options.pool, options.send_buffer);
+    let control = start(&options.control_pool, options.send_buffer);
+    let submits = start(&options.pool, SUBMIT_QUEUE);
     let unsent = options.budgets.outgoing(&node.endpoint.to_string());
-    Link { ends, messages, submits, channel: channel.clone(), unsent }
+    Link { ends, data, control, submits, channel: channel.clone(), unsent }
 }
 
 /// The node in the configuration: its address, and its pinned certificate.
@@ -185,7 +195,7 @@ impl Task {
                 let Target { channel, id: node, endpoint, .. } = target;
                 debug!(%channel, node, address = endpoint.address, error, "lost a stream");
                 if stale {
-                    target.options.pool.forget(endpoint);
+                    target.pool.forget(endpoint);
                 }
                 Ended::Broken(opened.elapsed())
             }

@@ -27,7 +27,7 @@ pub(super) async fn exchange(
     first: Outgoing,
     queue: &mut mpsc::Receiver<Outgoing>,
 ) -> Result<(), Lost> {
-    let connection = target.options.pool.connection(&target.endpoint).await;
+    let connection = target.pool.connection(&target.endpoint).await;
     let connection = connection.map_err(|error| Lost::broken(error.to_string()))?;
     let (sender, requests) = mpsc::channel(STREAM_BUFFER);
     target.hand_over(hello(target, &connection)?, &sender).await?;

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use parking_lot::RwLock;
-use prost::Message as _;
+use prost::Message;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
-use weft_engine::NodeId;
+use weft_engine::{NodeId, transfer_ms};
 use weft_msp::CurrentIdentity;
 use weft_protos::etcdraft::ClusterMetadata;
 use weft_protos::orderer::{SubmitRequest, SubmitResponse};
@@ -48,6 +49,7 @@ impl SilentNodes {
 #[derive(Clone)]
 pub(crate) struct LinkOptions {
     pub(super) pool: ChannelPool,
+    pub(super) control_pool: ChannelPool,
     pub(super) identity: CurrentIdentity,
     pub(super) budgets: Arc<Budgets>,
     pub(super) send_buffer: usize,
@@ -67,6 +69,7 @@ impl LinkOptions {
         let settings = &context.settings;
         Self {
             pool: context.pool.clone(),
+            control_pool: context.control_pool.clone(),
             identity: context.identity.clone(),
             budgets: Arc::clone(&context.budgets),
             send_buffer: settings.cluster.send_buffer,
@@ -118,13 +121,30 @@ pub(super) struct Target {
     pub own_id: NodeId,
     pub id: NodeId,
     pub endpoint: Endpoint,
+    /// The connections of this stream's lane.
+    pub pool: ChannelPool,
+    /// About the size of the largest request that the transport may still have.
+    pub recent_bytes: AtomicUsize,
     pub options: LinkOptions,
 }
 
 impl Target {
+    /// The time after which a stream without progress counts as stuck.
+    pub fn patience(&self) -> Duration {
+        let bytes = self.recent_bytes.load(Ordering::Relaxed);
+        self.options.rpc_timeout.saturating_add(Duration::from_millis(transfer_ms(bytes)))
+    }
+
     /// Hands a request to the transport.
-    pub async fn hand_over<T>(&self, request: T, stream: &mpsc::Sender<T>) -> Result<(), Lost> {
-        match timeout(self.options.rpc_timeout, stream.send(request)).await {
+    pub async fn hand_over<T: Message>(
+        &self,
+        request: T,
+        stream: &mpsc::Sender<T>,
+    ) -> Result<(), Lost> {
+        let earlier = self.recent_bytes.load(Ordering::Relaxed);
+        let faded = earlier - earlier / (4 * STREAM_BUFFER);
+        self.recent_bytes.store(faded.max(request.encoded_len()), Ordering::Relaxed);
+        match timeout(self.patience(), stream.send(request)).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) => Err(Lost::broken("the connection is closed".to_owned())),
             Err(_) => Err(Lost::stuck("the stream makes no progress")),

@@ -43,7 +43,10 @@ impl Core {
     pub(super) fn act(&mut self, action: Action) -> Result<(), ChainError> {
         match action {
             Action::Persist(persist) => self.persist(persist),
-            Action::Send { to, message } => self.effects.push(Effect::Send { to, message }),
+            Action::Send { to, message } => {
+                let lane = self.engine.as_ref().map(|running| running.engine.lane(&message));
+                self.effects.push(Effect::Send { to, lane: lane.unwrap_or_default(), message });
+            }
             Action::Partition(request) => self.effects.push(Effect::Partition(request)),
             Action::Deliver(delivered) => self.write(delivered)?,
             Action::Returned(entry) => self.custody.recall(entry.envelopes, self.now.at),

@@ -13,6 +13,9 @@ use crate::protocol::millis;
 
 /// Batches that wait for the engine. Further envelopes stay in the queue, where they count.
 const READY: usize = 2;
+/// The least time between two batches, for each proposal in flight. Near consenters commit sooner, so
+/// they get no smaller blocks. Far ones get a few blocks in a round trip, however long that is.
+const PIPELINE_STEP_MS: u64 = 20;
 
 /// A proposal for the engine.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -62,7 +65,7 @@ pub struct Batcher {
     deadline: Option<Millis>,
     last_cut: Option<Millis>,
     pace: Pace,
-    /// The earliest time to cut them by the pace, while nothing is in flight.
+    /// The earliest time to cut them by the pace, while the engine takes proposals.
     paced: Option<Millis>,
     ready: VecDeque<Proposal>,
     config_waits: bool,
@@ -134,15 +137,17 @@ impl Batcher {
         self.ready.extend(self.cutter.cut().map(Proposal::Normal));
     }
 
-    /// Cuts a batch at the deadline, or while nothing is in flight.
-    pub fn cut_if_due(&mut self, now: Millis, in_flight: usize) {
+    /// Cuts a batch at the deadline, or by the pace. `in_flight` counts the engine's proposals, and is
+    /// `None` if the next one has to wait for them.
+    pub fn cut_if_due(&mut self, now: Millis, in_flight: Option<usize>) {
         self.paced = None;
         if self.cutter.is_empty() {
             return;
         }
-        let idle = self.cut_when_idle && in_flight == 0 && self.ready.is_empty();
+        let idle = self.cut_when_idle && in_flight.is_some() && self.ready.is_empty();
+        let pause = self.pace.get().max(PIPELINE_STEP_MS * in_flight.unwrap_or(0) as u64);
         let earliest =
-            self.last_cut.map(|last| last.plus(self.pace.get())).filter(|earliest| *earliest > now);
+            self.last_cut.map(|last| last.plus(pause)).filter(|earliest| *earliest > now);
         let due = self.deadline.is_some_and(|deadline| deadline <= now);
         if due || (idle && earliest.is_none()) {
             self.last_cut = Some(now);
@@ -230,7 +235,7 @@ mod tests {
     fn an_envelope_alone_is_cut_at_once() {
         let (mut batcher, now) = (batcher(true), Millis(7));
         batcher.add("a".into(), now);
-        batcher.cut_if_due(now, 0);
+        batcher.cut_if_due(now, Some(0));
         assert_eq!(normal(&mut batcher), Some(1));
         assert_eq!(batcher.deadline(), None);
     }
@@ -239,10 +244,10 @@ mod tests {
     fn there_is_no_pause_behind_a_block_of_one() {
         let (mut batcher, now) = (batcher(true), Millis(7));
         batcher.add("a".into(), now);
-        batcher.cut_if_due(now, 0);
+        batcher.cut_if_due(now, Some(0));
         assert_eq!(normal(&mut batcher), Some(1));
         batcher.add("b".into(), now);
-        batcher.cut_if_due(now, 0);
+        batcher.cut_if_due(now, Some(0));
         assert_eq!(normal(&mut batcher), Some(1));
     }
 
@@ -253,30 +258,44 @@ mod tests {
         for _ in 0..3 {
             batcher.add("a".into(), now);
         }
-        batcher.cut_if_due(now, 0);
+        batcher.cut_if_due(now, Some(0));
         assert_eq!(normal(&mut batcher), Some(3));
         batcher.add("b".into(), now);
-        batcher.cut_if_due(now, 0);
+        batcher.cut_if_due(now, Some(0));
         assert_eq!(batcher.deadline(), Some(now.plus(7)));
         for _ in 0..99 {
             batcher.add("b".into(), now);
         }
         let later = now.plus(25);
-        batcher.cut_if_due(later, 0);
+        batcher.cut_if_due(later, Some(0));
         assert_eq!(normal(&mut batcher), Some(100));
         batcher.add("c".into(), later);
-        batcher.cut_if_due(later, 0);
+        batcher.cut_if_due(later, Some(0));
         assert_eq!(batcher.deadline(), Some(later.plus(25)));
     }
 
     #[test]
-    fn while_something_is_in_flight_the_timeout_is_the_ceiling() {
+    fn a_batch_does_not_wait_for_the_round_trip_of_another() {
+        let mut batcher = batcher(true);
+        let mut cuts = Vec::new();
+        for now in (0..150).map(Millis) {
+            if batcher.is_empty() {
+                batcher.add("a".into(), now);
+            }
+            batcher.cut_if_due(now, Some(cuts.len()));
+            cuts.extend(batcher.next().map(|_| now.0));
+        }
+        assert_eq!(cuts, [0, 20, 60, 120]);
+    }
+
+    #[test]
+    fn while_the_engine_is_full_the_timeout_is_the_ceiling() {
         let (mut batcher, now) = (batcher(true), Millis(7));
         batcher.add("a".into(), now);
-        batcher.cut_if_due(now, 1);
+        batcher.cut_if_due(now, None);
         assert_eq!(normal(&mut batcher), None);
         assert_eq!(batcher.deadline(), Some(now.plus(1000)));
-        batcher.cut_if_due(now.plus(1000), 1);
+        batcher.cut_if_due(now.plus(1000), None);
         assert_eq!(normal(&mut batcher), Some(1));
     }
 
@@ -284,9 +303,9 @@ mod tests {
     fn without_cutting_when_idle_the_timeout_decides() {
         let (mut batcher, now) = (batcher(false), Millis(7));
         batcher.add("a".into(), now);
-        batcher.cut_if_due(now, 0);
+        batcher.cut_if_due(now, Some(0));
         assert_eq!(normal(&mut batcher), None);
-        batcher.cut_if_due(now.plus(1000), 0);
+        batcher.cut_if_due(now.plus(1000), Some(0));
         assert_eq!(normal(&mut batcher), Some(1));
     }
 

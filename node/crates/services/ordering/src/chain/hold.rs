@@ -115,6 +115,9 @@ impl Core {
     /// Ends the wait of envelopes: a block has them, or the engine refused them for good.
     pub(super) fn settle_held(&mut self, envelopes: &[Bytes], ordered: bool) {
         let (Some(pool), suite) = (&mut self.pool, self.published.suite()) else { return };
+        if ordered {
+            pool.excuse(envelopes.iter().map(Bytes::len).sum(), self.now.at);
+        }
         for parsed in envelopes.iter().filter_map(|raw| msgprocessor::parse(raw).ok()) {
             let id = RequestId::of(suite, &parsed);
             if ordered { pool.ordered(id) } else { pool.remove(&id) }

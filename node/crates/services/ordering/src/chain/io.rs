@@ -6,7 +6,7 @@ use bytes::Bytes;
 use weft_config::Bundle;
 use weft_config::evidence::Equivocation;
 use weft_engine::partition::{Reply, Request};
-use weft_engine::{ConsenterSignature, Millis, NodeId, Persist, Puzzle, Statement};
+use weft_engine::{ConsenterSignature, Lane, Millis, NodeId, Persist, Puzzle, Statement};
 use weft_ledger::kv::Durability;
 use weft_protos::common::Block;
 use weft_types::{BlockNumber, Timestamp};
@@ -132,7 +132,7 @@ pub enum Effect {
     /// Publish the configuration that is in force from here on.
     Adopt(Arc<Bundle>),
     /// Send to another consenter; [`Input::Unreachable`] if that fails.
-    Send { to: NodeId, message: Bytes },
+    Send { to: NodeId, lane: Lane, message: Bytes },
     /// Use the partition that the configuration names.
     Partition(Request),
     /// Forward an accepted envelope to the leader. A leader that may lie gives no answer that counts.

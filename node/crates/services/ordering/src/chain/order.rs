@@ -239,7 +239,10 @@ impl Core {
 
     pub(super) fn cut_and_propose(&mut self) -> Result<(), ChainError> {
         let Some(running) = self.engine.as_ref().filter(|_| self.leading) else { return Ok(()) };
-        let in_flight = running.engine.status().in_flight;
+        let status = running.engine.status();
+        // Where every consenter proposes, the engine forms the blocks at its own pace.
+        let pipelines = status.accepts_proposals && !self.is_leaderless();
+        let in_flight = Some(status.in_flight).filter(|count| *count == 0 || pipelines);
         match self.stopping {
             Some(_) => self.batcher.cut_now(self.now.at),
             None => self.batcher.cut_if_due(self.now.at, in_flight),

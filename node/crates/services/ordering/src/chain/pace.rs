@@ -1,4 +1,4 @@
-//! The time between two blocks that are cut because nothing is in flight. Pure.
+//! The time between two blocks that are cut before they are full. Pure.
 //!
 //! Every block costs every node signatures, syncs and wake-ups: as much as three transactions. So a
 //! single envelope is cut at once, and blocks grow with the load, of which there are two signs.

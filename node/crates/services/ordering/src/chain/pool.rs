@@ -4,6 +4,9 @@
 //! Clients send to every consenter, so an honest leader has an envelope as soon as the others. If no
 //! block has it in time, the leader gets it from each of them, then comes under suspicion, and in the
 //! end the envelope is dropped. The time starts again with every view.
+//!
+//! A leader that works off a backlog over a slow link holds nothing back. So the time that its blocks
+//! may have travelled does not count, up to the time for the bytes that were here before an envelope.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::ops::Range;
@@ -11,7 +14,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use prost::Message as _;
 use weft_crypto::{Digest, Suite};
-use weft_engine::Millis;
+use weft_engine::{Millis, transfer_ms};
 use weft_protos::common::{ConfigEnvelope, HeaderType};
 use weft_protos::ext::decode;
 use weft_types::{ParsedEnvelope, TxId};
@@ -48,6 +51,8 @@ struct Held {
     id: RequestId,
     submit: Submit,
     since: Millis,
+    /// When the envelopes up to this one have crossed the slowest link. It grows with the place.
+    backlog_end: Millis,
 }
 
 /// What the time demands.
@@ -67,6 +72,10 @@ pub(super) struct Pool {
     options: PoolOptions,
     held: BTreeMap<Place, Held>,
     places: HashMap<RequestId, Place>,
+    /// The bytes of the held envelopes.
+    bytes: usize,
+    /// The time up to which the leader's blocks account for the wait.
+    excused: Millis,
     /// The next place, and the first places that were not yet put into a batch, forwarded, and used
     /// against the leader.
     next: Place,
@@ -83,6 +92,8 @@ impl Pool {
             options,
             held: BTreeMap::new(),
             places: HashMap::new(),
+            bytes: 0,
+            excused: Millis(0),
             next: 0,
             batched: 0,
             forwarded: 0,
@@ -110,7 +121,10 @@ impl Pool {
             return;
         }
         self.places.insert(id, self.next);
-        self.held.insert(self.next, Held { id, submit, since: now });
+        self.bytes += submit.envelope.len();
+        let before = self.held.last_key_value().map_or(now, |(_, held)| held.backlog_end);
+        let backlog_end = now.plus(transfer_ms(self.bytes)).max(before);
+        self.held.insert(self.next, Held { id, submit, since: now, backlog_end });
         self.next += 1;
     }
 
@@ -139,9 +153,20 @@ impl Pool {
 
     /// Removes an envelope.
     pub fn remove(&mut self, id: &RequestId) {
-        if let Some(place) = self.places.remove(id) {
-            self.held.remove(&place);
+        if let Some(held) = self.places.remove(id).and_then(|place| self.held.remove(&place)) {
+            self.bytes -= held.submit.envelope.len();
         }
+    }
+
+    /// Notes that the leader has had a block of this many bytes decided.
+    pub fn excuse(&mut self, bytes: usize, now: Millis) {
+        let oldest = self.held.first_key_value().map_or(now, |(_, held)| held.since);
+        self.excused = self.excused.max(oldest).plus(transfer_ms(bytes)).min(now);
+    }
+
+    /// The time from which an envelope's wait counts against the leader.
+    fn counts_from(&self, held: &Held) -> Millis {
+        held.since.max(self.excused.min(held.backlog_end))
     }
 
     /// Removes an envelope that a block has, and later copies of it.
@@ -160,6 +185,7 @@ impl Pool {
     /// Removes all envelopes.
     pub fn take_all(&mut self) -> Vec<Submit> {
         self.places.clear();
+        self.bytes = 0;
         std::mem::take(&mut self.held).into_values().map(|held| held.submit).collect()
     }
 
@@ -185,6 +211,7 @@ impl Pool {
         let dropped = std::mem::replace(&mut self.held, kept);
         for held in dropped.values() {
             self.places.remove(&held.id);
+            self.bytes -= held.submit.envelope.len();
         }
         Due { forward, suspect, dropped: dropped.len() }
     }
@@ -193,7 +220,8 @@ impl Pool {
     /// younger still.
     fn first_younger(&self, from: Place, age: u64, now: Millis) -> Place {
         let mut rest = self.held.range(from..);
-        rest.find(|(_, held)| held.since.plus(age) > now).map_or(self.next, |(place, _)| *place)
+        rest.find(|(_, held)| self.counts_from(held).plus(age) > now)
+            .map_or(self.next, |(place, _)| *place)
     }
 
     /// The latest time for the next [`Self::due`].
@@ -201,7 +229,10 @@ impl Pool {
         let PoolOptions { forward_ms, suspect_ms, drop_ms, .. } = self.options;
         let stages = [(self.forwarded, forward_ms), (self.suspected, suspect_ms), (0, drop_ms)];
         let first = |(from, age)| {
-            self.held.range(from..).next().map(|(_, held): (_, &Held)| held.since.plus(age))
+            self.held
+                .range(from..)
+                .next()
+                .map(|(_, held): (_, &Held)| self.counts_from(held).plus(age))
         };
         stages.into_iter().filter_map(first).min()
     }
@@ -285,6 +316,34 @@ mod tests {
         assert_eq!(pool.due(NOW.plus(105)), Due { dropped: 1, ..Due::default() });
         assert!(pool.is_empty() && pool.places.is_empty());
         assert_eq!(pool.wakeup(), None);
+    }
+
+    /// The second in which a leader is suspected that orders `per_second` bytes but never the last of
+    /// 10 MB of envelopes.
+    fn suspected_after(per_second: usize) -> Option<u64> {
+        let options =
+            PoolOptions { capacity: 100, forward_ms: 2_000, suspect_ms: 12_000, drop_ms: 180_000 };
+        let mut pool = Pool::new(options);
+        let envelope = Bytes::from(vec![0; 500_000]);
+        for number in 1..=20 {
+            let submit =
+                Submit { envelope: envelope.clone(), config: false, sequence: 3, reply: None };
+            pool.add(id(&number.to_string()), submit, NOW);
+        }
+        (1..100).find(|second| {
+            let now = NOW.plus(second * 1000);
+            pool.excuse(per_second, now);
+            if *second < 20 && per_second >= envelope.len() {
+                pool.ordered(id(&second.to_string()));
+            }
+            pool.due(now).suspect.is_some()
+        })
+    }
+
+    #[test]
+    fn a_backlog_excuses_a_leader_only_while_it_orders_and_not_for_ever() {
+        assert_eq!(suspected_after(1_000), Some(12));
+        assert_eq!(suspected_after(500_000), Some(40 + 12));
     }
 
     #[test]

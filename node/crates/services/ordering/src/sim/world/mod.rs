@@ -379,7 +379,7 @@ impl World {
         let life = self.host(host).life;
         let Some(running) = &mut self.hosts[host as usize].running else { return };
         match effect {
-            Effect::Send { to, message } => self.send(host, to, message),
+            Effect::Send { to, message, .. } => self.send(host, to, message),
             Effect::Partition(request) => self.ask_brokers(host, request),
             Effect::Forward { ticket, to, envelope, sequence } => {
                 self.counts.forwards += 1;
