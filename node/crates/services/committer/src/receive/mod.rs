@@ -41,4 +41,4 @@ pub use orderers::Orderers;
 pub(crate) use receiver::{BlockReceiver, ReceiverParts};
 pub use routed::Routed;
 pub use shared::SharedConnections;
-pub use source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
+pub use source::{BlockSource, BlockStream, Blocks, Followed, ServerEndpoint, SourceError};

@@ -19,7 +19,7 @@ use weft_protos::codec::BoundedCodec;
 use weft_protos::common::{Block, Envelope, Status};
 use weft_protos::orderer::{DeliverResponse, deliver_response};
 use weft_rpc::clock;
-use weft_rpc::connect::{Connector, Endpoint};
+use weft_rpc::connect::{Connector, Endpoint, Inflow};
 use weft_rpc::tls::ReloadingTls;
 use weft_types::seek::Seek;
 use weft_types::{ChannelId, SignError};
@@ -125,8 +125,8 @@ impl Orderers {
         let certificate = shown.unwrap_or_default();
         let is_shared = seek == Seek::headers();
         let ends = Ends { server: server.clone(), certificate: certificate.clone() };
-        let transport = match is_shared {
-            true => self.share(ends).await?,
+        let (transport, inflow) = match is_shared {
+            true => (self.share(ends).await?, Inflow::default()),
             false => self.connect(server).await?,
         };
         let request = self.request(channel, seek, certificate)?;
@@ -145,22 +145,30 @@ impl Orderers {
             let next = blocks.recv().await?;
             Some((next, (blocks, reader)))
         });
-        Ok(blocks.boxed())
+        Ok(BlockStream { blocks: blocks.boxed(), inflow })
     }
 
-    async fn connect(&self, server: &ServerEndpoint) -> Result<Arc<Transport>, SourceError> {
+    fn endpoint(&self, server: &ServerEndpoint) -> Endpoint {
         // A peer that is behind has a config from before the orderers' roots were rolled over.
         let roots = [server.roots.clone(), self.connector.tls().roots_of_files()].concat();
-        let endpoint = Endpoint::with_roots(&server.address, roots);
-        let transport = self.connector.connect(&endpoint).await;
-        transport.map(Arc::new).map_err(|error| SourceError::Connect(error.into()))
+        Endpoint::with_roots(&server.address, roots)
+    }
+
+    async fn connect(
+        &self,
+        server: &ServerEndpoint,
+    ) -> Result<(Arc<Transport>, Inflow), SourceError> {
+        let connected = self.connector.connect_for_blocks(&self.endpoint(server)).await;
+        let (transport, inflow) = connected.map_err(|error| SourceError::Connect(error.into()))?;
+        Ok((Arc::new(transport), inflow))
     }
 
     async fn share(&self, ends: Ends) -> Result<Arc<Transport>, SourceError> {
         if let Some(transport) = self.shared.find(&ends, Instant::now()) {
             return Ok(transport);
         }
-        let transport = self.connect(&ends.server).await?;
+        let transport = self.connector.connect(&self.endpoint(&ends.server)).await;
+        let transport = Arc::new(transport.map_err(|error| SourceError::Connect(error.into()))?);
         self.shared.add(ends, &transport, Instant::now());
         Ok(transport)
     }

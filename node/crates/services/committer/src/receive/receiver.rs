@@ -13,6 +13,7 @@ use weft_base::memory::PROCESS;
 use weft_base::shares::{Share, Shares};
 use weft_base::{Backoff, report};
 use weft_protos::common::Block;
+use weft_rpc::connect::Inflow;
 use weft_types::ChannelId;
 use weft_types::seek::{Position, Seek};
 use weft_validation::{BlockRefused, ConfigVerdict, Progress, VerifiedBlock};
@@ -267,14 +268,14 @@ impl BlockReceiver {
         tokio::select! {
             biased;
             () = rerouted(followed) => Err(Leave::Rerouted),
-            block = stream.next() => {
+            block = stream.blocks.next() => {
                 block.unwrap_or(Err(SourceError::Ended)).map_err(Leave::Source)
             }
-            leave = self.watch_for_stall(endpoint) => Err(leave),
+            leave = self.watch_for_stall(endpoint, &mut stream.inflow) => Err(leave),
         }
     }
 
-    async fn watch_for_stall(&mut self, endpoint: &ServerEndpoint) -> Leave {
+    async fn watch_for_stall(&mut self, endpoint: &ServerEndpoint, inflow: &mut Inflow) -> Leave {
         if self.settings.stall_timeout.is_zero() {
             return pending().await;
         }
@@ -289,11 +290,11 @@ impl BlockReceiver {
             self.settings.min_backoff,
         );
         let ahead = ahead.await;
-        sleep(limit.saturating_sub(IDLE)).await;
+        inflow.stalled(limit.saturating_sub(IDLE)).await;
         Leave::Stalled { stalled: since.elapsed(), ahead }
     }
 
-    /// The time for which an endpoint may be behind others. A large block takes long from all of them, so
+    /// The time for which an endpoint may be behind others. All of them may be slow, so
     /// every stall gives the next endpoint more time.
     fn patience(&self) -> Duration {
         let limit = self.settings.stall_timeout;

@@ -13,7 +13,7 @@ use weft_types::seek::{Position, Seek};
 use weft_types::{ChannelId, block};
 
 use super::orderers::{Orderers, Service};
-use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
+use super::source::{BlockSource, BlockStream, Blocks, Followed, ServerEndpoint, SourceError};
 
 /// For each channel, the peer that it follows, or else the orderers.
 pub struct Routed {
@@ -84,7 +84,7 @@ impl Routed {
         config: &Bundle,
         peers: Vec<ServerEndpoint>,
         seek: Seek,
-    ) -> Vec<(String, BlockStream)> {
+    ) -> Vec<(String, Blocks)> {
         let orderers = ServerEndpoint::orderers(config).into_iter();
         let orderers = orderers.map(|orderer| (Service::Orderer, orderer));
         let peers = peers.into_iter().map(|peer| (Service::Peer, peer));

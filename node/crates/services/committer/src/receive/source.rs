@@ -1,16 +1,42 @@
 //! Sources of blocks.
 
+use std::pin::Pin;
+use std::task::{Context, Poll};
+
 use async_trait::async_trait;
-use futures::stream::BoxStream;
+use futures::stream::{BoxStream, Stream};
 use tokio::sync::watch;
 use weft_config::Bundle;
 use weft_protos::common::Block;
+use weft_rpc::connect::Inflow;
 use weft_rpc::tls::{CertificateDer, RootSet, certificates_from_pem};
 use weft_types::ChannelId;
 use weft_types::seek::Seek;
 
 /// Blocks in the order of their numbers. The end of the stream is a failure of the endpoint.
-pub type BlockStream = BoxStream<'static, Result<Block, SourceError>>;
+pub type Blocks = BoxStream<'static, Result<Block, SourceError>>;
+
+/// The blocks of one endpoint.
+pub struct BlockStream {
+    pub(super) blocks: Blocks,
+    /// Shows whether the next block is arriving.
+    pub(super) inflow: Inflow,
+}
+
+impl BlockStream {
+    /// Blocks of which nothing is seen until they are whole.
+    pub fn new(blocks: impl Stream<Item = Result<Block, SourceError>> + Send + 'static) -> Self {
+        Self { blocks: Box::pin(blocks), inflow: Inflow::default() }
+    }
+}
+
+impl Stream for BlockStream {
+    type Item = Result<Block, SourceError>;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.blocks.as_mut().poll_next(cx)
+    }
+}
 
 /// The peer that a channel takes its blocks from, if any. It notifies of every change of the endpoints
 /// that no config block causes.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use futures::{StreamExt, stream};
+use futures::stream;
 use tokio::sync::watch;
 use weft_channels::memory::MemoryStores;
 use weft_committer::receive::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
@@ -52,7 +52,7 @@ impl BlockSource for MemorySource {
             let block = blocks.wait_for(|blocks| blocks.len() > next).await.ok()?[next].clone();
             Some((Ok(block), (blocks, next + 1)))
         });
-        Ok(stream.boxed())
+        Ok(BlockStream::new(stream))
     }
 }
 

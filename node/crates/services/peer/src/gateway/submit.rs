@@ -38,6 +38,9 @@ use super::orderers::{Orderer, Orderers};
 /// Time for an answer to reach the client before its deadline.
 const ANSWER: Duration = Duration::from_millis(100);
 
+/// A transaction is not late while it could be travelling at this rate: its copy would share the link.
+const BYTES_PER_MS: usize = 1000;
+
 /// The answer of a BFT orderer that has the transaction already.
 const ALREADY_THERE: &str = "failed to submit request: request already exists";
 
@@ -245,7 +248,8 @@ impl Inner {
         };
         let now = Instant::now();
         let delay = self.orderer_health.delay(&orderer.endpoint.address, now);
-        round.race.asked(index, now, delay);
+        let transfer = Duration::from_millis((envelope.payload.len() / BYTES_PER_MS) as u64);
+        round.race.asked(index, now, delay + transfer);
         let attempt = async move { (index, self.attempt(orderer, envelope).await) };
         round.attempts.push(Box::pin(attempt));
     }

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use weft_committer::Channels;
-use weft_committer::receive::{BlockStream, Routed};
+use weft_committer::receive::{Blocks, Routed};
 use weft_types::seek::Seek;
 use weft_types::{BlockNumber, ChannelId};
 
@@ -20,7 +20,7 @@ pub struct OtherCopies {
 impl OtherCopies {
     /// The address of each of a channel's other nodes, with its unverified copy of these blocks.
     #[must_use]
-    pub fn of(&self, id: &ChannelId, numbers: &Range<BlockNumber>) -> Vec<(String, BlockStream)> {
+    pub fn of(&self, id: &ChannelId, numbers: &Range<BlockNumber>) -> Vec<(String, Blocks)> {
         let Some(channel) = self.channels.get(id) else { return Vec::new() };
         let peers = self.gossip.endpoints_of(&channel);
         self.source.copies(&channel.bundle(), peers, Seek::stored(numbers))
