@@ -8,17 +8,21 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
 /// Size of a read, and queue length of a slow link.
 const PIECE: usize = 16 * 1024;
 const QUEUE: usize = 1024;
+const PACKET_BYTES: usize = 1448;
+/// The queue before a line, which keeps it busy although timers are coarse.
+const LINE_BUFFER: Duration = Duration::from_millis(20);
 
 /// What happens to bytes in one direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,8 +32,53 @@ pub enum Flow {
     Pass,
     /// They pass after this delay.
     Delay(Duration),
+    /// They cross a long line.
+    Far(Line),
     /// They do not, until the link heals.
     Drop,
+}
+
+/// A long line. All connections of one process to a node share its rate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Line {
+    /// The delay in both directions together.
+    pub round_trip: Duration,
+    /// The rate in each direction.
+    pub megabits_per_second: u64,
+    /// One of so many packets is lost. It and all after it arrive a round trip later, but the sender
+    /// does not slow down as TCP's would.
+    pub packets_per_loss: Option<usize>,
+}
+
+/// When a line has sent its last byte, by the process at its other end.
+type Busy = Arc<Mutex<BTreeMap<Option<u32>, Instant>>>;
+
+/// One direction of a connection over a [`Line`].
+struct Sender {
+    busy: Busy,
+    process: Option<u32>,
+    packets: usize,
+}
+
+impl Sender {
+    /// Waits until the line has taken these bytes. Returns when they count as sent.
+    async fn send(&mut self, line: Line, bytes: usize) -> Instant {
+        let duration = Duration::from_micros(bytes as u64 * 8 / line.megabits_per_second);
+        let now = Instant::now();
+        let sent = {
+            let mut busy = self.busy.lock().await;
+            let until = busy.entry(self.process).or_insert(now);
+            *until = now.max(*until) + duration;
+            *until
+        };
+        sleep_until(sent - LINE_BUFFER).await;
+        self.packets += bytes.div_ceil(PACKET_BYTES);
+        let Some(period) = line.packets_per_loss.filter(|period| self.packets >= *period) else {
+            return sent;
+        };
+        self.packets %= period;
+        sent + line.round_trip
+    }
 }
 
 /// What happens to connections.
@@ -84,8 +133,9 @@ impl Proxy {
         let listener = TcpListener::bind(listen).await?;
         let (rules, watched) = watch::channel(Rules::default());
         let accepting = tokio::spawn(async move {
+            let lines: [Busy; 2] = Default::default();
             while let Ok((client, _)) = listener.accept().await {
-                tokio::spawn(connection(client, node, watched.clone()));
+                tokio::spawn(connection(client, node, watched.clone(), lines.clone()));
             }
         });
         Ok(Proxy { rules, accepting })
@@ -115,7 +165,12 @@ impl Drop for Proxy {
     }
 }
 
-async fn connection(client: TcpStream, node: SocketAddr, mut rules: watch::Receiver<Rules>) {
+async fn connection(
+    client: TcpStream,
+    node: SocketAddr,
+    mut rules: watch::Receiver<Rules>,
+    lines: [Busy; 2],
+) {
     let process = match (client.peer_addr(), client.local_addr()) {
         (Ok(from), Ok(to)) => process_of(from, to),
         _ => None,
@@ -130,9 +185,10 @@ async fn connection(client: TcpStream, node: SocketAddr, mut rules: watch::Recei
         (client.into_split(), server.into_split());
     let watched = || rules.clone();
     let (up, down) = (watched(), watched());
+    let [to_node, from_node] = lines.map(|busy| Sender { busy, process, packets: 0 });
     tokio::select! {
-        () = pass(from_client, to_server, up, |rules| link(rules).to_node) => {}
-        () = pass(from_server, to_client, down, |rules| link(rules).from_node) => {}
+        () = pass(from_client, to_server, to_node, up, |rules| link(rules).to_node) => {}
+        () = pass(from_server, to_client, from_node, down, |rules| link(rules).from_node) => {}
         // The proxy's end is an error here, and ends the connection too.
         _ = rules.wait_for(|rules| link(rules).is_cut) => {}
     }
@@ -142,21 +198,29 @@ async fn connection(client: TcpStream, node: SocketAddr, mut rules: watch::Recei
 async fn pass(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
+    mut sender: Sender,
     mut rules: watch::Receiver<Rules>,
     flow: impl Fn(&Rules) -> Flow,
 ) {
     let (pieces, mut queue) = mpsc::channel::<(Instant, Vec<u8>)>(QUEUE);
+    let flow = &flow;
+    let present = rules.clone();
     let reading = async move {
         let mut piece = vec![0; PIECE];
         while let Ok(count @ 1..) = from.read(&mut piece).await {
-            if pieces.send((Instant::now(), piece[..count].to_vec())).await.is_err() {
+            let treatment = flow(&present.borrow());
+            let sent = match treatment {
+                Flow::Far(line) => sender.send(line, count).await,
+                _ => Instant::now(),
+            };
+            if pieces.send((sent, piece[..count].to_vec())).await.is_err() {
                 return;
             }
         }
     };
     let writing = async move {
         while let Some((came, piece)) = queue.recv().await {
-            if !is_due(came, &mut rules, &flow).await || to.write_all(&piece).await.is_err() {
+            if !is_due(came, &mut rules, flow).await || to.write_all(&piece).await.is_err() {
                 return;
             }
         }
@@ -174,6 +238,7 @@ async fn is_due(
         let due = match flow(&rules.borrow_and_update()) {
             Flow::Pass => return true,
             Flow::Delay(delay) => Some(came + delay),
+            Flow::Far(line) => Some(came + line.round_trip / 2),
             Flow::Drop => None,
         };
         let passed = async {

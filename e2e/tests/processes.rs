@@ -24,6 +24,7 @@ mod fault_catch_up;
 mod fault_certificates;
 mod fault_clock;
 mod fault_disk;
+mod fault_distance;
 mod fault_failover;
 mod fault_fork;
 mod fault_hostile;

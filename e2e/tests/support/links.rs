@@ -39,6 +39,11 @@ impl Links {
         }
     }
 
+    /// What becomes of all that any orderer sends and receives.
+    pub fn set_all(&self, flow: Flow) {
+        self.proxies.values().for_each(|(proxy, _)| proxy.set(Link::both(flow)));
+    }
+
     /// Nothing passes between an orderer and the others. Clients and peers still reach it.
     pub fn cut_off(&self, name: &str) {
         for (other, (proxy, _)) in self.proxies.iter().filter(|(other, _)| **other != name) {
