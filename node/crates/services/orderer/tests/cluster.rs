@@ -177,10 +177,11 @@ async fn removed_consenters_are_listed_as_followers() {
         let gone = staying.remove(leads().unwrap());
         let (asked, endpoint) = (&nodes[staying[0]], nodes[gone].node.endpoint.clone());
         let remove = |config: &mut _| edit::remove_consenter(config, &endpoint).unwrap();
-        let sequence = asked.channel().bundle().sequence();
+        let before = asked.channel().bundle();
         // The answer may be lost with the leader.
-        while asked.channel().bundle().sequence() == sequence {
-            let _ = reconfigure(asked, &network, remove).await;
+        while asked.channel().bundle().sequence() == before.sequence() {
+            let removal = update(&before, &network, remove);
+            let _ = asked.client(&network.org(1).admin).broadcast(removal).await;
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         let admin = nodes[gone].admin(&network);
