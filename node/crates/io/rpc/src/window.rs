@@ -2,7 +2,8 @@
 //!
 //! A sender stops after one window until the receiver has answered, so a connection carries at most
 //! one window in a round trip. A receiver that pauses has to keep a whole window. So every byte by
-//! which a window grows is reserved from a budget.
+//! which a window grows is reserved from a budget, until the connection ends: HTTP/2 cannot take
+//! back what a sender was granted.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -83,12 +84,6 @@ impl Window {
         }
         false
     }
-
-    /// Releases its growth, and forgets the round trips.
-    pub fn reset(&mut self) {
-        self.growth.clear();
-        self.shortest_round_trip = Duration::MAX;
-    }
 }
 
 /// The bytes that arrive in a time.
@@ -131,7 +126,7 @@ mod tests {
         assert_eq!(windows[49].growth(), 0);
         assert_eq!(windows.iter().map(Window::growth).sum::<u32>() as usize, budget.used());
         assert!(Window::new(&budget, FIRST).grow_to(&None, MAX_BYTES));
-        windows.iter_mut().for_each(Window::reset);
+        windows.clear();
         assert_eq!(budget.used(), 0);
     }
 }

@@ -101,8 +101,7 @@ where
                 growth = growths.next() => {
                     let growth = growth.ok_or(ConnectionError::Dead)?;
                     connection.set_target_window_size(CONNECTION_WINDOW + growth);
-                    // Only the connection's window shrinks, which bounds the memory: a stream could
-                    // be left waiting. `h2` refuses a setting until the last one is acknowledged.
+                    // `h2` refuses a setting until the last one is acknowledged.
                     if growth > stream_growth
                         && connection.set_initial_window_size(STREAM_WINDOW + growth).is_ok()
                     {

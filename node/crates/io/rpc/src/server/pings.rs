@@ -13,8 +13,6 @@ use crate::window::Window;
 
 /// The pause after a round trip in which the window was large enough.
 const MEASURING_PAUSE: Duration = Duration::from_millis(250);
-/// A connection that was not busy for this time leaves its window's growth to others.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// When a client counts as dead.
 #[derive(Debug, Clone, Copy)]
@@ -44,7 +42,6 @@ impl Pinger {
         };
         tokio::select! {
             () = busy => self.measure().await?,
-            () = sleep(IDLE_TIMEOUT), if self.window.growth() > 0 => self.window.reset(),
             () = self.keepalive.silence(&self.intake) => self.ping().await?,
         }
         Some(self.window.growth())
@@ -88,5 +85,36 @@ impl Keepalive {
             }
             sleep(rest).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::duplex;
+    use weft_base::shares::Shares;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_window_stays_counted_while_its_client_may_fill_it() {
+        let (near, far) = duplex(1 << 16);
+        let (client, server) =
+            tokio::join!(h2::client::handshake(far), h2::server::handshake(near));
+        let (_calls, client) = client.unwrap();
+        let mut server = server.unwrap();
+        let pings = server.ping_pong().unwrap();
+        tokio::spawn(client);
+        tokio::spawn(async move { server.accept().await.is_some() });
+        let budget = Shares::new(64 << 20);
+        let mut window = Window::new(&budget, 256 << 10);
+        assert!(window.grow_to(&None, 8 << 20));
+        let growth = window.growth();
+        let keepalive =
+            Keepalive { interval: Duration::from_secs(60), timeout: Duration::from_secs(20) };
+        let intake = Arc::new(Intake::new());
+        let next_measurement = Instant::now();
+        let mut pinger = Pinger { pings, keepalive, intake, window, next_measurement };
+        assert_eq!(pinger.next_growth().await, Some(growth));
+        assert_eq!(budget.used(), growth as usize);
     }
 }
