@@ -160,15 +160,17 @@ impl GrpcServer {
         let keepalive =
             Keepalive { interval: options.keepalive_interval, timeout: options.keepalive_timeout };
         let serving = Serving { service, max_streams: options.max_concurrent_streams, keepalive };
-        let connections = listener.connections();
         let tasks = TaskTracker::new();
         let stopping = CancellationToken::new();
+        // A connection that cannot write does not read either, so only dropping it ends it.
+        let closing = CancellationToken::new();
         let accepting = async {
             // However this ends, the socket closes and the connections take no more calls.
             let _stop = stopping.clone().drop_guard();
             let mut incoming = listener.into_incoming();
             while let Some(io) = incoming.next().await {
-                tasks.spawn(serving.clone().serve(io, stopping.child_token()));
+                let served = serving.clone().serve(io, stopping.child_token());
+                tasks.spawn(closing.child_token().run_until_cancelled_owned(served));
             }
         };
         tokio::select! {
@@ -177,7 +179,7 @@ impl GrpcServer {
         }
         tasks.close();
         if timeout(options.shutdown_timeout, tasks.wait()).await.is_err() {
-            connections.close_all();
+            closing.cancel();
             tasks.wait().await;
         }
         Ok(())

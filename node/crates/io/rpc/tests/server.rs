@@ -129,6 +129,23 @@ async fn shutdown_closes_what_does_not_end() {
 }
 
 #[tokio::test]
+async fn shutdown_closes_a_client_that_does_not_read() {
+    let [settings, ping] = [4, 6];
+    let options = GrpcOptions { shutdown_timeout: Duration::from_millis(200), ..grpc_options() };
+    let mut server = Server::start_with("127.0.0.1:0", options, Security::Plain, None).await;
+    let mut tcp = TcpStream::connect(&server.address).await.unwrap();
+    tcp.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
+    tcp.write_all(&frame(settings, 0, 0, &[])).await.unwrap();
+    // The answers fill the socket, until the server can neither write nor read.
+    let pings = frame(ping, 0, 0, &[7; 8]).repeat(4096);
+    while let Ok(sent) = tokio::time::timeout(Duration::from_secs(2), tcp.write_all(&pings)).await {
+        sent.unwrap();
+    }
+    server.stop();
+    tokio::time::timeout(Duration::from_secs(20), server.task).await.unwrap().unwrap();
+}
+
+#[tokio::test]
 async fn calls_are_counted_by_method_and_code() {
     let ca = Ca::new("ca");
     let registry = Registry::new();
