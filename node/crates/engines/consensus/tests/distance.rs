@@ -108,6 +108,22 @@ fn raft_repeats_a_large_block_that_was_lost() {
 }
 
 #[test]
+fn raft_repeats_a_block_soon_after_its_link_broke() {
+    let mut world = raft(3, 1, 2);
+    world.run(1_000).unwrap();
+    let first = leader(&world);
+    let others = followers(&world);
+    world.partition(&[first].into());
+    try_propose(&mut world, &Entry::normal(vec!["x".repeat(20_000).into()])).unwrap();
+    world.run(100).unwrap();
+    world.heal();
+    for node in others {
+        world.notify(first, Event::Unreachable { node });
+    }
+    world.run_until(600, "the block", |world| world.height() == 2).unwrap();
+}
+
+#[test]
 fn bft_keeps_its_leader_and_sends_each_block_once() {
     for heartbeat_timeout_ms in [5_000, 1_000] {
         assert_eq!(order_large(&mut bft(heartbeat_timeout_ms), |_, _| {}), 3 * BLOCKS);

@@ -103,6 +103,23 @@ fn check_field(trio: &mut Trio, to: NodeId, message: &Message, expected: &str) {
     }
 }
 
+#[test]
+fn a_follower_does_not_take_its_own_pause_for_the_silence_of_its_leader() {
+    let mut trio = Trio::new();
+    let term = trio.node(2).status().term;
+    trio.now += 5 * options().election_timeout_ms();
+    trio.receive(2, &message(MessageType::MsgHeartbeat, 1, 2, term)).unwrap();
+    let mut recipients = trio.node(2).drain().into_iter().filter_map(|action| match action {
+        Action::Send { to, .. } => Some(to),
+        _ => None,
+    });
+    assert_eq!([recipients.next(), recipients.next()], [Some(1), None], "it asks for no votes");
+
+    let later = Millis(trio.now + 2 * options().election_timeout_ms());
+    trio.node(2).receive(later, Event::Tick).unwrap();
+    assert_eq!(trio.node(2).status().leader, None, "a silence that lasts still counts");
+}
+
 /// In Fabric an empty message crashed the orderer (CVE-2022-31121).
 #[test]
 fn empty_inner_message() {

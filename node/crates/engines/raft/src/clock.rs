@@ -7,6 +7,7 @@ use raft::{ProgressState, SnapshotStatus, StateRole};
 use super::elections::Lateness;
 use super::engine::RaftEngine;
 use super::store::Quarantine;
+use weft_engine::engine::Event;
 use weft_engine::link::transfer_ms;
 use weft_engine::units::{Millis, NodeId};
 
@@ -15,15 +16,27 @@ impl RaftEngine {
         self.timeout.redraw(&self.options, &mut self.raw.raft, self.now);
     }
 
-    pub(super) fn advance_time(&mut self, now: Millis) {
+    /// Lets the time pass up to an event.
+    pub(super) fn advance_time(&mut self, now: Millis, event: &Event) {
         self.now = self.now.max(now);
         let queued = self.raw.raft.msgs.len();
-        self.tick_raft();
+        self.tick_raft(self.most_ticks_before(event));
         self.thin_heartbeats(queued);
         self.campaign_early();
     }
 
-    fn tick_raft(&mut self) {
+    /// A follower that was busy finds its leader's messages waiting. The leader was not silent then, so
+    /// the time before such a message stops short of the election timeout.
+    fn most_ticks_before(&self, event: &Event) -> u64 {
+        match event {
+            Event::Message { from, .. } if self.leader() == Some(*from) => {
+                self.timeout.ticks().saturating_sub(self.raw.raft.election_elapsed + 1) as u64
+            }
+            _ => u64::MAX,
+        }
+    }
+
+    fn tick_raft(&mut self, limit: u64) {
         let step = self.options.fine_tick_ms();
         let due = self.now.since(self.ticked) / step;
         // A process that was suspended does not catch up on all the time it missed.
@@ -41,7 +54,7 @@ impl RaftEngine {
             self.broken = Some(what);
         }
         if self.quarantine == Quarantine::None {
-            for _ in 0..due.min(most) {
+            for _ in 0..due.min(most).min(limit) {
                 self.raw.tick();
                 self.redraw_timeout();
             }

@@ -315,6 +315,7 @@ impl RaftEngine {
         if self.raw.raft.state != StateRole::Leader {
             return;
         }
+        self.transit.on_unreachable(node);
         let state = self.raw.raft.prs().get(node).map(|progress| progress.state);
         match state {
             Some(ProgressState::Snapshot) => {
@@ -412,7 +413,7 @@ impl Engine for RaftEngine {
         if let Some(what) = &self.broken {
             return Err(EngineError::Broken { what: what.clone() });
         }
-        self.advance_time(now);
+        self.advance_time(now, &event);
         let taken = self.handle(event);
         self.note_work();
         self.note_leader();

@@ -19,8 +19,8 @@ pub(super) struct Transit(BTreeMap<NodeId, Sent>);
 struct Sent {
     term: u64,
     last: Index,
-    /// When it was sent or last checked.
-    checked: Millis,
+    /// When it was sent or last checked; `None` if its link has failed since.
+    checked: Option<Millis>,
 }
 
 impl Transit {
@@ -34,7 +34,15 @@ impl Transit {
             message.log_term = last.term;
             message.entries.clear();
         } else {
-            self.0.insert(message.to, Sent { term: message.term, last: last.index, checked: now });
+            let sent = Sent { term: message.term, last: last.index, checked: Some(now) };
+            self.0.insert(message.to, sent);
+        }
+    }
+
+    /// The entries may be lost with their link, so the next answer to a heartbeat causes a check.
+    pub(super) fn on_unreachable(&mut self, node: NodeId) {
+        if let Some(sent) = self.0.get_mut(&node) {
+            sent.checked = None;
         }
     }
 
@@ -50,10 +58,10 @@ impl Transit {
         let Some(sent) = sent else { return false };
         match MessageType::from_i32(message.msg_type) {
             Some(MessageType::MsgHeartbeatResponse) => {
-                if now.since(sent.checked) < check_interval_ms {
+                if sent.checked.is_some_and(|at| now.since(at) < check_interval_ms) {
                     return true;
                 }
-                sent.checked = now;
+                sent.checked = Some(now);
             }
             Some(MessageType::MsgAppendResponse) => {
                 // The refusal of a later entry may be older than what was sent last.
