@@ -50,6 +50,8 @@ struct Round<'a> {
     race: Race,
     attempts: FuturesUnordered<Pending<'a>>,
     failed: BTreeMap<usize, ErrorDetail>,
+    /// When the client has to have its answer.
+    deadline: Instant,
 }
 
 /// An attempt with the orderer's index.
@@ -152,10 +154,11 @@ impl Inner {
             race: Race::new(self.order(orderers)),
             attempts: FuturesUnordered::new(),
             failed: BTreeMap::new(),
+            deadline,
         };
         loop {
             // The permit to retry is held until the round is over.
-            let (ended, permit) = match self.enter(&mut round, deadline).await {
+            let (ended, permit) = match self.enter(&mut round).await {
                 Ok(turn) => (self.round(&mut round, envelope).await, turn),
                 Err(ended) => (ended, None),
             };
@@ -184,13 +187,9 @@ impl Inner {
     }
 
     /// Waits for the gate, and meanwhile for attempts of the round before.
-    async fn enter<'a>(
-        &self,
-        round: &mut Round<'a>,
-        deadline: Instant,
-    ) -> Result<Option<SemaphorePermit<'a>>, Ended> {
+    async fn enter<'a>(&self, round: &mut Round<'a>) -> Result<Option<SemaphorePermit<'a>>, Ended> {
         let gate = &round.orderers.gate;
-        let mut pass = pin!(timeout_at(deadline, gate.pass()));
+        let mut pass = pin!(timeout_at(round.deadline, gate.pass()));
         loop {
             tokio::select! {
                 biased;
@@ -249,6 +248,8 @@ impl Inner {
         let now = Instant::now();
         let delay = self.orderer_health.delay(&orderer.endpoint.address, now);
         let transfer = Duration::from_millis((envelope.payload.len() / BYTES_PER_MS) as u64);
+        // Another orderer needs as long again.
+        let transfer = transfer.min(round.deadline.saturating_duration_since(now) / 2);
         round.race.asked(index, now, delay + transfer);
         let attempt = async move { (index, self.attempt(orderer, envelope).await) };
         round.attempts.push(Box::pin(attempt));

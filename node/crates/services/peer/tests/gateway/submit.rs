@@ -298,3 +298,17 @@ async fn a_quorum_of_byzantine_orderers() {
     assert!(status.message().starts_with("insufficient number of orderers"));
     assert_eq!(details(&status).len(), 2);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_large_transaction_leaves_a_silent_orderer_before_its_deadline() {
+    let options = gateway::Options { broadcast_timeout: NEVER, ..gateway::Options::default() };
+    let (_world, node, orderers) = network_with(3, false, options).await;
+    submit(&node, "other").await.unwrap();
+    let preferred = orderers.iter().position(|orderer| !orderer.taken.lock().is_empty()).unwrap();
+    script(&orderers[preferred..=preferred], &[Answer::Silence]);
+    let mut large = prepared("other");
+    large.prepared_transaction.as_mut().unwrap().payload = vec![0; 4_000_000].into();
+    let mut request = tonic::Request::new(large);
+    request.set_timeout(Duration::from_secs(4));
+    node.gateway().submit(request).await.unwrap();
+}
