@@ -231,9 +231,11 @@ impl Decision {
         if matches!(self.intent, Intent::Carry(_)) {
             return self.description.text();
         }
-        let dry_run = if self.spec.at.is_some() { " or --dry-run" } else { "" };
-        let id = self.target.id();
-        self.description.brief(&format!("`{} proposal show {id}`{dry_run}", view.program))
+        // An admission or a removal is no proposal yet, and may be applied at once.
+        if self.spec.at.is_some() {
+            return self.description.brief("see them with --dry-run");
+        }
+        self.description.brief(&format!("`{} proposal show {}`", view.program, self.target.id()))
     }
 
     /// No owner signs a change that locks everybody out, so nobody should wait for that.

@@ -55,7 +55,10 @@ impl Description {
             }
             Subject::Definition(definition) => Description {
                 changes: as_text(&open.status.changes),
-                warnings: lagging_peers(view, open, definition).into_iter().collect(),
+                warnings: [lagging_peers(view, open, definition), outage(view, open, definition)]
+                    .into_iter()
+                    .flatten()
+                    .collect(),
                 ..Description::default()
             },
         }
@@ -162,4 +165,14 @@ fn lagging_peers(view: &ChannelView, open: &Open, definition: &OpenDefinition) -
         "an approval runs no code: your peers do not endorse version {} of {} until you {remedy}",
         proposed.version, proposed.name
     )))
+}
+
+/// An approval by id may commit a definition that too few members can endorse.
+fn outage(view: &ChannelView, open: &Open, definition: &OpenDefinition) -> Option<String> {
+    let proposed = &definition.proposed.definition;
+    let mut approving = open.status.signed.clone();
+    approving.extend(definition.approvals.keys().filter(|it| view.channel.is_own(it)).cloned());
+    let keeps_version = definition.committed.as_ref()?.version == proposed.version;
+    let with_code = if keeps_version { &approving } else { &open.status.proposers };
+    risks::of_definition(&view.bundle, proposed, &approving, with_code)
 }

@@ -218,6 +218,7 @@ async fn facts(
         let records = Records {
             channel: status.and_then(|status| status.record.clone()),
             chaincodes: chaincode_records(objects, channel),
+            proposals: status.map(|status| status.proposals.clone()).unwrap_or_default(),
         };
         facts.records.insert(channel.id.clone(), records);
     }

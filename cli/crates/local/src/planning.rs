@@ -26,6 +26,8 @@ use super::error::LocalError;
 use super::files;
 use super::layout::ORDERING;
 use super::nodes::Node;
+use super::overview::open_proposals;
+use super::owners::is_shared;
 use super::process::Program as Process;
 use super::programs;
 use super::records;
@@ -176,7 +178,14 @@ impl Runner {
             };
             definitions.insert(name.clone(), definition);
         }
-        Ledger { config, definitions, records: kept }
+        let mut proposals = Vec::new();
+        if let Config::Known(known) = &config
+            && is_shared(&self.layout, channel)
+            && let Ok(listed) = open_proposals(&access, &peers, &known.current).await
+        {
+            proposals.extend(listed.open.into_iter().map(|open| open.status));
+        }
+        Ledger { config, definitions, records: kept, proposals }
     }
 
     /// Whether the fixed fields of a recorded chaincode were committed. A manifest is recorded before

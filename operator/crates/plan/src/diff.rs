@@ -20,6 +20,7 @@ mod network_facts;
 mod objects;
 #[cfg(test)]
 mod shared_tests;
+mod signers;
 mod steps;
 #[cfg(test)]
 mod tests;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use weft_api::ManifestRecord;
+use weft_api::{ManifestRecord, ProposalStatus};
 use weft_config::Bundle;
 use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::manifest::{Manifest, Object};
@@ -41,12 +41,13 @@ pub(super) struct Facts {
     pub records: BTreeMap<ChannelId, Records>,
 }
 
-/// The records in the status of a Channel and of its Chaincodes.
+/// The records and the open proposals in the status of a Channel and of its Chaincodes.
 #[derive(Clone, Default)]
 pub(super) struct Records {
     pub channel: Option<ManifestRecord>,
     /// By the name on the channel.
     pub chaincodes: BTreeMap<String, ManifestRecord>,
+    pub proposals: Vec<ProposalStatus>,
 }
 
 /// A channel as a peer has it.
@@ -195,7 +196,12 @@ fn ledger(network: &Network, channel: &Channel, facts: &Facts) -> Option<diff::L
             Config::Unknown(why.clone())
         }
     };
-    Some(diff::Ledger { config, definitions, records: records.chaincodes })
+    Some(diff::Ledger {
+        config,
+        definitions,
+        records: records.chaincodes,
+        proposals: records.proposals,
+    })
 }
 
 fn config(

@@ -22,7 +22,7 @@ use crate::revision::revision;
 use crate::{PlanError, chaincode, collections};
 
 /// The name of the definition in a chaincode's record.
-const DEFINITION: &str = "definition";
+pub(crate) const DEFINITION: &str = "definition";
 
 /// A definition, as it is approved and committed.
 pub type Definition = CommitChaincodeDefinitionArgs;

@@ -1,4 +1,4 @@
-//! Changes of a config that leave a contract without enough endorsers, or a channel without enough
+//! Changes that leave a contract without enough endorsers, or a channel without enough
 //! administrators. Each warning says how to avoid that.
 
 use weft_config::{Bundle, keys};
@@ -7,6 +7,7 @@ use weft_msp::policy::application::ApplicationPolicy;
 use weft_protos::common::Config;
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 
+use super::definitions::Definition;
 use super::lockout;
 use crate::collections::by_name;
 use crate::endorsers::{LIFECYCLE_POLICY, policy_at, would_do};
@@ -40,6 +41,33 @@ pub fn of_change(
         None => warnings.extend(administrators(bundle, &next)),
     }
     warnings.iter().map(|warning| escaped(warning)).collect()
+}
+
+/// The warning about a definition that is committed once these members are `approving`, while only those
+/// `with_code` can endorse it.
+pub fn of_definition(
+    bundle: &Bundle,
+    next: &Definition,
+    approving: &[String],
+    with_code: &[String],
+) -> Option<String> {
+    let lifecycle = ApplicationPolicy::ChannelReference(LIFECYCLE_POLICY.to_owned());
+    let policy = ApplicationPolicy::decode(next.validation_parameter.clone()).ok()?;
+    if !can_satisfy(bundle, &lifecycle, approving) || can_satisfy(bundle, &policy, with_code) {
+        return None;
+    }
+    let mut late = members(bundle);
+    late.retain(|msp_id| !with_code.contains(msp_id));
+    if late.is_empty() {
+        return None;
+    }
+    Some(escaped(&format!(
+        "afterwards chaincode {} lacks endorsers, and its calls fail at all members until more of \
+         them run version {}: to keep that short, agree on a time with {} to edit the Chaincode",
+        next.name,
+        next.version,
+        late.join(", ")
+    )))
 }
 
 /// A member endorses only once it has approved the definition and runs the contract.
@@ -207,6 +235,18 @@ mod tests {
         contracts[0].1.approvals.insert("Org3MSP".to_owned(), false);
         let found = of_change(&bundle, &after, &contracts);
         assert!(found.len() == 1 && found[0].contains("runs at Org3MSP, Org4MSP:"), "{found:#?}");
+    }
+
+    #[test]
+    fn an_upgrade_that_too_few_members_run_stops_the_contract() {
+        let Consortium { companies, bundle } = Consortium::new(Fields::default(), &[1, 0, 0]);
+        let [(name, committed)] = asset(&companies[0], weft_model::DEFAULT_ENDORSEMENT);
+        let next = crate::consortium::definitions::of_committed(&name, &committed);
+        let two = ["Org1MSP", "Org2MSP"].map(str::to_owned);
+        let warning = of_definition(&bundle, &next, &two, &two[..1]).unwrap();
+        assert!(warning.contains("agree on a time with Org2MSP, Org3MSP"), "{warning}");
+        assert_eq!(of_definition(&bundle, &next, &two, &two), None);
+        assert_eq!(of_definition(&bundle, &next, &two[..1], &two[..1]), None, "it only waits");
     }
 
     #[test]

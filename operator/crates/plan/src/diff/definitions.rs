@@ -1,13 +1,17 @@
 //! What becomes of a chaincode's definition: it stays, is committed, is proposed, or the manifest is
 //! behind. [`review`] decides that, as for the code that acts.
 
+use weft_api::ProposalStatus;
+use weft_config::Bundle;
 use weft_model::{Chaincode, Channel};
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 
 use super::network_facts::{Config, KnownConfig, NetworkFacts};
-use crate::consortium::definitions::{Course, review};
-use crate::consortium::lines;
-use crate::endorsers::{LIFECYCLE_POLICY, policy_at, would_do};
+use super::signers;
+use super::updates::ignored_edit;
+use crate::consortium::definitions::{Course, DEFINITION, Definition, id_of, review};
+use crate::consortium::{lines, risks};
+use crate::endorsers::{LIFECYCLE_POLICY, policy_at};
 use crate::error::PlanError;
 use crate::preview::{Effect, Plan};
 
@@ -50,8 +54,16 @@ impl Defining<'_> {
         match (&reviewed.course, committed) {
             (Course::Keep(_), Some(committed)) if is_shared => self.keep(plan, committed),
             (Course::Keep(_), _) => {}
-            (Course::Propose(next), _) => self.propose(plan, next.sequence, is_shared),
+            (Course::Propose(next), _) => {
+                self.propose(plan, next, is_shared);
+                if let Some(warning) = committed.and_then(|committed| self.risk(next, committed)) {
+                    plan.change(subject, format!("warning: {warning}"));
+                }
+            }
             (Course::Behind, Some(committed)) => {
+                if let Some(warning) = ignored_edit(DEFINITION, record, &reviewed.record) {
+                    plan.change(subject, warning);
+                }
                 for line in lines::of_definition(chaincode, committed) {
                     plan.add(subject, Effect::Behind, line);
                 }
@@ -77,9 +89,9 @@ impl Defining<'_> {
         }
     }
 
-    fn propose(&self, plan: &mut Plan, sequence: i64, is_shared: bool) {
-        let what = format!("version {} as sequence {sequence}", self.chaincode.version);
-        match is_shared.then(|| self.awaited()).flatten() {
+    fn propose(&self, plan: &mut Plan, next: &Definition, is_shared: bool) {
+        let what = format!("version {} as sequence {}", next.version, next.sequence);
+        match is_shared.then(|| self.awaited(next)).flatten() {
             Some(awaited) => {
                 let text = format!("approve {what}; proposed here, needs approvals of {awaited}");
                 plan.add(self.subject, Effect::Proposed, text);
@@ -88,15 +100,44 @@ impl Defining<'_> {
         }
     }
 
-    /// The members whose approvals can help; `None` if those here are enough.
-    fn awaited(&self) -> Option<String> {
-        let Some(config) = self.config() else { return Some("other members".to_owned()) };
-        let members = config.current.application().into_iter().flat_map(|group| group.msp_ids());
+    /// The members whose approvals are missing after those here; `None` if it needs no more.
+    fn awaited(&self, next: &Definition) -> Option<String> {
+        let unknown = || Some("other members".to_owned());
+        let Some(config) = self.config() else { return unknown() };
+        let mut approving = self.own_members(&config.current)?;
+        approving.extend(self.open(next).into_iter().flat_map(|open| open.signed.clone()));
+        let Some(policy) = policy_at(&config.current, LIFECYCLE_POLICY) else { return unknown() };
+        signers::awaited(&[policy], &approving.into_iter().collect())
+    }
+
+    /// The warning if this edit commits a definition that too few members can endorse.
+    fn risk(
+        &self,
+        next: &Definition,
+        committed: &QueryChaincodeDefinitionResult,
+    ) -> Option<String> {
+        let bundle = &self.config()?.current;
+        let own = self.own_members(bundle)?;
+        let ProposalStatus { signed, proposers, .. } = self.open(next).cloned().unwrap_or_default();
+        let approving = [own.as_slice(), &signed].concat();
+        // An approval by id keeps the package of an unchanged version, and names none for another.
+        let with_code = [own, if next.version == committed.version { signed } else { proposers }];
+        risks::of_definition(bundle, next, &approving, &with_code.concat())
+    }
+
+    /// The members that run here; `None` if there are no others.
+    fn own_members(&self, bundle: &Bundle) -> Option<Vec<String>> {
+        let members = bundle.application().into_iter().flat_map(|group| group.msp_ids());
         let (own, others): (Vec<String>, Vec<String>) =
             members.map(ToString::to_string).partition(|msp_id| self.runs_here(msp_id));
-        let policy = policy_at(&config.current, LIFECYCLE_POLICY);
-        let is_enough = others.is_empty() || policy.is_some_and(|policy| would_do(&policy, &own));
-        (!is_enough).then(|| others.join(", "))
+        (!others.is_empty()).then_some(own)
+    }
+
+    /// The same definition as others have proposed it.
+    fn open(&self, next: &Definition) -> Option<&ProposalStatus> {
+        let id = id_of(next);
+        let proposals = &self.facts.ledgers.get(&self.channel.id)?.proposals;
+        proposals.iter().find(|open| open.id == id.as_str())
     }
 
     fn config(&self) -> Option<&KnownConfig> {

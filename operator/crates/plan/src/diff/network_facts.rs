@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use weft_api::ManifestRecord;
+use weft_api::{ManifestRecord, ProposalStatus};
 use weft_config::Bundle;
 use weft_model::Network;
 use weft_model::channel_config::DesiredChannel;
@@ -99,6 +99,8 @@ pub struct Ledger {
     pub definitions: BTreeMap<String, Definition>,
     /// The records of its chaincodes' manifests, by name.
     pub records: BTreeMap<String, ManifestRecord>,
+    /// Its open proposals, as far as they are known.
+    pub proposals: Vec<ProposalStatus>,
 }
 
 /// The config of a channel.

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use weft_api::ProposalStatus;
 use weft_model::sharing::Decision;
 use weft_testkit::OrdererNode;
 use weft_testkit::clock::NOW;
 
 use super::*;
-use crate::consortium::definitions::review;
+use crate::consortium::definitions::{Course, id_of, review};
 use crate::consortium::fixture::{
     Company, Consortium, Fields, chaincode_of, committed, network_of,
 };
@@ -34,6 +35,7 @@ fn facts(consortium: &Consortium, before: &Manifest, after: &Manifest) -> Networ
         config: Config::Known(Box::new(config)),
         definitions: [("asset".to_owned(), Definition::Committed(Box::new(definition)))].into(),
         records: [("asset".to_owned(), reviewed.record)].into(),
+        proposals: Vec::new(),
     };
     let mut facts = NetworkFacts::new(Some(network_of(before)), network_of(after), NOW);
     facts.ledgers.insert(bundle.channel_id().clone(), ledger);
@@ -81,9 +83,9 @@ fn an_edit_is_proposed_and_a_manifest_that_lags_is_behind() {
     let channel = format!("{CONSENT}, policies: {{endorsement: ANY Endorsement}}");
     let edited = Fields { channel: &channel, chaincode: "version: '2', image: asset", ..usual };
     let update = "config update: set the policy Endorsement to ANY Endorsement; proposed here, needs \
-                  signatures of Org2MSP, Org3MSP";
+                  signatures of 1 of Org2MSP, Org3MSP";
     let upgrade =
-        "approve version 2 as sequence 2; proposed here, needs approvals of Org2MSP, Org3MSP";
+        "approve version 2 as sequence 2; proposed here, needs approvals of 1 of Org2MSP, Org3MSP";
     assert_steps(
         &planned(&consortium, usual, edited),
         &[(Effect::Proposed, update), (Effect::Proposed, upgrade)],
@@ -97,6 +99,57 @@ fn an_edit_is_proposed_and_a_manifest_that_lags_is_behind() {
         ],
     );
     assert_steps(&planned(&consortium, edited, usual), &[]);
+}
+
+#[test]
+fn an_edit_that_others_have_made_too_is_the_deciding_one() {
+    let usual = Fields::default();
+    let consortium = Consortium::new(usual, &[1, 1, 1]);
+    let own = &consortium.companies[0];
+    let channel = format!("{CONSENT}, policies: {{endorsement: ANY Endorsement}}");
+    let edited = Fields { channel: &channel, chaincode: "version: '2', image: asset", ..usual };
+    let [before, after] = [usual, edited].map(|fields| own.manifest(fields, &[2, 3]));
+    let mut facts = facts(&consortium, &before, &after);
+
+    let KnownConfig { current, desired, record, .. } = config_of(&mut facts);
+    let wishes = Review::of(current, desired, &own.admins(), record.as_ref(), NOW).unwrap().wishes;
+    let first = committed(&before);
+    let upgrade = review(&chaincode_of(&after), Some(&first), None, (false, &[]), NOW).unwrap();
+    let Course::Propose(upgrade) = upgrade.course else { panic!("{upgrade:?}") };
+    for id in [wishes[0].change.id().clone(), id_of(&upgrade)] {
+        let signed = vec!["Org3MSP".to_owned()];
+        let open = ProposalStatus { id: id.to_string(), signed, ..ProposalStatus::default() };
+        facts.ledgers.values_mut().next().unwrap().proposals.push(open);
+    }
+    assert_steps(
+        &steps(&before, &after, facts),
+        &[
+            (Effect::Changes, "ANY Endorsement; signed here, which completes proposal"),
+            (Effect::Changes, "approve and commit version 2 as sequence 2"),
+            // The other member has approved it by id, and lacks its code.
+            (Effect::Changes, "warning: afterwards chaincode asset lacks endorsers"),
+        ],
+    );
+}
+
+#[test]
+fn an_edit_of_a_setting_that_lags_is_named_as_one_that_proposes_nothing() {
+    let usual = Fields::default();
+    let consortium = Consortium::new(usual, &[1, 1, 1]);
+    let [any, all] = ["ANY", "ALL"]
+        .map(|rule| format!("{CONSENT}, policies: {{endorsement: {rule} Endorsement}}"));
+    let stale = Fields { channel: &any, chaincode: "version: '2', image: asset", ..usual };
+    let edited = Fields { channel: &all, chaincode: "version: '3', image: asset", ..usual };
+    assert_steps(
+        &planned(&consortium, stale, edited),
+        &[
+            (Effect::Changes, "Endorsement proposes nothing, because the manifest was behind"),
+            (Effect::Behind, "set spec.policies.endorsement"),
+            (Effect::Changes, "this edit of definition proposes nothing"),
+            (Effect::Behind, "set spec.version"),
+            (Effect::Behind, "run the code of that version"),
+        ],
+    );
 }
 
 #[test]
@@ -114,7 +167,7 @@ fn a_revocation_is_signed_alone_beside_a_proposal_for_a_seat() {
             (Effect::Changes, "config update: redefine the MSP of Org1MSP; signed by Org1MSP"),
             (
                 Effect::Proposed,
-                "give Orderer1MSP 2 seats; proposed here, needs signatures of Orderer2MSP, Orderer3MSP",
+                "give Orderer1MSP 2 seats; proposed here, needs signatures of 1 of Orderer2MSP, Orderer3MSP",
             ),
             (Effect::Proposed, "add consenter 127.0.0.1:7061; proposed here"),
         ],

@@ -4,9 +4,10 @@
 //! The questions are those of the code that acts: [`Review::of`] for the updates, and
 //! [`Signatories::check`] for their signatures.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use weft_api::ManifestRecord;
+use weft_api::{ManifestRecord, ProposalStatus};
 use weft_config::{Bundle, Endpoint, update};
 use weft_model::channel_config::{self, DesiredChannel, Edit, seats};
 use weft_model::sharing::Decision;
@@ -16,12 +17,14 @@ use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_types::Timestamp;
 
 use super::network_facts::{Definition, KnownConfig, Ledger};
+use super::signers;
 use crate::changes::purposes;
 use crate::consortium::change::Change;
 use crate::consortium::docket::Proposal;
 use crate::consortium::review::{Review, Wish};
 use crate::consortium::settings::Setting;
 use crate::consortium::{lines, lockout, risks};
+use crate::endorsers::policy_at;
 use crate::error::PlanError;
 use crate::moves;
 use crate::preview::{Effect, Plan};
@@ -60,10 +63,28 @@ pub(super) fn add(
         desired: &config.desired,
         signatories: Signatories { admins: config.admins.iter().map(Arc::as_ref).collect(), now },
         committed,
+        proposals: &ledger.proposals,
     };
     if let Err(error) = updates.add_to(plan, config.record.as_ref()) {
         plan.refuse(subject, &error);
     }
+}
+
+/// The warning on a setting that lags, if the manifest has changed it since the `last` record.
+pub(super) fn ignored_edit(
+    setting: &str,
+    last: Option<&ManifestRecord>,
+    next: &ManifestRecord,
+) -> Option<String> {
+    let seen = |record: &ManifestRecord| {
+        record.items.get(setting).map(|item| item.seen.clone()).unwrap_or_default()
+    };
+    (seen(last?) != seen(next)).then(|| {
+        format!(
+            "warning: this edit of {setting} proposes nothing, because the manifest was behind in \
+             it: apply the channel's value first, then edit it again"
+        )
+    })
 }
 
 struct Updates<'a> {
@@ -72,6 +93,7 @@ struct Updates<'a> {
     desired: &'a DesiredChannel,
     signatories: Signatories<'a>,
     committed: Vec<(String, QueryChaincodeDefinitionResult)>,
+    proposals: &'a [ProposalStatus],
 }
 
 /// Whether the administrators here can make an update.
@@ -107,6 +129,11 @@ impl Updates<'_> {
         } else if !self.desired.sharing.ordering_elsewhere {
             self.order_with_others(plan, &review);
         }
+        // A member is either listed or not, so an edit of one that lagged catches up.
+        let lagging = review.behind.iter().filter(|setting| !matches!(setting, Setting::Member(_)));
+        for warning in lagging.filter_map(|it| ignored_edit(&it.name(), record, &review.record)) {
+            plan.change(self.subject, warning);
+        }
         for line in lines::of_settings(self.current, self.desired, &review.behind) {
             plan.add(self.subject, Effect::Behind, line);
         }
@@ -141,12 +168,7 @@ impl Updates<'_> {
         }
         let (effect, who) = match self.signing(next)? {
             Signing::By(names) => (Effect::Changes, format!("signed by {names}")),
-            Signing::Lacks(needed) => {
-                let now = self.signatories.now;
-                let proposal = Proposal::of(self.current, wish.change.clone(), needed.signed, now);
-                let awaited = proposal.status(self.current, now).awaited.join(", ");
-                (Effect::Proposed, format!("proposed here, needs signatures of {awaited}"))
-            }
+            Signing::Lacks(needed) => self.with_others(&wish.change, needed),
         };
         let is_open = matches!(effect, Effect::Proposed);
         plan.add(self.subject, effect, format!("config update: {what}; {who}"));
@@ -155,6 +177,29 @@ impl Updates<'_> {
         }
         self.warn(plan, next);
         Ok(())
+    }
+
+    /// Whether the signatures here complete a change that others have signed, or whom it waits for.
+    fn with_others(&self, change: &Change, here: NeedsSignatures) -> (Effect, String) {
+        let now = self.signatories.now;
+        let proposal = Proposal::of(self.current, change.clone(), here.signed, now);
+        let status = proposal.status(self.current, now);
+        let paths = proposal.unsatisfied(self.current, now).unwrap_or_default();
+        let policies: Vec<_> =
+            paths.iter().filter_map(|path| policy_at(self.current, path)).collect();
+        let open = self.proposals.iter().filter(|open| open.id == change.id().as_str());
+        let mut signed: BTreeSet<String> = open.flat_map(|open| open.signed.clone()).collect();
+        let has_others = signed.iter().any(|msp_id| !status.signed.contains(msp_id));
+        signed.extend(status.signed);
+        match signers::awaited(&policies, &signed) {
+            None if has_others => {
+                (Effect::Changes, format!("signed here, which completes proposal {}", change.id()))
+            }
+            awaited => {
+                let awaited = awaited.unwrap_or_else(|| status.awaited.join(", "));
+                (Effect::Proposed, format!("proposed here, needs signatures of {awaited}"))
+            }
+        }
     }
 
     /// An older file lacks the later members, and applying it is an edit like any other.
