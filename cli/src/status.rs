@@ -132,6 +132,9 @@ pub struct ChaincodeState {
     /// the reason.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub stopped_at: BTreeMap<String, String>,
+    /// Whether the program of another package runs beside it, and waits for its definition.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_replacement: bool,
 }
 
 /// Prints the status.
@@ -219,6 +222,7 @@ async fn chaincode(
         state: shown,
         package_id: package_id.to_owned(),
         stopped_at,
+        has_replacement: state.replacement_runs(package),
     }
 }
 
@@ -373,6 +377,11 @@ fn text(status: &NetworkStatus) -> String {
         lines.push(format!("{name:<18}{state:<18}  {id}"));
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
+        if chaincode.has_replacement {
+            let text =
+                "the manifest's program runs too; it serves once its definition is committed";
+            lines.push(format!("{:<18}{text}", ""));
+        }
     }
     lines.extend(status.shared_channels.iter().flat_map(shared::lines));
     lines.extend(status.forks.iter().map(|(id, fork)| format!("! {id}: {}", printable(fork))));

@@ -18,10 +18,12 @@ pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
         lines.push(format!("channel {name}: members {}", channel.members.join(", ")));
     }
     lines.extend(channel.tolerance.iter().map(|sentence| format!("  {sentence}")));
+    // Nobody reads the signatures of a company that the channel refuses.
+    let signers: &[String] = if channel.refused { &[] } else { &channel.own };
     for proposal in &channel.proposals {
         let what = proposal.changes.first().map_or("", String::as_str);
         lines.push(format!("  proposal {}: {what}", proposal.id));
-        lines.push(format!("    {}", votes(proposal, &channel.own)));
+        lines.push(format!("    {}", votes(proposal, signers)));
     }
     let unheard = unheard_warning(&channel.unheard);
     let troubles = channel.problem.iter().chain(&unheard).chain(&channel.warnings);
@@ -86,6 +88,7 @@ mod tests {
 
         let refused = lines(&SharedChannel { refused: true, ..channel });
         assert!(refused[0].contains("refuse this company") && refused[0].contains("last view"));
-        assert_eq!(refused[1..], expected);
+        assert_eq!(refused[3], "    signed by A; waits for B");
+        assert_eq!(refused[4..], expected[3..]);
     }
 }

@@ -4,7 +4,7 @@
 
 use weft_api::ProposalStatus;
 use weft_converge::NodeRef;
-use weft_converge::chaincode::{ChaincodeOutcome, ChaincodeState, STRANGERS};
+use weft_converge::chaincode::{ChaincodeOutcome, ChaincodeState, STRANGERS, Serving};
 use weft_converge::channel::{ChannelOutcome, ConfigState, FORKED};
 use weft_model::channel_config::{DesiredChannel, Edit, own_differences};
 use weft_model::text::escaped;
@@ -146,7 +146,7 @@ impl InForce {
             ChaincodeState::Ready | ChaincodeState::Waiting(Waiting { reason: STRANGERS, .. }) => {
                 InForce::Yes
             }
-            ChaincodeState::Behind { serves: true, .. } => InForce::Redefined,
+            ChaincodeState::Behind { serving: Serving::WantedPackage, .. } => InForce::Redefined,
             _ => InForce::No,
         }
     }
@@ -241,8 +241,12 @@ pub(super) fn chaincode_notes(outcome: &ChaincodeOutcome) -> Vec<Waiting> {
             );
             notes.push(Waiting::new("NeedsApprovals", message));
         }
-        ChaincodeState::Behind { message, serves } => {
-            let harm = if *serves { "" } else { "; until then the peers here do not endorse it" };
+        ChaincodeState::Behind { message, serving } => {
+            let harm = match serving {
+                Serving::Nothing => "; until then the peers here do not endorse it",
+                Serving::EarlierPackage => "; the earlier program serves meanwhile",
+                Serving::WantedPackage => "",
+            };
             notes.push(Waiting::new("Behind", format!("{}{harm}", escaped(message))));
         }
     }

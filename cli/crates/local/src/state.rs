@@ -251,6 +251,11 @@ impl State {
         Some(self.processes.get(&key).is_some_and(|process| process.is_running()))
     }
 
+    /// Whether the program runs that is to replace the one behind the package of that name.
+    pub fn replacement_runs(&self, package: &str) -> bool {
+        self.processes.get(&replacement_key(package)).is_some_and(|process| process.is_running())
+    }
+
     /// Whether the contract `CHANNEL.NAME` has packages, and no program of it has ended.
     pub fn contract_is_ready(&self, contract: &str) -> bool {
         let is_own = |name: &&String| split_organization(name).0 == contract;

@@ -6,6 +6,7 @@
 //! satisfy the channel's lifecycle policy. Among several owners, only an edit of the manifest approves
 //! another definition than the committed one ([`weft_plan::consortium::definitions`]).
 
+mod approval;
 mod installing;
 mod others;
 mod sharing;
@@ -22,14 +23,12 @@ use weft_config::{Bundle, keys};
 use weft_model as model;
 use weft_model::sharing::Sharing;
 use weft_model::text::report;
+use weft_plan::Waiting;
 use weft_plan::chaincode::{PackageFile, Packages};
 use weft_plan::consortium::definitions::{self, Course};
 use weft_plan::indexes::Warning;
-use weft_plan::{Waiting, collections};
 use weft_protos::common::SignaturePolicyEnvelope;
-use weft_protos::lifecycle::{
-    QueryApprovedChaincodeDefinitionResult, QueryChaincodeDefinitionResult, chaincode_source,
-};
+use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_types::{ChannelId, MspId};
 
 use super::LedgerError;
@@ -37,6 +36,8 @@ use super::access::{Access, NodeRef};
 use super::endorsers::choose_endorsers;
 use super::proposals::for_client;
 
+pub use approval::Serving;
+use approval::is_approval_of;
 pub use installing::install;
 use installing::{install_at, upload_time};
 
@@ -72,23 +73,6 @@ pub async fn committed(
     newest
         .unwrap_or_else(nobody)
         .map_err(LedgerError::node(format!("read the definition of {name}")))
-}
-
-/// Whether an organization's approval is of this definition, run by this package.
-fn is_approval_of(
-    approved: &QueryApprovedChaincodeDefinitionResult,
-    definition: &Definition,
-    package_id: &str,
-) -> bool {
-    use chaincode_source::Type;
-    let source = approved.source.as_ref().and_then(|source| source.r#type.as_ref());
-    let package =
-        matches!(source, Some(Type::LocalPackage(local)) if local.package_id == package_id);
-    package
-        && approved.version == definition.version
-        && approved.validation_parameter == definition.policy
-        && approved.init_required == definition.init_required
-        && collections::same(approved.collections.as_ref(), definition.collections.as_ref())
 }
 
 /// Whether a peer that knows of so many peers of each organization, by MSP id, knows of all that
@@ -130,8 +114,8 @@ pub enum ChaincodeState {
     Behind {
         /// A summary in one sentence, with the lines to change.
         message: String,
-        /// Whether the peers here endorse the committed definition all the same.
-        serves: bool,
+        /// How the peers here endorse the committed definition.
+        serving: Serving,
     },
     /// Organizations that run elsewhere have to act.
     NeedsApprovals {

@@ -3,6 +3,8 @@ use weft_model::{Endorsement, NodeKind};
 use weft_msp::policy::dsl;
 
 use weft_plan::chaincode::policy;
+use weft_plan::collections;
+use weft_protos::lifecycle::{QueryApprovedChaincodeDefinitionResult, chaincode_source};
 
 use super::*;
 
@@ -193,6 +195,19 @@ fn an_approval_counts_for_its_package_only() {
         ..approval("asset_1.0:aa")
     };
     assert!(!is_approval_of(&other, &definition, "asset_1.0:aa"));
+}
+
+#[test]
+fn the_earlier_package_serves_after_a_withdrawn_upgrade() {
+    let first = chaincode("1.0");
+    let (in_force, _) = definition(&first, Some(&committed(&first, 1))).unwrap();
+    let serving = |approved: Option<&str>| {
+        let approved = approved.map(|package| approval(&in_force, package));
+        Serving::of(approved.as_ref(), &in_force, "asset_2.0:bb")
+    };
+    assert_eq!(serving(Some("asset_1.0:aa")), Serving::EarlierPackage);
+    assert_eq!(serving(Some("asset_2.0:bb")), Serving::WantedPackage);
+    assert_eq!([serving(Some("")), serving(None)], [Serving::Nothing; 2]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use weft_api::{Chaincode, ChaincodeStatus};
-use weft_converge::chaincode::{ChaincodeOutcome, ChaincodeState};
+use weft_converge::chaincode::{ChaincodeOutcome, ChaincodeState, Serving};
 use weft_objects::conditions::{Finding, kind};
 use weft_plan::indexes::{Concern, Warning};
 
@@ -141,10 +141,10 @@ fn committed(outcome: &ChaincodeOutcome) -> Finding {
         ChaincodeState::Waiting(waiting) => {
             Finding::no(kind::COMMITTED, waiting.reason, &waiting.message)
         }
-        ChaincodeState::Behind { serves: true, .. } => {
+        ChaincodeState::Behind { serving: Serving::WantedPackage, .. } => {
             Finding::yes(kind::COMMITTED, "Committed", "the peers endorse the committed definition")
         }
-        ChaincodeState::Behind { message, serves: false } => {
+        ChaincodeState::Behind { message, .. } => {
             Finding { kind: kind::COMMITTED, ..owners::behind(message) }
         }
         ChaincodeState::NeedsApprovals { message, .. } => {
@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn a_chaincode_that_is_behind_is_ready_only_while_it_serves() {
         let message = "set spec.version to 2.0".to_owned();
-        let state = ChaincodeState::Behind { message: message.clone(), serves: false };
+        let state = ChaincodeState::Behind { message: message.clone(), serving: Serving::Nothing };
         let stopped = among_owners(state, &[]);
         let ready = Finding::roll_up(&stopped.parts, "");
         assert_eq!((ready.status, ready.reason), (Some(false), "Behind"));
@@ -213,7 +213,8 @@ mod tests {
         assert_eq!(others(&stopped), ["Behind"]);
         assert_eq!(stopped.again, owners::TURN);
 
-        let serving = among_owners(ChaincodeState::Behind { message, serves: true }, &[]);
+        let state = ChaincodeState::Behind { message, serving: Serving::WantedPackage };
+        let serving = among_owners(state, &[]);
         assert_eq!(Finding::roll_up(&serving.parts, "").status, Some(true));
         assert_eq!(others(&serving), ["Behind"]);
         let summary = "version 2.0 is committed with sequence 2; the manifest is behind the ledger";

@@ -9,6 +9,7 @@ use weft_plan::consortium::lines;
 use weft_protos::board::{self, Code, Stance};
 use weft_rpc::clock::now;
 
+use super::approval::Serving;
 use super::{ChaincodeState, Run, View};
 use crate::LedgerError;
 use crate::access::NodeRef;
@@ -120,11 +121,15 @@ impl Run<'_> {
         let Some(committed) = self.committed.clone() else {
             let message =
                 "its first definition was withdrawn or has expired: edit it to propose it again";
-            return ChaincodeState::Behind { message: message.to_owned(), serves: false };
+            return ChaincodeState::Behind {
+                message: message.to_owned(),
+                serving: Serving::Nothing,
+            };
         };
         self.approvals.clone_from(&committed.approvals);
         self.behind = lines::of_definition(self.input.chaincode, &committed);
-        let mut serves = true;
+        let definition = for_client(&definitions::of_committed(self.name(), &committed));
+        let mut serving = Serving::WantedPackage;
         for view in views {
             let call = lifecycle::approved(
                 &view.peer,
@@ -134,10 +139,8 @@ impl Run<'_> {
             );
             match self.access.within(&view.node, "its approval", call).await {
                 Ok(approval) => {
-                    let same = for_client(&definitions::of_committed(self.name(), &committed));
-                    serves &= approval.is_some_and(|approval| {
-                        super::is_approval_of(&approval, &same, &view.package_id)
-                    });
+                    let here = Serving::of(approval.as_ref(), &definition, &view.package_id);
+                    serving = serving.min(here);
                 }
                 Err(error) => return self.waiting("PeersNotReady", &report(&error)),
             }
@@ -148,6 +151,6 @@ impl Run<'_> {
             committed.sequence,
             self.behind.join("; ")
         );
-        ChaincodeState::Behind { message, serves }
+        ChaincodeState::Behind { message, serving }
     }
 }
