@@ -469,12 +469,26 @@ spec:
                     description: Whether the channel has ever had another owner.
                     type: boolean
                 type: object
+              stakes:
+                additionalProperties:
+                  format: int64
+                  minimum: 0.0
+                  type: integer
+                description: With ProofOfStake, the stake of each consenter.
+                type: object
               term:
                 description: The engine's term.
                 format: int64
                 minimum: 0.0
                 nullable: true
                 type: integer
+              unheard:
+                description: |-
+                  MSP ids of the organizations that were not heard for five minutes. Their proposals and
+                  decisions may be missing.
+                items:
+                  type: string
+                type: array
             type: object
         required:
         - spec

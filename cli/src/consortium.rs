@@ -25,3 +25,4 @@ pub(crate) use machine::Machine;
 pub use members::member;
 pub use proposals::proposal;
 pub use site::{OwnChannel, OwnNode, Present, Service, Site};
+pub use weft_converge::proposals::unheard_warning;

@@ -189,27 +189,43 @@ async fn the_disruption_budget_counts_the_consenters_of_all_owners() {
         (1, 1, 1, Some(0)),
         (1, 0, 0, None),
     ] {
-        let ordering = format!("{{replicas: {own}, shared: true}}");
-        let server = ApiServer::new();
-        bring_about(&server, &SMALL.replacen("{replicas: 1}", &ordering, 1), None).await;
-        let here = (0..own).map(|index| format!("basic-orderer-{index}"));
-        let elsewhere = (0..others).map(|index| format!("o{index}.example.com:7050"));
-        let names: Vec<String> = here.chain(elsewhere).collect();
-        let status = ChannelStatus {
-            consenters: names.iter().map(|name| (name.clone(), String::new())).collect(),
-            orderer_heights: names
-                .into_iter()
-                .take(own + answering)
-                .map(|name| (name, 9))
-                .collect(),
-            ..ChannelStatus::default()
-        };
-        server.set_status("Channel", NAMESPACE, "supply", json!(status));
-        let operator = Operator::start(&server).await;
-        let object = find(&operator.context.stores.networks, NAMESPACE, "basic").unwrap();
-        network::reconcile(&operator.context, &object).await.unwrap();
-        let budget = server.object("PodDisruptionBudget", NAMESPACE, "basic-orderer").unwrap();
-        let found = budget["spec"]["minAvailable"].as_u64();
+        let found = least_available("Raft", &vec![1; own + others], own, answering).await;
         assert_eq!(found, min_available, "{own} here, {answering} of {others} elsewhere");
     }
+}
+
+#[tokio::test]
+async fn the_disruption_budget_weighs_stakes() {
+    // The last consenter is silent. By their number, it would always take the whole reserve.
+    assert_eq!(least_available("ProofOfStake", &[20, 35, 35, 10], 1, 2).await, Some(0));
+    assert_eq!(least_available("ProofOfStake", &[20, 30, 30, 20], 1, 2).await, Some(1));
+    assert_eq!(least_available("ProofOfStake", &[10, 40, 25, 25], 2, 2).await, Some(2));
+}
+
+/// The orderers' `minAvailable`. The first `own` of the consenters with these stakes run here, and the
+/// first of the others are `answering`.
+async fn least_available(
+    consensus: &str,
+    stakes: &[u64],
+    own: usize,
+    answering: usize,
+) -> Option<u64> {
+    let ordering = format!("{{consensus: {consensus}, replicas: {own}, shared: true}}");
+    let server = ApiServer::new();
+    bring_about(&server, &SMALL.replacen("{replicas: 1}", &ordering, 1), None).await;
+    let here = (0..own).map(|index| format!("basic-orderer-{index}"));
+    let elsewhere = (own..stakes.len()).map(|index| format!("o{index}.example.com:7050"));
+    let names: Vec<String> = here.chain(elsewhere).collect();
+    let status = ChannelStatus {
+        consenters: names.iter().map(|name| (name.clone(), String::new())).collect(),
+        stakes: names.iter().cloned().zip(stakes.iter().copied()).collect(),
+        orderer_heights: names.into_iter().take(own + answering).map(|name| (name, 9)).collect(),
+        ..ChannelStatus::default()
+    };
+    server.set_status("Channel", NAMESPACE, "supply", json!(status));
+    let operator = Operator::start(&server).await;
+    let object = find(&operator.context.stores.networks, NAMESPACE, "basic").unwrap();
+    network::reconcile(&operator.context, &object).await.unwrap();
+    let budget = server.object("PodDisruptionBudget", NAMESPACE, "basic-orderer").unwrap();
+    budget["spec"]["minAvailable"].as_u64()
 }

@@ -155,6 +155,9 @@ pub struct ChannelStatus {
     /// that the config pins, hexadecimal.
     #[serde(default)]
     pub consenters: BTreeMap<String, String>,
+    /// With ProofOfStake, the stake of each consenter.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub stakes: BTreeMap<String, u64>,
     /// The consenter that leads; absent with Kafka and ProofOfWork, where none does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
@@ -170,6 +173,10 @@ pub struct ChannelStatus {
     /// The open proposals of all owners: at most 20, with long texts and lists cut short.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub proposals: Vec<ProposalStatus>,
+    /// MSP ids of the organizations that were not heard for five minutes. Their proposals and
+    /// decisions may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unheard: Vec<String>,
     /// What the spec said when it was last read. It tells an edit from a spec that lags.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record: Option<ManifestRecord>,

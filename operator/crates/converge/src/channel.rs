@@ -564,6 +564,7 @@ impl<'a> Run<'a> {
             record: review.map(|review| &review.record).or(self.input.record).cloned(),
             behind: behind.unwrap_or_default(),
             proposals: self.proposals.iter().map(|open| open.status.clone()).collect(),
+            unheard: self.unheard(),
             own: review.map(|review| review.own.clone()).unwrap_or_default(),
             addresses: None,
             bundle: bundle.cloned(),

@@ -46,13 +46,16 @@ pub(super) fn add_to(
     context.metrics.consenters(&key, &network.name, running);
     if !is_shared && !done.desired.sharing.names_others() && outcome.proposals.is_empty() {
         report.status.proposals.clear();
+        report.status.unheard.clear();
         context.metrics.awaiting(&key, &network.name, None);
         return;
     }
     report.again = if outcome.did.is_empty() { owners::TURN } else { SOON };
     let awaits_us = |proposal: &&ProposalStatus| awaits(proposal, &done.signers);
-    let awaiting = if outcome.proposed.is_some() {
+    // An owner that was removed never gets another turn, and nobody awaits its signature.
+    let awaiting = if outcome.proposed.is_some() || outcome.is_excluded() {
         report.status.proposals = shown(&outcome.proposals, &done.signers);
+        report.status.unheard = names(&outcome.unheard, &done.signers);
         outcome.proposals.iter().filter(awaits_us).count()
     } else {
         report.status.proposals.iter().filter(awaits_us).count()
@@ -149,17 +152,19 @@ fn shown(proposals: &[ProposalStatus], own: &BTreeSet<MspId>) -> Vec<ProposalSta
     ranked.into_iter().take(MAX_PROPOSALS).map(|(_, proposal)| cut(proposal, own)).collect()
 }
 
+/// The MSP ids that fit into a status, this owner's first.
+fn names(all: &[String], own: &BTreeSet<MspId>) -> Vec<String> {
+    let mut all: Vec<&String> = all.iter().collect();
+    all.sort_by_key(|name| !own.contains(name.as_str()));
+    let shown = all.iter().take(MAX_NAMES).map(|name| {
+        let is_own = own.contains(name.as_str());
+        if is_own { (*name).clone() } else { bounded(name, MAX_NAME_BYTES) }
+    });
+    let more = all.len().checked_sub(MAX_NAMES).filter(|more| *more > 0);
+    shown.chain(more.map(|more| format!("({more} more)"))).collect()
+}
+
 fn cut(proposal: &ProposalStatus, own: &BTreeSet<MspId>) -> ProposalStatus {
-    let names = |all: &[String]| -> Vec<String> {
-        let mut all: Vec<&String> = all.iter().collect();
-        all.sort_by_key(|name| !own.contains(name.as_str()));
-        let shown = all.iter().take(MAX_NAMES).map(|name| {
-            let is_own = own.contains(name.as_str());
-            if is_own { (*name).clone() } else { bounded(name, MAX_NAME_BYTES) }
-        });
-        let more = all.len().checked_sub(MAX_NAMES).filter(|more| *more > 0);
-        shown.chain(more.map(|more| format!("({more} more)"))).collect()
-    };
     let lines = proposal.changes.iter().take(MAX_LINES);
     let mut changes: Vec<String> = lines.map(|line| bounded(line, MAX_LINE_BYTES)).collect();
     if changes != proposal.changes {
@@ -169,10 +174,10 @@ fn cut(proposal: &ProposalStatus, own: &BTreeSet<MspId>) -> ProposalStatus {
         id: proposal.id.clone(),
         chaincode: proposal.chaincode.as_ref().map(|name| bounded(name, MAX_NAME_BYTES)),
         changes,
-        proposers: names(&proposal.proposers),
-        signed: names(&proposal.signed),
-        rejected: names(&proposal.rejected),
-        awaited: names(&proposal.awaited),
+        proposers: names(&proposal.proposers, own),
+        signed: names(&proposal.signed, own),
+        rejected: names(&proposal.rejected, own),
+        awaited: names(&proposal.awaited, own),
     }
 }
 

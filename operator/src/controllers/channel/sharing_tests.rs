@@ -85,6 +85,12 @@ async fn a_channel_that_is_behind_and_awaits_a_signature_is_ready_and_says_both(
 }
 
 #[tokio::test]
+async fn the_status_names_the_members_whose_proposals_may_be_missing() {
+    let (report, _) = after(|done| done.outcome.unheard = vec!["ThirdMSP".to_owned()]).await;
+    assert_eq!(report.status.unheard, ["ThirdMSP"]);
+}
+
+#[tokio::test]
 async fn the_height_at_another_owners_orderer_is_a_series_that_shows_lag_here() {
     let orderer = "partner.example.com:7050";
     let (_, series) = after(|done| done.outcome.heights = [(orderer.to_owned(), 9)].into()).await;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use weft_api::{Channel, ChannelStatus};
 use weft_converge::channel::{ChannelOutcome, ConfigState};
 use weft_crypto::Suite;
+use weft_model::channel_config::seats;
 use weft_objects::conditions::{Finding, kind};
 
 use super::apply::Applied;
@@ -48,6 +49,7 @@ pub(super) fn report(
             organizations: done.organizations.clone(),
             height,
             consenters: consenters(object, done),
+            stakes: stakes(outcome),
             leader: outcome.leader.clone(),
             term: outcome.term,
             genesis_hash: Some(done.genesis_hash.clone()),
@@ -133,4 +135,14 @@ fn consenters(object: &Channel, done: &Applied) -> BTreeMap<String, String> {
     let is_out = |name: &String| done.outcome.is_excluded() && done.certificates.contains_key(name);
     let consenters = done.outcome.consenters.iter().filter(|name| !is_out(name));
     consenters.map(|name| (name.clone(), pinned(name))).collect()
+}
+
+/// The stakes by the consenters' names, which the outcome has in the order of the config.
+fn stakes(outcome: &ChannelOutcome) -> BTreeMap<String, u64> {
+    let Some(bundle) = &outcome.bundle else { return BTreeMap::new() };
+    if bundle.orderer().is_none_or(|orderer| orderer.consensus.stake().is_none()) {
+        return BTreeMap::new();
+    }
+    let weights = seats::consenters(bundle).into_iter().map(|consenter| consenter.weight);
+    outcome.consenters.iter().cloned().zip(weights).collect()
 }

@@ -3,6 +3,7 @@
 use kube::ResourceExt;
 use serde::Serialize;
 use weft_api::{Channel, LedgerNetwork, Organization, ProposalStatus};
+use weft_cli::consortium::unheard_warning;
 use weft_cli::table::Table;
 use weft_model::text::escaped;
 use weft_objects::conditions::kind;
@@ -19,6 +20,8 @@ pub(super) struct SharedChannel {
     pub proposals: Vec<ProposalStatus>,
     /// The ids of those that wait for a signature of this owner.
     pub awaiting: Vec<String>,
+    /// MSP ids of the organizations whose proposals and decisions may be missing.
+    pub unheard: Vec<String>,
 }
 
 /// Those among a network's channels.
@@ -50,6 +53,7 @@ fn view(channel: &Channel, own: &[&String]) -> SharedChannel {
         tolerance: tolerant.map(|condition| condition.message.clone()),
         awaiting: awaiting.collect(),
         proposals: status.proposals,
+        unheard: status.unheard,
     }
 }
 
@@ -57,7 +61,7 @@ fn view(channel: &Channel, own: &[&String]) -> SharedChannel {
 pub(super) fn text(channels: &[SharedChannel]) -> String {
     let mut table = Table::new(&["PROPOSAL", "CHANNEL", "FROM", "WAITS FOR", "CHANGE"]);
     let mut lines = Vec::new();
-    for SharedChannel { name, tolerance, proposals, awaiting } in channels {
+    for SharedChannel { name, tolerance, proposals, awaiting, unheard } in channels {
         for proposal in proposals {
             let change = proposal.changes.first().cloned().unwrap_or_default();
             let from = proposal.proposers.join(",");
@@ -75,6 +79,7 @@ pub(super) fn text(channels: &[SharedChannel]) -> String {
                 "! your signature is awaited: `kubectl weft proposal show {id} --channel {name}`"
             )
         }));
+        lines.extend(unheard_warning(unheard).map(|text| format!("! channel {name}: {text}")));
     }
     let lines: String = lines.iter().map(|line| escaped(line) + "\n").collect();
     table.render() + &lines

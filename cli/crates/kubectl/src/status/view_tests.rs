@@ -90,6 +90,7 @@ fn a_shared_channel_shows_its_proposals_and_which_of_them_wait_here() {
     let mut objects = objects();
     let status = "
         record: {shared: true}
+        unheard: [ThirdMSP]
         proposals:
           - {id: aaa, proposers: [PartnerMSP], awaited: [Org1MSP], changes: [\"sets\\e[2J\"]}
           - {id: bbb, proposers: [Org1MSP], awaited: [PartnerMSP], changes: [removes a member]}
@@ -105,7 +106,7 @@ aaa       audit    PartnerMSP  Org1MSP     sets\\u{1b}[2J
 bbb       audit    Org1MSP     PartnerMSP  removes a member
 channel audit: survives one
 ! your signature is awaited: `kubectl weft proposal show aaa --channel audit`
-";
+! channel audit: proposals and decisions of ThirdMSP may be missing";
     let text = render(&views, now());
     assert!(text.contains(expected), "{text}");
     let json = serde_json::to_value(views).unwrap();

@@ -91,6 +91,14 @@ impl Run<'_> {
         Ok(Progress::Settled(state.unwrap_or_else(|| self.state(bundle, review, decided, unheard))))
     }
 
+    /// MSP ids of the other owners' organizations of which no board had a recent statement.
+    pub(super) fn unheard(&self) -> Vec<String> {
+        let Some(boards) = &self.boards else { return Vec::new() };
+        let mut unheard = presence::unheard(&boards.statements, self.bundle(), now());
+        unheard.retain(|msp_id| !self.access.signs_for(msp_id));
+        unheard
+    }
+
     /// Adds this owner's `changed` statements, and keeps the rest recent.
     fn add_own_statements(
         &self,

@@ -114,6 +114,8 @@ pub struct ChannelOutcome {
     pub behind: Vec<String>,
     /// The open proposals of all owners.
     pub proposals: Vec<ProposalStatus>,
+    /// MSP ids of the organizations whose proposals and decisions may be missing among them.
+    pub unheard: Vec<String>,
     /// The updates of the open proposals that this owner makes. `None` if it did not get to its turn:
     /// then `behind` and `proposals` may be incomplete.
     pub proposed: Option<BTreeMap<ProposalId, NeedsSignatures>>,
