@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use prost::Message as _;
 use serde::Serialize;
 use serde_json::json;
 use weft_api::{CryptoSuite, OrganizationSpec, UserRole, UserSpec};
+use weft_config::Bundle;
 use weft_crypto::{Certificate, PrivateKey};
 pub use weft_local::material::ENCRYPTION;
 use weft_model::pki::{Replaced, serial_of};
+use weft_protos::msp::SerializedIdentity;
 use zeroize::Zeroizing;
 
 use crate::answer::{CommandError, Output, put, save};
@@ -214,6 +217,17 @@ impl Identity {
         }
         spec.ca.revoked.extend(Replaced::read(self.file(Replaced::FILE).ok()).serials());
         Ok(())
+    }
+
+    /// Whether the nodes of a channel with this config refuse it.
+    ///
+    /// # Errors
+    /// If its certificate is missing.
+    pub fn is_refused_under(&self, config: &Bundle) -> Result<bool, CommandError> {
+        let id_bytes = self.file(CERTIFICATE)?.to_owned().into();
+        let serialized = SerializedIdentity { mspid: self.msp_id.clone(), id_bytes };
+        let known = config.msps().deserialize_identity(&serialized.encode_to_vec());
+        Ok(!known.is_ok_and(|identity| identity.validate(weft_rpc::clock::now()).is_ok()))
     }
 
     /// Writes it for its owner alone, and says where.

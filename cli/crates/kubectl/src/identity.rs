@@ -12,7 +12,11 @@ use weft_cli::identity::{self, IdentityCommand, IssueArgs, UserArgs};
 use super::context::{Context, retrying};
 use super::error::ClusterError;
 use super::objects::Objects;
+use super::revocation;
 use super::secret::{Identity, secret_name};
+
+/// Twice the time within which a revocation is in force on a channel that orders.
+const REVOCATION_WAIT: Duration = Duration::from_secs(60);
 
 /// Runs the command.
 pub(crate) async fn run(
@@ -39,7 +43,8 @@ pub(crate) async fn run(
             let identity = read(&who).await?;
             change(context, &who.org, |spec| identity.revoke_in(spec)).await?;
             eprintln!("the operator revokes the certificates of {} on all channels", who.user);
-            Ok(())
+            let in_force = revocation::await_in_force(context, &identity, REVOCATION_WAIT);
+            patiently("waiting until the channels have the revocation", in_force).await
         }
         IdentityCommand::List { org } => {
             let (organization, mut all) = (managed(context, &org).await?, Vec::new());

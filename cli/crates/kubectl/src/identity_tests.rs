@@ -122,3 +122,26 @@ async fn an_identity_is_waited_for_until_it_is_complete() {
     server.put(&serde_json::to_value(&secret).unwrap(), "ledger");
     assert!(wait(&context, &organization, &args("ada")).await.unwrap().is_complete());
 }
+
+#[tokio::test]
+async fn a_revocation_that_no_channel_shows_is_a_failure() {
+    let server = server();
+    let all = objects();
+    server.put(&serde_json::to_value(&all.networks[0]).unwrap(), "ledger");
+    server.put(&serde_json::to_value(&all.channels[0]).unwrap(), "ledger");
+    let channel = all.channels[0].name_any();
+    let status = json!({"organizations": [{"name": "org1", "mspId": "Org1MSP"}]});
+    server.set_status("Channel", "ledger", &channel, status);
+    let user = |organization: &str| identity::Identity {
+        organization: organization.to_owned(),
+        msp_id: "Org1MSP".to_owned(),
+        user: "ada".to_owned(),
+        secret: None,
+        files: Default::default(),
+    };
+    let context = context(&server);
+    let limit = Duration::from_secs(1);
+    let error = revocation::await_in_force(&context, &user("org1"), limit).await.unwrap_err();
+    assert!(error.to_string().contains(&format!("not in force yet on channel {channel}")));
+    revocation::await_in_force(&context, &user("without-channel"), limit).await.unwrap();
+}

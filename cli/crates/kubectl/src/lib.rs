@@ -32,6 +32,7 @@ mod pods;
 mod profile;
 mod redact;
 mod report;
+mod revocation;
 mod secret;
 mod status;
 mod times;
