@@ -32,6 +32,10 @@ fn normalise(object: &mut Value) {
     for field in ["uid", "resourceVersion", "creationTimestamp"] {
         metadata.remove(field);
     }
+    let annotations = metadata.get_mut("annotations");
+    if let Some(uid) = annotations.and_then(|all| all.get_mut("weft.dev/created-for")) {
+        *uid = "<uid>".into();
+    }
     let owners = metadata.get_mut("ownerReferences").and_then(Value::as_array_mut);
     for owner in owners.into_iter().flatten() {
         owner.as_object_mut().unwrap().remove("uid");

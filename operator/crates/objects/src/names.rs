@@ -123,6 +123,8 @@ pub mod annotation {
     pub const ROLLOVER: &str = "weft.dev/rollover";
     /// On the Deployment of a package: the package's id.
     pub const PACKAGE_ID: &str = "weft.dev/package-id";
+    /// On a ConfigMap with a genesis block that the operator made: the uid of that `Channel`.
+    pub const CREATED_FOR: &str = "weft.dev/created-for";
     /// On a claim: the restore that fills it. Its node does not start without ledgers.
     pub const RESTORED_BY: &str = "weft.dev/restored-by";
     /// On a `ChannelUpdate` that the operator made: the id of its proposal; empty if it has none.

@@ -71,6 +71,9 @@ pub struct Record {
     /// The only orderers that get a channel, where other owners' consenters have kept their logs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub beside_others: BTreeMap<String, BTreeSet<String>>,
+    /// The heights of the channels that other owners continue. No orderer here begins them again.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub ordered_elsewhere: BTreeMap<String, u64>,
     /// Namespaces that the network was in before. Its old blocks name the nodes there.
     pub formerly: BTreeSet<String>,
 }
@@ -237,7 +240,10 @@ impl Record {
         let heights = self.heights.insert(BTreeMap::new());
         for (channel, end, restart) in chains {
             match restart {
-                Restart::WithoutLedger => continue,
+                Restart::WithoutLedger => {
+                    self.ordered_elsewhere.insert(channel, end.height());
+                    continue;
+                }
                 Restart::Together => {}
                 Restart::BesideOthers(orderers) => {
                     self.beside_others.insert(channel.clone(), orderers);

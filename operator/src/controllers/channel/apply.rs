@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kube::ResourceExt;
 use weft_api::{Channel, LedgerMember};
 use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome};
 use weft_converge::holdings;
@@ -10,6 +11,7 @@ use weft_model::channel_config::DesiredChannel;
 use weft_model::pki::fingerprint;
 use weft_model::text::report;
 use weft_objects::conditions::{Finding, kind};
+use weft_objects::restore::Record;
 use weft_types::MspId;
 
 use super::dereference::Found;
@@ -51,6 +53,7 @@ pub(super) async fn apply(
     network: &Network,
     planned: &Planned,
     found: &Found,
+    restore: &Record,
 ) -> Result<Result<Applied, Finding>, ReconcileError> {
     let genesis = match genesis::ensure(context, object, planned, found).await? {
         Ok(genesis) => genesis,
@@ -58,6 +61,7 @@ pub(super) async fn apply(
     };
     let record = record_of(context, object);
     let collected = update::collected(context, object).await?;
+    let past = Past::of(object, genesis.created_for.as_deref(), restore);
     let input = ChannelInput {
         desired: &planned.desired,
         genesis: &genesis.block,
@@ -66,8 +70,8 @@ pub(super) async fn apply(
         snapshot_joins: &network.snapshot_joins(),
         ordering: &planned.ordering,
         signers: &planned.signers,
-        known_height: known_height(object),
-        never_created: planned.desired.sharing.is_founder() && never_created(object, &genesis),
+        known_height: past.height,
+        never_created: past.never_created,
         record: record.as_ref(),
         successor: planned.successor.as_ref(),
     };
@@ -112,16 +116,52 @@ fn signers(planned: &Planned, found: &Found) -> BTreeSet<MspId> {
     planned.signers.iter().filter_map(|name| found.access.msp_id(name)).cloned().collect()
 }
 
-/// The greatest height that was ever reported: a channel that had blocks is never started again.
-fn known_height(object: &Channel) -> u64 {
-    let status = status_of(object);
-    let heights = status.orderer_heights.into_values().chain(status.peer_heights.into_values());
-    heights.chain(status.height).max().unwrap_or(0)
+/// What is known of a channel without asking a node.
+#[derive(Debug, PartialEq, Eq)]
+struct Past {
+    /// The greatest height that was ever reported: a channel that had blocks is never started again.
+    height: u64,
+    /// Whether no node ever had the channel.
+    never_created: bool,
 }
 
-/// Whether the channel has its genesis block from this operator, and no node ever had the channel. A
-/// genesis block that is older than this object, as in a restored namespace, proves nothing.
-fn never_created(object: &Channel, genesis: &genesis::Genesis) -> bool {
-    let recorded = status_of(object).genesis_hash.is_some();
-    known_height(object) == 0 && (recorded || genesis.is_new)
+impl Past {
+    /// A genesis block that is older than this object, as in a restored namespace, may have any chain.
+    fn of(object: &Channel, created_for: Option<&str>, restore: &Record) -> Past {
+        let status = status_of(object);
+        let heights = status.orderer_heights.into_values().chain(status.peer_heights.into_values());
+        let height = heights.chain(status.height).max().unwrap_or(0);
+        if created_for.is_some() && created_for == object.uid().as_deref() {
+            return Past { height, never_created: height == 0 };
+        }
+        let elsewhere = restore.ordered_elsewhere.get(&object.name_any()).copied();
+        Past { height: height.max(elsewhere.unwrap_or(0)), never_created: false }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_restored_channel_is_never_taken_for_a_new_one() {
+        let object = json!({
+            "metadata": {"name": "supply", "uid": "present"},
+            "spec": {"networkRef": "basic", "organizations": ["org1"]},
+            "status": {"genesisHash": "00"},
+        });
+        let object: Channel = serde_json::from_value(object).unwrap();
+        let no_restore = Record::default();
+        for created_for in [Some("earlier"), None] {
+            let past = Past::of(&object, created_for, &no_restore);
+            assert_eq!(past, Past { height: 0, never_created: false });
+        }
+        let restore = Record { ordered_elsewhere: [("supply".to_owned(), 9)].into(), ..no_restore };
+        let restored = Past::of(&object, Some("earlier"), &restore);
+        assert_eq!(restored, Past { height: 9, never_created: false });
+        let founded_again = Past::of(&object, Some("present"), &restore);
+        assert_eq!(founded_again, Past { height: 0, never_created: true });
+    }
 }

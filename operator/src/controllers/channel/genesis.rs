@@ -10,7 +10,7 @@ use weft_converge::channel::{invited_genesis, is_genesis};
 use weft_model::NodeKind;
 use weft_model::sharing::Invitation;
 use weft_objects::conditions::{Finding, kind};
-use weft_objects::names::{self, key, label};
+use weft_objects::names::{self, annotation, key, label};
 use weft_objects::resources::genesis as build;
 use weft_protos::common::Block;
 use weft_types::block::config_block_hash;
@@ -31,8 +31,8 @@ pub struct Genesis {
     pub block: Block,
     /// Hash of its header, hexadecimal.
     pub hash: String,
-    /// Whether it was made now.
-    pub is_new: bool,
+    /// The uid of the `Channel` that it was made for. A restored object has another.
+    pub created_for: Option<String>,
     /// Set when it was made or restored now, for Events.
     pub note: Option<Note>,
 }
@@ -80,11 +80,14 @@ pub(super) async fn ensure(
         Ok(obtained) => obtained,
         Err(finding) => return Ok(Err(finding)),
     };
-    let map =
+    let mut map =
         build::genesis(&channel, &namespace, &object.spec.network_ref, &block.encode_to_vec());
+    if let Some(uid) = object.uid().filter(|_| is_new) {
+        map.annotations_mut().insert(annotation::CREATED_FOR.to_owned(), uid);
+    }
     match context.applier.create(&map).await? {
         Created::New(map) => Ok(read(&map, recorded.as_deref(), invitation)
-            .map(|genesis| Genesis { is_new, note: Some(note), ..genesis })),
+            .map(|genesis| Genesis { note: Some(note), ..genesis })),
         // Another writer was faster: its block counts.
         Created::Existing(map) => Ok(read(&map, recorded.as_deref(), invitation)),
     }
@@ -184,7 +187,10 @@ fn read(
             );
             Err(Finding::no(kind::CONFIG, "GenesisAltered", text))
         }
-        _ => Ok(Genesis { block, hash, is_new: false, note: None }),
+        _ => {
+            let created_for = map.annotations().get(annotation::CREATED_FOR).cloned();
+            Ok(Genesis { block, hash, created_for, note: None })
+        }
     }
 }
 

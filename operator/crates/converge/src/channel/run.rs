@@ -203,8 +203,10 @@ impl Run<'_> {
         let having = self.orderers().filter(|node| self.chain(node).is_some());
         let (mut own, others): (Vec<&NodeRef>, Vec<&NodeRef>) =
             having.partition(|node| node.participation.is_some());
-        let was_shared = self.input.record.is_some_and(|record| record.shared);
-        if was_shared || self.input.desired.sharing.names_others() {
+        // A restored founder has no record, and its orderers may have no ledger. Its manifest need not
+        // name the members that it has admitted.
+        let may_be_shared = self.input.record.map_or(own.is_empty(), |record| record.shared);
+        if may_be_shared || self.input.desired.sharing.names_others() {
             let heights = self.seen.heights(self.id.as_str());
             own.extend(self.input.peers.iter().filter(|node| heights.contains_key(&node.name)));
         }
