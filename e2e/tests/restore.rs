@@ -164,16 +164,26 @@ async fn a_restore_takes_later_blocks_from_a_partners_peer_or_waits_for_consent(
     let signs = Signs::default();
     let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at: &[] };
 
-    let survey = restoring.survey(backup.clone(), None).await;
+    let earlier = |number: u64| std::future::ready(Ok(blocks[number as usize].clone()));
+    let survey = restoring.survey(backup.clone(), earlier).await;
     assert_eq!(decide(&survey.findings, owner), Ok(Restart::Together));
     let later: Vec<Block> = survey.blocks().try_collect().await.unwrap();
     assert!(later[..blocks.len() - 1] == blocks[1..], "they are the orderer's own blocks");
     assert!(restoring.is_overtaken(backup.clone()).await);
     assert!(!restoring.is_overtaken(survey.findings.end.clone()).await);
 
+    // A backup of an abandoned branch is longer than the partner's ledger, and lacks its blocks.
+    let mut abandoned = blocks.last().unwrap().clone();
+    abandoned.header.as_mut().unwrap().data_hash = "another block".into();
+    let mut last = abandoned.clone();
+    last.header.as_mut().unwrap().number += 100;
+    let longer = ChainEnd::new(&blocks[0], &last).unwrap();
+    let survey = restoring.survey(longer, |_| std::future::ready(Ok(abandoned.clone()))).await;
+    assert!(matches!(decide(&survey.findings, owner), Err(Obstacle::Forked { .. })));
+
     network.kill("peer0.org2").await.unwrap();
     assert!(!restoring.is_overtaken(backup.clone()).await);
-    let findings = restoring.survey(backup, None).await.findings;
+    let findings = restoring.survey(backup, earlier).await.findings;
     assert!(matches!(decide(&findings, owner), Err(Obstacle::Unheard { height: 1, .. })));
     let accepted = ["Org2MSP".to_owned()];
     let consenting = Owner { accept_loss_at: &accepted, ..owner };
@@ -245,7 +255,7 @@ fn run(network: &LocalNetwork, line: &str) -> String {
     notes
 }
 
-fn copy_directory(from: &Path, to: &Path) {
+pub fn copy_directory(from: &Path, to: &Path) {
     if to.exists() {
         std::fs::remove_dir_all(to).unwrap();
     }
@@ -277,6 +287,13 @@ async fn a_copy_of_one_owner_waits_for_consent_once_a_manifest_expects_others() 
             assert!(!network.state().unwrap().processes.contains_key("orderer0"));
         }
     }
+    network.down().await.unwrap();
+    copy_directory(&backup, &network.dir());
+    let (_, later) = expecting.rsplit_once("---").unwrap();
+    let with_later = format!("{FOUNDER}---{}", later.replace("supply", "later"));
+    let refusal = network.apply(&with_later).await.unwrap_err().to_string();
+    assert!(refusal.contains("the backup lacks later"), "{refusal}");
+
     network.down().await.unwrap();
     copy_directory(&backup, &network.dir());
     network.apply(FOUNDER).await.unwrap();

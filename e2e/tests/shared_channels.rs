@@ -10,10 +10,13 @@ use serde_json::{Value, json};
 use weft_client::Call;
 use weft_config::Bundle;
 use weft_e2e::{LocalNetwork, in_suite, programs};
+use weft_local::layout::ORDERING;
 use weft_model::channel_config::consenters;
 use weft_model::manifest::Manifest;
+use weft_model::pki::rollover::Phase;
 use weft_types::MspId;
 
+use crate::restore::copy_directory;
 use crate::support::{PATIENCE, eventually};
 
 const FOUNDER: &str = "
@@ -173,6 +176,58 @@ async fn the_supervisors_finish_what_weft_up_leaves_to_the_other_company() {
         let bundle = founder.config().await;
         let member = bundle.application().unwrap().org_of(&MspId::new("Org2MSP").unwrap()).unwrap();
         !member.org.msp.revocation_list.is_empty()
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_withdrawn_upgrade_stays_withdrawn_after_a_restore() {
+    let (founder, partner, answer) = invite(FOUNDER, NEWCOMER);
+    partner.up();
+    founder.run(&format!("member admit {answer}"));
+    eventually("the partner joins and deploys", || partner.commits()).await;
+    let backup = partner.file("backup");
+    partner.run("down");
+    copy_directory(&partner.0.dir(), &backup);
+    partner.up();
+
+    partner.upgrade();
+    let id = partner.proposals()["proposals"][0]["id"].take();
+    partner.run(&format!("proposal withdraw {}", id.as_str().unwrap()));
+    let notes = partner.up();
+    assert!(notes.contains("the earlier program serves meanwhile"), "{notes}");
+    assert!(partner.run("status").0.contains("the manifest's program runs too"));
+    eventually("the earlier version serves", || partner.commits()).await;
+
+    // The copy has the earlier version in its record, and lacks the withdrawal.
+    partner.run("down");
+    copy_directory(&backup, &partner.0.dir());
+    let notes = partner.up();
+    assert!(notes.contains("behind") && !notes.contains("has to be approved"), "{notes}");
+    assert_eq!(partner.proposals()["proposals"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_that_missed_a_rollover_returns_with_the_new_roots_in_its_invitation() {
+    let (founder, partner, answer) = invite(without_contract(FOUNDER), without_contract(NEWCOMER));
+    founder.run(&format!("member admit {answer}"));
+    partner.up();
+    partner.run("down");
+    founder.run("ca rollover ordering");
+    eventually("the rollover ends", || async {
+        let rollovers = founder.0.state().unwrap().rollovers;
+        rollovers.values().all(|rollover| rollover.phase == Phase::Done)
+    })
+    .await;
+
+    let file = partner.file("network.yaml");
+    let mut manifest = Manifest::parse(&fs::read_to_string(&file).unwrap()).unwrap();
+    let roots = fs::read_to_string(founder.0.layout().tls_roots(ORDERING)).unwrap();
+    manifest.channels[0].spec.invitation.as_mut().unwrap().tls_roots = roots;
+    fs::write(&file, manifest.to_yaml().unwrap()).unwrap();
+    partner.up();
+    eventually("the partner has the newest config", || async {
+        partner.config().await.sequence() == founder.config().await.sequence()
     })
     .await;
 }

@@ -40,6 +40,11 @@ pub struct ChainArgs {
 enum Action {
     /// Write the newest config block and the newest block; nothing if the chain has no block.
     End,
+    /// Write one block.
+    Block {
+        /// Its number.
+        number: u64,
+    },
     /// Write the blocks from one on.
     Blocks {
         /// The number of the first.
@@ -67,11 +72,10 @@ fn act(args: &ChainArgs) -> anyhow::Result<()> {
                 output.write_all(&block.encode_length_delimited_to_vec())?;
             }
         }
+        Action::Block { number } => write_block(&store, number, &mut output)?,
         Action::Blocks { from } => {
             for number in from..store.height() {
-                let block = store.block(number)?;
-                let block = block.with_context(|| format!("block {number} is pruned"))?;
-                output.write_all(&block.encode_length_delimited_to_vec())?;
+                write_block(&store, number, &mut output)?;
             }
         }
         Action::Resume { beside_others } => {
@@ -97,6 +101,12 @@ fn open(args: &ChainArgs) -> anyhow::Result<ChainStore> {
         bail!("the ledger in {} is of a join that did not finish", directory.display());
     };
     Ok(ChainStore::open(store)?)
+}
+
+fn write_block(store: &ChainStore, number: u64, output: &mut impl Write) -> anyhow::Result<()> {
+    ensure!(number < store.height(), "the chain has only {} blocks", store.height());
+    let block = store.block(number)?.with_context(|| format!("block {number} is pruned"))?;
+    Ok(output.write_all(&block.encode_length_delimited_to_vec())?)
 }
 
 fn read_block(input: &mut impl BufRead) -> anyhow::Result<Option<Block>> {

@@ -29,6 +29,7 @@ pub mod files;
 pub mod hangs;
 mod held;
 mod indexes;
+mod instance;
 mod issuing;
 pub mod layout;
 mod ledgers;

@@ -25,8 +25,7 @@ pub(super) fn own_msps(network: &Network) -> impl Iterator<Item = (&str, &MspId)
 
 /// Whether a channel's ledger has, or had, another owner.
 pub(super) fn has_other_owner(layout: &Layout, channel: &Channel) -> bool {
-    !channel.sharing.is_founder()
-        || records::channel(layout, &channel.id).is_some_and(|record| record.shared)
+    !channel.sharing.is_founder() || records::was_shared(layout, &channel.id)
 }
 
 /// Whether a channel has another owner, or its manifest expects one.

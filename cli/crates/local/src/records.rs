@@ -3,16 +3,22 @@
 //!
 //! The records have files of their own, because released programs refuse unknown fields in
 //! `state.json`.
+//!
+//! A copy of a shared channel's record may be older than the manifest that it is started with. That
+//! manifest would pass for an edit, although the others may have undone it since. So a copy counts as
+//! no record, as after a restore in a cluster.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::fs::File;
+use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use weft_api::ManifestRecord;
 use weft_types::ChannelId;
 
-use super::files::{self, FileError};
+use super::files::FileError;
+use super::instance;
 use super::layout::Layout;
 
 /// The record of a channel; `None` if there is none that can be read.
@@ -20,7 +26,15 @@ pub fn channel(layout: &Layout, channel: &ChannelId) -> Option<ManifestRecord> {
     RecordFile::of_channel(layout, channel).ok()?.stored.manifest
 }
 
-/// The same of a chaincode, by its name on the channel.
+/// Whether a channel has ever had another owner, also by a record that is a copy.
+pub(super) fn was_shared(layout: &Layout, channel: &ChannelId) -> bool {
+    let Ok(RecordFile { stored, .. }) = RecordFile::of_channel(layout, channel) else {
+        return false;
+    };
+    stored.was_shared || stored.manifest.is_some_and(|record| record.shared)
+}
+
+/// The record of a chaincode, by its name on the channel.
 pub fn chaincode(layout: &Layout, channel: &ChannelId, name: &str) -> Option<ManifestRecord> {
     RecordFile::of_chaincode(layout, channel, name).ok()?.stored.manifest
 }
@@ -45,6 +59,12 @@ pub(super) struct Stored {
     /// Whether the channel's orderers refuse this owner, as after its removal.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) refused: bool,
+    /// Whether the record of a shared channel was dropped, because it was a copy.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    was_shared: bool,
+    /// The [`instance`] of the file that this was written to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    instance: Option<String>,
 }
 
 /// A record's file, which may not exist yet. Only the holder of the lock updates it.
@@ -67,11 +87,20 @@ impl RecordFile {
     }
 
     fn read(path: PathBuf) -> Result<Self, FileError> {
-        let stored = match files::read(&path)? {
-            Some(json) => serde_json::from_slice(&json)
-                .map_err(|error| invalid("read the record", &path, error))?,
-            None => Stored::default(),
+        // One descriptor, because the holder of the lock may replace the file meanwhile.
+        let file = match File::open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                return Ok(RecordFile { path, stored: Stored::default() });
+            }
+            opened => opened.map_err(FileError::at("read", &path))?,
         };
+        let present = instance::of(&file.metadata().map_err(FileError::at("read", &path))?);
+        let mut stored: Stored = serde_json::from_reader(BufReader::new(file))
+            .map_err(|error| invalid("read the record", &path, error))?;
+        let is_copy = stored.instance.take().is_some_and(|written| written != present);
+        if is_copy && stored.manifest.take_if(|record| record.shared).is_some() {
+            stored.was_shared = true;
+        }
         Ok(RecordFile { path, stored })
     }
 
@@ -82,9 +111,9 @@ impl RecordFile {
         if next == self.stored {
             return Ok(());
         }
-        let json = serde_json::to_vec_pretty(&next)
-            .map_err(|error| invalid("write the record", &self.path, error))?;
-        files::write(&self.path, &json)?;
+        instance::write(&self.path, |instance| {
+            Ok(serde_json::to_vec_pretty(&Stored { instance: Some(instance), ..next.clone() })?)
+        })?;
         self.stored = next;
         Ok(())
     }
@@ -146,6 +175,27 @@ mod tests {
         std::fs::write(&file.path, "{").unwrap();
         let error = RecordFile::of_chaincode(&layout, &id, "channel").err().unwrap();
         assert!(error.to_string().ends_with("supply.records/chaincode.channel.json"), "{error}");
+    }
+
+    #[test]
+    fn a_copy_of_a_shared_record_makes_no_manifest_an_edit() {
+        let directory = tempfile::tempdir().unwrap();
+        let layout = Layout::new(directory.path().to_owned());
+        let id = ChannelId::new("supply").unwrap();
+        let mut file = RecordFile::of_channel(&layout, &id).unwrap();
+        let written = record(&[("batch", "a", false)]);
+        file.update(|stored| stored.manifest = Some(written.clone())).unwrap();
+        assert_eq!(channel(&layout, &id), Some(written));
+
+        let copy = directory.path().join("copy");
+        std::fs::copy(&file.path, &copy).unwrap();
+        std::fs::rename(&copy, &file.path).unwrap();
+        assert_eq!(channel(&layout, &id), None);
+        assert!(was_shared(&layout, &id));
+        let mut file = RecordFile::of_channel(&layout, &id).unwrap();
+        file.update(|stored| stored.refused = true).unwrap();
+        assert_eq!(channel(&layout, &id), None, "a write of another field does not revive it");
+        assert!(was_shared(&layout, &id));
     }
 
     #[test]

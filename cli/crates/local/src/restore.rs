@@ -19,20 +19,24 @@ use std::time::Duration;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
 use prost::Message as _;
+use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 use weft_converge::NodeRef;
 use weft_converge::observe::observe;
 use weft_converge::restore::{Restoring, Survey};
 use weft_crypto::Certificate;
-use weft_model::NodeKind;
 use weft_model::text::{counted, report};
+use weft_model::{Channel, NodeKind};
 use weft_plan::facts::Observation;
-use weft_plan::restore::{ChainEnd, Obstacle, Others, Owner, Restart, Signs, decide};
+use weft_plan::restore::{
+    ChainEnd, Obstacle, Others, Owner, Restart, Signs, check_founding, decide,
+};
 use weft_types::ChannelId;
 
 use super::channels::node_ref;
 use super::error::LocalError;
 use super::files::{self, FileError};
+use super::layout::ORDERING;
 use super::nodes::Node;
 use super::records;
 use super::runner::Runner;
@@ -91,12 +95,24 @@ impl Runner {
         }
         if !copied.is_empty() {
             self.unrecord_orderers(&copied)?;
+            self.check_new_channels(accept_loss_at)?;
             let seen = self.start_witnesses().await?;
             for channel in channels_at(&copied) {
                 self.resume_channel(&channel, &copied, &seen, accept_loss_at).await?;
             }
         }
         Ok(self.renew_markers(&orderers, &markers)?)
+    }
+
+    /// Checks the manifest's channels that the copy does not know, and that this run would found.
+    fn check_new_channels(&self, accept_loss_at: &[String]) -> Result<(), LocalError> {
+        for Channel { id, sharing, .. } in &self.network.channels {
+            if sharing.is_founder() && !self.layout.genesis(id).exists() {
+                check_founding(id, &self.signs_of_others(id)?, accept_loss_at)
+                    .map_err(|obstacle| held_back(id, &obstacle.explain(CONSENT)))?;
+            }
+        }
+        Ok(())
     }
 
     fn renew_markers(&self, orderers: &[Node], markers: &[Marker]) -> Result<(), FileError> {
@@ -112,7 +128,7 @@ impl Runner {
     fn signs_of_others(&self, channel: &ChannelId) -> Result<Signs, FileError> {
         let mut signs = Signs::default();
         signs.add_manifest("the manifest", &self.manifest, channel.as_str());
-        if records::channel(&self.layout, channel).is_some_and(|record| record.shared) {
+        if records::was_shared(&self.layout, channel) {
             signs.add("the channel has had another owner".to_owned());
         }
         for orderer in self.nodes_of(NodeKind::Orderer) {
@@ -233,8 +249,8 @@ impl Runner {
         let are_copies = holders.iter().all(|orderer| copied.contains(*orderer));
         let ends = if are_copies { self.chain_ends(channel, copied).await? } else { Vec::new() };
         let mut resumed = BTreeSet::new();
-        if let Some((source, end)) = longest(&ends) {
-            let (survey, restart) = self.await_restart(end, &ends, seen, accept_loss_at).await?;
+        if let Some(found @ (source, _)) = longest(&ends) {
+            let (survey, restart) = self.await_restart(found, &ends, seen, accept_loss_at).await?;
             let beside_others = matches!(restart, Restart::BesideOthers(_));
             let mut chosen = ends.clone();
             chosen.retain(|(ledger, _)| match &restart {
@@ -281,20 +297,17 @@ impl Runner {
         Ok(ends)
     }
 
-    /// Asks the channel's nodes for the blocks after `start`, and decides how the orderers of these
-    /// ledgers return.
+    /// Asks the channel's nodes for the blocks after the longest of these ledgers, and decides how their
+    /// orderers return.
     async fn await_restart(
         &self,
-        start: &ChainEnd,
+        (longest, start): &Found<'_>,
         ends: &[Found<'_>],
         seen: &Observation,
         accept_loss_at: &[String],
     ) -> Result<(Survey, Restart), LocalError> {
         let channel = start.bundle().channel_id();
-        let failed = |what: String| LocalError::Channel {
-            channel: channel.clone(),
-            what: format!("the orderers' data is a copy, so they do not start yet: {what}"),
-        };
+        let failed = |why: String| held_back(channel, &why);
         let mut orderers = BTreeMap::new();
         for (Ledger { orderer, .. }, _) in ends {
             let pem = files::read_text(&orderer.tls_cert())?.unwrap_or_default();
@@ -303,15 +316,24 @@ impl Runner {
         }
         let signs = self.signs_of_others(channel)?;
         let owner = Owner { orderers: &orderers, signs: &signs, accept_loss_at };
-        let access = self.ledger_access();
+        let described = self.network.channels.iter().find(|described| described.id == *channel);
+        let invitation = described.and_then(|described| described.sharing.invitation.as_ref());
+        let access = self.ledger_access().trusting_invitation(ORDERING, invitation);
         let organizations: Vec<String> = self.organizations.keys().cloned().collect();
         let peers: Vec<NodeRef> = self.nodes_of(NodeKind::Peer).map(node_ref).collect();
         let restoring =
             Restoring { access: &access, organizations: &organizations, peers: &peers, seen };
         let silent = peers.iter().find(|peer| !seen.has_all_heights(&peer.name));
+        // Only one process can open the ledger.
+        let ledger = Mutex::new(*longest);
+        let ledger = &ledger;
+        let earlier = move |number| async move {
+            let ledger = ledger.lock().await;
+            ledger.block(number).await.map_err(|error| report(&error))
+        };
         let deadline = Instant::now() + LEADER_WAIT;
         loop {
-            let survey = restoring.survey(start.clone(), None).await;
+            let survey = restoring.survey(start.clone(), earlier).await;
             match (decide(&survey.findings, owner), silent) {
                 (Ok(restart @ Restart::WithoutLedger), _) | (Ok(restart), None) => {
                     return Ok((survey, restart));
@@ -356,6 +378,11 @@ impl Runner {
         }
         Ok(fs::remove_file(&path).map_err(FileError::at("delete", &path))?)
     }
+}
+
+fn held_back(channel: &ChannelId, why: &str) -> LocalError {
+    let what = format!("the orderers' data is a copy, so they do not start yet: {why}");
+    LocalError::Channel { channel: channel.clone(), what }
 }
 
 /// The channels of which any of these orderers has a ledger.

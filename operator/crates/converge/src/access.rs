@@ -15,6 +15,7 @@ use weft_client::{
 use weft_config::{Bundle, Endpoint};
 use weft_crypto::{Certificate, Digest};
 use weft_model::NodeKind;
+use weft_model::sharing::Invitation;
 use weft_msp::SigningIdentity;
 use weft_plan::exposition::Sample;
 use weft_rpc::tls::{RootSet, TlsIdentity};
@@ -234,6 +235,21 @@ impl Access {
             organization,
             roots(members.map(|found| &found.org).collect()),
         );
+        access
+    }
+
+    /// Trusts an invitation's CAs for all nodes elsewhere. They may be later than any config here.
+    #[must_use]
+    pub fn trusting_invitation(
+        &self,
+        organization: &str,
+        invitation: Option<&Invitation>,
+    ) -> Access {
+        let mut access = self.clone();
+        if let Some(Invitation { tls_roots, .. }) = invitation {
+            access.ask_as(ELSEWHERE, organization, tls_roots.clone());
+            access.ask_as(PEERS_ELSEWHERE, organization, tls_roots.clone());
+        }
         access
     }
 

@@ -1,7 +1,9 @@
 //! Asks a channel's nodes for the blocks that follow a backup. [`weft_plan::restore`] decides what the
 //! restored orderers do with them.
 
+mod compare;
 mod fetch;
+mod mark;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,6 +25,7 @@ use weft_types::{ChannelId, MspId};
 use crate::CALL;
 use crate::access::{Access, NodeRef};
 use fetch::{Fetch, Holder, deliver};
+use mark::Mark;
 
 /// The time for an answer where nothing points to a restore yet.
 const GLANCE: Duration = Duration::from_secs(2);
@@ -45,6 +48,8 @@ pub struct Survey {
     /// The facts for the decision.
     pub findings: Findings,
     start: ChainEnd,
+    /// The blocks between the start and the end.
+    later: Vec<Mark>,
     holders: Vec<Holder>,
 }
 
@@ -79,10 +84,21 @@ impl Restoring<'_> {
         &found - &self.msp_ids()
     }
 
-    /// Verifies the blocks that follow `start`, up to the height `until` or as far as any node has them.
-    /// Each later config names the nodes that are asked next.
-    pub async fn survey(self, start: ChainEnd, until: Option<u64>) -> Survey {
-        self.survey_within(CALL, start, until.unwrap_or(u64::MAX)).await
+    /// Verifies the blocks that follow `start`, as far as any node has them, and compares every node's
+    /// ledger with the result. Each later config names the nodes that are asked next. `earlier` reads a
+    /// block of the backup by its number.
+    pub async fn survey<F>(self, start: ChainEnd, earlier: impl Fn(u64) -> F) -> Survey
+    where
+        F: Future<Output = Result<Block, String>>,
+    {
+        let mut survey = self.survey_within(CALL, start, u64::MAX).await;
+        survey.compare(earlier).await;
+        survey
+    }
+
+    /// Finds the blocks up to a height again, on which a survey has decided.
+    pub async fn survey_again(self, start: ChainEnd, height: u64) -> Survey {
+        self.survey_within(CALL, start, height).await
     }
 
     /// Whether the others prove that a ledger with this end is an old copy. A node that does not answer
@@ -106,7 +122,9 @@ impl Restoring<'_> {
             heights: BTreeMap::new(),
             led: BTreeSet::new(),
             failures: BTreeMap::new(),
+            forked: BTreeMap::new(),
         };
+        let mut later = Vec::new();
         while findings.end.height() < until {
             let asked_under = findings.end.bundle().sequence();
             for holder in self.ask_others(limit, &mut findings).await {
@@ -114,7 +132,11 @@ impl Restoring<'_> {
                 holders.push(holder);
             }
             let mut fetch = Fetch::new(findings.end.clone(), holders);
-            while fetch.end.height() < until && fetch.next().await.is_some() {}
+            while fetch.end.height() < until
+                && let Some(block) = fetch.next().await
+            {
+                later.extend(Mark::of(start.bundle(), &block));
+            }
             findings.end = fetch.end;
             holders = fetch.holders;
             if findings.end.bundle().sequence() == asked_under {
@@ -126,7 +148,7 @@ impl Restoring<'_> {
                 findings.failures.entry(source.clone()).or_insert_with(|| failure.text.clone());
             }
         }
-        Survey { findings, start, holders }
+        Survey { findings, start, later, holders }
     }
 
     fn own_holders(self, channel: &ChannelId) -> Vec<Holder> {

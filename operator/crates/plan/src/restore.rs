@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 pub use chain::ChainEnd;
 pub use others::{Others, Source};
-pub use restart::{Findings, Obstacle, Owner, Restart, decide, usual_lead};
+pub use restart::{Findings, Obstacle, Owner, Restart, check_founding, decide, usual_lead};
 use serde_json::{Value, json};
 pub use signs::Signs;
 

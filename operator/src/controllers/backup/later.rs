@@ -9,11 +9,12 @@ use weft_archive::{Backup, Index};
 use weft_config::block::{BlockError, last_config_index};
 use weft_converge::restore::{Restoring, Survey};
 use weft_converge::{Access, NodeRef};
+use weft_model::Channel;
 use weft_model::text::report;
 use weft_objects::names::{self, Group};
 use weft_objects::restore::Record;
 use weft_plan::facts::Observation;
-use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, decide};
+use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, check_founding, decide};
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{self, Store};
 use weft_protos::common::Block;
@@ -75,14 +76,18 @@ impl Later<'_> {
         let evidence = Evidence::gather(self.restore, self.backup, &self.index.contents).await;
         let mut chains = Vec::new();
         for name in names {
+            let signs = evidence.signs(&name);
             let Some(chain) = self.chain(&name, None).await? else {
                 if self.seen.height_at_peers(&name) > 0 {
                     let why = format!("no peer has all blocks of {name}: use a newer backup");
                     return Err(refusal(why));
                 }
+                if let Some(channel) = self.described(&name).filter(|it| it.sharing.is_founder()) {
+                    check_founding(&channel.id, &signs, &from.accept_loss_at)
+                        .map_err(|obstacle| BackupError::Consent(obstacle.explain(CONSENT)))?;
+                }
                 continue;
             };
-            let signs = evidence.signs(&name);
             let owner =
                 Owner { orderers: &orderers, signs: &signs, accept_loss_at: &from.accept_loss_at };
             let decided = decide(&chain.survey.findings, owner);
@@ -113,12 +118,18 @@ impl Later<'_> {
         Ok(chains)
     }
 
+    fn described(&self, name: &str) -> Option<&Channel> {
+        self.restore.network.channels.iter().find(|channel| channel.id.as_str() == name)
+    }
+
     /// `None` for a channel without a known genesis block.
     async fn chain(&self, name: &str, until: Option<u64>) -> Result<Option<Chain>, BackupError> {
         let Restore { context, snapshot, network, .. } = self.restore;
         let organizations = self.restore.own_groups();
+        let ordering = Group::Ordering(network.name.clone());
+        let invitation = self.described(name).and_then(|it| it.sharing.invitation.as_ref());
         let restoring = Restoring {
-            access: self.access,
+            access: &self.access.trusting_invitation(&ordering.name(), invitation),
             organizations: &organizations,
             peers: self.peers,
             seen: self.seen,
@@ -126,10 +137,10 @@ impl Later<'_> {
         let unreadable = |error: BlockError| {
             BackupError::Refused(format!("failed to continue channel {name}: {}", report(&error)))
         };
+        let copy = ordering.service();
+        let segments = self.index.copies.get(&copy).map_or(&[][..], Vec::as_slice);
         let mut genesis = None;
         let start = if let Some(height) = self.index.contents.heights.get(name) {
-            let copy = Group::Ordering(network.name.clone()).service();
-            let segments = self.index.copies.get(&copy).map_or(&[][..], Vec::as_slice);
             let last = self.backup.block(segments, name, height.saturating_sub(1)).await?;
             let number = last_config_index(&last).map_err(unreadable)?;
             ChainEnd::new(&self.backup.block(segments, name, number).await?, &last)
@@ -145,7 +156,17 @@ impl Later<'_> {
             ChainEnd::new(first, first)
         };
         let start = start.map_err(unreadable)?;
-        let survey = restoring.survey(start, until).await;
+        let first = genesis.as_ref();
+        let earlier = move |number| async move {
+            match first {
+                Some(first) => Ok(first.clone()),
+                None => self.backup.block(segments, name, number).await.map_err(|it| report(&it)),
+            }
+        };
+        let survey = match until {
+            Some(height) => restoring.survey_again(start, height).await,
+            None => restoring.survey(start, earlier).await,
+        };
         Ok(Some(Chain { channel: name.to_owned(), genesis, survey }))
     }
 }
@@ -170,9 +191,13 @@ impl Chain {
         match (obstacle, self.survey.own_trouble()) {
             (Obstacle::Gap { .. }, Some(trouble)) => BackupError::Waiting(trouble.to_owned()),
             (Obstacle::Gap { .. }, None) => refusal(text),
-            (Obstacle::Led { .. }, _) => BackupError::Waiting(text),
+            (Obstacle::Led { .. } | Obstacle::ForkedSurvivor { .. }, _) => {
+                BackupError::Waiting(text)
+            }
             (
                 Obstacle::Unheard { .. }
+                | Obstacle::Forked { .. }
+                | Obstacle::FoundedLater { .. }
                 | Obstacle::UnknownMembers { .. }
                 | Obstacle::Lagging { .. },
                 _,

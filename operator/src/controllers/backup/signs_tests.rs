@@ -91,3 +91,19 @@ async fn a_restore_waits_for_consent_wherever_there_is_a_sign_of_other_owners() 
     let text = awaited(&server, &backup, ALONE, &[]).await;
     assert!(text.contains("its status records another owner"), "{text}");
 }
+
+#[tokio::test]
+async fn a_shared_channel_that_the_backup_lacks_is_not_founded_again_without_consent() {
+    let server = ApiServer::new();
+    apply_manifest(&server, &ALONE.replace("[org1]", "[org1], standingConsent: Consenters"));
+    let volume = tempfile::tempdir().unwrap();
+    let backup = Backup {
+        repository: Repository::folder(volume.path(), "backups").unwrap(),
+        id: "basic_1".to_owned(),
+        keys: Arc::new(Keys::parse(&"0".repeat(64)).unwrap()),
+    };
+    let (without_channel, _) = ALONE.rsplit_once("---").unwrap();
+    let text = awaited(&server, &backup, without_channel, &[]).await;
+    assert!(text.contains("the backup lacks supply, but the namespace has standing"), "{text}");
+    assert_eq!(awaited(&server, &backup, without_channel, &["unknown.supply"]).await, "");
+}

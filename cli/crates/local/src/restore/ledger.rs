@@ -54,6 +54,13 @@ impl Ledger<'_> {
         ChainEnd::new(&config, &last).map(Some).map_err(|error| self.failed(&report(&error)))
     }
 
+    /// One of its blocks.
+    pub(super) async fn block(self, number: u64) -> Result<Block, LocalError> {
+        let words = ["block", &number.to_string()];
+        let output = self.run(&words, Stdio::null(), Stdio::piped()).await?;
+        Block::decode_length_delimited(output).map_err(|error| self.failed(&report(&error)))
+    }
+
     /// Writes its blocks from a number on into a file.
     pub(super) async fn export(self, from: u64, file: File) -> Result<(), LocalError> {
         self.run(&["blocks", &from.to_string()], Stdio::null(), file.into()).await.map(drop)

@@ -1,24 +1,18 @@
 //! Distinguishes an orderer's data directory from a copy of it.
 //!
-//! The marker is a file that contains its own inode and time of birth. A copy of the file has another
-//! inode and birth. Each start writes a new marker, so that old contents do not fit either when they
-//! are copied over the file.
+//! The marker is a file that contains its own [`instance`]. Each start writes a new one.
 //!
 //! A second file lists the channels that may have other owners. A copy keeps it, whichever manifest
 //! it is started with.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File, Metadata};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::fs;
 use std::path::Path;
-use std::time::UNIX_EPOCH;
 
-use weft_files::PRIVATE;
-use weft_files::durable::sync_directory;
 use weft_types::ChannelId;
 
 use crate::files::{self, FileError};
+use crate::instance;
 
 const NAME: &str = "INSTANCE";
 const SHARED: &str = "SHARED";
@@ -38,26 +32,14 @@ pub(super) fn read(directory: &Path) -> Result<Marker, FileError> {
     let path = directory.join(NAME);
     // The node reports what is wrong with its directory.
     let Ok(found) = fs::metadata(&path) else { return Ok(Marker::Absent) };
-    let is_original = files::read(&path)?.is_some_and(|text| text == identity(&found).as_bytes());
+    let original = format!("{}\n", instance::of(&found));
+    let is_original = files::read(&path)?.is_some_and(|text| text == original.as_bytes());
     Ok(if is_original { Marker::Original } else { Marker::Copied })
 }
 
 /// Marks a directory as the original.
 pub(super) fn renew(directory: &Path) -> Result<(), FileError> {
-    let path = directory.join(NAME);
-    let temporary = path.with_extension("new");
-    let write = || -> io::Result<()> {
-        weft_ops::private::make_folder(directory)?;
-        let mut options = File::options();
-        options.write(true).create(true).truncate(true).mode(PRIVATE);
-        let mut file = options.open(&temporary)?;
-        let text = identity(&file.metadata()?);
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&temporary, &path)?;
-        sync_directory(directory)
-    };
-    write().map_err(|source| FileError { action: "write", path, source })
+    instance::write(&directory.join(NAME), |instance| Ok(format!("{instance}\n").into_bytes()))
 }
 
 /// Marks a directory as a copy, until it is renewed.
@@ -83,13 +65,6 @@ pub(super) fn note_shared(
     }
     let lines: Vec<String> = channels.iter().map(|channel| format!("{channel}\n")).collect();
     files::write(&directory.join(SHARED), lines.concat().as_bytes())
-}
-
-/// The device is left out, because its number may change with a reboot. Some file systems record no
-/// birth.
-fn identity(file: &Metadata) -> String {
-    let birth = file.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-    format!("{} {}\n", file.ino(), birth.unwrap_or_default().as_nanos())
 }
 
 #[cfg(test)]

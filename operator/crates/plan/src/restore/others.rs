@@ -10,7 +10,7 @@ use weft_types::MspId;
 /// The most addresses of one organization that are asked.
 const MAX_ADDRESSES: usize = 25;
 
-/// A node of another owner.
+/// A node that may have blocks which the backup lacks.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Source {
     /// Its organization.

@@ -13,6 +13,9 @@
 //!    includes all survivors, and nothing is decided against a promise that one of them made. The
 //!    other restored orderers return as in rule 1.
 //!
+//! In rules 2 to 4, a node whose ledger is on another branch has blocks that the restored chain can
+//! never get. A person accepts that loss too, and such a consenter must not run.
+//!
 //! In rule 4, Raft and Paxos continue a survivor's log. That log must have the newest block, and only
 //! the survivor's ledger can show it. No survivor may have a leader, which would count on what the lost
 //! orderers acknowledged. A consenter of BFT fetches the blocks that it lacks.
@@ -50,6 +53,8 @@ pub struct Findings {
     pub led: BTreeSet<Source>,
     /// Why a node reported no height, or why its next block was not taken.
     pub failures: BTreeMap<Source, String>,
+    /// The nodes on another branch, the owner's peers included, each with a block that differs.
+    pub forked: BTreeMap<Source, u64>,
 }
 
 /// What the restored owner brings.
@@ -91,6 +96,30 @@ pub enum Obstacle {
         /// The members, each with the reason.
         members: BTreeMap<MspId, String>,
     },
+    /// Ledgers are on another branch than the backup.
+    #[error(
+        "the restored chain of {channel} is not the one at {}: their transactions on the other \
+         branch would be lost",
+        names(.members)
+    )]
+    Forked {
+        /// The channel.
+        channel: ChannelId,
+        /// The members, each with its node and a block that differs.
+        members: BTreeMap<MspId, String>,
+    },
+    /// A survivor would continue another branch.
+    #[error(
+        "orderer {} is on another branch of {channel}: its owner must stop it and set its ledger \
+         aside",
+        .orderer.endpoint
+    )]
+    ForkedSurvivor {
+        /// The channel.
+        channel: ChannelId,
+        /// The survivor.
+        orderer: Source,
+    },
     /// Members may have joined later, and nothing names them.
     #[error(
         "the restored config of {channel} has no other member to ask, but {sign}: if one was \
@@ -101,6 +130,17 @@ pub enum Obstacle {
         channel: ChannelId,
         /// The height from which the orderers would continue.
         height: u64,
+        /// Why the channel may have other members.
+        sign: String,
+    },
+    /// The channel may have been founded after the backup, and may live on at other owners.
+    #[error(
+        "the backup lacks {channel}, but {sign}: if it was founded and shared after the backup, \
+         founding it again forks it"
+    )]
+    FoundedLater {
+        /// The channel.
+        channel: ChannelId,
         /// Why the channel may have other members.
         sign: String,
     },
@@ -144,17 +184,23 @@ impl Obstacle {
     /// The obstacle with its remedy and its causes. `consent` says how a person accepts a loss.
     pub fn explain(&self, consent: &str) -> String {
         match self {
-            Obstacle::Unheard { members, .. } => {
-                let reasons: Vec<&str> = members.values().map(String::as_str).collect();
-                let reasons = reasons.join("; ");
-                format!(
-                    "{self}; wait for them, use a newer backup, or accept the loss with {consent} \
-                     ({reasons})"
-                )
-            }
+            Obstacle::Unheard { members, .. } => format!(
+                "{self}; wait for them, use a newer backup, or accept the loss with {consent} ({})",
+                reasons(members)
+            ),
+            Obstacle::Forked { members, .. } => format!(
+                "{self}; use a backup of their branch or from before the fork, or accept the loss \
+                 with {consent} ({})",
+                reasons(members)
+            ),
+            Obstacle::ForkedSurvivor { .. } => self.to_string(),
             Obstacle::UnknownMembers { channel, .. } => format!(
                 "{self}; use a backup from after the admission, or accept the loss at {} with \
                  {consent}",
+                unknown_members(channel)
+            ),
+            Obstacle::FoundedLater { channel, .. } => format!(
+                "{self}; use a later backup, or accept the loss at {} with {consent}",
                 unknown_members(channel)
             ),
             Obstacle::Gap { .. } => format!(
@@ -174,6 +220,10 @@ fn unknown_members(channel: &ChannelId) -> String {
 
 fn names(members: &BTreeMap<MspId, String>) -> String {
     members.keys().map(MspId::as_str).collect::<Vec<_>>().join(", ")
+}
+
+fn reasons(members: &BTreeMap<MspId, String>) -> String {
+    members.values().map(String::as_str).collect::<Vec<_>>().join("; ")
 }
 
 /// Decides by the rules of this module.
@@ -202,6 +252,21 @@ pub fn decide(findings: &Findings, owner: Owner<'_>) -> Result<Restart, Obstacle
     Ok(Restart::BesideOthers(complete_quorum(bundle, &consenters, survivors, own, owner)))
 }
 
+/// Checks that a restored owner may found a channel of its manifest that the backup lacks.
+///
+/// # Errors
+/// [`Obstacle::FoundedLater`].
+pub fn check_founding(
+    channel: &ChannelId,
+    signs: &Signs,
+    accept_loss_at: &[String],
+) -> Result<(), Obstacle> {
+    match signs.first().filter(|_| !accept_loss_at.contains(&unknown_members(channel))) {
+        Some(sign) => Err(Obstacle::FoundedLater { channel: channel.clone(), sign }),
+        None => Ok(()),
+    }
+}
+
 /// How many blocks the others can have beyond an orderer that was only stopped. With more, its ledger
 /// is an old copy. `None` if they can order without it.
 pub fn usual_lead(others: Others<'_>) -> Option<u64> {
@@ -227,12 +292,21 @@ impl Findings {
         Some((height, source))
     }
 
-    /// Checks that no node has a later block, but for those whose loss is accepted.
+    /// Checks that no node has a block that the chain lacks, but for those whose loss is accepted.
     fn check_complete(&self, owner: Owner<'_>) -> Result<(), Obstacle> {
         let channel = self.end.bundle().channel_id().clone();
         let height = self.end.height();
+        let matters = |msp_id: &MspId| owner.accept_loss_at.iter().all(|id| id != msp_id.as_str());
+        let forked = self.forked.iter().filter(|(source, _)| matters(&source.msp_id));
+        let forked = forked.map(|(Source { msp_id, endpoint, .. }, number)| {
+            (msp_id.clone(), escaped(&format!("{endpoint} has another block {number}")))
+        });
+        let members: BTreeMap<MspId, String> = forked.collect();
+        if !members.is_empty() {
+            return Err(Obstacle::Forked { channel, members });
+        }
         let mut members = self.unheard(owner.signs);
-        members.retain(|msp_id, _| owner.accept_loss_at.iter().all(|id| id != msp_id.as_str()));
+        members.retain(|msp_id, _| matters(msp_id));
         if !members.is_empty() {
             return Err(Obstacle::Unheard { channel, height, members });
         }
@@ -278,13 +352,17 @@ impl Findings {
 
     fn check_survivors(&self, survivors: &[&Consenter]) -> Result<(), Obstacle> {
         let bundle = self.end.bundle();
-        if quorum_of(bundle) != Quorum::Majority {
-            return Ok(());
-        }
         let channel = bundle.channel_id().clone();
         let height = self.end.height();
         let survivors: BTreeSet<(u64, Source)> =
             survivors.iter().filter_map(|survivor| self.height_of(survivor)).collect();
+        let mut sources = survivors.iter().map(|(_, source)| source);
+        if let Some(orderer) = sources.find(|source| self.forked.contains_key(source)) {
+            return Err(Obstacle::ForkedSurvivor { channel, orderer: orderer.clone() });
+        }
+        if quorum_of(bundle) != Quorum::Majority {
+            return Ok(());
+        }
         if let Some((_, orderer)) = survivors.iter().find(|(_, source)| self.led.contains(source)) {
             return Err(Obstacle::Led { channel, orderer: orderer.clone() });
         }

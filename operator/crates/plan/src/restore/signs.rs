@@ -87,6 +87,12 @@ impl Signs {
         self.unnamed.is_some() || !self.named.is_empty()
     }
 
+    /// One of them, as a clause.
+    pub(super) fn first(&self) -> Option<String> {
+        let named = self.named.first().map(|it| format!("{} names {}", it.origin, it.msp_id));
+        named.or_else(|| self.unnamed.clone())
+    }
+
     /// Whether a config has no other owner, although there are signs of one.
     pub fn contradict(&self, others: Others<'_>) -> bool {
         !others.exist() && (self.unnamed.is_some() || !self.admitted_later(others).is_empty())

@@ -75,6 +75,7 @@ impl Scene {
             heights,
             led: BTreeSet::new(),
             failures: BTreeMap::new(),
+            forked: BTreeMap::new(),
         };
         Scene { network, findings, signs: Signs::default(), accepted: Vec::new() }
     }
@@ -93,6 +94,13 @@ impl Scene {
         let source = heights.keys().find(|source| source.kind == kind).unwrap().clone();
         heights.remove(&source);
         heights.extend(height.map(|height| (source, height)));
+        self
+    }
+
+    /// The first of their nodes of this kind has another block 7.
+    fn forked(mut self, kind: NodeKind) -> Scene {
+        let source = self.findings.heights.keys().find(|source| source.kind == kind).unwrap();
+        self.findings.forked.insert(source.clone(), 7);
         self
     }
 
@@ -175,6 +183,23 @@ fn a_log_is_continued_only_with_the_newest_block_and_without_a_leader() {
     let mut scene = Scene::raft(1, 1);
     scene.findings.led = scene.findings.heights.keys().cloned().collect();
     assert!(matches!(scene.decide(), Err(Obstacle::Led { .. })));
+}
+
+#[test]
+fn a_ledger_on_another_branch_is_a_loss_whatever_its_height() {
+    let scene = Scene::raft(1, 0).reporting(NodeKind::Peer, Some(8)).forked(NodeKind::Peer);
+    let text = scene.decide().unwrap_err().explain("the flag");
+    assert!(text.contains("Org2MSP") && text.contains("7151 has another block 7"), "{text}");
+    assert_eq!(scene.accepting("Org2MSP").decide(), Ok(Restart::Together));
+
+    for scene in [Scene::raft(1, 1), Scene::bft(2, 2)] {
+        let scene = scene.forked(NodeKind::Orderer);
+        assert!(matches!(scene.decide(), Err(Obstacle::Forked { .. })));
+        let accepted = scene.accepting("TheirsMSP").decide();
+        assert!(matches!(accepted, Err(Obstacle::ForkedSurvivor { .. })), "{accepted:?}");
+    }
+    let ordering = Scene::raft(1, 2).forked(NodeKind::Orderer);
+    assert_eq!(ordering.decide(), Ok(Restart::WithoutLedger), "their branch continues");
 }
 
 #[test]
