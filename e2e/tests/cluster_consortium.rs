@@ -4,6 +4,7 @@
 //! `e2e/cluster` chooses these tests by `five_companies` and `two_clusters` in their names.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -178,6 +179,25 @@ impl Company {
         self.weft(&format!("proposal approve {id}")).await;
     }
 
+    /// Returns the network's spec.
+    async fn back_up(&self, stores: &Stores) -> Value {
+        let namespace = &self.namespace;
+        namespace.apply(SECRETS).await.unwrap();
+        let backup = json!({"networkRef": NETWORK, "destination": stores.s3()});
+        namespace.apply_one(&object("LedgerBackup", "last", backup)).await.unwrap();
+        namespace.wait_ready("LedgerBackup", "last", READY).await.unwrap();
+        namespace.get("LedgerNetwork", NETWORK).await.unwrap()["spec"].take()
+    }
+
+    /// Restores the newest backup into the empty namespace.
+    async fn restore(&self, mut network: Value, stores: &Stores) {
+        let namespace = &self.namespace;
+        namespace.apply(SECRETS).await.unwrap();
+        network["restoreFrom"] = json!({"destination": stores.s3()});
+        namespace.apply_one(&object("LedgerNetwork", NETWORK, network)).await.unwrap();
+        namespace.wait_reason("LedgerNetwork", NETWORK, "Restored", "Restored").await.unwrap();
+    }
+
     async fn until_contract_has(&self, sequence: u64) {
         let read = async || {
             let status = self.namespace.get("Chaincode", "asset").await?["status"].take();
@@ -187,6 +207,11 @@ impl Company {
         self.namespace.until("the contract's definition", read).await.unwrap();
         self.wait_ready().await;
     }
+}
+
+fn object(kind: &str, name: &str, spec: Value) -> Value {
+    let metadata = json!({"name": name});
+    json!({"apiVersion": "weft.dev/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec})
 }
 
 fn channel() -> ChannelId {
@@ -350,8 +375,8 @@ async fn renew_every_certificate(members: &[&Company]) {
     assert_eq!(members[0].config().await.sequence(), sequence, "a renewal changes no config");
 }
 
-/// The first of the members is not the one that is lost.
-async fn lose_and_restore(lost: &Company, members: &[&Company]) {
+/// The first of the members is not the one that is lost, and the others have a quorum.
+async fn lose_and_restore(lost: &Company, members: &[&Company], stores: &Stores) {
     let witness = members[0];
     let namespace = &lost.namespace;
     let consenter_id = |bundle: &Bundle| {
@@ -359,35 +384,42 @@ async fn lose_and_restore(lost: &Company, members: &[&Company]) {
         let own = lost.orderer_msp_id();
         consenters.find(|seat| seat.owner.as_ref().is_some_and(|owner| owner.as_str() == own))?.id
     };
-    let object = |kind: &str, name: &str, spec: Value| {
-        let metadata = json!({"name": name});
-        json!({"apiVersion": "weft.dev/v1alpha1", "kind": kind, "metadata": metadata, "spec": spec})
-    };
-    let stores = Stores::start(namespace.cluster()).await.unwrap();
-    namespace.apply(SECRETS).await.unwrap();
-    let backup = json!({"networkRef": NETWORK, "destination": stores.s3()});
-    namespace.apply_one(&object("LedgerBackup", "last", backup)).await.unwrap();
-    namespace.wait_ready("LedgerBackup", "last", READY).await.unwrap();
-    lost.put("after-the-backup").await;
+    let [after_backup, during_loss, restored] = ["after-the-backup", "during-the-loss", "restored"]
+        .map(|key| format!("{}-{key}", lost.name));
+    let network = lost.back_up(stores).await;
+    lost.put(&after_backup).await;
     let old_id = consenter_id(&witness.config().await).unwrap();
-    let mut network = namespace.get("LedgerNetwork", NETWORK).await.unwrap()["spec"].take();
 
     namespace.lose().await.unwrap();
-    witness.put("during-the-loss").await;
+    witness.put(&during_loss).await;
 
     namespace.install_operator().await.unwrap();
-    namespace.apply(SECRETS).await.unwrap();
-    network["restoreFrom"] = json!({"destination": stores.s3()});
-    namespace.apply_one(&object("LedgerNetwork", NETWORK, network)).await.unwrap();
-    namespace.wait_reason("LedgerNetwork", NETWORK, "Restored", "Restored").await.unwrap();
+    lost.restore(network, stores).await;
     let returned =
         async || Ok(consenter_id(&witness.read_config().await?).filter(|id| *id != old_id));
     namespace.until("its orderer under a new id", returned).await.unwrap();
     until_members(members).await;
-    lost.has("after-the-backup").await;
-    lost.has("during-the-loss").await;
-    lost.put("restored").await;
+    lost.has(&after_backup).await;
+    lost.has(&during_loss).await;
+    lost.put(&restored).await;
     lost.until_contract_has(2).await;
+}
+
+/// The partner cannot order alone, so only its nodes have the blocks after the backup.
+async fn restore_from_a_partner(lost: &Company, partner: &Company) {
+    let cluster = lost.namespace.cluster();
+    let stores = Stores::start(cluster).await.unwrap();
+    let network = lost.back_up(&stores).await;
+    partner.put("after-the-backup").await;
+    let stopped = StoppedOperator::stop(cluster).await.unwrap();
+    lost.namespace.lose_objects().await.unwrap();
+    drop(stopped);
+    Operator::ensure(cluster).await.unwrap();
+    lost.restore(network, &stores).await;
+    until_members(&[lost, partner]).await;
+    lost.put("restored").await;
+    assert_same_ledger(&[lost, partner], &["after-the-backup", "restored"].map(str::to_owned))
+        .await;
 }
 
 /// Every other orderer is needed for this, also a restored one.
@@ -444,6 +476,7 @@ async fn five_companies_come_change_and_go_and_lose_no_transaction() {
     let staying = [&farm, &mill, &bakery];
     found(&farm).await;
 
+    let host = Cell::new(&farm);
     let story = Box::pin(async {
         for count in 1..all.len() {
             admit(&all[..count], all[count]).await;
@@ -453,11 +486,18 @@ async fn five_companies_come_change_and_go_and_lose_no_transaction() {
         revoke_a_user(&mill, &all).await;
         roll_over(&mill, &all).await;
         renew_every_certificate(&all).await;
-        lose_and_restore(&bakery, &all).await;
+        let stores = Stores::start(&cluster).await.unwrap();
+        lose_and_restore(&bakery, &all, &stores).await;
+        // The founder's manifest has no invitation, and names no other member.
+        host.set(&bakery);
+        lose_and_restore(&farm, &[&mill, &farm, &bakery, &carrier, &shop], &stores).await;
         expel(&carrier, &[&farm, &mill, &bakery, &shop]).await;
         leave(&shop, &staying).await;
     });
-    let connect = async |_: usize| farm.namespace.gateway(&farm.name, "user1", CHANNEL).await;
+    let connect = async |_: usize| {
+        let host = host.get();
+        host.namespace.gateway(&host.name, "user1", CHANNEL).await
+    };
     let ((), written) = Persistent::during(PACE, connect, story).await.unwrap();
     figures::print("committed meanwhile", written.keys.len() as f64, "writes", "all");
     figures::print("slowest write", written.slowest.as_secs_f64(), "s", "none");
@@ -501,4 +541,6 @@ async fn companies_in_two_clusters_join_and_approve_at_public_addresses() {
     farm.put("approved").await;
     assert_eq!(farm.config().await.sequence(), sequence + 1);
     assert_same_ledger(&[&farm, &mill], &["approved".to_owned()]).await;
+
+    restore_from_a_partner(&farm, &mill).await;
 }

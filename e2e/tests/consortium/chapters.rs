@@ -11,6 +11,7 @@ use weft_crypto::Certificate;
 use weft_e2e::page::checkout;
 use weft_model::channel_config::seats;
 use weft_model::pki::rollover::Phase;
+use weft_types::seek::Position;
 
 use super::company::Company;
 use super::story::{PATIENCE, Story, until};
@@ -96,19 +97,28 @@ pub async fn revoke(story: &Story, company: &Company) {
     let channel = company.network.channel().unwrap();
     for member in story.members() {
         member.peer_for(&eve).unwrap().chain_info(&channel).await.unwrap();
+        member.orderer_for(&eve).unwrap().block(&channel, Position::Block(0)).await.unwrap();
     }
     let is_refused = async |member: &Company| -> anyhow::Result<()> {
         let Err(refusal) = member.peer_for(&eve)?.chain_info(&channel).await else {
             bail!("the peer answers her");
         };
         ensure!(format!("{refusal:?}").contains("access denied"), "{refusal}");
+        let Err(refusal) = member.orderer_for(&eve)?.block(&channel, Position::Block(0)).await
+        else {
+            bail!("the orderer answers her");
+        };
+        ensure!(format!("{refusal:?}").contains("Forbidden"), "{refusal}");
         Ok(())
     };
     // No other company runs a command.
     let command = format!("weft identity revoke {} eve", company.name);
     let revocation = story.run(company, &command);
-    let in_force =
-        story.await_everywhere("the revocation is in force", REVOCATION_LIMIT, is_refused);
+    let in_force = async {
+        let began = Instant::now();
+        story.await_everywhere("the revocation is in force", REVOCATION_LIMIT, is_refused).await;
+        assert!(began.elapsed() <= REVOCATION_LIMIT, "it took {:?}", began.elapsed());
+    };
     tokio::join!(revocation, in_force);
 }
 

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use anyhow::Context;
-use weft_client::{Peer, lifecycle};
+use weft_client::{Connection, ConnectionSpec, Orderer, Peer, lifecycle};
 use weft_config::Bundle;
 use weft_config::block::bundle_from_block;
 use weft_crypto::{Certificate, PrivateKey};
@@ -15,9 +15,12 @@ use weft_e2e::{LocalNetwork, connection, programs};
 use weft_local::connection::UserEntry;
 use weft_local::layout::ORDERING;
 use weft_local::logs::tail;
+use weft_model::pki::RootUse;
 use weft_msp::SigningIdentity;
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_types::MspId;
+
+use crate::support::{authority, node_named};
 
 pub struct Company {
     pub name: &'static str,
@@ -69,6 +72,17 @@ impl Company {
         let orgs = self.network.connection()?.orgs;
         let own = orgs.first().context("no organization")?;
         Ok(Peer::new(connection(own, &own.peer)?, user.clone()))
+    }
+
+    /// Its orderer, as anybody.
+    pub fn orderer_for(&self, user: &Arc<SigningIdentity>) -> anyhow::Result<Orderer> {
+        let spec = ConnectionSpec {
+            address: node_named(&self.network, "orderer0").grpc,
+            server_name: None,
+            roots: vec![authority(&self.network, ORDERING, RootUse::Tls).certificate().clone()],
+            client: None,
+        };
+        Ok(Orderer::new(Connection::new(&spec)?, user.clone()))
     }
 
     pub fn user(&self, name: &str) -> Arc<SigningIdentity> {
