@@ -1,7 +1,8 @@
 //! Companies of equal rank, each with its own operator, keys, orderer and peer. They use `kubectl weft`,
 //! and carry no file but an invitation and its answer.
 //!
-//! `e2e/cluster` chooses these tests by `five_companies` and `two_clusters` in their names.
+//! `e2e/cluster` chooses these tests by `five_companies`, `two_companies` and `two_clusters` in their
+//! names.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 use std::cell::Cell;
@@ -405,23 +406,6 @@ async fn lose_and_restore(lost: &Company, members: &[&Company], stores: &Stores)
     lost.until_contract_has(2).await;
 }
 
-/// The partner cannot order alone, so only its nodes have the blocks after the backup.
-async fn restore_from_a_partner(lost: &Company, partner: &Company) {
-    let cluster = lost.namespace.cluster();
-    let stores = Stores::start(cluster).await.unwrap();
-    let network = lost.back_up(&stores).await;
-    partner.put("after-the-backup").await;
-    let stopped = StoppedOperator::stop(cluster).await.unwrap();
-    lost.namespace.lose_objects().await.unwrap();
-    drop(stopped);
-    Operator::ensure(cluster).await.unwrap();
-    lost.restore(network, &stores).await;
-    until_members(&[lost, partner]).await;
-    lost.put("restored").await;
-    assert_same_ledger(&[lost, partner], &["after-the-backup", "restored"].map(str::to_owned))
-        .await;
-}
-
 /// Every other orderer is needed for this, also a restored one.
 async fn expel(silent: &Company, others: &[&Company]) {
     silent.namespace.lose().await.unwrap();
@@ -505,6 +489,29 @@ async fn five_companies_come_change_and_go_and_lose_no_transaction() {
     assert_same_ledger(&staying, &written.keys).await;
 }
 
+/// The partner cannot order alone, and only its nodes have the blocks after the backup.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a cluster: make e2e"]
+async fn one_of_two_companies_is_restored_with_the_blocks_of_the_other() {
+    let cluster = Cluster::connect().await.unwrap();
+    let _stopped = StoppedOperator::stop(&cluster).await.unwrap();
+    let farm = Company::with_operator(&cluster, "Farm", FOUNDER).await;
+    let mill = Company::with_operator(&cluster, "Mill", NEWCOMER).await;
+    let stores = Stores::start(&cluster).await.unwrap();
+    found(&farm).await;
+    admit(&[&farm], &mill).await;
+    let network = farm.back_up(&stores).await;
+    let keys = ["after-the-backup", "restored"].map(str::to_owned);
+    mill.put(&keys[0]).await;
+
+    farm.namespace.lose().await.unwrap();
+    farm.namespace.install_operator().await.unwrap();
+    farm.restore(network, &stores).await;
+    until_members(&[&farm, &mill]).await;
+    farm.put(&keys[1]).await;
+    assert_same_ledger(&[&farm, &mill], &keys).await;
+}
+
 /// Both orderers have the same Service name, so only their public addresses tell them apart.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
@@ -541,6 +548,4 @@ async fn companies_in_two_clusters_join_and_approve_at_public_addresses() {
     farm.put("approved").await;
     assert_eq!(farm.config().await.sequence(), sequence + 1);
     assert_same_ledger(&[&farm, &mill], &["approved".to_owned()]).await;
-
-    restore_from_a_partner(&farm, &mill).await;
 }

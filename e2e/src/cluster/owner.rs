@@ -67,14 +67,6 @@ impl Namespace {
             Ok(pods.is_empty().then_some(()))
         })
         .await?;
-        self.lose_objects().await
-    }
-
-    /// The same for a namespace of the cluster's operator, which has to be [stopped](StoppedOperator).
-    ///
-    /// # Errors
-    /// When something stays.
-    pub async fn lose_objects(&self) -> anyhow::Result<()> {
         for kind in KINDS.into_iter().chain(["ChannelUpdate", "LedgerBackup"]) {
             for object in self.list(kind).await? {
                 let name = object["metadata"]["name"].as_str().context("an object without name")?;
