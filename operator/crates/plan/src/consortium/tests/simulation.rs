@@ -1,8 +1,8 @@
 //! Random lives of a channel with 3 to 7 owners, some of them late, absent, restored or hostile.
 //!
 //! [`World`] judges every signature and update. At the end everybody returns, and the channel has to
-//! come to rest with all that its members want. `WEFT_SIM_SEEDS` is the number of seeds, and
-//! `WEFT_SIM_SEED` replays one and prints its events.
+//! come to rest with all that its members want. `WEFT_SIM_SEEDS` is the number of seeds,
+//! `WEFT_SIM_FIRST_SEED` continues a campaign, and `WEFT_SIM_SEED` replays one and prints its events.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -19,17 +19,27 @@ use crate::consortium::review::is_known;
 
 const EVENTS: usize = 16;
 
+/// The manifest with which an owner is restored.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Restores {
+    /// That of its backup, as in a cluster.
+    BackedUp,
+    /// Its present one, as `weft up` allows. The backup's record is then dropped.
+    Present,
+}
+
 struct Life {
     world: World,
     random: StdRng,
     /// The one company that comes and goes, so that three members always stay.
     guest: usize,
     backups: Vec<Owner>,
+    restores: Restores,
     revoked: Vec<(usize, Certificate)>,
 }
 
 impl Life {
-    fn new(seed: u64) -> Life {
+    fn new(seed: u64, restores: Restores) -> Life {
         let mut random = StdRng::seed_from_u64(seed);
         let members = random.random_range(3..=7);
         let engine = *[Engine::Raft, Engine::Bft, Engine::Stake].choose(&mut random).unwrap();
@@ -41,7 +51,7 @@ impl Life {
         for owner in &mut world.owners {
             owner.manifest.sharing.consents_to_consenters = random.random_bool(0.8);
         }
-        Life { backups: world.owners.clone(), world, random, guest, revoked: Vec::new() }
+        Life { backups: world.owners.clone(), restores, world, random, guest, revoked: Vec::new() }
     }
 
     fn event(&mut self) {
@@ -93,9 +103,10 @@ impl Life {
         };
         let may_lose = (0..COMPANIES).filter(is_needed).all(|other| world.owners[other].has_ledger);
         let has_ledger = world.owners[index].has_ledger && !(may_lose && world.members().len() > 4);
-        let mut owner =
-            Owner { board: Default::default(), has_ledger, ..self.backups[index].clone() };
-        if self.random.random_bool(0.3) {
+        let has_present_manifest = self.restores == Restores::Present;
+        let source = if has_present_manifest { &world.owners[index] } else { &self.backups[index] };
+        let mut owner = Owner { board: Default::default(), has_ledger, ..source.clone() };
+        if has_present_manifest || self.random.random_bool(0.3) {
             owner.record = None;
             owner.chaincode_record = None;
         }
@@ -173,8 +184,8 @@ impl Life {
     }
 }
 
-fn live(seed: u64) {
-    let mut life = Life::new(seed);
+fn live(seed: u64, restores: Restores) {
+    let mut life = Life::new(seed, restores);
     for _ in 0..EVENTS {
         life.event();
         if life.random.random_bool(0.6) {
@@ -189,14 +200,24 @@ fn live(seed: u64) {
 
 #[test]
 fn owners_converge_and_sign_nothing_without_consent() {
+    campaign(Restores::BackedUp);
+}
+
+#[test]
+fn owners_that_are_restored_with_their_present_manifest_undo_nothing() {
+    campaign(Restores::Present);
+}
+
+fn campaign(restores: Restores) {
     let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
+    let first = number("WEFT_SIM_FIRST_SEED").unwrap_or(0);
     let seeds: Vec<u64> = match number("WEFT_SIM_SEED") {
         Some(seed) => vec![seed],
-        None => (0..number("WEFT_SIM_SEEDS").unwrap_or(8)).collect(),
+        None => (first..first + number("WEFT_SIM_SEEDS").unwrap_or(8)).collect(),
     };
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let failed: Vec<u64> = std::thread::scope(|scope| {
-        let fails = |seed: &u64| catch_unwind(AssertUnwindSafe(|| live(*seed))).is_err();
+        let fails = |seed: &u64| catch_unwind(AssertUnwindSafe(|| live(*seed, restores))).is_err();
         let shares = seeds.chunks(seeds.len().div_ceil(threads));
         let running: Vec<_> = shares
             .map(|share| {
