@@ -402,6 +402,13 @@ spec:
                     id:
                       description: The id by which it is approved or rejected.
                       type: string
+                    needed:
+                      description: How many of those have to sign at least; absent if it takes all of them.
+                      format: int64
+                      maximum: 4294967295.0
+                      minimum: 0.0
+                      nullable: true
+                      type: integer
                     proposers:
                       default: []
                       description: MSP ids of the organizations that propose it, or pass it on.

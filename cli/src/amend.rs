@@ -38,6 +38,7 @@ pub(super) async fn identity(
                 change(dir, &who.org, |spec| find(&layout, &who)?.revoke_in(spec)).await?;
             let outdated: Vec<&str> = outdated.iter().map(ChannelId::as_str).collect();
             if outdated.is_empty() {
+                eprintln!("the certificates of {} are revoked for good", who.user);
                 return Ok(());
             }
             Err(format!(

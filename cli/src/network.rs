@@ -143,7 +143,7 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
         match output.structured(connection)? {
             Some(text) => put(&text),
             None if args.quiet => Ok(()),
-            None => hint(dir, connection, args.detach),
+            None => hint(dir, connection, args.detach, !*waits && !*is_refused),
         }
     };
     let was_running = is_running(dir);
@@ -244,17 +244,22 @@ async fn start(
     Ok(Started { connection, waits: runner.waits_for_others(), is_refused: runner.is_refused() })
 }
 
-fn hint(dir: &Path, connection: &ConnectionFile, detached: bool) -> Result<(), CommandError> {
+fn hint(
+    dir: &Path,
+    connection: &ConnectionFile,
+    detached: bool,
+    serves: bool,
+) -> Result<(), CommandError> {
     let file = Layout::new(std::path::absolute(dir)?).connection();
     let dir = local::shell::argument(dir);
     // As it was called, so that the lines can be copied.
     let weft = std::env::args().next().unwrap_or_else(|| "weft".to_owned());
     let weft = local::shell::argument(Path::new(&weft));
     eprintln!("\nnext:");
-    if connection.chaincode == "asset" {
+    if serves && connection.chaincode == "asset" {
         eprintln!("  {weft} invoke --dir {dir} CreateAsset asset7 red 10 ada 700");
         eprintln!("  {weft} query --dir {dir} ReadAsset asset7");
-    } else if !connection.chaincode.is_empty() {
+    } else if serves && !connection.chaincode.is_empty() {
         eprintln!("  {weft} query --dir {dir} FUNCTION ARGUMENT...");
     }
     eprintln!("  {weft} status --dir {dir}");

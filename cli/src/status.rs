@@ -378,8 +378,7 @@ fn text(status: &NetworkStatus) -> String {
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
         if chaincode.has_replacement {
-            let text =
-                "the manifest's program runs too; it serves once its definition is committed";
+            let text = "the manifest's program runs too, and serves only under its own definition";
             lines.push(format!("{:<18}{text}", ""));
         }
     }

@@ -93,6 +93,10 @@ impl Company {
         self.run(&format!("up --detach -q -f {}", self.file("network.yaml").display())).1
     }
 
+    fn plan(&self) -> String {
+        self.run(&format!("up --dry-run -f {}", self.file("network.yaml").display())).0
+    }
+
     fn upgrade(&self) -> String {
         let file = self.file("network.yaml");
         let mut manifest = Manifest::parse(&fs::read_to_string(&file).unwrap()).unwrap();
@@ -196,15 +200,35 @@ async fn a_withdrawn_upgrade_stays_withdrawn_after_a_restore() {
     partner.run(&format!("proposal withdraw {}", id.as_str().unwrap()));
     let notes = partner.up();
     assert!(notes.contains("the earlier program serves meanwhile"), "{notes}");
+    assert!(!partner.plan().contains("stop it"), "{}", partner.plan());
     assert!(partner.run("status").0.contains("the manifest's program runs too"));
     eventually("the earlier version serves", || partner.commits()).await;
 
     // The copy has the earlier version in its record, and lacks the withdrawal.
     partner.run("down");
     copy_directory(&backup, &partner.0.dir());
+    assert!(partner.plan().contains("as in a copy, proposes nothing"), "{}", partner.plan());
     let notes = partner.up();
     assert!(notes.contains("behind") && !notes.contains("has to be approved"), "{notes}");
     assert_eq!(partner.proposals()["proposals"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upgrade_that_too_few_run_is_foreseen_and_reported() {
+    let (founder, partner, answer) = invite(FOUNDER, NEWCOMER);
+    partner.up();
+    founder.run(&format!("member admit {answer}"));
+    eventually("the partner joins and deploys", || partner.commits()).await;
+    founder.upgrade();
+    let id = founder.proposals()["proposals"][0]["id"].take();
+    let (_, notes) = partner.run(&format!("proposal approve {}", id.as_str().unwrap()));
+    assert!(notes.contains("afterwards chaincode asset lacks endorsers"), "{notes}");
+    eventually("the status shows the outage", || async {
+        founder.run("status").0.contains("calls of chaincode asset fail")
+    })
+    .await;
+    let notes = founder.up();
+    assert!(notes.contains("waits for other members") && !notes.contains("ready in"), "{notes}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -98,12 +98,11 @@ struct Outcome<'a> {
     decision: Option<&'a DecisionSpec>,
 }
 
-/// A state, with the proposal's present id, who is awaited and who has rejected it.
+/// A state, with the proposal's present id and what the board says of it.
 struct Effect {
     id: ProposalId,
     state: State,
-    awaited: Vec<String>,
-    rejected: Vec<String>,
+    status: ProposalStatus,
 }
 
 impl Target {
@@ -167,8 +166,11 @@ impl Decision {
             warn(&self.description.warnings);
         }
         site.decide(&view.channel.id, self.spec.clone()).await?;
-        let Effect { id, state, awaited, rejected } =
+        let Effect { id, state, status } =
             patiently("waiting for the decision's effect", self.follow(view)).await?;
+        let awaited = as_text(&status.awaited);
+        let rejected = as_text(&status.rejected);
+        let waits_for = status.waits_for(&awaited.join(", "));
         let line = match state {
             State::Planned => "is not made".to_owned(),
             State::Applied => "is applied".to_owned(),
@@ -176,7 +178,7 @@ impl Decision {
             State::Waiting if !rejected.is_empty() => {
                 let mut line = format!("is rejected by {}", rejected.join(", "));
                 if !awaited.is_empty() {
-                    line += &format!(", and waits for {}", awaited.join(", "));
+                    line += &format!(", and waits for {waits_for}");
                 }
                 line
             }
@@ -184,7 +186,7 @@ impl Decision {
                 "waits for no signature, and is not applied yet; `{} status` says why",
                 view.program
             ),
-            State::Waiting => format!("waits for {}", awaited.join(", ")),
+            State::Waiting => format!("waits for {waits_for}"),
             State::Rejected => "is rejected by your company".to_owned(),
             State::Withdrawn => "is withdrawn by your company".to_owned(),
         };
@@ -288,7 +290,7 @@ impl Decision {
     fn hold(&self, effect: &Effect) -> Duration {
         match (effect.state, &self.target) {
             (State::Applied | State::Overtaken, _) => Duration::ZERO,
-            (State::Waiting, _) if effect.awaited.is_empty() => ORDERING_WAIT,
+            (State::Waiting, _) if effect.status.awaited.is_empty() => ORDERING_WAIT,
             (State::Waiting, Target::Definition(_)) => COMMIT_WAIT,
             _ => POLL_INTERVAL,
         }
@@ -299,7 +301,7 @@ impl Decision {
         view.refresh().await?;
         let ended = |is_applied: bool| {
             let state = if is_applied { State::Applied } else { State::Overtaken };
-            Some(Effect { id: self.target.id(), state, awaited: Vec::new(), rejected: Vec::new() })
+            Some(Effect { id: self.target.id(), state, status: ProposalStatus::default() })
         };
         let id = match &self.target {
             Target::Config(change) if is_made(change, view.bundle.config()) => {
@@ -328,10 +330,7 @@ impl Decision {
             return Ok(None);
         }
         let state = self.intent.state(status.as_ref(), &view.channel);
-        let status = status.unwrap_or_default();
-        let awaited = as_text(&status.awaited);
-        let rejected = as_text(&status.rejected);
-        Ok(state.map(|state| Effect { id, state, awaited, rejected }))
+        Ok(state.map(|state| Effect { id, state, status: status.unwrap_or_default() }))
     }
 }
 

@@ -91,12 +91,11 @@ async fn list(view: &ChannelView, output: Output) -> Result<(), CommandError> {
     let mut table = Table::new(&["ID", "PROPOSED BY", "WAITS FOR", "CHANGE"]);
     for status in &all {
         let proposers = names(view, &status.proposers);
+        let awaited = status.waits_for(&names(view, &status.awaited));
         let awaited = match (status.awaited.as_slice(), status.rejected.as_slice()) {
-            (awaited, []) => names(view, awaited),
+            (_, []) => awaited,
             ([], rejected) => format!("rejected by {}", names(view, rejected)),
-            (awaited, rejected) => {
-                format!("{}; rejected by {}", names(view, awaited), names(view, rejected))
-            }
+            (_, rejected) => format!("{awaited}; rejected by {}", names(view, rejected)),
         };
         table.row(vec![status.id.clone(), proposers, awaited, summary(status)]);
     }
@@ -157,10 +156,10 @@ async fn show(view: &ChannelView, open: &Open, output: Output) -> Result<(), Com
         ("proposed by", &status.proposers),
         ("signed by", &status.signed),
         ("rejected by", &status.rejected),
-        ("waits for", &status.awaited),
     ] {
         text += &format!("{label}: {}\n", names(view, msp_ids));
     }
+    text += &format!("waits for: {}\n", status.waits_for(&names(view, &status.awaited)));
     for warning in &description.warnings {
         text += &format!("! {warning}\n");
     }

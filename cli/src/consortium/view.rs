@@ -126,20 +126,12 @@ impl ChannelView {
             self.peer()?.call(channel, LIFECYCLE, "QueryChaincodeDefinitions", Bytes::new());
         let answer = ask(&self.node, "the chaincodes' definitions", asked).await?;
         let listed = QueryChaincodeDefinitionsResult::decode(answer)?.chaincode_definitions;
-        let named = listed.into_iter().map(|listed| {
-            let definition = QueryChaincodeDefinitionResult {
-                sequence: listed.sequence,
-                version: listed.version,
-                endorsement_plugin: listed.endorsement_plugin,
-                validation_plugin: listed.validation_plugin,
-                validation_parameter: listed.validation_parameter,
-                collections: listed.collections,
-                init_required: listed.init_required,
-                ..QueryChaincodeDefinitionResult::default()
-            };
-            (listed.name, definition)
-        });
-        Ok(named.collect())
+        // The list lacks the approvals, which show the members that endorse.
+        let mut all = Vec::new();
+        for name in listed.into_iter().map(|listed| listed.name) {
+            all.extend(self.definition(&name).await?.map(|definition| (name, definition)));
+        }
+        Ok(all)
     }
 
     fn peer(&self) -> Result<&Peer, CommandError> {

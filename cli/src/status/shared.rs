@@ -8,22 +8,19 @@ use weft_model::text::escaped;
 /// The lines of a channel. They quote other members, so control characters are escaped.
 pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
     let name = &channel.name;
-    let mut lines = Vec::new();
+    // Its last view has proposals that nobody awaits, and lines that it need not change.
     if channel.refused {
-        lines.push(format!(
-            "! channel {name}: {REFUSED}; what follows is its last view; {REFUSED_REMEDY}"
-        ));
+        return vec![format!("! channel {name}: {REFUSED}; {REFUSED_REMEDY}")];
     }
+    let mut lines = Vec::new();
     if !channel.members.is_empty() {
         lines.push(format!("channel {name}: members {}", channel.members.join(", ")));
     }
     lines.extend(channel.tolerance.iter().map(|sentence| format!("  {sentence}")));
-    // Nobody reads the signatures of a company that the channel refuses.
-    let signers: &[String] = if channel.refused { &[] } else { &channel.own };
     for proposal in &channel.proposals {
         let what = proposal.changes.first().map_or("", String::as_str);
         lines.push(format!("  proposal {}: {what}", proposal.id));
-        lines.push(format!("    {}", votes(proposal, signers)));
+        lines.push(format!("    {}", votes(proposal, &channel.own)));
     }
     let unheard = unheard_warning(&channel.unheard);
     let troubles = channel.problem.iter().chain(&unheard).chain(&channel.warnings);
@@ -39,12 +36,12 @@ pub(super) fn lines(channel: &SharedChannel) -> Vec<String> {
 fn votes(proposal: &ProposalStatus, own: &[String]) -> String {
     let mut parts = Vec::new();
     for (label, members) in [
-        ("signed by", &proposal.signed),
-        ("rejected by", &proposal.rejected),
-        ("waits for", &proposal.awaited),
+        ("signed by", proposal.signed.join(", ")),
+        ("rejected by", proposal.rejected.join(", ")),
+        ("waits for", proposal.waits_for(&proposal.awaited.join(", "))),
     ] {
         if !members.is_empty() {
-            parts.push(format!("{label} {}", members.join(", ")));
+            parts.push(format!("{label} {members}"));
         }
     }
     if proposal.awaited.iter().any(|member| own.contains(member)) {
@@ -87,8 +84,6 @@ mod tests {
         assert_eq!(lines(&channel), expected);
 
         let refused = lines(&SharedChannel { refused: true, ..channel });
-        assert!(refused[0].contains("refuse this company") && refused[0].contains("last view"));
-        assert_eq!(refused[3], "    signed by A; waits for B");
-        assert_eq!(refused[4..], expected[3..]);
+        assert!(refused.len() == 1 && refused[0].contains("refuse this company"), "{refused:?}");
     }
 }

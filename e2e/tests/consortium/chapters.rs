@@ -83,6 +83,12 @@ pub async fn upgrade(story: &Story, late: &Company) {
     story.commit_everywhere().await;
     let definition = late.definition().await.unwrap();
     assert_ne!(definition.approvals.get(&late.msp_id()), Some(&true));
+    // If one of three companies left now, the late one would be needed to endorse.
+    let leaver = story.members()[0];
+    let leaving = leaver.shell("weft member leave --dry-run", 60).output().unwrap();
+    let warnings = String::from_utf8_lossy(&leaving.stdout);
+    let is_needed = story.members().len() == 3;
+    assert_eq!(warnings.contains("chaincode asset lacks endorsers"), is_needed, "{warnings}");
 
     let edit = async {
         story.run(late, RAISE_VERSION).await;

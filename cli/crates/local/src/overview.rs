@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use futures::future::join_all;
 use serde::Serialize;
 use tokio::time::timeout;
 use weft_api::ProposalStatus;
@@ -11,8 +12,8 @@ use weft_config::Bundle;
 use weft_converge::chaincode::committed;
 use weft_converge::channel::current_config;
 use weft_converge::{Access, CALL, LedgerError, NodeRef, proposals};
-use weft_model::text::report;
-use weft_model::{Channel, NodeKind};
+use weft_model::text::{escaped, report};
+use weft_model::{Chaincode, Channel, NodeKind};
 use weft_plan::consortium::definitions::{self, Course};
 use weft_plan::consortium::{Review, lines, tolerance};
 use weft_rpc::clock::now;
@@ -46,7 +47,7 @@ pub struct SharedChannel {
     pub behind: Vec<String>,
     /// Whose failure the channel survives.
     pub tolerance: Option<String>,
-    /// Who can stop or fork it alone.
+    /// Who can stop or fork it alone, and which contracts lack endorsers.
     pub warnings: Vec<String>,
     /// Whether its orderers refuse this owner. The other fields are then this owner's last view.
     pub refused: bool,
@@ -110,6 +111,7 @@ impl SharedChannel {
         self.unheard = listed.unheard;
         if !peers.is_empty() {
             self.behind.extend(lagging_definitions(layout, &access, &peers, channel).await?);
+            self.warnings.extend(unendorsed(&access, &peers, channel).await);
         }
         Ok(())
     }
@@ -158,4 +160,37 @@ async fn lagging_definitions(
         }
     }
     Ok(behind)
+}
+
+/// A sentence for each committed contract whose calls fail at all of these peers for lack of endorsers.
+pub(super) async fn unendorsed(
+    access: &Access,
+    peers: &[NodeRef],
+    channel: &Channel,
+) -> Vec<String> {
+    let mut found = Vec::new();
+    for Chaincode { name, .. } in &channel.chaincodes {
+        let Ok(Some(definition)) = committed(access, peers, &channel.id, name).await else {
+            continue;
+        };
+        let asked = peers.iter().map(|node| async move {
+            let call = async { access.peer(node)?.has_endorsers(&channel.id, name).await };
+            timeout(CALL, call).await.ok()?.ok()
+        });
+        if join_all(asked).await.into_iter().flatten().max() != Some(false) {
+            continue;
+        }
+        let version = escaped(&definition.version);
+        let mut text = format!(
+            "calls of chaincode {name} fail: too few members' peers are up and run version {version}"
+        );
+        let late = definition.approvals.iter().filter(|(_, has)| !**has);
+        let mut late: Vec<&str> = late.map(|(msp_id, _)| msp_id.as_str()).collect();
+        late.sort_unstable();
+        if !late.is_empty() {
+            text += &format!("; not approved by {}", late.join(", "));
+        }
+        found.push(text);
+    }
+    found
 }

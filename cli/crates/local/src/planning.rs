@@ -32,7 +32,7 @@ use super::process::Program as Process;
 use super::programs;
 use super::records;
 use super::runner::Runner;
-use super::state::package_name;
+use super::state::{package_name, replacement_key};
 
 impl Runner {
     /// The plan of the change from the recorded manifest to this one.
@@ -41,6 +41,7 @@ impl Runner {
         let mut facts = NetworkFacts::new(before, self.network.clone(), self.now);
         facts.issued = self.issued();
         facts.nodes = self.node_facts(recorded);
+        let mut replacements = BTreeSet::new();
         for channel in &self.network.channels.clone() {
             if self.state.channels.contains_key(channel.id.as_str()) {
                 let ledger = self.ledger_facts(channel, recorded).await;
@@ -49,12 +50,13 @@ impl Runner {
             for chaincode in &channel.chaincodes {
                 let subject = subject_of(channel, chaincode);
                 let programs = &mut facts.programs;
-                if let Err(error) = self.plan_programs(programs, &subject, channel, chaincode) {
-                    programs.refuse(&subject, &error);
+                match self.plan_programs(programs, &subject, channel, chaincode) {
+                    Ok(keys) => replacements.extend(keys),
+                    Err(error) => programs.refuse(&subject, &error),
                 }
             }
         }
-        self.add_surplus(&mut facts);
+        self.add_surplus(&mut facts, &replacements);
         self.add_ledgers(&mut facts, recorded).await;
         let empty = Manifest::default();
         let before = recorded.map_or(&empty, |recorded| &recorded.manifest);
@@ -185,7 +187,8 @@ impl Runner {
         {
             proposals.extend(listed.open.into_iter().map(|open| open.status));
         }
-        Ledger { config, definitions, records: kept, proposals }
+        let is_recorded = records::channel(&self.layout, &channel.id).is_some();
+        Ledger { config, definitions, records: kept, is_recorded, proposals }
     }
 
     /// Whether the fixed fields of a recorded chaincode were committed. A manifest is recorded before
@@ -220,14 +223,19 @@ impl Runner {
         }
     }
 
+    /// Returns the keys of the replacements that the manifest wants.
     fn plan_programs(
         &mut self,
         plan: &mut Plan,
         subject: &str,
         channel: &Channel,
         chaincode: &Chaincode,
-    ) -> Result<(), LocalError> {
+    ) -> Result<Vec<String>, LocalError> {
+        let mut replacements = Vec::new();
         for service in self.services(channel, chaincode)? {
+            if service.next == Move::Replace {
+                replacements.push(replacement_key(&service.name));
+            }
             let program = self.service_process(channel, chaincode, &service);
             let whose = service.program();
             if let Some(why) = program.as_ref().and_then(cannot_start) {
@@ -251,16 +259,16 @@ impl Runner {
             };
             plan.change(subject, text);
         }
-        Ok(())
+        Ok(replacements)
     }
 
     /// Adds the processes that run, and that the manifest no longer has.
-    fn add_surplus(&self, facts: &mut NetworkFacts) {
+    fn add_surplus(&self, facts: &mut NetworkFacts, replacements: &BTreeSet<String>) {
         let nodes = self.wanted_nodes();
         let (_, programs) = self.wanted_contracts();
         for key in self.state.processes.keys().filter(|key| self.is_running(key)) {
             match key.strip_prefix("chaincode/") {
-                Some(name) if !programs.contains(name) => {
+                Some(name) if !programs.contains(name) && !replacements.contains(key) => {
                     facts.surplus_programs.push(name.to_owned());
                 }
                 None if !nodes.contains(key) => facts.surplus_nodes.push(key.clone()),

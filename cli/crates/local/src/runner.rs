@@ -372,6 +372,7 @@ impl Runner {
         }
         self.note_gaps().await;
         self.note_open_definitions().await;
+        self.note_unendorsed().await;
         Ok(unready)
     }
 

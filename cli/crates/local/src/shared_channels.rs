@@ -20,7 +20,7 @@ use super::channels::{Founded, node_ref};
 use super::error::LocalError;
 use super::files;
 use super::layout::ORDERING;
-use super::overview::open_proposals;
+use super::overview::{open_proposals, unendorsed};
 use super::owners::{is_shared, own_members};
 use super::records;
 use super::runner::Runner;
@@ -39,9 +39,25 @@ impl Runner {
     pub fn waits_for_others(&self) -> bool {
         self.network.channels.iter().any(|channel| {
             let facts = self.reached.get(&channel.id);
-            facts.is_some_and(|facts| facts.is_stalled || !facts.serves)
+            facts.is_some_and(|facts| facts.is_stalled || !facts.serves || facts.lacks_endorsers)
                 && !self.channel_peers(channel).is_empty()
         })
+    }
+
+    /// Notes the contracts of shared channels that too few members can endorse.
+    pub(super) async fn note_unendorsed(&mut self) {
+        let access = self.ledger_access();
+        for channel in self.network.channels.clone() {
+            let serves = self.reached.get(&channel.id).is_some_and(|facts| facts.serves);
+            if !serves || !is_shared(&self.layout, &channel) {
+                continue;
+            }
+            let peers = Vec::from_iter(self.channel_peers(&channel).into_iter().map(node_ref));
+            for sentence in unendorsed(&access, &peers, &channel).await {
+                self.note(&format!("channel {}: {sentence}", channel.id));
+                self.reached.entry(channel.id.clone()).or_default().lacks_endorsers = true;
+            }
+        }
     }
 
     /// Whether the orderers of a channel refuse this owner, as after its leave or removal.

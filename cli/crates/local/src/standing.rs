@@ -88,12 +88,14 @@ pub(super) struct ChannelFacts {
     pub(super) is_stalled: bool,
     /// Whether its config may have an earlier version of an MSP of this owner.
     pub(super) lacks_msp: bool,
+    /// Whether too few members can endorse one of its contracts.
+    pub(super) lacks_endorsers: bool,
 }
 
 impl ChannelFacts {
     /// A channel that is what the manifest says.
     pub(super) const READY: ChannelFacts =
-        ChannelFacts { serves: true, is_stalled: false, lacks_msp: false };
+        ChannelFacts { serves: true, is_stalled: false, lacks_msp: false, lacks_endorsers: false };
 
     /// `peers` are the channel's peers here.
     pub(super) fn of(
@@ -125,6 +127,7 @@ impl ChannelFacts {
             serves: !is_forked && peers.iter().any(keeps_up),
             is_stalled: STALLS.contains(&reason),
             lacks_msp: has_msp_edit.unwrap_or(true),
+            lacks_endorsers: false,
         }
     }
 }

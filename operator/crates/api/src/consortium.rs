@@ -131,4 +131,14 @@ pub struct ProposalStatus {
     /// MSP ids of the organizations whose signature can help, and that have not decided.
     #[serde(default)]
     pub awaited: Vec<String>,
+    /// How many of those have to sign at least; absent if it takes all of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needed: Option<u32>,
+}
+
+impl ProposalStatus {
+    /// Whom it waits for, given a list of the awaited organizations' `names`.
+    pub fn waits_for(&self, names: &str) -> String {
+        self.needed.map_or_else(|| names.to_owned(), |count| format!("{count} of {names}"))
+    }
 }

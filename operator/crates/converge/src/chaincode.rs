@@ -423,7 +423,7 @@ impl Run<'_> {
         endorsers: &[View],
         definition: &Definition,
     ) -> Option<ChaincodeState> {
-        let Some(first) = endorsers.first() else { return Some(self.unsatisfied()) };
+        let Some(first) = endorsers.first() else { return Some(self.unsatisfied(None)) };
         let peers: Vec<Peer> = endorsers.iter().map(|view| view.peer.clone()).collect();
         let channel = self.input.channel;
         let call = async {

@@ -11,6 +11,8 @@ use weft_plan::consortium::definitions::{self, Proposed};
 use weft_plan::consortium::docket::{Docket, Proposal};
 use weft_plan::consortium::statements::{CONFIG_TOPIC, Statements};
 use weft_plan::consortium::words;
+use weft_plan::endorsers::{LIFECYCLE_POLICY, policy_at};
+use weft_plan::signers;
 use weft_protos::board::{Request, SignedStatement};
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_rpc::clock::now;
@@ -108,13 +110,12 @@ pub async fn of_statements(
     peer: Option<&Peer>,
     bundle: &Bundle,
 ) -> Result<Listed, ClientError> {
-    let channel = bundle.channel_id();
     let mut statements = Statements::default();
     statements.receive(received, bundle, now());
     let changes = Docket::read(bundle, statements.on(CONFIG_TOPIC), now()).into_open();
     let mut all = of_changes(bundle, changes);
     if let Some(peer) = peer {
-        all.extend(of_definitions(peer, channel, &statements).await?);
+        all.extend(of_definitions(peer, bundle, &statements).await?);
     }
     Ok(Listed { open: all, unheard: presence::unheard(&statements, bundle, now()) })
 }
@@ -129,9 +130,11 @@ pub(crate) fn of_changes(bundle: &Bundle, proposals: Vec<Proposal>) -> Vec<Open>
 
 pub(crate) async fn of_definitions(
     peer: &Peer,
-    channel: &ChannelId,
+    bundle: &Bundle,
     statements: &Statements,
 ) -> Result<Vec<Open>, ClientError> {
+    let channel = bundle.channel_id();
+    let policies = Vec::from_iter(policy_at(bundle, LIFECYCLE_POLICY));
     let mut all = Vec::new();
     for (id, proposed) in definitions::proposed(statements) {
         let Some(open) = still_open(peer, channel, proposed).await? else { continue };
@@ -140,13 +143,16 @@ pub(crate) async fn of_definitions(
         let members =
             |has: bool| open.approvals.iter().filter(move |(_, approved)| **approved == has);
         let members = |has: bool| members(has).map(|(msp_id, _)| msp_id.clone());
+        let awaited: Vec<String> =
+            members(false).filter(|msp_id| !rejected.contains(msp_id)).collect();
         let status = ProposalStatus {
             id: id.to_string(),
             chaincode: Some(open.proposed.definition.name.clone()),
             changes: words::of_definition(&open.proposed.definition, open.committed.as_ref()),
             proposers: open.proposed.proposers.iter().map(ToString::to_string).collect(),
             signed: members(true).collect(),
-            awaited: members(false).filter(|msp_id| !rejected.contains(msp_id)).collect(),
+            needed: signers::needed(&policies, &members(true).collect(), &awaited),
+            awaited,
             rejected,
         };
         all.push(Open { status, subject: Subject::Definition(Box::new(open)) });

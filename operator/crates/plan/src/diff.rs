@@ -20,7 +20,6 @@ mod network_facts;
 mod objects;
 #[cfg(test)]
 mod shared_tests;
-mod signers;
 mod steps;
 #[cfg(test)]
 mod tests;

@@ -6,10 +6,10 @@ use weft_protos::common::signature_policy::{NOutOf, Type};
 use weft_protos::common::{SignaturePolicy, SignaturePolicyEnvelope};
 
 /// The path of the policy by which definitions are committed.
-pub(crate) const LIFECYCLE_POLICY: &str = "/Channel/Application/LifecycleEndorsement";
+pub const LIFECYCLE_POLICY: &str = "/Channel/Application/LifecycleEndorsement";
 
 /// A channel's policy as a signature policy; `None` if it, or one that it depends on, is missing.
-pub(crate) fn policy_at(bundle: &Bundle, path: &str) -> Option<SignaturePolicyEnvelope> {
+pub fn policy_at(bundle: &Bundle, path: &str) -> Option<SignaturePolicyEnvelope> {
     bundle.policies().get(path).ok()?.to_envelope().ok()
 }
 

@@ -43,6 +43,7 @@ pub mod restarts;
 pub mod restore;
 pub mod revision;
 pub mod signatures;
+pub mod signers;
 pub mod snapshots;
 pub mod votes;
 

@@ -178,6 +178,7 @@ fn cut(proposal: &ProposalStatus, own: &BTreeSet<MspId>) -> ProposalStatus {
         signed: names(&proposal.signed, own),
         rejected: names(&proposal.rejected, own),
         awaited: names(&proposal.awaited, own),
+        needed: proposal.needed,
     }
 }
 

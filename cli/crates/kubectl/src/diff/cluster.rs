@@ -180,6 +180,7 @@ fn with_plain_amounts(node: &Node) -> Node {
 fn ledger(network: &Network, channel: &Channel, facts: &Facts) -> Option<diff::Ledger> {
     let mut definitions = BTreeMap::new();
     let records = facts.records.get(&channel.id).cloned().unwrap_or_default();
+    let is_recorded = records.channel.is_some();
     let config = match facts.ledgers.get(&channel.id)? {
         Ok(ledger) => {
             for (name, committed) in &ledger.definitions {
@@ -200,6 +201,7 @@ fn ledger(network: &Network, channel: &Channel, facts: &Facts) -> Option<diff::L
         config,
         definitions,
         records: records.chaincodes,
+        is_recorded,
         proposals: records.proposals,
     })
 }

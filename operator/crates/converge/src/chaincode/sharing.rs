@@ -110,8 +110,15 @@ impl Run<'_> {
         let mut same = for_client(&definitions::of_committed(self.name(), committed));
         same.sequence = same.sequence.saturating_add(1);
         let approvals = self.approvals.clone();
+        let earlier_steps = self.did.len();
         let is_done = self.approve_all(views, &same).await;
         self.approvals = approvals;
+        self.did.truncate(earlier_steps);
+        for msp_id in self.newly_approved.drain(..) {
+            let name = &self.input.chaincode.name;
+            self.did
+                .push(format!("Took back {msp_id}'s approval of the next definition of {name}"));
+        }
         is_done
     }
 

@@ -217,7 +217,7 @@ impl Run<'_> {
         }
         message += &match status.awaited.as_slice() {
             [] => " lacks signatures".to_owned(),
-            awaited => format!(" waits for {}", awaited.join(", ")),
+            awaited => format!(" waits for {}", status.waits_for(&awaited.join(", "))),
         };
         if more > 0 {
             message += &format!("; {more} more wait");

@@ -63,8 +63,9 @@ impl Run<'_> {
     /// The open definitions, with the approvals that a peer knows.
     async fn open_definitions(&self, peer: &NodeRef) -> Vec<Open> {
         let Some(boards) = &self.boards else { return Vec::new() };
-        let asked =
-            async { of_definitions(&self.access.peer(peer)?, self.id, &boards.statements).await };
+        let asked = async {
+            of_definitions(&self.access.peer(peer)?, self.bundle(), &boards.statements).await
+        };
         self.access.within(peer, "the proposed definitions", asked).await.unwrap_or_default()
     }
 

@@ -17,8 +17,9 @@ use weft_protos::ext::decode;
 use weft_types::{MspId, Timestamp};
 
 use super::change::Change;
-use crate::changes;
+use crate::endorsers::policy_at;
 use crate::signatures::{SignedUpdate, named_by};
+use crate::{changes, signers};
 
 /// The most proposals of one member that are read.
 pub const MAX_PROPOSALS: usize = 16;
@@ -200,12 +201,15 @@ impl Proposal {
         let named: BTreeSet<String> =
             policies.iter().flat_map(|policy| named_by(bundle, policy)).collect();
         let is_undecided = |msp_id: &String| !signed.contains(msp_id) && !rejected.contains(msp_id);
+        let awaited: Vec<String> = named.into_iter().filter(is_undecided).collect();
+        let rules: Vec<_> = policies.iter().filter_map(|path| policy_at(bundle, path)).collect();
         ProposalStatus {
             id: self.id().to_string(),
             chaincode: None,
             changes: self.words(bundle),
             proposers: self.authors(opens),
-            awaited: named.into_iter().filter(is_undecided).collect(),
+            needed: signers::needed(&rules, &signed, &awaited),
+            awaited,
             signed: signed.into_iter().collect(),
             rejected,
         }

@@ -63,7 +63,7 @@ pub fn of_definition(
     }
     Some(escaped(&format!(
         "afterwards chaincode {} lacks endorsers, and its calls fail at all members until more of \
-         them run version {}: to keep that short, agree on a time with {} to edit the Chaincode",
+         them run version {}: to keep that short, the Chaincode has to be edited soon at {}",
         next.name,
         next.version,
         late.join(", ")
@@ -244,7 +244,7 @@ mod tests {
         let next = crate::consortium::definitions::of_committed(&name, &committed);
         let two = ["Org1MSP", "Org2MSP"].map(str::to_owned);
         let warning = of_definition(&bundle, &next, &two, &two[..1]).unwrap();
-        assert!(warning.contains("agree on a time with Org2MSP, Org3MSP"), "{warning}");
+        assert!(warning.contains("edited soon at Org2MSP, Org3MSP"), "{warning}");
         assert_eq!(of_definition(&bundle, &next, &two, &two), None);
         assert_eq!(of_definition(&bundle, &next, &two[..1], &two[..1]), None, "it only waits");
     }

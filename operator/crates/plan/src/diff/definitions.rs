@@ -7,13 +7,13 @@ use weft_model::{Chaincode, Channel};
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 
 use super::network_facts::{Config, KnownConfig, NetworkFacts};
-use super::signers;
 use super::updates::ignored_edit;
 use crate::consortium::definitions::{Course, DEFINITION, Definition, id_of, review};
 use crate::consortium::{lines, risks};
 use crate::endorsers::{LIFECYCLE_POLICY, policy_at};
 use crate::error::PlanError;
 use crate::preview::{Effect, Plan};
+use crate::signers;
 
 /// A chaincode of the new manifest.
 pub(super) struct Defining<'a> {

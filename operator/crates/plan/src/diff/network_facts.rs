@@ -99,6 +99,8 @@ pub struct Ledger {
     pub definitions: BTreeMap<String, Definition>,
     /// The records of its chaincodes' manifests, by name.
     pub records: BTreeMap<String, ManifestRecord>,
+    /// Whether its own manifest has a record. Without one, a change proposes nothing.
+    pub is_recorded: bool,
     /// Its open proposals, as far as they are known.
     pub proposals: Vec<ProposalStatus>,
 }

@@ -35,6 +35,7 @@ fn facts(consortium: &Consortium, before: &Manifest, after: &Manifest) -> Networ
         config: Config::Known(Box::new(config)),
         definitions: [("asset".to_owned(), Definition::Committed(Box::new(definition)))].into(),
         records: [("asset".to_owned(), reviewed.record)].into(),
+        is_recorded: true,
         proposals: Vec::new(),
     };
     let mut facts = NetworkFacts::new(Some(network_of(before)), network_of(after), NOW);

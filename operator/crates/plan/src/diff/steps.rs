@@ -178,9 +178,16 @@ impl Steps<'_> {
     /// only be catching up with the ledger.
     fn add_presumed(&self, plan: &mut Plan, subject: &str, channel: &Channel, step: String) {
         let earlier = self.earlier_channel(channel);
-        if channel.sharing.names_others()
-            || earlier.is_some_and(|(_, earlier)| earlier.sharing.names_others())
-        {
+        let is_shared = channel.sharing.names_others()
+            || earlier.is_some_and(|(_, earlier)| earlier.sharing.names_others());
+        let is_recorded = self.facts.ledgers.get(&channel.id).is_some_and(|it| it.is_recorded);
+        if is_shared && !is_recorded {
+            let text = format!(
+                "warning: a manifest without a record, as in a copy, proposes nothing; if the \
+                 channel differs, it is behind instead of this step: {step}"
+            );
+            plan.change(subject, text);
+        } else if is_shared {
             let text = format!("{step}; proposed here if the channel still has the earlier value");
             plan.add(subject, Effect::Proposed, text);
         } else {

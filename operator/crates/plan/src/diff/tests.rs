@@ -57,6 +57,7 @@ fn planned(before: &Manifest, after: &Manifest, place: Place) -> Vec<String> {
         config: Config::Unknown("it is stopped".to_owned()),
         definitions: [("asset".to_owned(), definition)].into(),
         records: Default::default(),
+        is_recorded: true,
         proposals: Vec::new(),
     };
     facts.ledgers.insert(network_of(before).channels[0].id.clone(), ledger);

@@ -17,7 +17,6 @@ use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_types::Timestamp;
 
 use super::network_facts::{Definition, KnownConfig, Ledger};
-use super::signers;
 use crate::changes::purposes;
 use crate::consortium::change::Change;
 use crate::consortium::docket::Proposal;
@@ -29,6 +28,7 @@ use crate::error::PlanError;
 use crate::moves;
 use crate::preview::{Effect, Plan};
 use crate::signatures::{NeedsSignatures, Signatories, SignedUpdate, Verdict};
+use crate::signers;
 
 /// How an owner's consenters change where other owners have some too.
 const BY_CONSENT: &str =
