@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube::ResourceExt;
 use weft_api::{Channel, LedgerMember};
-use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome};
+use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome, ConfigState};
 use weft_converge::holdings;
 use weft_model::Network;
 use weft_model::channel_config::DesiredChannel;
@@ -12,6 +12,7 @@ use weft_model::pki::fingerprint;
 use weft_model::text::report;
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::restore::Record;
+use weft_plan::{Refused, Waiting};
 use weft_types::MspId;
 
 use super::dereference::Found;
@@ -81,6 +82,9 @@ pub(super) async fn apply(
             return Ok(Err(Finding::no(kind::CONFIG, "OrderersUnreachable", report(&error))));
         }
     };
+    if outcome.bundle.is_none() && restore.ordered_elsewhere.contains_key(&object.name_any()) {
+        await_others(&mut outcome.config);
+    }
     // Before any step that can fail: the ledger may have changed by this record.
     context.stores.records.keep(context.key(object), outcome.record.as_ref());
     let organizations = if outcome.is_excluded() {
@@ -110,6 +114,15 @@ pub(super) async fn apply(
         note: genesis.note,
         refused: refusals(all_refusals)?,
     }))
+}
+
+/// No ledger is lost where other owners continue the channel: this one only has to find them.
+fn await_others(config: &mut ConfigState) {
+    if matches!(config, ConfigState::Refused(Refused { reason: "LedgerLost", .. })) {
+        let message = "other owners continue the channel, and no peer here returns its config yet; \
+                       without a peer, name their orderers in spec.invitation";
+        *config = ConfigState::Waiting(Waiting::new("PeersNotReady", message));
+    }
 }
 
 fn signers(planned: &Planned, found: &Found) -> BTreeSet<MspId> {
@@ -144,6 +157,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_founder_that_waits_for_its_peer_is_not_advised_to_restore_again() {
+        let mut config = ConfigState::Refused(Refused::new("LedgerLost", "restore all orderers"));
+        await_others(&mut config);
+        assert!(matches!(config, ConfigState::Waiting(Waiting { reason: "PeersNotReady", .. })));
+    }
 
     #[test]
     fn a_restored_channel_is_never_taken_for_a_new_one() {
