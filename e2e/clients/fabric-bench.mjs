@@ -6,7 +6,7 @@
 
 import assert from 'node:assert/strict';
 import { dir, object, organization, scenario, up } from './lib/fabric.mjs';
-import { bft, genesis } from './lib/genesis.mjs';
+import { SAMPLE_BFT, bft, genesis } from './lib/genesis.mjs';
 import { cpu, printTable, wipe } from './lib/measure.mjs';
 import { Orderer } from './lib/nodes.mjs';
 import { weft } from './lib/weft.mjs';
@@ -14,20 +14,8 @@ import { weft } from './lib/weft.mjs';
 const [ROUNDS = 3, SECONDS = 10] = process.argv.slice(2, 4).map(Number);
 const CHANNEL = 'bench';
 
-/** Those of Fabric's sample configuration, but a batch that is not full waits 50 ms, the default, instead of 200. */
-const OPTIONS = {
-    RequestBatchMaxInterval: '50ms',
-    RequestForwardTimeout: '5s',
-    RequestComplainTimeout: '20s',
-    RequestAutoRemoveTimeout: '3m',
-    ViewChangeResendInterval: '5s',
-    ViewChangeTimeout: '20s',
-    LeaderHeartbeatTimeout: '1m',
-    LeaderHeartbeatCount: 10,
-    CollectTimeout: '1s',
-    IncomingMessageBufferSize: 200,
-    RequestPoolSize: 100_000,
-};
+/** A batch that is not full waits 50 ms, the default, instead of the sample's 200. */
+const OPTIONS = { ...SAMPLE_BFT, RequestBatchMaxInterval: '50ms' };
 
 /** It provides the CAs and the client's identity; its own orderer stays idle. */
 const MANIFEST = [

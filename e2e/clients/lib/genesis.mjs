@@ -33,6 +33,21 @@ export function raft(orderers, Options) {
     return { OrdererType: 'etcdraft', EtcdRaft: { Consenters: orderers.map(consenter), Options } };
 }
 
+/** The BFT options of Fabric's sample configuration. */
+export const SAMPLE_BFT = {
+    RequestBatchMaxInterval: '200ms',
+    RequestForwardTimeout: '5s',
+    RequestComplainTimeout: '20s',
+    RequestAutoRemoveTimeout: '3m',
+    ViewChangeResendInterval: '5s',
+    ViewChangeTimeout: '20s',
+    LeaderHeartbeatTimeout: '1m',
+    LeaderHeartbeatCount: 10,
+    CollectTimeout: '1s',
+    IncomingMessageBufferSize: 200,
+    RequestPoolSize: 100_000,
+};
+
 /** The ordering of a BFT channel. The consenters' ids count from 1. */
 export function bft(orderers, SmartBFT) {
     const identity = (one) => ({ MSPID: mspId(one.org), Identity: one.file('msp/signcerts/cert.pem') });

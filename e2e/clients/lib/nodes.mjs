@@ -13,12 +13,19 @@ import { bin, run } from './weft.mjs';
 
 const LOGGING = process.env.FABRIC_LOGGING_SPEC ?? 'info:grpc=error';
 
-/** Free ports of this machine. */
+/** Nothing listens on a port until its node starts, so the system may offer it again. */
+const takenPorts = new Set();
+
+/** Free ports of this machine, which no earlier call has returned. */
 export async function freePorts(count) {
     const servers = Array.from({ length: count }, () => net.createServer().listen(0, '127.0.0.1'));
     await Promise.all(servers.map((server) => new Promise((resolve) => server.once('listening', resolve))));
     const ports = servers.map((server) => server.address().port);
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+    if (ports.some((port) => takenPorts.has(port))) {
+        return freePorts(count);
+    }
+    ports.forEach((port) => takenPorts.add(port));
     return ports;
 }
 
@@ -48,7 +55,7 @@ class Node {
         // The second port is for an orderer's administrators, or for a peer's contracts.
         const [port, secondPort, operations] = await freePorts(3);
         const folder = path.join(work, name);
-        const node = Object.assign(new this(), { name, channel, org, folder, port, secondPort, operations });
+        const node = Object.assign(new this(), { name, channel, org, folder, port, listenPort: port, secondPort, operations });
         const issue = (ca, extensions, certificate, key) =>
             newLeaf(path.join(dir, org, ca), {
                 certificate: node.file(certificate),
@@ -68,6 +75,11 @@ class Node {
         return `localhost:${this.port}`;
     }
 
+    /** Where it listens. This differs from `address` when a relay stands in front of it. */
+    get directAddress() {
+        return `localhost:${this.listenPort}`;
+    }
+
     get metrics() {
         return `http://127.0.0.1:${this.operations}/metrics`;
     }
@@ -84,7 +96,7 @@ class Node {
     startWeft(settings) {
         const config = {
             msp: { id: mspId(this.org), dir: this.file('msp') },
-            listen: `127.0.0.1:${this.port}`,
+            listen: `127.0.0.1:${this.listenPort}`,
             externalAddress: this.address,
             tls: { cert: this.file('tls/server.crt'), key: this.file('tls/server.key'), rootCas: [tlsCa(this.org)] },
             operations: { listen: `127.0.0.1:${this.operations}` },
@@ -121,7 +133,7 @@ export class Orderer extends Node {
             FABRIC_CFG_PATH: samples,
             FABRIC_LOGGING_SPEC: LOGGING,
             ORDERER_GENERAL_LISTENADDRESS: '127.0.0.1',
-            ORDERER_GENERAL_LISTENPORT: `${this.port}`,
+            ORDERER_GENERAL_LISTENPORT: `${this.listenPort}`,
             ORDERER_GENERAL_LOCALMSPID: 'OrdererMSP',
             ORDERER_GENERAL_LOCALMSPDIR: this.file('msp'),
             ORDERER_GENERAL_BOOTSTRAPMETHOD: 'none',
@@ -196,7 +208,7 @@ export class Peer extends Node {
             FABRIC_LOGGING_SPEC: LOGGING,
             CORE_PEER_ID: this.name,
             CORE_PEER_ADDRESS: this.address,
-            CORE_PEER_LISTENADDRESS: `127.0.0.1:${this.port}`,
+            CORE_PEER_LISTENADDRESS: `127.0.0.1:${this.listenPort}`,
             CORE_PEER_CHAINCODELISTENADDRESS: `127.0.0.1:${this.secondPort}`,
             CORE_PEER_LOCALMSPID: mspId(this.org),
             CORE_PEER_MSPCONFIGPATH: this.file('msp'),
@@ -220,7 +232,7 @@ export class Peer extends Node {
     }
 
     /** Runs a command of Fabric's `peer` as the organization's administrator, at this or another peer. */
-    command(args, address = this.address) {
+    command(args, address = this.directAddress) {
         return administer(this.org, args, address);
     }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// An orderer and two peers, of Fabric or of Weft, with the same genesis block, identities, client
+// Orderers and two peers, of Fabric or of Weft, with the same genesis block, identities, client
 // and contracts.
 
 import fs from 'node:fs';
@@ -37,7 +37,7 @@ const CHAINCODES = {
 };
 
 /** An election timeout of 1 s. */
-const RAFT = {
+export const RAFT = {
     TickInterval: '100ms',
     ElectionTick: 10,
     HeartbeatTick: 1,
@@ -63,81 +63,124 @@ export function startNode(node, kind, fabricSettings = {}) {
     }
 }
 
-/** The report of `weft bench` with these flags. */
-export async function bench(flags) {
+/** The report of `weft bench`, or of its `subcommand`, with these flags. */
+export async function bench(flags, ...subcommand) {
     const given = Object.entries({ 'warm-up': 0, ...flags }).map(
         ([name, value]) => `--${name}=${value}`,
     );
-    return JSON.parse(
-        await weft(['bench', '--dir', CLIENTS, '-o', 'json', ...given], { limit: BENCH_LIMIT_MS }),
-    );
+    const command = ['bench', ...subcommand, '--dir', CLIENTS, '-o', 'json', ...given];
+    return JSON.parse(await weft(command, { limit: BENCH_LIMIT_MS }));
 }
 
-export class BenchNetwork {
-    peers = [];
+/** Creates the CAs and the clients' identities, and returns a peer of each organization. */
+export async function createMembers() {
+    await up(manifest('Solo'));
+    const connection = JSON.parse(fs.readFileSync(path.join(dir, 'connection.json')));
+    await down();
+    const peers = [];
+    for (const org of ORGS) {
+        const peer = await Peer.create(`bench.${org}`, CHANNEL, org);
+        connection.orgs.find((one) => one.mspId === mspId(org)).peer = peer.directAddress;
+        peers.push(peer);
+    }
+    fs.cpSync(dir, CLIENTS, { recursive: true });
+    fs.writeFileSync(path.join(CLIENTS, 'connection.json'), JSON.stringify(connection));
+    return peers;
+}
 
+/** The members of a genesis block, with these anchor peers. */
+export const anchors = (peers) => Object.fromEntries(peers.map((peer) => [peer.org, [peer]]));
+
+/** How each contract is started from its package. */
+const CONTRACTS = {
+    node({ id, environment }) {
+        const server = ['server', '--module-path', path.join(here, 'contracts/node')];
+        server.push('--chaincode-id', id);
+        server.push('--chaincode-address', environment.CHAINCODE_SERVER_ADDRESS);
+        return start('node', path.join(here, 'node_modules/.bin/fabric-chaincode-node'), server, {
+            CORE_CHAINCODE_LOGGING_LEVEL: 'error',
+        });
+    },
+    rust: ({ environment }) => start('rust', path.join(bin, 'asset-contract'), [], environment),
+};
+
+export class BenchNetwork {
+    /** The orderer that led first. */
+    leader;
+    /** Seconds from the orderers' join until then. */
+    electionSeconds;
+
+    /**
+     * `packages` has the contracts of the `chaincodes`. Without `elects`, the first orderer leads
+     * from the start, as with BFT.
+     */
+    constructor({ orderers, peers, genesis, packages, chaincodes, elects = true }) {
+        this.orderers = orderers;
+        this.peers = peers;
+        this.genesis = genesis;
+        this.packages = packages;
+        this.chaincodes = chaincodes;
+        this.elects = elects;
+    }
+
+    /** One orderer, and every chaincode. */
     static async create() {
-        const network = new BenchNetwork();
-        // It provides the CAs and the clients' identities.
-        await up(manifest('Solo'));
-        const connection = JSON.parse(fs.readFileSync(path.join(dir, 'connection.json')));
-        await down();
-        network.orderer = await Orderer.create('bench.ordering', CHANNEL);
-        for (const org of ORGS) {
-            const peer = await Peer.create(`bench.${org}`, CHANNEL, org);
-            connection.orgs.find((one) => one.mspId === mspId(org)).peer = peer.address;
-            network.peers.push(peer);
-        }
-        fs.cpSync(dir, CLIENTS, { recursive: true });
-        fs.writeFileSync(path.join(CLIENTS, 'connection.json'), JSON.stringify(connection));
-        const anchors = Object.fromEntries(network.peers.map((peer) => [peer.org, [peer]]));
-        network.genesis = await genesis(
-            CHANNEL,
-            [network.orderer],
-            raft([network.orderer], RAFT),
-            anchors,
-        );
-        network.packages = {
-            node: await servicePackage('node'),
-            rust: await servicePackage('rust'),
-        };
-        return network;
+        const peers = await createMembers();
+        const orderers = [await Orderer.create('bench.ordering', CHANNEL)];
+        return new BenchNetwork({
+            orderers,
+            peers,
+            genesis: await genesis(CHANNEL, orderers, raft(orderers, RAFT), anchors(peers)),
+            packages: { node: await servicePackage('node'), rust: await servicePackage('rust') },
+            chaincodes: Object.keys(CHAINCODES),
+        });
+    }
+
+    get orderer() {
+        return this.orderers[0];
     }
 
     get nodes() {
-        return [this.orderer, ...this.peers];
+        return [...this.orderers, ...this.peers];
     }
 
     /** Runs `measure` on nodes of one kind, with empty ledgers and new processes. */
     async running(kind, measure) {
-        const { node, rust } = this.packages;
-        const server = ['server', '--module-path', path.join(here, 'contracts/node')];
-        server.push('--chaincode-id', node.id);
-        server.push('--chaincode-address', node.environment.CHAINCODE_SERVER_ADDRESS);
-        const contracts = [
-            start('node', path.join(here, 'node_modules/.bin/fabric-chaincode-node'), server, {
-                CORE_CHAINCODE_LOGGING_LEVEL: 'error',
-            }),
-            start('rust', path.join(bin, 'asset-contract'), [], rust.environment),
-        ];
+        const contracts = Object.entries(this.packages).map(([name, one]) => CONTRACTS[name](one));
         for (const one of this.nodes) {
             startNode(one, kind);
         }
-        await this.#join();
-        await Promise.all(Object.keys(CHAINCODES).map((name) => this.#define(name)));
-        await measure();
-        await wipe(this.nodes);
-        await Promise.all(contracts.map((contract) => stop(contract, 'SIGKILL')));
+        try {
+            await this.#joinOrderers();
+            await Promise.all(this.peers.map((peer) => this.#joinPeer(peer)));
+            await Promise.all(this.chaincodes.map((name) => this.#define(name)));
+            await measure();
+        } finally {
+            await wipe(this.nodes);
+            await Promise.all(contracts.map((contract) => stop(contract, 'SIGKILL')));
+        }
     }
 
-    async #join() {
-        await this.orderer.join(this.genesis);
-        await until('the orderer leads', () => leads(this.orderer.metrics, CHANNEL), PATIENCE);
-        for (const peer of this.peers) {
-            await peer.join(this.genesis);
-            for (const { file } of Object.values(this.packages)) {
-                await peer.command(['lifecycle', 'chaincode', 'install', file]);
-            }
+    async #joinOrderers() {
+        for (const orderer of this.orderers) {
+            await until(`${orderer.name} runs`, () => fetch(orderer.metrics), PATIENCE);
+        }
+        const began = performance.now();
+        await Promise.all(this.orderers.map((orderer) => orderer.join(this.genesis)));
+        const findLeader = async () => {
+            const leading = this.orderers.map((orderer) => leads(orderer.metrics, CHANNEL));
+            return this.orderers[(await Promise.all(leading)).indexOf(true)];
+        };
+        this.leader = this.elects
+            ? await until('an orderer leads', findLeader, PATIENCE)
+            : this.orderer;
+        this.electionSeconds = (performance.now() - began) / 1000;
+    }
+
+    async #joinPeer(peer) {
+        await peer.join(this.genesis);
+        for (const { file } of Object.values(this.packages)) {
+            await peer.command(['lifecycle', 'chaincode', 'install', file]);
         }
     }
 
@@ -145,15 +188,15 @@ export class BenchNetwork {
         const { contract, rule } = CHAINCODES[chaincode];
         const policy = `${rule}(${ORGS.map((org) => `'${mspId(org)}.peer'`)})`;
         const definition = ['-C', CHANNEL, '--name', chaincode, '--version=1', '--sequence=1'];
-        definition.push('--signature-policy', policy, ...via(this.orderer.address));
+        definition.push('--signature-policy', policy, ...via(this.leader.directAddress));
         const lifecycle = (peer, ...args) =>
             peer.command(['lifecycle', 'chaincode', ...args, ...definition]);
         const { id } = this.packages[contract];
         await Promise.all(
             this.peers.map((peer) => lifecycle(peer, 'approveformyorg', '--package-id', id)),
         );
-        const endorsers = this.peers.flatMap(({ org, address }) => [
-            `--peerAddresses=${address}`,
+        const endorsers = this.peers.flatMap(({ org, directAddress }) => [
+            `--peerAddresses=${directAddress}`,
             `--tlsRootCertFiles=${tlsCa(org)}`,
         ]);
         const commits = () => lifecycle(this.peers[0], 'commit', ...endorsers).then(() => true);
