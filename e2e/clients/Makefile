@@ -29,7 +29,7 @@ COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
 .PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed fabric-leaders idle-channels pruned-disk
-.PHONY: fabric-consortium fabric-console console-figures
+.PHONY: fabric-consortium fabric-console console-figures fabric-distance
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -80,6 +80,9 @@ fabric-bench: node_modules/.installed ## compare how much BFT orderers of Fabric
 
 fabric-load: node_modules/.installed ## compare whole networks of Fabric and of weft under load
 	@node tests/speed/table.mjs $(or $(ROUNDS),5) $(or $(SECONDS),20) $(ONLY)
+
+fabric-distance: node_modules/.installed ## compare networks of Fabric and of Weft whose nodes are far apart
+	@node tests/distance/main.mjs $(or $(ROUNDS),3) $(or $(SECONDS),12) $(or $(MINUTES),5) $(ONLY)
 
 fabric-snapshots: node_modules/.installed ## join peers of Fabric and of Weft by each other's snapshots
 	@node tests/growth/snapshots.mjs

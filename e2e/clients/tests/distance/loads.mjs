@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+// What is measured on a running network. Each load returns its figures by name, and throws when a
+// transaction fails.
+
+import assert from 'node:assert/strict';
+import { cpu, metric } from '../../lib/measure.mjs';
+import { bench, CHANNEL } from '../speed/network.mjs';
+import { CHAINCODE } from './sites.mjs';
+import { busiestByStage, readSerialThreads } from './threads.mjs';
+
+/** @typedef {{ seconds: number, minutes: number }} Durations */
+/** @typedef {import('../speed/network.mjs').BenchNetwork} Network */
+/** @typedef {(network: Network, durations: Durations) => Promise<Record<string, number>>} Load */
+/** @typedef {{ clients: number, 'value-size': number }} Writers */
+
+/** @type {Writers} */
+export const SMALL = { clients: 900, 'value-size': 100 };
+/** @type {Writers} */
+export const LARGE = { clients: 100, 'value-size': 50_000 };
+
+/**
+ * A transaction has its value three times: as argument, write and result. So these come within 1 %
+ * of the limit of 10 MiB.
+ * @type {Writers}
+ */
+const LARGEST = { clients: 2, 'value-size': 3_480_000 };
+/** @type {Writers[]} */
+const BESIDE_LARGEST = [
+    { clients: 200, 'value-size': 100 },
+    { clients: 20, 'value-size': 20_000 },
+    { clients: 2, 'value-size': 300_000 },
+];
+
+const ENVELOPES = { clients: 8, 'in-flight': 125, size: 20_000 };
+/** The shortest run sends this many transactions for each one in flight. */
+const LEAST_WAVES = 2;
+/** The contract's code takes some calls to be compiled. */
+const CONTRACT_WARM_UP_WAVES = 2;
+
+/**
+ * `weft bench` waits for each commit, and counts any code but VALID as a failure.
+ * @param {Writers & Record<string, number>} flags
+ */
+async function write(flags) {
+    const report = await bench({ chaincode: CHAINCODE, function: 'put', ...flags });
+    assert.equal(report.failed, 0, `${report.failed} transactions failed: ${report.firstFailure}`);
+    assert.ok(report.transactions > 0, `no value of ${flags['value-size']} bytes was committed`);
+    return report;
+}
+
+/**
+ * The number of transactions that fill `seconds` at the rate of a warm-up. A run of a number
+ * leaves none in flight: all are checked, and the CPU time belongs to exactly these.
+ * @param {{ throughput: number }} warmUp
+ * @param {number} inFlight
+ * @param {number} seconds
+ */
+function countFor({ throughput }, inFlight, seconds) {
+    return inFlight * Math.max(LEAST_WAVES, Math.ceil((throughput * seconds) / inFlight));
+}
+
+/**
+ * Returns the number of transactions for `seconds`.
+ * @param {Writers} writers
+ * @param {number} seconds
+ */
+async function warmUpWriters(writers, seconds) {
+    const transactions = CONTRACT_WARM_UP_WAVES * writers.clients;
+    return countFor(await write({ ...writers, transactions }), writers.clients, seconds);
+}
+
+/** @type {(writers: Writers) => Load} */
+export const writeRate =
+    (writers) =>
+    async (network, { seconds }) => {
+        const count = await warmUpWriters(writers, seconds);
+        const cpuBefore = cpu(network.nodes);
+        const report = await write({ ...writers, transactions: count });
+        return {
+            'tx/s': report.throughput,
+            seconds: report.seconds,
+            "nodes' CPU, ms": (cpu(network.nodes) - cpuBefore) / count,
+            "client's CPU, ms": report.allCpuPerTransaction,
+        };
+    };
+
+/** @type {Load} */
+export async function writeCost(network, { seconds }) {
+    const count = await warmUpWriters(SMALL, seconds);
+    const threadsBefore = readSerialThreads(network.nodes, CHANNEL);
+    const cpuBefore = cpu(network.nodes);
+    const report = await write({ ...SMALL, transactions: count });
+    const nodesMs = cpu(network.nodes) - cpuBefore;
+    const stages = busiestByStage(threadsBefore, readSerialThreads(network.nodes, CHANNEL));
+    return {
+        'tx/s': report.throughput,
+        "nodes' CPU, ms": nodesMs / count,
+        "client's CPU, ms": report.allCpuPerTransaction,
+        'busiest thread, µs': Math.max(...stages.values()) / count,
+        ...Object.fromEntries(
+            [...stages].map(([stage, spent]) => [`thread: ${stage}`, spent / count]),
+        ),
+    };
+}
+
+/** @type {Load} */
+export async function orderingRate(network, { seconds }) {
+    // A BFT client sends to every orderer.
+    const to = network.elects ? { orderers: network.leader.directAddress } : {};
+    const send = async (/** @type {number} */ transactions) => {
+        const flags = { ...ENVELOPES, ...to, 'config-block': network.genesis, transactions };
+        const report = await bench(flags, 'order');
+        assert.equal(report.lost, 0, `${report.lost} envelopes are in no block`);
+        assert.equal(report.envelopes, transactions, 'the orderers stopped taking envelopes');
+        return report;
+    };
+    const inFlight = ENVELOPES.clients * ENVELOPES['in-flight'];
+    const count = countFor(await send(inFlight), inFlight, seconds);
+    const cpuBefore = cpu(network.nodes);
+    const report = await send(count);
+    return {
+        'tx/s': report.throughput,
+        seconds: report.seconds,
+        'in a block': report.envelopesPerBlock,
+        "nodes' CPU, ms": (cpu(network.nodes) - cpuBefore) / count,
+        "client's CPU, ms": report.allCpuPerEnvelope,
+    };
+}
+
+/** @type {(roundTripMs: number) => Load} */
+export const oneClient =
+    (roundTripMs) =>
+    async (_network, { seconds }) => {
+        const { total } = await write({ ...SMALL, clients: 1, seconds });
+        return { 'p50, ms': total.p50, 'round trips': total.p50 / roundTripMs };
+    };
+
+/** @type {Load} */
+export const firstLeader = async (network) => ({ seconds: network.electionSeconds });
+
+/**
+ * A run for a time would ignore the transactions that are pending at its end, and so one that is
+ * never ordered. This waits for each.
+ * @param {number} seconds
+ */
+async function writeLargest(seconds) {
+    const end = performance.now() + 1000 * seconds;
+    let transactions = 0;
+    while (performance.now() < end) {
+        transactions += (await write({ ...LARGEST, transactions: LARGEST.clients })).transactions;
+    }
+    return { transactions };
+}
+
+/** @type {Load} */
+export async function leaderChanges(network, { minutes }) {
+    const readCounts = () =>
+        Promise.all(
+            network.orderers.map((/** @type {{ metrics: string }} */ { metrics }) =>
+                metric(metrics, 'consensus_etcdraft_leader_changes', `"${CHANNEL}"`),
+            ),
+        );
+    const before = await readCounts();
+    // A metric that is missing reads as 0, and would hide every change.
+    assert.ok(Math.min(...before) > 0, 'an orderer has not counted its first leader');
+    const seconds = Math.ceil(60 * minutes);
+    const runs = BESIDE_LARGEST.map((writers) => write({ ...writers, seconds }));
+    runs.push(writeLargest(seconds));
+    // After a failure, the other clients must not write into the next network.
+    await Promise.allSettled(runs);
+    const after = await readCounts();
+    const changes = Math.max(...after.map((count, index) => count - before[index]));
+    const reports = await Promise.all(runs).catch((cause) => {
+        throw new Error(`${cause.message}; the leader changed ${changes} times`, { cause });
+    });
+    const committed = [...BESIDE_LARGEST, LARGEST].map((writers, index) => [
+        `values of ${writers['value-size']} bytes`,
+        reports[index].transactions,
+    ]);
+    return { changes, ...Object.fromEntries(committed) };
+}
