@@ -88,6 +88,10 @@ impl Kv for EncryptedKv {
         self.present.below.write(self.encrypt(batch)?, durability)
     }
 
+    fn sync(&self) -> Result<(), KvError> {
+        self.present.below.sync()
+    }
+
     fn reclaim(&self, column: Column, end: &[u8]) {
         self.present.below.reclaim(column, end);
     }

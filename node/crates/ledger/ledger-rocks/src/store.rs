@@ -146,11 +146,23 @@ impl RocksKv {
             .write_opt(batch, &options)
             .map_err(|failure| self.stop(failure.to_string(), error::write(failure)))?;
         if durability == Durability::Synced {
-            self.synced
-                .advance(sequence)
-                .map_err(|failure| self.stop(failure.to_string(), error::advance(failure)))?;
+            self.record_synced(sequence)?;
         }
         Ok(())
+    }
+
+    /// Syncs the log beside the queue of writes. A write has its sequence numbers only once it is in
+    /// the log, so the sync covers all numbers from before it.
+    fn sync_log(&self) -> Result<(), KvError> {
+        let sequence = self.database.db.latest_sequence_number();
+        let synced = self.database.db.flush_wal(true);
+        synced.map_err(|failure| self.stop(failure.to_string(), error::write(failure)))?;
+        self.record_synced(sequence)
+    }
+
+    fn record_synced(&self, sequence: u64) -> Result<(), KvError> {
+        let advanced = self.synced.advance(sequence);
+        advanced.map_err(|failure| self.stop(failure.to_string(), error::advance(failure)))
     }
 }
 
@@ -227,6 +239,11 @@ impl Kv for RocksKv {
         let batch = self.database.batch(&batch)?;
         self.check_running()?;
         weft_blocking::wait(|| self.write_batch(batch, durability))
+    }
+
+    fn sync(&self) -> Result<(), KvError> {
+        self.check_running()?;
+        weft_blocking::wait(|| self.sync_log())
     }
 
     fn reclaim(&self, column: Column, end: &[u8]) {

@@ -185,8 +185,8 @@ mod tests {
     use std::collections::BTreeMap;
     use std::path::PathBuf;
 
-    use weft_ledger::kv::KvError;
     use weft_ledger::kv::column::{CHAIN, PEER_COLUMNS};
+    use weft_ledger::kv::{Batch, Durability, Kv as _, KvError, KvRead as _};
 
     use super::*;
     use crate::{RocksKv, RocksOptions};
@@ -231,6 +231,36 @@ mod tests {
         assert!(matches!(error, KvError::Format { .. }), "{error}");
         assert!(weft_base::report(&error).contains("use Weft 9.0.0"));
         assert!(all_files(folder.path()) == before);
+    }
+
+    #[test]
+    fn syncs_beside_writes_and_flushes_are_recorded_and_lose_nothing() {
+        const WRITES: u64 = 300;
+        let folder = tempfile::tempdir().unwrap();
+        let options = || RocksOptions { write_buffer_bytes: 64 * 1024, ..RocksOptions::default() };
+        let recorded = || Synced::open(folder.path()).unwrap().unwrap().sequence();
+        let store = RocksKv::open(folder.path(), &[CHAIN], options()).unwrap();
+        store.sync().unwrap();
+        let before = recorded();
+        std::thread::scope(|scope| {
+            let writer = scope.spawn(|| {
+                for number in 0..WRITES {
+                    let mut batch = Batch::new();
+                    batch.put(CHAIN, number.to_string(), vec![7; 2000]);
+                    store.write(batch, Durability::Buffered).unwrap();
+                }
+            });
+            while !writer.is_finished() {
+                store.sync().unwrap();
+            }
+        });
+        store.sync().unwrap();
+        assert_eq!(recorded(), before + WRITES);
+        drop(store);
+        let store = RocksKv::open(folder.path(), &[CHAIN], options()).unwrap();
+        for number in 0..WRITES {
+            assert!(store.get(CHAIN, number.to_string().as_bytes()).unwrap().is_some());
+        }
     }
 
     #[test]

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use prost::Message as _;
 use weft_crypto::{Digest, Suite};
 use weft_protos::common::{Block, BlockchainInfo, BootstrappingSnapshotInfo, Envelope};
 use weft_protos::ext::{DecodeError, decode};
@@ -18,9 +17,10 @@ use crate::history::HistoryQuery;
 use crate::indexes::Indexes;
 use crate::kv::column::{BlockTree, PRIVATE_DATA, SAVEPOINT, Savepoint, TREES, WritesKey};
 use crate::kv::{Batch, Durability, Kv, KvError};
+use crate::prepared::{PreparedBlock, Preparer};
 use crate::private::inventory;
 use crate::simulator::{QueryLimits, Simulator};
-use crate::state::{KvState, OverlayState};
+use crate::state::KvState;
 use crate::trees;
 use crate::updates::{HistoryWrite, UpdateBatch};
 
@@ -230,16 +230,6 @@ impl Ledger {
         KvState::new(self.suite(), self.kv.snapshot())
     }
 
-    /// The state after the blocks in flight (validated but not yet committed), oldest first.
-    /// Collect them before the call.
-    pub fn state_after(
-        &self,
-        in_flight: impl IntoIterator<Item = Arc<UpdateBatch>>,
-    ) -> OverlayState {
-        let in_flight: Vec<_> = in_flight.into_iter().collect();
-        OverlayState::new(Arc::new(self.state()), in_flight)
-    }
-
     /// Starts the simulation of a transaction.
     pub fn simulator(&self) -> Simulator {
         Simulator::new(self.state(), self.limits)
@@ -302,51 +292,54 @@ impl Ledger {
     /// Fails when the block is not the next one, its data does not match it, or the store cannot
     /// write. The ledger is then unchanged; after a failed write the store must be opened again.
     pub fn commit(&self, input: CommitInput<'_>) -> Result<Committed, LedgerError> {
-        self.commit_with(input, Durability::Synced)
+        let CommitInput { block, codes, tx_ids, updates, history, extra } = input;
+        let prepared = self.preparer().prepare(block, codes, updates, history);
+        self.commit_prepared(prepared, tx_ids, extra, Durability::Synced)
     }
 
-    /// As [`commit`](Self::commit); a buffered block is on disk only after the next synced one, and
-    /// must not be published before that. For a backlog of blocks.
+    /// Does the work of a commit that need not wait for the blocks before. It serves the blocks after
+    /// block 0 only if that block was committed before this call.
+    pub fn preparer(&self) -> Preparer {
+        Preparer { suite: self.suite(), keeps_trees: trees::are_kept(&self.blocks) }
+    }
+
+    /// As [`commit`](Self::commit), for a block from this ledger's [`preparer`](Self::preparer);
+    /// [`CommitInput`] describes `tx_ids` and `extra`. A buffered block is on disk only after the
+    /// next sync of the store, and must not be published before that.
     ///
     /// # Errors
     /// As [`commit`](Self::commit).
-    pub fn commit_with(
+    pub fn commit_prepared(
         &self,
-        input: CommitInput<'_>,
+        prepared: PreparedBlock,
+        tx_ids: &[String],
+        extra: Batch,
         durability: Durability,
     ) -> Result<Committed, LedgerError> {
         let mut previous = self.hashes.lock();
-        let CommitInput { mut block, codes, tx_ids, updates, history, extra } = input;
+        let PreparedBlock { mut block, codes, encoding, commit_hash: open_hash, tree, changes } =
+            prepared;
         let number = block::header(&block).map_err(LedgerError::Block)?.number;
         check_codes(number, &block, &codes)?;
-        metadata::set_filter(&mut block, codes.clone());
         // The genesis block has no commit hash, and neither have blocks of a chain that began
         // without one (Fabric: core/ledger/kvledger/kv_ledger.go).
         let mut commit_hash = Bytes::new();
         if number == 1 || !previous.commit.is_empty() {
-            let updates = updates.commit_bytes();
-            commit_hash =
-                block::commit_hash(self.suite(), &codes, &updates, &previous.commit).into();
+            commit_hash = open_hash.finish(&previous.commit).into();
             metadata::set_commit_hash(&mut block, &commit_hash);
         } else if number > 0 && !metadata::commit_hash(&block).is_ok_and(|hash| hash.is_empty()) {
             // A block from another peer has that peer's, and no signature covers it.
             metadata::set_commit_hash(&mut block, &[]);
         }
-        debug_assert!(
-            history.iter().all(|write| write.version.block == number),
-            "a block has the history of its own transactions"
-        );
-        let mut batch = self.savepoint(number, &commit_hash);
-        // Before block 0 is stored, only that block knows the suite.
+        let mut batch = changes;
+        batch.put_record(SAVEPOINT, self.savepoint(number, &commit_hash));
         let suite = if number == 0 { block::suite_of(&block) } else { self.suite() };
         let mut hashes = Hashes { commit: commit_hash.clone(), trees: None };
-        if trees::are_kept(&self.blocks) {
-            let tree = trees::of_block(suite, &block, &codes, &commit_hash, previous.trees);
+        if let Some(tree) = tree {
+            let tree = tree.after(previous.trees, &commit_hash);
             hashes.trees = Some(tree.chain);
             batch.put(TREES, number, tree);
         }
-        updates.write_to(&mut batch);
-        history.iter().for_each(|write| write.write_to(&mut batch));
         batch.extend(extra);
         // Before the indexes, because it can change private values.
         let step = "update the inventory of private state";
@@ -355,7 +348,7 @@ impl Ledger {
         let indexed = self.indexes.prepare(&mut batch, Some(number.saturating_add(1)));
         let indexed =
             indexed.map_err(|source| LedgerError::Store { step: "index a block", source })?;
-        let encoded = Bytes::from(block.encode_to_vec());
+        let encoded = encoding.finish(&block);
         let append = BlockAppend::new(&block)
             .encoded(encoded.clone())
             .transactions(tx_ids, &codes)
@@ -387,15 +380,12 @@ impl Ledger {
         Ok(())
     }
 
-    fn savepoint(&self, number: BlockNumber, commit_hash: &Bytes) -> Batch {
-        let savepoint = Savepoint {
+    fn savepoint(&self, number: BlockNumber, commit_hash: &Bytes) -> Savepoint {
+        Savepoint {
             channel: self.channel.as_str().to_owned(),
             height: number.saturating_add(1),
             commit_hash: commit_hash.clone(),
-        };
-        let mut batch = Batch::new();
-        batch.put_record(SAVEPOINT, savepoint);
-        batch
+        }
     }
 }
 

@@ -15,17 +15,25 @@ pub(crate) fn are_kept(blocks: &BlockStore) -> bool {
     blocks.base().is_none_or(|base| base.tree_chain.is_some())
 }
 
-/// The tree of a validated block; `previous` is the chain's value before it.
-pub(crate) fn of_block(
+/// A block's tree before it has its place in the chain of trees.
+pub(crate) struct Unchained {
     suite: Suite,
-    block: &Block,
-    codes: &TxFilter,
-    commit_hash: &[u8],
-    previous: Option<Digest>,
-) -> BlockTree {
-    let leaves = merkle::leaves(suite, codes.as_bytes(), block::transactions(block));
-    let root = merkle::root(suite, &leaves);
-    BlockTree { chain: merkle::chain(suite, previous, &root, commit_hash), root, leaves }
+    root: Digest,
+    leaves: Vec<Digest>,
+}
+
+impl Unchained {
+    /// The tree of a validated block.
+    pub(crate) fn of(suite: Suite, block: &Block, codes: &TxFilter) -> Self {
+        let leaves = merkle::leaves(suite, codes.as_bytes(), block::transactions(block));
+        Self { suite, root: merkle::root(suite, &leaves), leaves }
+    }
+
+    /// `previous` is the chain's value before the block.
+    pub(crate) fn after(self, previous: Option<Digest>, commit_hash: &[u8]) -> BlockTree {
+        let Self { suite, root, leaves } = self;
+        BlockTree { chain: merkle::chain(suite, previous, &root, commit_hash), root, leaves }
+    }
 }
 
 /// Adds the trees of the blocks that a version without this index has committed, and returns the
@@ -77,5 +85,5 @@ fn of_stored(
         0 => Default::default(),
         _ => metadata::commit_hash(&block).map_err(|_| corrupt("has a malformed commit hash"))?,
     };
-    Ok(of_block(blocks.suite(), &block, &codes, &commit_hash, previous))
+    Ok(Unchained::of(blocks.suite(), &block, &codes).after(previous, &commit_hash))
 }

@@ -6,7 +6,7 @@ use std::collections::btree_map::Range;
 use std::ops::Bound;
 
 use bytes::Bytes;
-use prost::Message as _;
+use prost::encoding::message;
 
 use crate::Version;
 use crate::kv::column::{
@@ -135,6 +135,23 @@ impl UpdateBatch {
     /// is the namespace of the channel's configuration (the empty one) with its content (Fabric:
     /// core/ledger/kvledger/txmgmt/txmgr/update_batch_bytes.go).
     pub fn commit_bytes(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.for_commit_bytes(|part| bytes.extend_from_slice(part));
+        bytes
+    }
+
+    /// Passes [`commit_bytes`](Self::commit_bytes) to `consume` one write at a time, so that no
+    /// buffer contains all values of a block.
+    pub(crate) fn for_commit_bytes(&self, mut consume: impl FnMut(&[u8])) {
+        let mut part = Vec::new();
+        for write in self.commit_writes() {
+            part.clear();
+            message::encode(COMMIT_WRITES_FIELD, &write, &mut part);
+            consume(&part);
+        }
+    }
+
+    fn commit_writes(&self) -> Vec<CommitWrite> {
         let mut writes = Vec::new();
         for (namespace, updates) in &self.namespaces {
             if namespace.is_empty() {
@@ -154,7 +171,7 @@ impl UpdateBatch {
                 write.namespace.clone_from(namespace);
             }
         }
-        CommitUpdates { writes }.encode_to_vec()
+        writes
     }
 }
 
@@ -178,13 +195,9 @@ fn commit_write(key: &[u8], update: &Update) -> CommitWrite {
     }
 }
 
-/// The message whose encoding commit hashes cover (Fabric:
-/// core/ledger/kvledger/txmgmt/txmgr/updates.proto).
-#[derive(Clone, PartialEq, prost::Message)]
-struct CommitUpdates {
-    #[prost(message, repeated, tag = "1")]
-    writes: Vec<CommitWrite>,
-}
+/// The only field of the message whose encoding commit hashes cover: a repeated [`CommitWrite`]
+/// (Fabric: core/ledger/kvledger/txmgmt/txmgr/updates.proto).
+const COMMIT_WRITES_FIELD: u32 = 1;
 
 #[derive(Clone, PartialEq, prost::Message)]
 struct CommitWrite {

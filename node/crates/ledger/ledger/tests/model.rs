@@ -15,7 +15,7 @@ use weft_ledger::mvcc;
 use weft_ledger::rwset::TxRwSet;
 use weft_ledger::simulator::QueryLimits;
 use weft_ledger::state::metadata::{self, Metadata};
-use weft_ledger::state::{KvState, StateReader};
+use weft_ledger::state::{KvState, OverlayState, StateReader};
 use weft_ledger::{Simulator, UpdateBatch, Version};
 use weft_types::ValidationCode::{self, MvccReadConflict, PhantomReadConflict, Valid};
 
@@ -244,7 +244,7 @@ proptest! {
         let mut in_flight: Vec<Arc<UpdateBatch>> = Vec::new();
         let mut uncommitted = Vec::new();
         for (number, (sets, expected)) in (0u64..).zip(sets.iter().zip(after_each)) {
-            let state = ledger.state_after(in_flight.clone());
+            let state = OverlayState::new(Arc::new(ledger.state()), in_flight.clone());
             let validated = mvcc::validate(number, &inputs(sets), &state).unwrap();
             prop_assert_eq!(&validated, &expected);
             in_flight.push(Arc::new(validated.updates.clone()));

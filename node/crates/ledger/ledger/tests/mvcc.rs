@@ -7,7 +7,7 @@ use crate::common::{SUITE, commit, inputs, memory_ledger, parsed, simulate};
 use bytes::Bytes;
 use weft_ledger::mvcc::{self, Transaction};
 use weft_ledger::rwset::TxRwSet;
-use weft_ledger::state::{StateReader, metadata::Metadata};
+use weft_ledger::state::{OverlayState, StateReader, metadata::Metadata};
 use weft_ledger::{Ledger, Simulator, UpdateBatch, Version};
 use weft_protos::kvrwset::range_query_info::ReadsInfo;
 use weft_protos::kvrwset::{KvWrite, QueryReadsMerkleSummary};
@@ -388,7 +388,7 @@ fn blocks_in_flight_count() {
         simulate(&ledger, |tx| tx.put_state_metadata("cc", "a", &metadata(Some("1"))).unwrap()),
     ]);
     let in_flight = mvcc::validate(2, &inputs(&first), &ledger.state()).unwrap();
-    let state = ledger.state_after([Arc::new(in_flight.updates)]);
+    let state = OverlayState::new(Arc::new(ledger.state()), [Arc::new(in_flight.updates)]);
     let validated = mvcc::validate(3, &inputs(&second), &state).unwrap();
     assert_eq!(validated.codes, [MvccReadConflict, Valid, Valid]);
     assert_eq!(validated.updates.get("cc", "a").unwrap().value, Some(bytes("new")));

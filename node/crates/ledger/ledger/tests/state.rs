@@ -84,6 +84,25 @@ fn values_keep_metadata_and_version() {
 }
 
 #[test]
+fn hashes_that_are_read_together_see_the_blocks_in_flight() {
+    let hashes = |block: u64, entries: &[(&'static str, Option<&str>)]| {
+        let mut updates = UpdateBatch::new();
+        for (key_hash, value) in entries {
+            updates.put_hash("cc", "coll", Bytes::from(*key_hash), update(*value, block, 0));
+        }
+        updates
+    };
+    let stored = hashes(1, &[("a", Some("a1")), ("b", Some("b1")), ("c", Some("c1"))]);
+    let flying = hashes(2, &[("b", None), ("c", Some("c2")), ("d", Some("d2"))]);
+    let state = OverlayState::new(Arc::new(state(&[&stored])), [Arc::new(flying)]);
+    let found = state.get_hashes("cc", "coll", &[b"d", b"x", b"b", b"a", b"c"]).unwrap();
+    let values = Vec::from_iter(found.into_iter().map(|found| Some(found?.value)));
+    let expected = [Some("d2"), None, None, Some("a1"), Some("c2")];
+    assert_eq!(values, expected.map(|value| value.map(Bytes::from)));
+    assert_eq!(state.get_hashes("cc", "other", &[b"a", b"d"]).unwrap(), [None, None]);
+}
+
+#[test]
 fn private_values_are_apart() {
     let kv = MemoryKv::new();
     let write = |key: &str, value: Option<&'static str>| {

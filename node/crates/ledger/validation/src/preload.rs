@@ -1,21 +1,27 @@
-//! The public keys of a block, read together.
+//! The public keys and the hashes of private keys of a block, read together.
 //!
 //! Key policies and versions concern the same keys. Reading them together, sorted, is several times
 //! cheaper than one by one.
 
 use std::collections::{BTreeMap, HashMap};
+use std::hash::Hash;
 
 use weft_crypto::Suite;
 use weft_ledger::state::{StateEntry, StateError, StateReader, VersionedValue};
+use weft_protos::kvrwset::{HashedRwSet, KvrwSet};
 
 use crate::transaction::{Checked, Outcome};
 
-type Loaded<'a> = BTreeMap<&'a str, HashMap<&'a str, Option<VersionedValue>>>;
+type Values<'a, K> = HashMap<&'a K, Option<VersionedValue>>;
 
-/// State with the public keys of a block's transactions in memory.
+/// A namespace and one of its collections.
+type CollectionName<'a> = (&'a str, &'a str);
+
+/// State with the keys of a block's transactions in memory.
 pub(crate) struct Preloaded<'a> {
     base: &'a dyn StateReader,
-    loaded: Loaded<'a>,
+    public: BTreeMap<&'a str, Values<'a, str>>,
+    hashes: BTreeMap<CollectionName<'a>, Values<'a, [u8]>>,
 }
 
 impl<'a> Preloaded<'a> {
@@ -24,31 +30,57 @@ impl<'a> Preloaded<'a> {
         base: &'a dyn StateReader,
         transactions: &'a [Checked],
     ) -> Result<Self, StateError> {
-        let mut names: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut keys: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut key_hashes: BTreeMap<CollectionName<'_>, Vec<&[u8]>> = BTreeMap::new();
         for transaction in transactions {
             let Outcome::Endorsed(Ok(endorsed)) = &transaction.outcome else { continue };
             for part in &endorsed.rwset.namespaces {
-                let public = &part.public;
-                let reads = public.reads.iter().map(|read| read.key.as_str());
-                let writes = public.writes.iter().map(|write| write.key.as_str());
-                let metadata = public.metadata_writes.iter().map(|write| write.key.as_str());
-                let keys = names.entry(&part.namespace).or_default();
-                keys.extend(reads.chain(writes).chain(metadata));
+                keys.entry(&part.namespace).or_default().extend(keys_of(&part.public));
+                for collection in &part.collections {
+                    let name = (part.namespace.as_str(), collection.collection.as_str());
+                    key_hashes.entry(name).or_default().extend(hashes_of(&collection.hashed));
+                }
             }
         }
-        let mut loaded = Loaded::new();
-        for (namespace, mut keys) in names {
-            keys.sort_unstable();
-            keys.dedup();
-            let values = base.get_many(namespace, &keys)?;
-            loaded.insert(namespace, keys.into_iter().zip(values).collect());
-        }
-        Ok(Self { base, loaded })
+        let public = read_all(keys, |namespace, keys| base.get_many(namespace, keys))?;
+        let hashes = read_all(key_hashes, |(namespace, collection), key_hashes| {
+            base.get_hashes(namespace, collection, key_hashes)
+        })?;
+        Ok(Self { base, public, hashes })
     }
 
     fn find(&self, namespace: &str, key: &str) -> Option<&Option<VersionedValue>> {
-        self.loaded.get(namespace)?.get(key)
+        self.public.get(namespace)?.get(key)
     }
+}
+
+fn keys_of(set: &KvrwSet) -> impl Iterator<Item = &str> {
+    let reads = set.reads.iter().map(|read| read.key.as_str());
+    let writes = set.writes.iter().map(|write| write.key.as_str());
+    let metadata = set.metadata_writes.iter().map(|write| write.key.as_str());
+    reads.chain(writes).chain(metadata)
+}
+
+fn hashes_of(set: &HashedRwSet) -> impl Iterator<Item = &[u8]> {
+    let reads = set.hashed_reads.iter().map(|read| &*read.key_hash);
+    let writes = set.hashed_writes.iter().map(|write| &*write.key_hash);
+    let metadata = set.metadata_writes.iter().map(|write| &*write.key_hash);
+    reads.chain(writes).chain(metadata)
+}
+
+/// Reads the keys under each name with one call, sorted and each once.
+fn read_all<'a, N: Copy + Ord, K: Ord + Hash + ?Sized>(
+    wanted: BTreeMap<N, Vec<&'a K>>,
+    read: impl Fn(N, &[&K]) -> Result<Vec<Option<VersionedValue>>, StateError>,
+) -> Result<BTreeMap<N, Values<'a, K>>, StateError> {
+    let mut loaded = BTreeMap::new();
+    for (name, mut keys) in wanted {
+        keys.sort_unstable();
+        keys.dedup();
+        let values = read(name, &keys)?;
+        loaded.insert(name, keys.into_iter().zip(values).collect());
+    }
+    Ok(loaded)
 }
 
 impl StateReader for Preloaded<'_> {
@@ -69,7 +101,11 @@ impl StateReader for Preloaded<'_> {
         collection: &str,
         key_hash: &[u8],
     ) -> Result<Option<VersionedValue>, StateError> {
-        self.base.get_hash(namespace, collection, key_hash)
+        let loaded = self.hashes.get(&(namespace, collection));
+        match loaded.and_then(|values| values.get(key_hash)) {
+            Some(found) => Ok(found.clone()),
+            None => self.base.get_hash(namespace, collection, key_hash),
+        }
     }
 
     fn range(

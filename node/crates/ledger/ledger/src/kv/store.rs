@@ -69,6 +69,14 @@ pub trait Kv: KvRead {
     /// every later write is refused with [`KvError::Stopped`]: open the store again.
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), KvError>;
 
+    /// Puts all writes that have returned on disk. A store may let other writes proceed meanwhile.
+    ///
+    /// # Errors
+    /// As [`Kv::write`].
+    fn sync(&self) -> Result<(), KvError> {
+        self.write(Batch::new(), Durability::Synced)
+    }
+
     /// Adds many entries to a store that is being filled. They are on disk with the next synced write
     /// at the latest; before that, a crash may keep them and lose earlier writes.
     ///

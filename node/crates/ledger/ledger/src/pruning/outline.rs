@@ -115,7 +115,7 @@ fn link_of(write: Overwrite) -> Option<((u64, Name), Version)> {
 fn chain_after(suite: Suite, block: &Block, previous: Digest) -> Option<Digest> {
     let codes = metadata::filter(block)?;
     let commit_hash = metadata::commit_hash(block).ok()?;
-    Some(trees::of_block(suite, block, &codes, &commit_hash, Some(previous)).chain)
+    Some(trees::Unchained::of(suite, block, &codes).after(Some(previous), &commit_hash).chain)
 }
 
 /// The public writes of a block's valid transactions, in order.

@@ -76,6 +76,15 @@ impl StateReader for OverlayState {
     ) -> Result<Vec<Option<VersionedValue>>, StateError> {
         self.view().get_many(namespace, keys)
     }
+
+    fn get_hashes(
+        &self,
+        namespace: &str,
+        collection: &str,
+        key_hashes: &[&[u8]],
+    ) -> Result<Vec<Option<VersionedValue>>, StateError> {
+        self.view().get_hashes(namespace, collection, key_hashes)
+    }
 }
 
 /// [`OverlayState`] for the duration of one call.
@@ -144,14 +153,37 @@ impl StateReader for View<'_> {
         keys: &[&str],
     ) -> Result<Vec<Option<VersionedValue>>, StateError> {
         let above = |key: &str| self.layers.iter().find_map(|layer| layer.get(namespace, key));
-        let below: Vec<&str> = keys.iter().copied().filter(|key| above(key).is_none()).collect();
-        let mut below = self.base.get_many(namespace, &below)?.into_iter();
-        let value = |key: &&str| match above(key) {
-            Some(update) => update.to_value(),
-            None => below.next().flatten(),
-        };
-        Ok(keys.iter().map(value).collect())
+        overlay_many(keys, above, |keys| self.base.get_many(namespace, keys))
     }
+
+    fn get_hashes(
+        &self,
+        namespace: &str,
+        collection: &str,
+        key_hashes: &[&[u8]],
+    ) -> Result<Vec<Option<VersionedValue>>, StateError> {
+        let above = |key_hash: &[u8]| {
+            self.layers.iter().find_map(|layer| layer.get_hash(namespace, collection, key_hash))
+        };
+        overlay_many(key_hashes, above, |keys| self.base.get_hashes(namespace, collection, keys))
+    }
+}
+
+/// The values of keys, in their order: their updates `above`, and for all others one read `below`.
+fn overlay_many<'u, K: ?Sized>(
+    keys: &[&K],
+    above: impl Fn(&K) -> Option<&'u Update>,
+    below: impl FnOnce(&[&K]) -> Result<Vec<Option<VersionedValue>>, StateError>,
+) -> Result<Vec<Option<VersionedValue>>, StateError> {
+    let updates: Vec<_> = keys.iter().map(|key| above(key)).collect();
+    let stored = keys.iter().zip(&updates).filter(|(_, update)| update.is_none());
+    let stored: Vec<&K> = stored.map(|(key, _)| *key).collect();
+    let mut stored = below(&stored)?.into_iter();
+    let value = |update: Option<&Update>| match update {
+        Some(update) => update.to_value(),
+        None => stored.next().flatten(),
+    };
+    Ok(updates.into_iter().map(value).collect())
 }
 
 type Layer<'a> = Peekable<Range<'a, String, Update>>;

@@ -57,6 +57,19 @@ pub trait StateReader: Send + Sync {
         keys.iter().map(|key| self.get(namespace, key)).collect()
     }
 
+    /// The hashes of several private keys' values, in the order of the keys' hashes.
+    ///
+    /// # Errors
+    /// Fails when the state cannot be read.
+    fn get_hashes(
+        &self,
+        namespace: &str,
+        collection: &str,
+        key_hashes: &[&[u8]],
+    ) -> Result<Vec<Option<VersionedValue>>, StateError> {
+        key_hashes.iter().map(|key_hash| self.get_hash(namespace, collection, key_hash)).collect()
+    }
+
     /// A public key's version, `None` if the key does not exist.
     ///
     /// # Errors
@@ -199,6 +212,16 @@ impl StateReader for KvState {
     ) -> Result<Vec<Option<VersionedValue>>, StateError> {
         let keys: Vec<_> = keys.iter().map(|key| StateKey { namespace, key }).collect();
         STATE.multi_get(&*self.reader, &keys).map_err(failed("read keys"))
+    }
+
+    fn get_hashes(
+        &self,
+        namespace: &str,
+        collection: &str,
+        key_hashes: &[&[u8]],
+    ) -> Result<Vec<Option<VersionedValue>>, StateError> {
+        let keys = key_hashes.iter().map(|key_hash| HashKey { namespace, collection, key_hash });
+        STATE_HASHES.multi_get(&*self.reader, &Vec::from_iter(keys)).map_err(failed("read keys"))
     }
 }
 

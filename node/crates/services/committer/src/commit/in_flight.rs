@@ -11,6 +11,8 @@ use weft_types::BlockNumber;
 use weft_validation::transaction::Checked;
 use weft_validation::{KnownIds, ValidatedBlock};
 
+use super::pool::Pool;
+
 /// The blocks in flight, oldest first.
 #[derive(Default)]
 pub(super) struct InFlight(Mutex<VecDeque<Flying>>);
@@ -97,12 +99,14 @@ impl FlyingState {
 /// Ids in the chain and in the blocks in flight.
 pub(super) struct Known<'a> {
     pub(super) ledger: &'a Ledger,
+    pub(super) pool: &'a Pool,
     pub(super) in_flight: &'a [Arc<HashSet<String>>],
 }
 
 impl KnownIds for Known<'_> {
     fn known(&self, ids: &[&str]) -> Result<Vec<bool>, BlockStoreError> {
-        let mut known = self.ledger.blocks().contain_transactions(ids)?;
+        let blocks = self.ledger.blocks();
+        let mut known = self.pool.read_chunks(ids, |chunk| blocks.contain_transactions(chunk))?;
         for (known, id) in known.iter_mut().zip(ids) {
             *known = *known || self.in_flight.iter().any(|block| block.contains(*id));
         }

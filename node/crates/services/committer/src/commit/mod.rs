@@ -1,12 +1,13 @@
 //! The commit pipeline: from a received block to a committed one.
 //!
 //! ```text
-//! received ─▶ verify (decode, signatures) ─▶ validate (ids, policies, versions) ─▶ write ─▶ publish
+//! received ─▶ verify ─▶ validate ─▶ (prepare) ─▶ write ─▶ sync and publish
 //! ```
 //!
-//! Three threads a channel, so that the signatures of block n+2, the versions of block n+1 and the
-//! write of block n proceed at once; signatures are spread over all cores by the [`Pool`] that all
-//! channels share. What is checked, and in which order, is documented at
+//! Four threads a channel, so that the signatures of block n+3, the versions of block n+2, the write
+//! of block n+1 and the sync of block n proceed at once. The [`Pool`] that all channels share spreads
+//! signatures over all cores, reads a block's keys together (`reads`), and prepares the hashes and
+//! encodings of validated blocks (`prepare`). What is checked, and in which order, is documented at
 //! [`weft_validation::Validator`].
 //!
 //! Each stage holds one block (the first a few small ones) and has a few queued, so that the memory of
@@ -20,17 +21,21 @@
 //! A block with its state, history and indexes is one write, so that a crash always leaves whole
 //! blocks. While a peer catches up, several blocks share one sync; none is published before it
 //! completes. A loss of power in between loses the newest blocks whole, and they are received again.
+//! The writer itself prepares a small block, and also syncs and publishes it if no other is under way.
 //!
 //! A block with missing private values waits for other members to send them, for a limited time;
 //! blocks before it are published first. Hashes of private data that expire with a block are not among
 //! the updates of its transactions: later blocks see them in a layer of their own.
 //!
-//! Dropping the sender of the first stage ends all three, after they have written what they hold.
+//! Dropping the sender of the first stage ends all four, after they have written what they hold.
 //! They also end when no block has come for a while, so an idle channel has no thread.
 
 mod in_flight;
 mod pipeline;
 mod pool;
+mod prepare;
+mod publisher;
+mod reads;
 mod stage;
 mod writer;
 

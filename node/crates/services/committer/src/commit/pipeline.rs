@@ -1,4 +1,5 @@
-//! The stages of a channel's pipeline, each a thread. Here are the first two; the third is `writer`.
+//! The stages of a channel's pipeline, each a thread. Here are the first two; `writer` and
+//! `publisher` follow.
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -11,6 +12,7 @@ use tokio::time::timeout;
 use weft_base::report;
 use weft_channels::Cure;
 use weft_ledger::kv::KvError;
+use weft_ledger::state::OverlayState;
 use weft_types::block;
 use weft_validation::transaction::{self, Checked};
 use weft_validation::{
@@ -19,16 +21,17 @@ use weft_validation::{
 
 use super::in_flight::{InFlight, Known};
 use super::pool::Pool;
-use super::stage::{ConfigListener, Ready, Received, Verified};
+use super::prepare::{Preparation, Unprepared};
+use super::publisher::Publisher;
+use super::reads;
+use super::stage::{ConfigListener, Ready, Receipt, Received, Verified};
 use super::writer::Writer;
 use crate::channel::Channel;
 use crate::metrics::{CommitMetrics, Timing, field};
 use crate::private::members::Members;
 
-/// Blocks queued between two stages: enough for a stage to proceed while the next one syncs.
+/// Blocks queued between two stages: enough for a stage to proceed while the next one waits.
 const BETWEEN: usize = 8;
-/// Transactions from which on no further block is verified together with those before it.
-const MAX_VERIFIED_TOGETHER: usize = 128;
 /// Time without a block after which the threads end.
 const IDLE: Duration = Duration::from_secs(5);
 
@@ -82,23 +85,31 @@ impl Pipeline {
         let _ = joined.await;
     }
 
-    fn start(self, blocks: mpsc::Receiver<Received>) -> std::io::Result<[JoinHandle<()>; 3]> {
+    fn start(self, blocks: mpsc::Receiver<Received>) -> std::io::Result<[JoinHandle<()>; 4]> {
         let Self { channel, pool, metrics, history, listener, members, .. } = self;
         let in_flight = Arc::new(InFlight::default());
+        let publisher = Arc::new(Publisher::new(metrics.clone(), listener, members.clone()));
         let (to_validate, verified) = sync_channel(BETWEEN);
         let (to_write, ready) = sync_channel(BETWEEN);
+        // Without a queue: while the writer waits for a sync, the next group grows.
+        let (to_sync, written) = sync_channel(0);
 
-        let first = spawn("verify", &channel, move |_| verify(blocks, &pool, &to_validate))?;
+        let workers = pool.clone();
+        let first = spawn("verify", &channel, move |_| verify(blocks, &workers, &to_validate))?;
         let flying = Arc::clone(&in_flight);
         let second = spawn("validate", &channel, move |channel| {
             let validator = Validator::default();
-            Validating { channel, validator, in_flight: &flying }.run(&verified, &to_write);
+            let stage = Validating { channel, validator, in_flight: &flying, pool, history };
+            stage.run(&verified, &to_write);
         })?;
+        let syncing = Arc::clone(&publisher);
+        let fourth = spawn("sync", &channel, move |channel| syncing.run(channel, &written))?;
         let third = spawn("write", &channel, move |channel| {
             let in_flight = &in_flight;
-            Writer { channel, in_flight, metrics, history, listener, members }.run(&ready);
+            let publisher = &publisher;
+            Writer { channel, in_flight, metrics, members, publisher, to_sync }.run(&ready);
         })?;
-        Ok([first, second, third])
+        Ok([first, second, third, fourth])
     }
 }
 
@@ -130,7 +141,7 @@ fn verify(mut blocks: mpsc::Receiver<Received>, pool: &Pool, next: &SyncSender<V
     while let Some(first) = blocks.blocking_recv() {
         // Small queued blocks keep the pool busy together.
         let mut group = vec![first];
-        while count(&group) < MAX_VERIFIED_TOGETHER {
+        while count(&group) < pool.busy_items() {
             let Ok(block) = blocks.try_recv() else { break };
             group.push(block);
         }
@@ -140,7 +151,8 @@ fn verify(mut blocks: mpsc::Receiver<Received>, pool: &Pool, next: &SyncSender<V
             .map(|received| &received.block)
             .flat_map(|from| block::transactions(&from.block).iter().map(move |raw| (from, raw)))
             .collect();
-        let checked = pool.map_chunks(&items, check);
+        let bytes = group.iter().map(Received::transaction_bytes).sum();
+        let checked = pool.map_chunks(&items, bytes, check);
         drop(items);
         let took = started.elapsed() / u32::try_from(group.len()).unwrap_or(u32::MAX);
         let mut checked = checked.into_iter();
@@ -174,6 +186,9 @@ struct Validating<'a> {
     channel: &'a Channel,
     validator: Validator,
     in_flight: &'a InFlight,
+    pool: Pool,
+    /// Whether the ledger records the history of keys.
+    history: bool,
 }
 
 /// The second stage failed: the ledger cannot be read.
@@ -209,25 +224,33 @@ impl Validating<'_> {
     fn validate(&mut self, block: Verified) -> Result<Ready, StageError> {
         let started = Instant::now();
         let Verified { received, transactions, took } = block;
-        let VerifiedBlock { number, bundle, .. } = &received.block;
+        let bytes = received.transaction_bytes();
+        let Received { block: VerifiedBlock { block, number, bundle, config }, share } = received;
         let ledger = self.channel.ledger();
         // First the blocks in flight, then the store: a block that is written in between is in both.
         let flying = self.in_flight.view();
-        let expiring = flying.expiring(ledger, *number).map_err(StageError::Expiring)?;
-        let state = ledger.state_after(flying.layers);
-        let known = Known { ledger, in_flight: &flying.tx_ids };
+        let expiring = flying.expiring(ledger, number).map_err(StageError::Expiring)?;
+        let state = OverlayState::new(Arc::new(reads::state(ledger, &self.pool)), flying.layers);
+        let known = Known { ledger, pool: &self.pool, in_flight: &flying.tx_ids };
         let before = Before { state: &state, known: &known, expiring: &expiring };
-        let checked = CheckedBlock { number: *number, bundle, transactions: &transactions };
-        let validated = self.validator.validate(checked, before).map_err(StageError::Validate)?;
+        let checked = CheckedBlock { number, bundle: &bundle, transactions: &transactions };
+        let mut validated =
+            self.validator.validate(checked, before).map_err(StageError::Validate)?;
         for error in &validated.unsound {
             tracing::warn!(
                 { field::CHANNEL } = %self.channel.id(), { field::BLOCK } = number, %error,
                 "chaincode definition cannot be used"
             );
         }
-        self.in_flight.push(*number, &validated, &transactions);
+        self.in_flight.push(number, &validated, &transactions);
+        if !self.history {
+            validated.history.clear();
+        }
+        let block = Unprepared { preparer: ledger.preparer(), block, transactions, validated };
+        let preparation = Preparation::begin(block, bytes, &self.pool);
         let timing = Timing { verify: took, validate: started.elapsed(), ..Timing::default() };
-        Ok(Ready { received, transactions, validated, timing })
+        let receipt = Receipt { bytes, config, timing, _share: share };
+        Ok(Ready { number, preparation, receipt })
     }
 }
 

@@ -1,23 +1,24 @@
-//! The last stage: blocks are written with all that belongs to them, then published.
+//! The third stage: blocks are written with all that belongs to them.
 
-use std::sync::Arc;
-use std::sync::mpsc::Receiver;
-use std::time::{Duration, Instant};
+use std::mem::take;
+use std::sync::mpsc::{Receiver, SyncSender};
+use std::time::Instant;
 
 use weft_base::report;
-use weft_config::Bundle;
 use weft_ledger::kv::{Durability, KvError};
 use weft_ledger::private::PrivateError;
-use weft_ledger::{CommitInput, Committed, LedgerError};
+use weft_ledger::{Committed, LedgerError};
 use weft_protos::names::LIFECYCLE;
-use weft_types::{BlockNumber, TxFilter, ValidationCode};
-use weft_validation::{Collection, ConfigVerdict, VerifiedBlock};
+use weft_types::BlockNumber;
+use weft_validation::Collection;
 
 use super::in_flight::InFlight;
-use super::stage::{ConfigListener, Ready, Received};
+use super::prepare::{Prepared, SMALL_BYTES};
+use super::publisher::{Publisher, Written};
+use super::stage::{Ready, Receipt};
 use crate::channel::Channel;
 use crate::lacking;
-use crate::metrics::{CommitMetrics, Timing, field};
+use crate::metrics::CommitMetrics;
 use crate::private::members::Members;
 use crate::private::values::{BlockValues, Counts};
 
@@ -26,38 +27,29 @@ const MAX_GROUP: usize = 32;
 /// Bytes of blocks from which on a group is synced.
 const MAX_GROUP_BYTES: usize = 4 * 1024 * 1024;
 
-/// The last stage.
+/// The third stage.
 pub(super) struct Writer<'a> {
     pub(super) channel: &'a Channel,
     pub(super) in_flight: &'a InFlight,
     pub(super) metrics: Option<CommitMetrics>,
-    pub(super) history: bool,
-    pub(super) listener: Arc<dyn ConfigListener>,
     pub(super) members: Members,
+    pub(super) publisher: &'a Publisher,
+    pub(super) to_sync: SyncSender<Vec<Written>>,
 }
 
-/// A block with the private values that the transient store has.
-struct Prepared {
-    ready: Ready,
-    values: BlockValues,
-    /// Time spent on the search.
-    took: Duration,
-}
-
-/// A block that is written and not yet published.
-struct Written {
+/// A prepared block with the private values that the transient store has.
+struct Collected {
     number: BlockNumber,
-    committed: Committed,
-    next: Option<Bundle>,
-    tx_ids: Vec<String>,
-    codes: Vec<ValidationCode>,
-    counts: Counts,
-    timing: Timing,
+    prepared: Prepared,
+    values: BlockValues,
+    receipt: Receipt,
 }
 
 /// A block could not be written.
 #[derive(Debug, thiserror::Error)]
 enum WriteError {
+    #[error("an internal error in the preparation of the block")]
+    Preparation,
     #[error("failed to search the transient store")]
     Transient(#[source] KvError),
     #[error("failed to prepare private values")]
@@ -75,42 +67,51 @@ impl Writer<'_> {
 
     fn write_all(&self, blocks: &Receiver<Ready>) -> Result<(), (BlockNumber, WriteError)> {
         let mut group = Group::default();
-        let mut next = blocks.recv().ok().map(|ready| self.prepare(ready)).transpose()?;
-        while let Some(prepared) = next {
-            let number = prepared.ready.received.block.number;
-            // Queued blocks share one sync, and none is published before it. A block whose successor
-            // has to pull private values is synced at once, so that its publication does not wait.
-            next = blocks.try_recv().ok().map(|ready| self.prepare(ready)).transpose()?;
+        let mut next = blocks.recv().ok().map(|ready| self.collect(ready)).transpose()?;
+        while let Some(block) = next {
+            let number = block.number;
+            let failed = |error| (number, error);
+            let queued = blocks.try_recv().ok();
+            // A small block by itself is not worth the wake-up of another thread.
+            let is_alone = queued.is_none() && group.blocks.is_empty() && self.publisher.is_idle();
+            if is_alone && block.receipt.bytes <= SMALL_BYTES {
+                let written = self.write(block, Durability::Synced).map_err(failed)?;
+                self.publisher.publish(self.channel, written);
+            } else {
+                group.push(self.write(block, Durability::Buffered).map_err(failed)?);
+            }
+            // Queued blocks share one sync. A block whose successor has to pull private values is
+            // synced at once, so that its publication does not wait.
+            next = queued.map(|ready| self.collect(ready)).transpose()?;
             let follows = next.as_ref().is_some_and(|next| !next.values.wants());
-            let durability = match follows && group.has_room() {
-                true => Durability::Buffered,
-                false => Durability::Synced,
-            };
-            let written = self.write(prepared, durability);
-            group.push(written.map_err(|error| (number, error))?);
-            if durability == Durability::Synced {
-                group.drain().for_each(|written| self.publish(written));
+            let is_due = !(group.blocks.is_empty() || follows && group.has_room());
+            if is_due && !self.publisher.pass(take(&mut group).blocks, &self.to_sync) {
+                // The failed sync has stopped the channel.
+                return Ok(());
             }
             if next.is_none() {
                 debug_assert!(
                     group.blocks.is_empty(),
                     "no block waits for its sync without a next"
                 );
-                next = blocks.recv().ok().map(|ready| self.prepare(ready)).transpose()?;
+                next = blocks.recv().ok().map(|ready| self.collect(ready)).transpose()?;
             }
         }
         Ok(())
     }
 
-    fn prepare(&self, ready: Ready) -> Result<Prepared, (BlockNumber, WriteError)> {
+    fn collect(&self, ready: Ready) -> Result<Collected, (BlockNumber, WriteError)> {
+        let Ready { number, preparation, mut receipt } = ready;
+        let prepared = preparation.finish().ok_or((number, WriteError::Preparation))?;
         let started = Instant::now();
-        let (number, ledger) = (ready.received.block.number, self.channel.ledger());
-        let validated = (ready.transactions.as_slice(), ready.validated.codes.as_slice());
+        let validated = (prepared.transactions.as_slice(), prepared.validated.codes.as_slice());
         let holds = |collection: &Collection| self.members.holds(self.channel, collection);
-        let private = &ready.validated.private;
-        let values = BlockValues::collect(ledger, number, validated, private, &holds)
-            .map_err(|error| (number, WriteError::Transient(error)))?;
-        Ok(Prepared { ready, values, took: started.elapsed() })
+        let private = &prepared.validated.private;
+        let values =
+            BlockValues::collect(self.channel.ledger(), number, validated, private, &holds)
+                .map_err(|error| (number, WriteError::Transient(error)))?;
+        receipt.timing.write = prepared.took + started.elapsed();
+        Ok(Collected { number, prepared, values, receipt })
     }
 
     /// Pulls private values that are missing, and returns their number.
@@ -129,28 +130,19 @@ impl Writer<'_> {
         Ok(pulled)
     }
 
-    fn write(&self, prepared: Prepared, durability: Durability) -> Result<Written, WriteError> {
+    fn write(&self, block: Collected, durability: Durability) -> Result<Written, WriteError> {
         let started = Instant::now();
-        let Prepared { ready, mut values, took } = prepared;
+        let Collected { number, prepared, mut values, mut receipt } = block;
         let pulled = self.complete(&mut values)?;
-        let Ready { received, transactions, validated, mut timing } = ready;
-        let Received { block: VerifiedBlock { block, number, config, .. }, share } = received;
+        let Prepared { block, tx_ids, validated, memory, .. } = prepared;
         let ledger = self.channel.ledger();
         let writing = self.channel.writes_private();
         let (extra, counts) = values
             .into_batch(ledger, number, &validated.updates, &validated.private)
             .map_err(WriteError::Private)?;
-        let tx_ids: Vec<String> = transactions.into_iter().map(|tx| tx.tx_id).collect();
-        let input = CommitInput {
-            block,
-            codes: TxFilter::from_codes(&validated.codes),
-            tx_ids: &tx_ids,
-            updates: &validated.updates,
-            history: if self.history { &validated.history } else { &[] },
-            extra,
-        };
-        let committed = ledger.commit_with(input, durability).map_err(WriteError::Ledger)?;
-        debug_assert_eq!(committed.tip.height, number + 1, "blocks are written in order");
+        let committed = ledger.commit_prepared(block, &tx_ids, extra, durability);
+        let Committed { block, encoded, tip, .. } = committed.map_err(WriteError::Ledger)?;
+        debug_assert_eq!(tip.height, number + 1, "blocks are written in order");
         drop(writing);
         if counts.missing > 0 {
             lacking::begin_search(self.channel, self.metrics.as_ref());
@@ -161,67 +153,13 @@ impl Writer<'_> {
             false => lacking::update(self.channel, identity, self.metrics.as_ref()),
         }
         self.channel.snapshots().written(number);
-        timing.write = took + started.elapsed();
+        receipt.timing.write += started.elapsed();
         self.in_flight.written(number);
-        // The block's share of the receive buffer is free now.
-        drop(share);
-        let next = match (config, validated.codes.first()) {
-            (Some(ConfigVerdict::Next(next)), Some(ValidationCode::Valid)) => Some(next),
-            _ => None,
-        };
+        // The prepared copies of the block end here.
+        drop(memory);
         let counts = Counts { pulled, ..counts };
-        Ok(Written { number, committed, next, tx_ids, codes: validated.codes, counts, timing })
-    }
-
-    /// Publishes a synced block: first its configuration, then the block, then its transactions.
-    fn publish(&self, written: Written) {
-        let Written { number, committed, next, tx_ids, codes, counts, timing } = written;
-        let channel = self.channel;
-        self.count_private(number, counts);
-        if let Some(next) = next {
-            tracing::info!(
-                { field::CHANNEL } = %channel.id(), { field::BLOCK } = number,
-                sequence = next.sequence(), "the channel has a new configuration"
-            );
-            self.listener.configured(&next);
-            channel.set_bundle(next);
-            lacking::update_with_memberships(
-                channel,
-                &self.members.identity,
-                self.metrics.as_ref(),
-            );
-        }
-        if let Some(listener) = channel.listener() {
-            listener.on_block(&channel.bundle(), number, &tx_ids, &codes);
-        }
-        channel.recent().push(number, committed.encoded.len(), committed.block);
-        channel.set_height(committed.tip.height);
-        let statuses = tx_ids.iter().map(String::as_str).zip(codes.iter().copied());
-        channel.waiters().notify(number, statuses);
-        tracing::debug!(
-            { field::CHANNEL } = %channel.id(), { field::BLOCK } = number,
-            transactions = codes.len(), verify = ?timing.verify, validate = ?timing.validate,
-            write = ?timing.write, "committed a block"
-        );
-        if let Some(metrics) = &self.metrics {
-            metrics.height(channel.id(), committed.tip.height);
-            metrics.committed(channel.id(), codes.iter().copied(), timing);
-            metrics.dequeued(channel.id());
-        }
-    }
-
-    fn count_private(&self, block: BlockNumber, counts: Counts) {
-        let channel = self.channel.id();
-        if counts.missing > 0 {
-            tracing::warn!(
-                { field::CHANNEL } = %channel, { field::BLOCK } = block,
-                missing = counts.missing, "committed a block with missing private data"
-            );
-            self.members.missing.notify_one();
-        }
-        if let Some(metrics) = &self.metrics {
-            metrics.private(channel, counts);
-        }
+        let encoded_bytes = encoded.len();
+        Ok(Written { number, block, encoded_bytes, tx_ids, validated, counts, receipt })
     }
 }
 
@@ -239,12 +177,7 @@ impl Group {
     }
 
     fn push(&mut self, written: Written) {
-        self.bytes = self.bytes.saturating_add(written.committed.encoded.len());
+        self.bytes = self.bytes.saturating_add(written.encoded_bytes);
         self.blocks.push(written);
-    }
-
-    fn drain(&mut self) -> impl Iterator<Item = Written> + '_ {
-        self.bytes = 0;
-        self.blocks.drain(..)
     }
 }

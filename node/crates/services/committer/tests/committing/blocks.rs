@@ -15,7 +15,7 @@ use weft_ledger::kv::{Direction, KeyRange};
 use weft_protos::common::Envelope;
 use weft_protos::kvrwset::{KvWrite, KvrwSet};
 use weft_protos::rwset::{CollectionPvtReadWriteSet, NsPvtReadWriteSet, TxPvtReadWriteSet};
-use weft_testkit::draft::{CHAINCODE, CHANNEL};
+use weft_testkit::draft::{CHAINCODE, CHANNEL, Draft};
 use weft_testkit::{Network, tx};
 use weft_types::{ChannelId, ValidationCode, block};
 
@@ -78,6 +78,55 @@ async fn a_long_chain_is_committed_in_order_and_alike_by_every_peer() {
     let (channels, channel) = other.joined().await;
     reaches(&channel, 61).await;
     assert_eq!(channel.ledger().commit_hash(), hash);
+    channels.shutdown().await;
+}
+
+/// A transaction that makes its block too large for the writer to commit alone.
+fn large_draft(world: &World, key: &str) -> Draft {
+    let mut draft = world.draft("shared");
+    draft.set.write(CHAINCODE, key, &"v".repeat(40_000));
+    draft
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn large_and_small_blocks_in_turn_are_stored_whole_and_published_in_order() {
+    let store = Arc::new(FailingKv::default());
+    let mut world = World { store: Arc::clone(&store) as _, ..World::new(1).await };
+    let (channels, channel) = world.joined().await;
+    let mut ids = Vec::new();
+    for number in 1..=24 {
+        let key = number.to_string();
+        let draft = if number % 3 == 0 { world.draft(&key) } else { large_draft(&world, &key) };
+        world.order(&[draft.envelope(), draft.envelope()]);
+        ids.push(draft.id());
+    }
+    for (number, id) in (1..).zip(&ids) {
+        let status = tokio::time::timeout(SOON, channel.commit_status(id)).await.unwrap();
+        assert_eq!(status.unwrap(), CommitStatus { block: number, code: ValidationCode::Valid });
+        let published = channel.read_block(number).await.unwrap().unwrap();
+        let stored = channel.ledger().blocks().get(number).unwrap().unwrap();
+        assert!(stored == published.block().encode_to_vec(), "block {number}");
+        assert_eq!(codes(&channel, number), [ValidationCode::Valid, ValidationCode::DuplicateTxid]);
+    }
+    assert!(!store.unsynced.load(Ordering::SeqCst), "published blocks are on disk");
+    assert_eq!(channel.ledger().history(CHAINCODE, "shared").count(), 16);
+    channels.shutdown().await;
+    assert!(channel.fault().is_none());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_written_block_is_not_published_if_its_sync_fails() {
+    let store = Arc::new(FailingKv::default());
+    let mut world = World { store: Arc::clone(&store) as _, ..World::new(1).await };
+    let (channels, channel) = world.joined().await;
+    store.fail_sync.store(true, Ordering::SeqCst);
+    let draft = large_draft(&world, "a");
+    world.order(&[draft.envelope()]);
+    let fault = tokio::time::timeout(SOON, channel.faulted()).await.unwrap();
+    assert_eq!(fault.block, 1);
+    assert!(fault.reason.contains("failed to sync the block"), "{fault}");
+    assert_eq!([channel.ledger().height(), channel.height()], [2, 1]);
+    assert!(channel.commit_status(&draft.id()).await.is_err());
     channels.shutdown().await;
 }
 

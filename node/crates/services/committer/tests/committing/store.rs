@@ -14,6 +14,7 @@ pub struct FailingKv {
     pub inner: MemoryKv,
     pub delay: Duration,
     pub fail: AtomicBool,
+    pub fail_sync: AtomicBool,
     pub unsynced: AtomicBool,
 }
 
@@ -40,7 +41,9 @@ impl Kv for FailingKv {
 
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), KvError> {
         std::thread::sleep(self.delay);
-        match self.fail.load(Ordering::SeqCst) {
+        let is_failing_sync =
+            durability == Durability::Synced && self.fail_sync.load(Ordering::SeqCst);
+        match self.fail.load(Ordering::SeqCst) || is_failing_sync {
             true => {
                 let source = std::io::Error::other("the disk is on fire");
                 Err(KvError::Write { source: Arc::new(source) })
