@@ -15,6 +15,7 @@ use crate::args::NodeArgs;
 use crate::backup::{Content, Port, Shelf};
 use crate::setup::{self, OperationsPort};
 use crate::shutdown::Signals;
+use crate::sizing::Resources;
 use crate::stores;
 
 /// Runs a CA server until it is asked to end.
@@ -23,7 +24,8 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let mut signals = Signals::listen()?;
-    let (folder, options) = (settings.data_dir.join("cas"), stores::options(&settings.storage));
+    let folder = settings.data_dir.join("cas");
+    let options = stores::options(&settings.storage, Resources::SMALL);
     stores::check_formats(&folder)?;
     let shelf = Shelf::new(folder, COLUMNS, options, Content::Entries);
     let mut copies = copies(&settings, &shelf).await?;

@@ -18,7 +18,8 @@ use weft_protos::common::Block;
 use weft_settings::Storage;
 use weft_types::ChannelId;
 
-use crate::stores::{CHANNELS, RocksStores};
+use crate::sizing::Resources;
+use crate::stores::{self, CHANNELS, RocksStores};
 
 /// The longest varint.
 const LENGTH_BYTES: usize = 10;
@@ -96,7 +97,8 @@ fn open(args: &ChainArgs) -> anyhow::Result<ChainStore> {
     // Opening would create it.
     let directory = args.data_dir.join(CHANNELS).join(channel.as_str());
     ensure!(directory.is_dir(), "there is no ledger in {}", directory.display());
-    let stores = RocksStores::new(&args.data_dir, ORDERER_COLUMNS, &Storage::default());
+    let options = stores::options(&Storage::default(), Resources::SMALL);
+    let stores = RocksStores::new(&args.data_dir, ORDERER_COLUMNS, options);
     let Opened::Found(store) = stores.open(&channel)? else {
         bail!("the ledger in {} is of a join that did not finish", directory.display());
     };

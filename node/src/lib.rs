@@ -19,6 +19,7 @@ mod pruning;
 mod setup;
 mod shutdown;
 mod signer;
+mod sizing;
 mod stores;
 #[cfg(test)]
 mod surface;

@@ -16,6 +16,7 @@ use crate::identity::{MspFolder, show_expiry};
 use crate::pruning::{OtherNodes, Pruning, Worker};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
+use crate::sizing::Resources;
 use crate::stores::{self, RocksStores};
 
 /// Runs an orderer until it is asked to end.
@@ -32,6 +33,8 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let registry = metrics::registry(&build)?;
     weft_ops::volume::register(&registry, &settings.data_dir)?;
     crate::memory::watch(&settings.limits, &registry)?;
+    let resources = Resources::of_process(&settings.limits);
+    resources.apply(&settings.limits, &settings.storage, None)?;
     let health = Health::new();
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
@@ -50,8 +53,8 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let ports = port.iter().flat_map(|port| &port.tls).chain([&tls, &admins]);
     let _folder = folder.revoking_at(ports).watch(interval);
     let pruning = Pruning::load(&settings.storage, &settings.external_address)?;
-    let stores =
-        RocksStores::new(&settings.data_dir, ORDERER_COLUMNS, &settings.storage).pruned(&pruning);
+    let options = stores::options(&settings.storage, resources);
+    let stores = RocksStores::new(&settings.data_dir, ORDERER_COLUMNS, options).pruned(&pruning);
     let own = (&tls, Vec::new());
     let mut copies = Port::start(&settings.backup, &settings.limits, own, stores.shelf()).await?;
     if !copies.is_filled(&mut signals).await {

@@ -17,6 +17,7 @@ use crate::identity::{MspFolder, show_expiry};
 use crate::pruning::{OtherNodes, Pruning, Worker};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
+use crate::sizing::Resources;
 use crate::stores::{self, RocksStores};
 
 /// Runs a peer until it is asked to end.
@@ -34,6 +35,9 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let registry = metrics::registry(&build)?;
     weft_ops::volume::register(&registry, &settings.data_dir)?;
     crate::memory::watch(&settings.limits, &registry)?;
+    let resources = Resources::of_process(&settings.limits);
+    settings.validation.readers = resources.block_readers(settings.validation.readers);
+    resources.apply(&settings.limits, &settings.storage, Some(settings.validation.readers))?;
     let health = Health::new();
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
@@ -45,8 +49,8 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let port =
         OperationsPort::start(&settings.operations, &settings.tls, &settings.limits, shown).await?;
     let pruning = Pruning::load(&settings.storage, &settings.external_address)?;
-    let stores =
-        RocksStores::new(&settings.data_dir, PEER_COLUMNS, &settings.storage).pruned(&pruning);
+    let options = stores::options(&settings.storage, resources);
+    let stores = RocksStores::new(&settings.data_dir, PEER_COLUMNS, options).pruned(&pruning);
     let packages = package_store(&settings, &identity).context("failed to open the packages")?;
     stores.shelf().packages.get_or_init(|| packages);
     let own = (&tls, Vec::new());

@@ -20,6 +20,7 @@ use weft_types::ChannelId;
 use crate::backup::{Content, Shelf, UNFINISHED, is_store};
 use crate::encryption::{Encryption, Unusable};
 use crate::pruning::Pruning;
+use crate::sizing::Resources;
 
 /// The directory of the stores, in the data directory.
 pub const CHANNELS: &str = "channels";
@@ -31,16 +32,18 @@ pub struct RocksStores {
 }
 
 /// The options of stores that share a cache.
-pub fn options(storage: &Storage) -> RocksOptions {
+pub fn options(storage: &Storage, resources: Resources) -> RocksOptions {
+    let sizes = resources.store_sizes(storage);
     RocksOptions {
-        block_cache: BlockCache::new(storage.block_cache_bytes),
-        write_buffer_bytes: storage.write_buffer_bytes,
+        block_cache: BlockCache::new(sizes.block_cache_bytes),
+        write_buffer_bytes: sizes.write_buffer_bytes,
+        wal_bytes: sizes.write_ahead_log_bytes as u64,
+        background_jobs: i32::try_from(sizes.background_jobs).unwrap_or(i32::MAX),
         // RocksDB reads -1 as "no limit".
         open_files: match storage.max_open_files {
             0 => -1,
             limit => i32::try_from(limit).unwrap_or(i32::MAX),
         },
-        ..RocksOptions::default()
     }
 }
 
@@ -60,9 +63,9 @@ pub fn check_formats(directory: &Path) -> Result<(), KvError> {
 
 impl RocksStores {
     /// Stores in `data_dir/channels`, each with these columns.
-    pub fn new(data_dir: &Path, columns: &'static [Column], storage: &Storage) -> RocksStores {
+    pub fn new(data_dir: &Path, columns: &'static [Column], options: RocksOptions) -> RocksStores {
         let content = if columns == ORDERER_COLUMNS { Content::Blocks } else { Content::Entries };
-        let shelf = Shelf::new(data_dir.join(CHANNELS), columns, options(storage), content);
+        let shelf = Shelf::new(data_dir.join(CHANNELS), columns, options, content);
         RocksStores { shelf, encryption: Encryption::default() }
     }
 
@@ -200,7 +203,7 @@ mod tests {
     use super::*;
 
     fn stores(folder: &Path) -> RocksStores {
-        RocksStores::new(folder, ORDERER_COLUMNS, &Storage::default())
+        RocksStores::new(folder, ORDERER_COLUMNS, RocksOptions::default())
     }
 
     fn id() -> ChannelId {

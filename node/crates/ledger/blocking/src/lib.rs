@@ -11,8 +11,8 @@
 //!
 //! The calling thread stops being a worker while it blocks, and another thread of tokio replaces it
 //! ([`tokio::task::block_in_place`]). So work may borrow from its task, cannot outlive it, and costs one
-//! wake-up of a thread instead of the two of `spawn_blocking`. At most [`MAX_AT_ONCE`] pieces of work run
-//! at once; others wait without a thread, so that a disk that hangs cannot use up the threads that replace
+//! wake-up of a thread instead of the two of `spawn_blocking`. Only [`AtOnce`] pieces of work run
+//! together; others wait without a thread, so that a disk that hangs cannot use up the threads that replace
 //! workers. On a runtime with one thread, as in tests, the work runs in place.
 //!
 //! That wake-up costs more than a read from a store's cache, and a transaction has ten such reads. So
@@ -22,22 +22,51 @@
 //! The task itself is suspended during its work: its own timers and other futures that it polls wait too.
 
 use std::cell::Cell;
+use std::sync::OnceLock;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// Most pieces of work at once, in the process: enough to keep a disk busy. More would only add
-/// threads, each with its own stack and share of the heap: 64 cost a peer under load 10 MiB more. It
-/// is also far below tokio's limit of blocking threads (512 by default), which joins, commits and
-/// files need as well.
-pub const MAX_AT_ONCE: usize = 16;
+/// Most pieces of work at once, in the process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AtOnce {
+    /// All work. It must stay far below tokio's limit of blocking threads (512 by default), which
+    /// joins, commits and files need as well.
+    pub all: usize,
+    /// Long work among it, which must leave permits to short work.
+    pub long: usize,
+}
 
-static PERMITS: Semaphore = Semaphore::const_new(MAX_AT_ONCE);
+impl AtOnce {
+    /// Enough to keep the disk of a small node busy. More would only add threads, each with its own
+    /// stack and share of the heap: 64 cost a peer under load 10 MiB more.
+    pub const DEFAULT: Self = Self { all: 16, long: 4 };
 
-/// Most pieces of long work at once, so that they leave most permits to short work.
-const MAX_LONG_AT_ONCE: usize = MAX_AT_ONCE / 4;
+    /// Makes these the limits of the process. Returns `false` if it has limits already: they are set
+    /// once, and the first work sets the default.
+    #[must_use]
+    pub fn apply(self) -> bool {
+        debug_assert!((1..self.all).contains(&self.long), "both kinds of work can run");
+        PERMITS.set(Permits::new(self)).is_ok()
+    }
+}
 
-static LONG_PERMITS: Semaphore = Semaphore::const_new(MAX_LONG_AT_ONCE);
+struct Permits {
+    all: Semaphore,
+    long: Semaphore,
+}
+
+static PERMITS: OnceLock<Permits> = OnceLock::new();
+
+impl Permits {
+    fn new(limits: AtOnce) -> Self {
+        Self { all: Semaphore::new(limits.all), long: Semaphore::new(limits.long) }
+    }
+
+    fn of_process() -> &'static Self {
+        PERMITS.get_or_init(|| Self::new(AtOnce::DEFAULT))
+    }
+}
 
 /// The right to run work that may take seconds, such as a rich query. It ends when it is dropped.
 #[derive(Debug)]
@@ -48,7 +77,7 @@ pub struct LongTurn {
 /// Waits for a turn for long work. The work itself belongs in [`blocking`] or [`wait`].
 pub async fn long_turn() -> LongTurn {
     // The semaphore is never closed.
-    LongTurn { _permit: LONG_PERMITS.acquire().await.ok() }
+    LongTurn { _permit: Permits::of_process().long.acquire().await.ok() }
 }
 
 /// A value whose use may block, such as a ledger or a simulation.
@@ -95,7 +124,7 @@ pub async fn blocking<R>(work: impl FnOnce() -> R) -> R {
 /// Runs work that blocks only in [`wait`], as stores do.
 pub async fn reading<R>(work: impl FnOnce() -> R) -> R {
     // The semaphore is never closed.
-    let _held = Held::new(PERMITS.acquire().await.ok());
+    let _held = Held::new(Permits::of_process().all.acquire().await.ok());
     let flavor = Handle::try_current().map(|handle| handle.runtime_flavor());
     let _marked = Marked::new(matches!(flavor, Ok(RuntimeFlavor::MultiThread)));
     work()
@@ -170,6 +199,8 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+
+    const MAX_AT_ONCE: usize = AtOnce::DEFAULT.all;
 
     /// Longest wait of a test that fails.
     const PATIENCE: Duration = Duration::from_secs(20);

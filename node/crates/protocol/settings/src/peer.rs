@@ -345,8 +345,11 @@ pub enum DeliverMode {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Validation {
-    /// Threads that verify signatures; 0 is one a core. Default 0.
+    /// Threads that verify signatures and hash blocks; 0 is one a core. Default 0.
     pub workers: usize,
+    /// Threads that read the keys of a block together, at most 256; raise it where the state is much
+    /// larger than the memory. Default 0: from 1 to 16, by the node's cores and memory.
+    pub readers: usize,
 }
 
 /// Private data collections: values that only the peers of a collection's members hold.

@@ -183,6 +183,13 @@ pub struct Limits {
     /// With 0, AWS-LC alone verifies P-256 and recognizes signatures that were verified before.
     /// Default 256.
     pub key_tables: usize,
+    /// Reads of the stores that the calls of an orderer or a peer make at one time, from 2 to 256;
+    /// more wait. Default 0: from 16 to 128 by the node's cores and memory, and at least twice
+    /// `concurrentQueries`.
+    pub concurrent_reads: usize,
+    /// Rich queries and other long reads among them, at most 128. Default 0: a quarter of
+    /// `concurrentReads`.
+    pub concurrent_queries: usize,
     /// Timeout of the TLS handshake and the HTTP preface. Default 10 s.
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
@@ -228,6 +235,8 @@ impl Default for Limits {
             deliver_streams: 3125,
             deliver_buffer: 8,
             key_tables: 256,
+            concurrent_reads: 0,
+            concurrent_queries: 0,
             handshake_timeout: Duration::from_secs(10),
             first_message_timeout: None,
             message_timeout: Duration::from_secs(60),
@@ -243,11 +252,18 @@ impl Default for Limits {
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Storage {
     /// Cache of uncompressed blocks of the store, bytes, shared by all channels.
-    /// Default 16 MiB; raise it where contracts read much of a large state.
+    /// Default 0: 16 MiB, plus a sixteenth of an orderer's or a peer's memory above 1 GiB, up to
+    /// 4 GiB. Raise it where contracts read much of a large state.
     pub block_cache_bytes: usize,
     /// Memory that writes may take before they are flushed, bytes, for each channel.
-    /// Default 16 MiB.
+    /// Default 0: from 16 to 64 MiB, by the node's cores and memory.
     pub write_buffer_bytes: usize,
+    /// Size of each channel's write-ahead log at which writes are flushed, bytes. A node replays
+    /// the log after a crash. Default 0: from 32 to 128 MiB, by the node's cores and memory.
+    pub write_ahead_log_bytes: usize,
+    /// Threads that flush and compact the stores, at most 256. Default 0: from 2 to 16, by the
+    /// node's cores and memory.
+    pub background_jobs: usize,
     /// Open files of the store, for each channel; 0 is no limit. Default 512.
     pub max_open_files: u32,
     /// The blocks that stay on an orderer or a peer; all by default.
@@ -259,8 +275,10 @@ pub struct Storage {
 impl Default for Storage {
     fn default() -> Self {
         Self {
-            block_cache_bytes: 16 * 1024 * 1024,
-            write_buffer_bytes: 16 * 1024 * 1024,
+            block_cache_bytes: 0,
+            write_buffer_bytes: 0,
+            write_ahead_log_bytes: 0,
+            background_jobs: 0,
             max_open_files: 512,
             keep: Keep::default(),
             archive: Archive::default(),

@@ -84,6 +84,7 @@ impl Settings for PeerSettings {
         check.logging(&self.logging);
         check.overrides(&self.address_overrides);
         check.chaincode(self);
+        check.threads("validation.readers", self.validation.readers);
         if self.encryption.scope != EncryptionScope::None {
             check.set("encryption.keyFile", &self.encryption.key_file);
         } else if !self.encryption.key_file.as_os_str().is_empty() {
@@ -394,6 +395,7 @@ impl Check {
         }
         self.positive("limits.deliverStreams", limits.deliver_streams);
         self.positive("limits.deliverBuffer", limits.deliver_buffer);
+        self.concurrent_reads(limits);
         self.duration("limits.handshakeTimeout", limits.handshake_timeout);
         if let Some(timeout) = limits.first_message_timeout {
             self.duration("limits.firstMessageTimeout", timeout);
@@ -407,9 +409,35 @@ impl Check {
 
     fn storage(&mut self, storage: &Storage, owner: Owner) {
         self.0.extend(pruning::problems(&storage.keep, &storage.archive, owner));
-        self.positive("storage.blockCacheBytes", storage.block_cache_bytes);
-        if storage.write_buffer_bytes < 64 * 1024 {
-            self.problem("storage.writeBufferBytes", "must be at least 65536 (64 KiB)");
+        let sizes = [
+            ("storage.writeBufferBytes", storage.write_buffer_bytes),
+            ("storage.writeAheadLogBytes", storage.write_ahead_log_bytes),
+        ];
+        for (path, bytes) in sizes {
+            if (1..64 * 1024).contains(&bytes) {
+                self.problem(path, "must be 0, or at least 65536 (64 KiB)");
+            }
+        }
+        self.threads("storage.backgroundJobs", storage.background_jobs);
+    }
+
+    fn threads(&mut self, path: &str, count: usize) {
+        if count > 256 {
+            self.problem(path, "must be at most 256");
+        }
+    }
+
+    /// Long reads must leave a permit to the short ones.
+    fn concurrent_reads(&mut self, limits: &Limits) {
+        let reads = limits.concurrent_reads;
+        self.threads("limits.concurrentReads", reads);
+        if reads == 1 {
+            self.problem("limits.concurrentReads", "must be 0, or at least 2");
+        }
+        if limits.concurrent_queries > 128 {
+            self.problem("limits.concurrentQueries", "must be at most 128");
+        } else if reads > 0 && limits.concurrent_queries >= reads {
+            self.problem("limits.concurrentQueries", "must be less than limits.concurrentReads");
         }
     }
 

@@ -310,6 +310,26 @@ fn budgets_and_the_message_limit_do_not_depend_on_each_other() {
 }
 
 #[test]
+fn sizes_that_could_stall_a_node_are_refused() {
+    for (yaml, expected) in [
+        ("limits: { concurrentReads: 1 }", "limits.concurrentReads: must be 0, or at least 2"),
+        ("limits: { concurrentReads: 257 }", "limits.concurrentReads: must be at most 256"),
+        ("limits: { concurrentQueries: 129 }", "limits.concurrentQueries: must be at most 128"),
+        (
+            "limits: { concurrentReads: 8, concurrentQueries: 8 }",
+            "less than limits.concurrentReads",
+        ),
+        ("storage: { writeAheadLogBytes: 32 }", "writeAheadLogBytes: must be 0, or at least 65536"),
+        ("storage: { backgroundJobs: 257 }", "storage.backgroundJobs: must be at most 256"),
+        ("validation: { readers: 257 }", "validation.readers: must be at most 256"),
+    ] {
+        let error = peer(yaml, &[]).unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+    peer("limits: { concurrentReads: 2, concurrentQueries: 1 }", &[]).unwrap();
+}
+
+#[test]
 fn relative_paths_are_seen_from_the_file() {
     let mut settings = peer("", &[]).unwrap();
     settings.msp.dir = "/abs/msp".into();
