@@ -243,6 +243,7 @@ rules:
     resources:
     - ledgernetworks/scale
     - organizations/scale
+    - chaincodes/scale
     verbs:
     - get
     - patch

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use weft_local::layout::Layout;
 use weft_local::logs::{read_from, tail_with_end};
-use weft_local::state::{State, split_organization};
+use weft_local::state::{State, split_organization, split_replica};
 use weft_local::{LocalError, SUPERVISOR, nodes, peer_contracts, read_manifest};
 
 use crate::answer::{CommandError, put};
@@ -27,7 +27,7 @@ struct Log {
 impl Log {
     /// A contract is known without its organization and its channel as well.
     fn is_called(&self, name: &str) -> bool {
-        let (contract, _) = split_organization(&self.name);
+        let (contract, _) = split_organization(split_replica(&self.name).0);
         let is_own = contract.rsplit_once('.').is_some_and(|(_, own)| own == name);
         self.name == name || self.is_contract && (contract == name || is_own)
     }

@@ -126,6 +126,9 @@ pub struct ChaincodeState {
     pub organization: Option<String>,
     /// `running`, `stopped` or `unresponsive`; `external` when it runs elsewhere.
     pub state: &'static str,
+    /// How many of its processes run; for a contract from source, at the peer that has the fewest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub processes: Option<usize>,
     /// What the contract calls itself when it registers.
     pub package_id: String,
     /// The peers that it does not answer, or at which a contract from source does not run, each with
@@ -216,7 +219,16 @@ async fn chaincode(
             shown = "unresponsive";
         }
     }
+    let running = runs.map(|_| match state.contract_runs(package) {
+        Some(_) => state.running_replicas(package),
+        None => {
+            let counts: BTreeMap<_, _> = reports.connections(package_id).into_iter().collect();
+            let own = processes.iter().filter(|process| process.contract == package);
+            own.map(|process| counts.get(&process.peer).copied().unwrap_or(0)).min().unwrap_or(0)
+        }
+    });
     ChaincodeState {
+        processes: running,
         name: name.to_owned(),
         organization: organization.map(str::to_owned),
         state: shown,
@@ -373,7 +385,11 @@ fn text(status: &NetworkStatus) -> String {
     for chaincode in &status.chaincodes {
         let of = chaincode.organization.iter().map(|one| format!("/{one}"));
         let name = format!("{}{} ", chaincode.name, of.collect::<String>());
-        let (state, id) = (chaincode.state, &chaincode.package_id);
+        let id = &chaincode.package_id;
+        let state = match chaincode.processes {
+            Some(count @ 2..) => format!("{} ({count})", chaincode.state),
+            _ => chaincode.state.to_owned(),
+        };
         lines.push(format!("{name:<18}{state:<18}  {id}"));
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));

@@ -97,5 +97,5 @@ edit:
     verbs: [get, list, watch, create, patch, update, delete]
   # `kubectl scale`.
   - apiGroups: [weft.dev]
-    resources: [ledgernetworks/scale, organizations/scale]
+    resources: [ledgernetworks/scale, organizations/scale, chaincodes/scale]
     verbs: [get, patch, update]

@@ -10,7 +10,7 @@ use tonic::transport::Channel;
 use tonic::{Response, Status};
 use weft_package::PackageId;
 use weft_protos::packages::packages_client::PackagesClient;
-use weft_protos::packages::{GetStatusRequest, GetStatusResponse, ReadRequest};
+use weft_protos::packages::{DrainRequest, GetStatusRequest, GetStatusResponse, ReadRequest};
 use weft_rpc::connect::{ConnectOptions, Connector, Endpoint, explain};
 use weft_rpc::tls::{ReloadingTls, TlsFiles};
 use weft_settings::Limits;
@@ -59,6 +59,12 @@ impl<'a> Peer<'a> {
         let answer = answer_of(client.get_status(request)).await?;
         self.client = Some(client);
         Ok(answer)
+    }
+
+    /// Waits until a process has finished its calls. It gets no further ones.
+    pub(super) async fn drain(&mut self, process: u64) -> anyhow::Result<()> {
+        let request = DrainRequest { package_id: self.args.package_id.to_string(), process };
+        answer_of(self.take_client()?.drain(request)).await.map(drop)
     }
 
     fn take_client(&mut self) -> anyhow::Result<PackagesClient<Channel>> {

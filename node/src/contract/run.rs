@@ -5,8 +5,9 @@
 //! peer is back. Only a process that fails before it registers ends the container: that is a fault
 //! of the contract, and the operator reports it.
 //!
-//! One process of a package serves at a peer. During a rollout the new pod's process stands by there,
-//! and only then is the pod ready: the old pod is never stopped for one that does not work.
+//! The pods of a package share the calls of their peer. A pod is ready only once its own process is
+//! there, so a rollout never stops an old pod for one that does not work. A pod that is stopped lets
+//! its process finish its calls first.
 
 use std::path::Path;
 use std::process::ExitStatus;
@@ -51,6 +52,9 @@ pub(super) async fn run(args: &PeerArgs, dir: &Path, ready_port: u16) -> anyhow:
             end = watcher.watch(&mut child, &mut process) => end?,
             _ = signals.requested() => End::Stopped,
         };
+        if end == End::Stopped {
+            watcher.drain(&process).await;
+        }
         stop(&mut child, group).await;
         match end {
             End::Stopped => return Ok(()),
@@ -88,9 +92,15 @@ impl Process {
         Self { others, has_registered: false }
     }
 
-    /// Whether it serves or stands by.
+    /// The peer's numbers that may be this process's.
+    fn numbers(&self, status: &GetStatusResponse) -> Vec<u64> {
+        let may_be_own =
+            |number: &u64| !self.others.contains(number) && !status.elsewhere.contains(number);
+        status.processes.iter().copied().filter(may_be_own).collect()
+    }
+
     fn is_at_peer(&self, status: &GetStatusResponse) -> bool {
-        refuses_standby(status) || status.processes.iter().any(|own| !self.others.contains(own))
+        refuses_standby(status) || !self.numbers(status).is_empty()
     }
 
     /// Follows the peer's answer, if there is one; `None` while the process is to run on.
@@ -102,7 +112,7 @@ impl Process {
     ) -> Option<End> {
         let Some(status) = answer else { return exited.map(|_| End::Disconnected) };
         let is_at_peer = self.is_at_peer(status);
-        // The peer has not restarted, and this process has never had its turn.
+        // The peer has not restarted, and has an earlier process: this pod must not replace that one.
         let is_behind = status.processes.iter().any(|other| self.others.contains(other));
         match exited {
             Some(exit) if is_behind || !(self.has_registered || is_at_peer) => {
@@ -157,6 +167,18 @@ impl Watcher<'_> {
             if let Some(end) = process.follow(exited, answer.as_ref(), Instant::now() > deadline) {
                 return Ok(end);
             }
+        }
+    }
+
+    /// Waits until the process has finished its calls. Where the peer cannot tell pods apart, or does
+    /// not answer, it is stopped without that.
+    async fn drain(&mut self, process: &Process) {
+        let status = timeout(STOP_TIME, self.ask()).await.ok().flatten();
+        let numbers = status.map(|status| process.numbers(&status)).unwrap_or_default();
+        if let [own] = numbers[..]
+            && let Err(error) = self.peer.drain(own).await
+        {
+            eprintln!("failed to drain the contract: {error:#}");
         }
     }
 
@@ -218,7 +240,8 @@ mod tests {
     const OWN: u64 = 2;
 
     fn peer_with(processes: &[u64]) -> GetStatusResponse {
-        GetStatusResponse { connected: !processes.is_empty(), processes: processes.to_vec() }
+        let connected = !processes.is_empty();
+        GetStatusResponse { connected, processes: processes.to_vec(), elsewhere: Vec::new() }
     }
 
     fn crash() -> ExitStatus {
@@ -235,13 +258,13 @@ mod tests {
         let failed = Some(End::Failed(crash()));
         assert_eq!(process.follow(Some(crash()), Some(&old_alone), false), failed);
 
-        // Also if it has stood by for a moment.
+        // Also if it has registered for a moment.
         assert_eq!(process.follow(None, Some(&peer_with(&[OLD, OWN])), false), None);
         assert_eq!(process.follow(Some(crash()), Some(&old_alone), false), failed);
     }
 
     #[test]
-    fn a_process_stands_by_takes_over_and_is_restarted_with_its_peer() {
+    fn a_process_joins_takes_over_and_is_restarted_with_its_peer() {
         let mut process = Process::beside(vec![OLD]);
         for status in [peer_with(&[OLD, OWN]), peer_with(&[OWN])] {
             assert!(process.is_at_peer(&status));
@@ -255,9 +278,20 @@ mod tests {
     }
 
     #[test]
+    fn the_process_of_a_pod_that_starts_at_the_same_time_does_not_count() {
+        let process = Process::beside(vec![OLD]);
+        let twin = OWN + 1;
+        let with_twin = |all| GetStatusResponse { elsewhere: vec![OLD, twin], ..peer_with(all) };
+        let twin_first = [OLD, twin];
+        assert!(!process.is_at_peer(&with_twin(&twin_first)));
+        let both = [OLD, OWN, twin];
+        assert_eq!(process.numbers(&with_twin(&both)), [OWN]);
+    }
+
+    #[test]
     fn a_peer_of_an_earlier_release_lists_no_processes() {
         let mut process = Process::beside(Vec::new());
-        let connected = GetStatusResponse { connected: true, processes: Vec::new() };
+        let connected = GetStatusResponse { connected: true, ..peer_with(&[]) };
         assert!(refuses_standby(&connected) && process.is_at_peer(&connected));
         let end = process.follow(Some(crash()), Some(&peer_with(&[])), false);
         assert_eq!(end, Some(End::Failed(crash())));

@@ -176,6 +176,7 @@ impl Writer<'_> {
             env: spec.map(|spec| spec.env.clone()).unwrap_or_default(),
             resources: spec.and_then(|spec| spec.resources.clone()),
             pod: build::pod_options(own, self.snapshot.pod_options()).map_err(unbuildable)?,
+            replicas: spec.map_or(1, |spec| spec.replicas),
             is_stopped,
         };
         let owner = report::owner(self.organization);

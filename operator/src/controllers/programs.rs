@@ -4,7 +4,7 @@ use k8s_openapi::api::apps::v1::{Deployment, DeploymentCondition};
 use k8s_openapi::api::core::v1::Pod;
 use weft_objects::conditions::Finding;
 use weft_objects::names::label;
-use weft_objects::resources::labels::label_of;
+use weft_objects::resources::labels::{label_of, selector_text};
 use weft_objects::trouble;
 
 use super::context::Context;
@@ -20,6 +20,35 @@ pub struct Program {
     pub serves: bool,
     /// Why one does not, where that is known.
     pub trouble: Option<Trouble>,
+    /// Its pods; `None` while its Deployment is not in the cache.
+    pub pods: Option<Pods>,
+}
+
+/// The pods of a program.
+#[derive(Clone, Debug)]
+pub struct Pods {
+    /// How many its Deployment asks for.
+    pub wanted: u32,
+    /// How many there are, without those that are being deleted.
+    pub present: u32,
+    /// How many of them are ready.
+    pub ready: u32,
+    /// Their labels, as a selector.
+    pub selector: String,
+}
+
+impl Pods {
+    fn of(deployment: &Deployment) -> Pods {
+        let count = |number: Option<i32>| u32::try_from(number.unwrap_or(0)).unwrap_or(0);
+        let status = deployment.status.as_ref();
+        let labels = deployment.spec.selector.match_labels.as_ref();
+        Pods {
+            wanted: count(deployment.spec.replicas),
+            present: count(status.and_then(|status| status.replicas)),
+            ready: count(status.and_then(|status| status.ready_replicas)),
+            selector: labels.map(selector_text).unwrap_or_default(),
+        }
+    }
 }
 
 /// Why a pod of a program does not serve.
@@ -38,7 +67,8 @@ pub async fn observe(context: &Context, namespace: &str, name: String) -> Progra
         true => None,
         false => trouble(context, namespace, &name, live.as_deref()).await,
     };
-    Program { serves: live.as_deref().is_some_and(serves), name, trouble }
+    let pods = live.as_deref().map(Pods::of);
+    Program { serves: live.as_deref().is_some_and(serves), name, trouble, pods }
 }
 
 async fn trouble(

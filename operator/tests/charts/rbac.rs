@@ -74,6 +74,7 @@ const ALLOWED: &[(&str, &str, &str, &[&str])] = &[
     ("edit", "weft.dev", "scheduledledgerbackups", OWN),
     ("edit", "weft.dev", "ledgernetworks/scale", STATUS),
     ("edit", "weft.dev", "organizations/scale", STATUS),
+    ("edit", "weft.dev", "chaincodes/scale", STATUS),
 ];
 
 /// What no rule may name, whatever the list above says.

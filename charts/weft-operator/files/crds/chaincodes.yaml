@@ -24,6 +24,10 @@ spec:
     - jsonPath: .status.sequence
       name: Sequence
       type: integer
+    - jsonPath: .status.pods
+      name: Pods
+      priority: 1
+      type: string
     - jsonPath: .status.conditions[?(@.type=='Ready')].status
       name: Ready
       type: string
@@ -455,8 +459,9 @@ spec:
               replicas:
                 default: 1
                 description: |-
-                  Pods of each program in a cluster; the peers spread their transactions over them. `weft up`
-                  runs one process.
+                  Processes of the contract, over which the peers spread their transactions: for each
+                  organization with `command` or `image`, for each peer with `source` or `package`. In a cluster
+                  each is a pod. A change upgrades nothing, and a process finishes its calls before it stops.
                 format: int64
                 maximum: 100.0
                 minimum: 1.0
@@ -547,7 +552,7 @@ spec:
             - message: 'a contract that registers has a process for each peer: leave out shared'
               rule: '!(has(self.shared) && self.shared && has(self.register) && self.register)'
             - message: 'replicas are of a program that is started here: leave them out'
-              rule: self.replicas == 1 || has(self.command) || has(self.image)
+              rule: self.replicas == 1 || has(self.command) || has(self.image) || has(self.source) || has(self.__package__)
             - message: 'a source package has a process for each peer: leave out shared'
               rule: '!(has(self.shared) && self.shared && (has(self.source) || has(self.__package__)))'
             - message: 'a source package has its indexes in META-INF/statedb/couchdb: leave out indexes'
@@ -619,6 +624,10 @@ spec:
                   type: string
                 description: Id of the package that each organization's peers install, `label:hash`, by MSP id.
                 type: object
+              pods:
+                description: Pods of all its programs, ready and wanted, as `4/4`.
+                nullable: true
+                type: string
               program:
                 description: 'Deprecated: use `programs`. The Deployment and Service of the program that runs `packageId`.'
                 nullable: true
@@ -674,6 +683,17 @@ spec:
                     description: Whether the channel has ever had another owner.
                     type: boolean
                 type: object
+              replicas:
+                description: Number of pods of the first program, for `kubectl scale` and autoscalers.
+                format: int64
+                maximum: 4294967295.0
+                minimum: 0.0
+                nullable: true
+                type: integer
+              selector:
+                description: Labels of these pods, as a selector.
+                nullable: true
+                type: string
               sequence:
                 description: Sequence of the definition that is committed on the channel.
                 format: int64
@@ -692,4 +712,8 @@ spec:
     served: true
     storage: true
     subresources:
+      scale:
+        labelSelectorPath: .status.selector
+        specReplicasPath: .spec.replicas
+        statusReplicasPath: .status.replicas
       status: {}

@@ -183,8 +183,8 @@ fn spec(channel: &str, version: &str, package: &str) -> Value {
     json!({"channelRef": channel, "version": version, "package": package})
 }
 
-/// Creates the Chaincode, or changes what an existing one runs: its policy, collections and pod
-/// options stay. Returns its generation.
+/// Creates the Chaincode, or changes what an existing one runs: its policy, collections, replicas and
+/// pod options stay. Returns its generation.
 async fn write(
     context: &Context,
     name: &str,
@@ -198,7 +198,6 @@ async fn write(
             "image",
             "indexes",
             "register",
-            "replicas",
             "shared",
             "source",
             "workingDir",
@@ -280,6 +279,7 @@ mod tests {
         write(&context, "asset", spec("supply", "1.1", "a:2"), true).await.unwrap();
         let mut expected = spec("supply", "1.1", "a:2");
         expected["endorsementPolicy"] = "OR('Org1MSP.peer')".into();
+        expected["replicas"] = 2.into();
         assert_eq!(stored(), expected);
     }
 }

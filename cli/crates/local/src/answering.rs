@@ -30,12 +30,16 @@ impl Runner {
             return Ok(());
         }
         let what = format!("it does not answer {}", peers.join(", "));
-        if let Some(hung) = Restartable::of(&self.state, package) {
+        let mut is_restarted = false;
+        for name in self.state.replica_names(package) {
+            let Some(hung) = Restartable::of(&self.state, &name) else { continue };
             self.note(&format!("{}: {what}, and restarts", hung.program.name));
             hung.process.stop(&hung.program.name, STOP_PATIENCE).await?;
-            let key = program_key(package);
+            let key = program_key(&name);
             programs::start(&self.layout, &mut self.state, &key, hung.program).await?;
-        } else if !matches!(chaincode.program, Program::Source(_)) {
+            is_restarted = true;
+        }
+        if !is_restarted && !matches!(chaincode.program, Program::Source(_)) {
             self.note(&format!("{}: {what}", chaincode.name));
             return Ok(());
         }

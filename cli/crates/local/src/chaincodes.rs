@@ -45,6 +45,8 @@ pub struct ChaincodeChanges {
     pub committed: Option<i64>,
     /// Whether a program of it was started.
     pub started: bool,
+    /// The number of processes that its programs were scaled to.
+    pub scaled_to: Option<u32>,
     /// Whether its first call was made.
     pub initialized: bool,
     /// Organizations for which a certificate of a contract that registers was issued.
@@ -75,6 +77,9 @@ impl ChaincodeChanges {
         }
         if let Some(sequence) = self.committed {
             parts.push(format!("committed as sequence {sequence}"));
+        }
+        if let Some(replicas) = self.scaled_to {
+            parts.push(format!("scaled to {replicas}"));
         }
         if self.initialized {
             parts.push("initialized".to_owned());
@@ -295,11 +300,17 @@ impl Runner {
         }
         listens?;
         let (mut changes, _) = defined?;
+        // The number is this owner's own matter, so it does not wait for a definition.
+        let is_scaled = self.scale(chaincode, &begun.services).await?;
+        changes.scaled_to = is_scaled.then_some(chaincode.replicas);
         if in_force == InForce::No {
             return Ok(ChaincodeChanges { waits: true, ..changes });
         }
         if source.is_some() {
             self.await_started(channel, chaincode).await?;
+            if is_scaled || chaincode.replicas > 1 {
+                self.await_processes(channel, chaincode).await?;
+            }
         }
         for service in &begun.services {
             // The peers' reports are about the earlier process of a program that this run has started.

@@ -123,6 +123,7 @@ mod tests {
             working_dir: None,
             indexes: Vec::new(),
             drops_leftover_indexes: false,
+            replicas: 1,
             collections: Vec::new(),
         }
     }

@@ -45,6 +45,19 @@ impl Reports {
         self.peers_above("chaincode_unresponsive", package_id, 0.0)
     }
 
+    /// How many processes of a package each peer is connected to. A peer that has never had one is
+    /// left out.
+    pub fn connections(&self, package_id: &str) -> Vec<(String, usize)> {
+        let is_own = |sample: &&Sample| {
+            sample.name == "chaincode_connections"
+                && sample.labels.get("chaincode").is_some_and(|id| id == package_id)
+        };
+        let count = |(peer, samples): &(String, Vec<Sample>)| {
+            Some((peer.clone(), samples.iter().find(is_own)?.value as usize))
+        };
+        self.0.iter().filter_map(count).collect()
+    }
+
     fn has_hung_since(&self, package_id: &str, since: SystemTime) -> bool {
         let seconds = since.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
         !self.peers_above("chaincode_last_hang_timestamp_seconds", package_id, seconds).is_empty()
@@ -119,7 +132,7 @@ fn is_traced(pid: u32) -> bool {
 #[derive(Debug, Default)]
 pub(super) struct HangWatch {
     last_poll: Option<Instant>,
-    /// By package name: the process, and when it was first seen. Earlier hangs are not its own.
+    /// By the name of its replica: the process, and when it was first seen. Earlier hangs are not its own.
     seen: BTreeMap<String, (ProcessId, SystemTime)>,
 }
 
@@ -133,11 +146,14 @@ impl HangWatch {
         let mut watched = Vec::new();
         let mut known = std::mem::take(&mut self.seen);
         for (package, id) in &state.packages {
-            let Some(found) = Restartable::of(state, package) else { continue };
-            let seen = known.remove(package).filter(|(process, _)| *process == found.process);
-            let seen = seen.unwrap_or_else(|| (found.process, SystemTime::now()));
-            self.seen.insert(package.clone(), seen);
-            watched.push((id.clone(), seen.1, found));
+            // The metrics do not say which of a package's processes has hung.
+            for name in state.replica_names(package) {
+                let Some(found) = Restartable::of(state, &name) else { continue };
+                let seen = known.remove(&name).filter(|(process, _)| *process == found.process);
+                let seen = seen.unwrap_or_else(|| (found.process, SystemTime::now()));
+                self.seen.insert(name, seen);
+                watched.push((id.clone(), seen.1, found));
+            }
         }
         if watched.is_empty() {
             return Vec::new();

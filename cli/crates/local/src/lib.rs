@@ -56,6 +56,7 @@ mod replacing;
 mod restore;
 mod rollover;
 mod runner;
+mod scaling;
 mod shared_channels;
 pub mod shell;
 mod sources;

@@ -32,7 +32,7 @@ use super::process::Program as Process;
 use super::programs;
 use super::records;
 use super::runner::Runner;
-use super::state::{package_name, replacement_key};
+use super::state::{package_name, replacement_key, split_replica};
 
 impl Runner {
     /// The plan of the change from the recorded manifest to this one.
@@ -268,7 +268,9 @@ impl Runner {
         let (_, programs) = self.wanted_contracts();
         for key in self.state.processes.keys().filter(|key| self.is_running(key)) {
             match key.strip_prefix("chaincode/") {
-                Some(name) if !programs.contains(name) && !replacements.contains(key) => {
+                Some(name)
+                    if !programs.contains(split_replica(name).0) && !replacements.contains(key) =>
+                {
                     facts.surplus_programs.push(name.to_owned());
                 }
                 None if !nodes.contains(key) => facts.surplus_nodes.push(key.clone()),

@@ -197,7 +197,7 @@ impl Runner {
         Ok(())
     }
 
-    async fn stop_process(&mut self, key: &str) -> Result<(), LocalError> {
+    pub(super) async fn stop_process(&mut self, key: &str) -> Result<(), LocalError> {
         if let Some(process) = self.state.processes.get(key).copied() {
             programs::stop(process, key).await?;
         }

@@ -19,7 +19,7 @@ use super::process::{ProcessId, Program};
 use super::programs::{self, STOP_PATIENCE};
 use super::progress::Step;
 use super::runner::Runner;
-use super::state::{REPLACEMENT, State, package_name, split_organization};
+use super::state::{REPLACEMENT, State, package_name, split_organization, split_replica};
 use super::wait::Patience;
 
 /// Time for a node to serve after its start.
@@ -211,7 +211,9 @@ impl Runner {
             |name: &str| pending.contains(split_organization(name.trim_end_matches(REPLACEMENT)).0);
         self.state.packages.retain(|name, _| packages.contains(name) || is_pending(name));
         let keep = |key: &str| {
-            key.strip_prefix("chaincode/")
+            split_replica(key)
+                .0
+                .strip_prefix("chaincode/")
                 .is_none_or(|name| programs.contains(name) || is_pending(name))
         };
         self.stop_others(keep).await

@@ -167,7 +167,8 @@ pub struct State {
     #[serde(default)]
     pub committed: BTreeMap<String, Fixed>,
     /// Processes that were started, by node, `chaincode/CHANNEL.NAME/ORGANIZATION`, or
-    /// `chaincode/CHANNEL.NAME` for one that all organizations share.
+    /// `chaincode/CHANNEL.NAME` for one that all organizations share. A contract's further replicas
+    /// have `#2`, `#3` and so on after that.
     #[serde(default)]
     pub processes: BTreeMap<String, ProcessId>,
     /// How each of them is started again, by the same names.
@@ -249,6 +250,26 @@ impl State {
         let key = program_key(package);
         self.programs.get(&key)?;
         Some(self.processes.get(&key).is_some_and(|process| process.is_running()))
+    }
+
+    /// The numbers of the further replicas of the program behind the package of that name.
+    pub(super) fn further_replicas(&self, package: &str) -> Vec<u32> {
+        let own = program_key(package);
+        let numbers = self.programs.keys().map(|key| split_replica(key));
+        numbers.filter(|(key, _)| *key == own).filter_map(|(_, number)| number).collect()
+    }
+
+    /// The names of all processes behind the package of that name, each as [`program_key`] takes it.
+    pub(super) fn replica_names(&self, package: &str) -> Vec<String> {
+        let further = self.further_replicas(package).into_iter();
+        let further = further.map(|number| replica_name(package, number));
+        std::iter::once(package.to_owned()).chain(further).collect()
+    }
+
+    /// How many processes run behind the package of that name.
+    pub fn running_replicas(&self, package: &str) -> usize {
+        let names = self.replica_names(package);
+        names.iter().filter(|name| self.contract_runs(name) == Some(true)).count()
     }
 
     /// Whether the program runs that is to replace the one behind the package of that name.
@@ -333,6 +354,17 @@ pub fn split_organization(package: &str) -> (&str, Option<&str>) {
 /// The name under which the port and process of the program behind a package are recorded.
 pub(super) fn program_key(package: &str) -> String {
     format!("chaincode/{package}")
+}
+
+/// The name of a further process behind a package. The first has the package's name, and number 1.
+pub(super) fn replica_name(package: &str, number: u32) -> String {
+    format!("{package}#{number}")
+}
+
+/// A name or key without the number of a further replica, and that number.
+pub fn split_replica(name: &str) -> (&str, Option<u32>) {
+    let parts = name.rsplit_once('#').and_then(|(own, number)| Some((own, number.parse().ok()?)));
+    parts.map_or((name, None), |(own, number)| (own, Some(number)))
 }
 
 /// What the name of a program ends in while it waits to replace another one.

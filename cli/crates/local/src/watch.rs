@@ -10,7 +10,7 @@ use weft_model::Program;
 use super::layout::Layout;
 use super::manifest::read_manifest;
 use super::sources::Sources;
-use super::state::{Started, State, package_name, split_organization};
+use super::state::{Started, State, package_name, split_organization, split_replica};
 
 /// The watched contracts.
 #[derive(Debug, Default)]
@@ -59,7 +59,8 @@ impl Watch {
         if let Some(known) = self.programs.get_mut(key) {
             return known.have_changed();
         }
-        let (contract, _) = split_organization(key.trim_start_matches("chaincode/"));
+        let (contract, _) =
+            split_organization(split_replica(key).0.trim_start_matches("chaincode/"));
         let has_working_dir = self.with_working_dir.contains(contract);
         let sources = Sources::of(&started.program, has_working_dir, layout.root());
         self.programs.insert(key.to_owned(), sources);

@@ -29,12 +29,18 @@ use crate::status::ChaincodeStatus;
         category = "weft",
         namespaced,
         status = "ChaincodeStatus",
+        scale(
+            spec_replicas_path = ".spec.replicas",
+            status_replicas_path = ".status.replicas",
+            label_selector_path = ".status.selector"
+        ),
         doc = "A contract on a channel.",
         validation = ("self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40", "the name must start with a letter and have at most 40 of a-z, 0-9 and inner dashes"),
         validation = ("has(self.spec.name) || !(self.metadata.name in ['cscc', 'escc', 'lscc', 'qscc', 'vscc'])", "that is the name of a system chaincode: set spec.name"),
         printcolumn = r#"{"name":"Channel","type":"string","jsonPath":".spec.channelRef"}"#,
         printcolumn = r#"{"name":"Version","type":"string","jsonPath":".spec.version"}"#,
         printcolumn = r#"{"name":"Sequence","type":"integer","jsonPath":".status.sequence"}"#,
+        printcolumn = r#"{"name":"Pods","type":"string","jsonPath":".status.pods","priority":1}"#,
         printcolumn = r#"{"name":"Ready","type":"string","jsonPath":".status.conditions[?(@.type=='Ready')].status"}"#,
         printcolumn = r#"{"name":"Status","type":"string","jsonPath":".status.message"}"#,
         printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
@@ -46,7 +52,7 @@ use crate::status::ChaincodeStatus;
 // `package` is a reserved word of CEL, which Kubernetes escapes as `__package__`.
 #[schemars(transform = rule("[has(self.command), has(self.source), has(self.__package__), has(self.address), has(self.image), has(self.register) && self.register].filter(x, x).size() == 1", "set exactly one of command, source, package, address, image and register"))]
 #[schemars(transform = rule("!(has(self.shared) && self.shared && has(self.register) && self.register)", "a contract that registers has a process for each peer: leave out shared"))]
-#[schemars(transform = rule("self.replicas == 1 || has(self.command) || has(self.image)", "replicas are of a program that is started here: leave them out"))]
+#[schemars(transform = rule("self.replicas == 1 || has(self.command) || has(self.image) || has(self.source) || has(self.__package__)", "replicas are of a program that is started here: leave them out"))]
 #[schemars(transform = rule("!(has(self.shared) && self.shared && (has(self.source) || has(self.__package__)))", "a source package has a process for each peer: leave out shared"))]
 #[schemars(transform = rule("!(has(self.indexes) && size(self.indexes) > 0 && (has(self.source) || has(self.__package__)))", "a source package has its indexes in META-INF/statedb/couchdb: leave out indexes"))]
 #[schemars(transform = rule("!(has(self.env) && size(self.env) > 0 && has(self.source))", "peers start a contract from source with a clean environment: leave out env"))]
@@ -109,8 +115,9 @@ pub struct ChaincodeSpec {
     /// `CORE_PEER_LOCALMSPID`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
-    /// Pods of each program in a cluster; the peers spread their transactions over them. `weft up`
-    /// runs one process.
+    /// Processes of the contract, over which the peers spread their transactions: for each
+    /// organization with `command` or `image`, for each peer with `source` or `package`. In a cluster
+    /// each is a pod. A change upgrades nothing, and a process finishes its calls before it stops.
     #[serde(default = "default_replicas")]
     #[schemars(range(min = 1, max = 100))]
     pub replicas: u32,

@@ -247,6 +247,15 @@ pub struct ChaincodeStatus {
     /// The Deployments and Services of its programs, by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub programs: Vec<String>,
+    /// Pods of all its programs, ready and wanted, as `4/4`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pods: Option<String>,
+    /// Number of pods of the first program, for `kubectl scale` and autoscalers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<u32>,
+    /// Labels of these pods, as a selector.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub selector: Option<String>,
     /// Deprecated: use `packages`. Id of the package that the peers install; where each
     /// organization has its own, that of the oldest member with peers here.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -92,6 +92,11 @@ fn kinds_are_scaled_listed_and_explained() {
         let by_generator = |text: &&str| text.contains("Auto-generated");
         assert!(!descriptions.iter().any(by_generator), "{kind}");
     }
-    let expected = ["LedgerNetwork.spec.ordering.replicas", "Organization.spec.peers.replicas"];
+    scaled.sort();
+    let expected = [
+        "Chaincode.spec.replicas",
+        "LedgerNetwork.spec.ordering.replicas",
+        "Organization.spec.peers.replicas",
+    ];
     assert_eq!(scaled, expected);
 }

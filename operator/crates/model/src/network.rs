@@ -232,6 +232,8 @@ pub struct Chaincode {
     pub indexes: Vec<IndexFile>,
     /// Whether peers drop the indexes that its package lacks.
     pub drops_leftover_indexes: bool,
+    /// Processes of each of its programs. No package and no definition depends on it.
+    pub replicas: u32,
 }
 
 /// A collection of private data.

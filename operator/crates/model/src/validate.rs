@@ -455,6 +455,7 @@ impl Checker {
             collections: collections?,
             indexes,
             drops_leftover_indexes: spec.drop_leftover_indexes,
+            replicas: spec.replicas,
         })
     }
 

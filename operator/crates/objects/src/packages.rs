@@ -38,7 +38,7 @@ pub enum Code {
     Image {
         /// The image.
         image: String,
-        /// Whether its peer lets a second process stand by.
+        /// Whether its peer accepts a second process.
         can_stand_by: bool,
     },
 }

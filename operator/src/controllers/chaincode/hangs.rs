@@ -107,7 +107,9 @@ pub async fn replace_lost_pods(
     program: &str,
     package: &StoredPackage,
 ) -> Result<Vec<String>, ApplyError> {
-    if package.connected || !package.unresponsive {
+    // A peer that counts its processes lists no hang of a pod that has one again.
+    let has_no_successor = package.processes > 0 || (package.unresponsive && !package.connected);
+    if !has_no_successor {
         return Ok(Vec::new());
     }
     let reports = Reports { unanswered: Vec::new(), hangs: package.hangs.clone() };

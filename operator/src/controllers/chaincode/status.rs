@@ -30,6 +30,7 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
     status.programs = done.programs.iter().map(|program| program.name.clone()).collect();
     status.package_id = done.first_package;
     status.program = status.programs.first().cloned();
+    set_pods(&mut status, &done.programs);
     let mut notes = Vec::new();
     let committed = match &done.ledger {
         Err(finding) => finding.clone(),
@@ -78,6 +79,17 @@ pub(super) fn report(object: &Chaincode, done: Applied) -> Report<ChaincodeStatu
         add_owners(&mut report, object, outcome);
     }
     report.with(done.refused)
+}
+
+/// An autoscaler multiplies the pods that the selector finds by their load, and writes the result to
+/// `spec.replicas`, which counts the pods of one program. So one program stands for all.
+fn set_pods(status: &mut ChaincodeStatus, programs: &[programs::Program]) {
+    let all: Vec<_> = programs.iter().filter_map(|program| program.pods.as_ref()).collect();
+    let ready: u32 = all.iter().map(|pods| pods.ready).sum();
+    let wanted: u32 = all.iter().map(|pods| pods.wanted).sum();
+    status.pods = (!all.is_empty()).then(|| format!("{ready}/{wanted}"));
+    status.replicas = all.first().map(|pods| pods.present);
+    status.selector = all.first().map(|pods| pods.selector.clone());
 }
 
 /// Adds what concerns other owners. `Ready` waits for none of it.
@@ -243,6 +255,22 @@ mod tests {
         assert_eq!(others(&report), ["Current", "CodeDiffers"]);
         assert!(report.ready.ends_with("differs from that of PartnerMSP"), "{}", report.ready);
         assert_eq!(report.again, TROUBLED);
+    }
+
+    #[test]
+    fn an_autoscaler_sees_the_pods_of_one_program() {
+        let program = |name: &str, ready| programs::Program {
+            name: name.to_owned(),
+            serves: true,
+            trouble: None,
+            pods: Some(programs::Pods { wanted: 3, present: 3, ready, selector: name.to_owned() }),
+        };
+        let mut status = ChaincodeStatus::default();
+        set_pods(&mut status, &[program("org1", 3), program("org2", 2)]);
+        assert_eq!(status.pods.as_deref(), Some("5/6"));
+        assert_eq!((status.replicas, status.selector.as_deref()), (Some(3), Some("org1")));
+        set_pods(&mut status, &[]);
+        assert_eq!(status, ChaincodeStatus::default());
     }
 
     /// The reason of `Ready`, and those of the conditions that it does not wait for.

@@ -29,6 +29,8 @@ const LOGS: &str = "contract-logs";
 const UNPACKED: &str = "unpacked";
 /// In a package's directory: the certificates and temporary files of its running contract.
 const RUN: &str = "run";
+/// In a package's directory: the same for each further process, by its number.
+const REPLICAS: &str = "replicas";
 /// In a package's directory: a build that is being removed.
 const REMOVED: &str = "removed";
 
@@ -36,6 +38,10 @@ const REMOVED: &str = "removed";
 #[must_use]
 pub fn log_file(data_dir: &Path, id: &PackageId) -> PathBuf {
     data_dir.join(LOGS).join(format!("{}.log", file_stem(id)))
+}
+
+fn run_dir(replica: usize) -> String {
+    if replica == 0 { RUN.to_owned() } else { format!("{REPLICAS}/{replica}") }
 }
 
 fn file_stem(id: &PackageId) -> String {
@@ -85,7 +91,7 @@ impl Builder {
     ) -> Result<Self, BuildError> {
         let data_dir = absolute(&settings.data_dir)?;
         for dir in files::entries(&data_dir.join(BUILDS)) {
-            tidy(&dir, &[WORK, UNPACKED, RUN, REMOVED]);
+            tidy(&dir, &[WORK, UNPACKED, RUN, REPLICAS, REMOVED]);
         }
         let config = Config::new(settings, variables.into_iter().collect());
         Ok(Self { data_dir, config, cancelled: AtomicBool::new(false) })
@@ -150,8 +156,22 @@ impl Builder {
     /// # Errors
     /// Fails when its runtime or the sandbox is missing.
     pub fn start(&self, built: &Built, registration: &Registration) -> Result<Process, BuildError> {
+        self.start_replica(built, registration, 0)
+    }
+
+    /// Starts one of a contract's processes, which are numbered from 0. Each has its own temporary
+    /// files, and all write to one log.
+    ///
+    /// # Errors
+    /// As [`start`](Self::start).
+    pub fn start_replica(
+        &self,
+        built: &Built,
+        registration: &Registration,
+        replica: usize,
+    ) -> Result<Process, BuildError> {
         let id = &registration.package_id;
-        let run = self.dir_of(id).join(RUN);
+        let run = self.dir_of(id).join(run_dir(replica));
         files::remove_tree(&run)?;
         files::create_dir(&run)?;
         files::create_dir(&self.data_dir.join(LOGS))?;
@@ -171,9 +191,9 @@ impl Builder {
         Process::spawn(&command, sandbox.as_ref(), echo)
     }
 
-    /// Removes the key and the temporary files of a contract that has exited.
-    pub fn clean_up(&self, id: &PackageId) {
-        tidy(&self.dir_of(id), &[RUN]);
+    /// Removes the key and the temporary files of a process that has exited.
+    pub fn clean_up(&self, id: &PackageId, replica: usize) {
+        tidy(&self.dir_of(id), &[&run_dir(replica)]);
     }
 
     /// All finished builds, also those that the settings no longer allow.
@@ -215,7 +235,7 @@ impl Builder {
         files::remove_tree(&dir.join(REMOVED))?;
         files::rename(&dir.join(BUILD), &dir.join(REMOVED))?;
         weft_files::durable::sync_directory(&dir).map_err(failed("sync", &dir))?;
-        tidy(&dir, &[RUN, REMOVED]);
+        tidy(&dir, &[RUN, REPLICAS, REMOVED]);
         Ok(())
     }
 

@@ -11,7 +11,8 @@ pub struct RuntimeConfig {
     pub execute_timeout: Duration,
     /// Time for a contract to connect and register.
     pub startup_timeout: Duration,
-    /// Time after which a service's name is resolved again, to find new instances.
+    /// Time after which a service's name is resolved again, to find the instances that have come or
+    /// are going. A pod that is deleted outlives its address by a few of these.
     pub resolve_interval: Duration,
     /// Interval of KEEPALIVE messages to a contract. None by default: fabric-shim for Node exits on that
     /// message, and HTTP/2 pings find lost connections without it.
@@ -34,7 +35,7 @@ impl Default for RuntimeConfig {
         Self {
             execute_timeout: Duration::from_secs(30),
             startup_timeout: Duration::from_secs(10),
-            resolve_interval: Duration::from_secs(30),
+            resolve_interval: Duration::from_secs(2),
             keepalive: None,
             max_call_depth: 16,
             total_query_limit: 100_000,

@@ -1,5 +1,6 @@
 //! One stream to a contract, shared by its pending transactions.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use parking_lot::Mutex;
 use prost::Message;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
-use tokio::time::{Instant, Interval, MissedTickBehavior, timeout_at};
+use tokio::time::{Instant, Interval, MissedTickBehavior, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use weft_protos::peer::ChaincodeMessage;
@@ -28,6 +29,8 @@ const INBOX: usize = 4;
 const BACKLOG: usize = 4096;
 /// Longest wait for the answer to the probe that identifies the shim.
 const PROBE_WAIT: Duration = Duration::from_secs(2);
+/// Interval at which a draining stream is checked for pending transactions.
+const DRAIN_POLL: Duration = Duration::from_millis(10);
 /// The bounds of a timer's period.
 const MIN_TICK: Duration = Duration::from_millis(1);
 const MAX_TICK: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -50,6 +53,7 @@ pub(super) struct Connection {
     /// Whether the shim allows repeats; `None` until it has answered a probe.
     repeats: watch::Sender<Option<bool>>,
     probed_at: OnceLock<Instant>,
+    is_draining: AtomicBool,
     closed: CancellationToken,
     max_message_bytes: usize,
 }
@@ -73,6 +77,7 @@ impl Connection {
             freed: Notify::new(),
             repeats: watch::channel(None).0,
             probed_at: OnceLock::new(),
+            is_draining: AtomicBool::new(false),
             closed,
             max_message_bytes,
         }
@@ -175,6 +180,38 @@ impl Connection {
             }
             freed.await;
         }
+    }
+
+    /// Whether new transactions should go to other streams.
+    pub(super) fn is_draining(&self) -> bool {
+        self.is_draining.load(Ordering::Relaxed)
+    }
+
+    /// Ends the stream as soon as no transaction is pending. [`ended`](Self::ended) waits for that.
+    pub(super) fn drain(self: &Arc<Self>) {
+        if self.is_draining.swap(true, Ordering::Relaxed) {
+            return;
+        }
+        tracing::info!(chaincode = self.id(), address = self.address, "draining a contract");
+        let connection = Arc::clone(self);
+        tokio::spawn(async move {
+            while !connection.refuses_if_idle() {
+                sleep(DRAIN_POLL).await;
+            }
+            connection.close();
+        });
+    }
+
+    /// Under one lock, so that no transaction starts between the check and the end.
+    fn refuses_if_idle(&self) -> bool {
+        let mut runs = self.runs.lock();
+        runs.take_if(|runs| runs.load() == 0);
+        runs.is_none()
+    }
+
+    /// Waits for the stream's end.
+    pub(super) async fn ended(&self) {
+        self.closed.cancelled().await;
     }
 
     /// Ends the stream: every transaction on it fails at once.
@@ -386,6 +423,11 @@ impl Streams {
             }
         }
         true
+    }
+
+    /// Leaves out the streams that have ended: no transaction runs on those again.
+    pub(super) fn still_open(&self) -> Self {
+        Self(self.0.iter().filter(|connection| connection.is_open()).cloned().collect())
     }
 
     /// Whether it is known already that the call must not run again.

@@ -1,6 +1,6 @@
 //! Contracts that run as services. The peer dials each address of a service's name: behind a headless
-//! Service of Kubernetes they are its pods. Streams of contracts that register begin and end in the same
-//! way.
+//! Service of Kubernetes they are its pods. The [file of replicas](weft_builder::Replicas) may add
+//! others. Streams of contracts that register begin and end in the same way.
 //!
 //! One stream launches the contract, and the others follow while at least one is open. After the last one
 //! has ended, the next call launches the contract again. A service with one address thus has one
@@ -30,7 +30,7 @@ use weft_rpc::outbox::gathered;
 use crate::admission::Admitted;
 use crate::connection::{Connection, OUTBOX};
 use crate::error::LaunchError;
-use crate::instances::Instances;
+use crate::instances::{Instances, MAX_INSTANCES};
 use crate::package;
 use crate::shared::Shared;
 
@@ -38,8 +38,6 @@ use crate::shared::Shared;
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(2));
 /// Time after which a launch also tries the next address (RFC 8305, section 5).
 const HEAD_START: Duration = Duration::from_millis(250);
-/// Most instances of a contract.
-const MAX_INSTANCES: usize = 32;
 /// HTTP/2 pings find lost connections (Fabric:
 /// internal/pkg/comm/config.go DefaultKeepaliveOptions).
 const PING_INTERVAL: Duration = Duration::from_secs(60);
@@ -153,24 +151,32 @@ impl Service {
         }
     }
 
-    /// Keeps a stream to each address of the service until none is open.
+    /// Keeps a stream to each address of the service until none is open, and drains the streams to
+    /// addresses that it no longer has.
     async fn keep(self: Arc<Self>, instances: Arc<Instances>, first: Opened) {
         // An instance may have an IPv4 and an IPv6 address, and needs one stream only.
         let is_ipv4 = first.address.is_ipv4();
         let mut dialled = HashSet::from([first.address]);
         let mut streams = JoinSet::new();
         streams.spawn(Arc::clone(&self).serve(Arc::clone(&instances), first));
+        let mut replicas = self.shared.replicas.subscribe();
         while instances.is_open() {
             // If the name cannot be resolved now, the streams stay.
-            let found = self.addresses().await.unwrap_or_default();
-            for address in found.into_iter().filter(|address| address.is_ipv4() == is_ipv4) {
+            let mut found = self.addresses().await.unwrap_or_default();
+            found.retain(|address| address.is_ipv4() == is_ipv4);
+            for &address in &found {
                 if dialled.len() < MAX_INSTANCES && dialled.insert(address) {
                     streams.spawn(Arc::clone(&self).join(Arc::clone(&instances), address));
                 }
             }
-            let ended = timeout(self.shared.config.resolve_interval, streams.join_next()).await;
-            if let Ok(Some(Ok(address))) = ended {
-                dialled.remove(&address);
+            let listed: HashSet<String> = found.iter().map(ToString::to_string).collect();
+            instances.drain_except(|connection| listed.contains(connection.address()));
+            tokio::select! {
+                Some(Ok(address)) = streams.join_next() => {
+                    dialled.remove(&address);
+                }
+                Ok(()) = replicas.changed() => {}
+                () = sleep(self.shared.config.resolve_interval) => {}
             }
         }
         // They end by themselves, and deregister.
@@ -213,7 +219,10 @@ impl Service {
 
     async fn addresses(&self) -> Result<Vec<SocketAddr>, LaunchError> {
         let found = self.shared.resolver.resolve(&self.target.address).await;
-        found.map_err(|error| self.unreachable(format!("transport error: dns error: {error}")))
+        let mut found = found
+            .map_err(|error| self.unreachable(format!("transport error: dns error: {error}")))?;
+        found.extend(self.shared.replicas_of(&self.id).addresses);
+        Ok(found)
     }
 
     /// Opens a stream to one instance.

@@ -24,7 +24,9 @@ impl ChaincodeError {
     pub fn is_transient(&self) -> bool {
         match &self.source {
             ExecuteError::Launch { source, .. } => source.is_transient(),
-            ExecuteError::Timeout | ExecuteError::StreamTerminated => true,
+            ExecuteError::Timeout | ExecuteError::StreamTerminated | ExecuteError::InstanceLost => {
+                true
+            }
             _ => false,
         }
     }
@@ -63,6 +65,9 @@ pub enum ExecuteError {
     /// The connection to the contract ended.
     #[error("error sending: chaincode stream terminated")]
     StreamTerminated,
+    /// The same, for one of several instances. The call may run again, on a new state.
+    #[error("error sending: chaincode stream terminated")]
+    InstanceLost,
     /// The contract answered with a failure.
     #[error("transaction returned with failure: {0}")]
     Failure(String),

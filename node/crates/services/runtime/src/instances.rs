@@ -11,6 +11,8 @@ use crate::connection::{Connection, Exchange, message_of};
 use crate::error::ExecuteError;
 use crate::runs::Key;
 
+/// Most instances of a contract: a manifest's 100, and those that a rollout adds.
+pub(super) const MAX_INSTANCES: usize = 128;
 /// Most writes or reads in one message: Fabric's default.
 const MAX_BATCH: u32 = 1000;
 
@@ -45,15 +47,25 @@ impl Instances {
         true
     }
 
+    /// Drains the instances that are not wanted, once a wanted one serves.
+    pub(super) fn drain_except(&self, is_wanted: impl Fn(&Connection) -> bool) {
+        let connections = self.connections.lock();
+        let serves = |one: &Arc<Connection>| one.is_open() && !one.is_draining() && is_wanted(one);
+        if connections.iter().any(serves) {
+            connections.iter().filter(|one| !is_wanted(one)).for_each(Connection::drain);
+        }
+    }
+
     /// Starts a transaction at the instance with the fewest pending ones, in turn where several have as
     /// few. A transaction that is pending returns to its instance, which refuses it: otherwise a chain
-    /// of calls could come back to a contract that is part of it.
+    /// of calls could come back to a contract that is part of it. A draining instance is the last
+    /// choice.
     pub(super) fn open(&self, key: Key, client: u64) -> Result<Exchange, ExecuteError> {
         let mut connections = self.connections.lock();
         connections.retain(|connection| connection.is_open());
         let own = connections.iter().position(|connection| connection.executes(&key));
         let idlest = || {
-            let loads = connections.iter().map(|connection| connection.load()).enumerate();
+            let loads = connections.iter().map(|one| (one.is_draining(), one.load())).enumerate();
             loads.min_by_key(|(_, load)| *load).map(|(position, _)| position)
         };
         let position = own.or_else(idlest).ok_or(ExecuteError::StreamTerminated)?;

@@ -2,7 +2,6 @@
 
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -12,11 +11,14 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use weft_builder::{BuildError, Builder};
 use weft_crypto::CertificateAuthority;
+use weft_rpc::listen::PeerCertificates;
 use weft_rpc::server::GrpcOptions;
 use weft_rpc::tls::RootSet;
 use weft_settings::PeerSettings;
 
+use crate::connection::Connection;
 use crate::package::PackageId;
+use crate::replica::Replica;
 
 /// Builds that run at the same time; one can use all cores and gigabytes of memory.
 const MAX_BUILDS: usize = 2;
@@ -27,6 +29,7 @@ const HISTORY_FILE: &str = "build-history";
 pub struct Launcher {
     pub(crate) builder: Builder,
     pub(crate) history_file: PathBuf,
+    pub(crate) replicas_file: PathBuf,
     pub(crate) msp_id: String,
     pub(crate) timeout: Duration,
     pub(crate) grpc: GrpcOptions,
@@ -57,8 +60,8 @@ pub(crate) struct PrivatePort {
 pub(crate) struct Supervised {
     pub(crate) status: watch::Receiver<Status>,
     pub(crate) stop: CancellationToken,
-    /// Whether the current process has registered.
-    pub(crate) has_registered: Arc<AtomicBool>,
+    /// By their numbers; never empty.
+    pub(crate) replicas: Vec<Arc<Replica>>,
     pub(crate) last_used: Instant,
 }
 
@@ -85,6 +88,7 @@ impl Launcher {
         Ok(Self {
             builder: Builder::open(settings)?,
             history_file: settings.data_dir.join(HISTORY_FILE),
+            replicas_file: weft_builder::replicas_file(&settings.data_dir),
             msp_id: settings.msp.id.clone(),
             timeout: chaincode.launch_timeout,
             grpc: GrpcOptions::from(&settings.limits),
@@ -105,10 +109,27 @@ impl Launcher {
         self.built.lock().contains(id)
     }
 
-    pub(crate) fn on_registered(&self, id: &str) {
-        let Ok(id) = id.parse::<PackageId>() else { return };
-        if let Some(supervised) = self.supervised.lock().get(&id) {
-            supervised.has_registered.store(true, Ordering::Relaxed);
+    /// The processes of a package that is supervised.
+    pub(crate) fn replicas(&self, id: &str) -> Vec<Arc<Replica>> {
+        let Ok(id) = id.parse::<PackageId>() else { return Vec::new() };
+        self.supervised.lock().get(&id).map(|one| one.replicas.clone()).unwrap_or_default()
+    }
+
+    /// Whether a new stream is that of a process which the peer has started. If so, it is recorded.
+    pub(crate) fn has_started(
+        &self,
+        connection: &Arc<Connection>,
+        shown: &PeerCertificates,
+    ) -> bool {
+        let Some(certificate) = shown.leaf() else { return false };
+        self.replicas(connection.id()).iter().any(|one| one.takes(connection, certificate))
+    }
+
+    /// Any other stream stands for the first process: a user has started the contract, or in
+    /// development mode an external builder has left out the certificate.
+    pub(crate) fn on_other_registered(&self, connection: &Arc<Connection>) {
+        if let Some(first) = self.replicas(connection.id()).first() {
+            first.adopt(connection);
         }
     }
 

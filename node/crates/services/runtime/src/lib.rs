@@ -21,10 +21,12 @@
 //!   and others in development mode.
 //! - Source packages are built and run without containers, by a [`Launcher`].
 //! - A second registration of the same package ends that stream with ALREADY_EXISTS; Fabric
-//!   leaves the stream open and silent. For a package that pods run, it stands by and takes over.
+//!   leaves the stream open and silent. The pods of a package, and the processes that the peer
+//!   starts for one, all register and share the transactions.
 //! - A contract reached by `Connect` must announce the id of the dialled package.
 //! - A service may have several instances: the peer connects to every address of its name and distributes
 //!   the transactions. Fabric has one connection for a package.
+//! - An instance that is to go away gets no new transactions, and its stream ends after the last one.
 //! - The id of a transaction that has timed out stays taken until the contract ends it, and the stream of
 //!   a contract that stops answering is closed (`runs`). Fabric does neither.
 //! - Rich queries work without CouchDB.
@@ -56,17 +58,18 @@ pub mod metrics;
 mod old_builds;
 mod outages;
 pub mod package;
+mod pod_processes;
 mod pods;
 mod query;
 mod query_metrics;
 mod register;
 mod registry;
+mod replica;
 mod resolver;
 mod runs;
 mod runtime;
 mod shared;
 mod shim;
-mod standby;
 mod state;
 mod supervise;
 mod transaction;

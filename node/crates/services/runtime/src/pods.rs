@@ -1,7 +1,7 @@
 //! Packages that the peer only stores, while pods in its cluster build and run them: their list for
 //! the operator, and the service `weft.packages.Packages` from which the pods fetch them.
 //!
-//! A client may read only the package that its certificate names, also in development mode.
+//! A client may read and drain only the package that its certificate names, also in development mode.
 
 use std::io::{Read, Seek, SeekFrom};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -10,12 +10,14 @@ use tonic::{Request, Response, Status};
 use weft_blocking::blocking;
 use weft_protos::packages::packages_server::{Packages, PackagesServer};
 use weft_protos::packages::{
-    GetStatusRequest, GetStatusResponse, Hang, ReadRequest, ReadResponse, StoredPackage,
+    DrainRequest, DrainResponse, GetStatusRequest, GetStatusResponse, Hang, ReadRequest,
+    ReadResponse, StoredPackage,
 };
 use weft_rpc::listen::PeerInfo;
 
 use crate::admission::Holder;
 use crate::package::{PackageId, StoreError};
+use crate::pod_processes::{host_of, is_elsewhere};
 use crate::runtime::Runtime;
 use crate::shared::PodType;
 
@@ -71,7 +73,27 @@ impl Packages for PackageService {
         let before = self.runtime.is_connected(&package_id);
         let processes = self.runtime.shared().pod_processes.of(&package_id);
         let connected = before && self.runtime.is_connected(&package_id);
-        Ok(Response::new(GetStatusResponse { connected, processes }))
+        let caller = PeerInfo::of(&request).map(|info| info.remote.ip());
+        let elsewhere = processes
+            .iter()
+            .filter(|(_, process)| caller.is_some_and(|own| is_elsewhere(process.address(), own)))
+            .map(|(number, _)| *number)
+            .collect();
+        let processes = processes.into_keys().collect();
+        Ok(Response::new(GetStatusResponse { connected, processes, elsewhere }))
+    }
+
+    async fn drain(
+        &self,
+        request: Request<DrainRequest>,
+    ) -> Result<Response<DrainResponse>, Status> {
+        let id = authorize(&request, &request.get_ref().package_id)?;
+        let mut processes = self.runtime.shared().pod_processes.of(&id.to_string());
+        if let Some(process) = processes.remove(&request.get_ref().process) {
+            process.drain();
+            process.ended().await;
+        }
+        Ok(Response::new(DrainResponse {}))
     }
 }
 
@@ -104,7 +126,12 @@ impl Runtime {
         let installed = metadata.as_ref().and_then(|file| file.modified().ok());
         let PodType { kind, image } = self.shared().pod_type(id)?;
         let package_id = id.to_string();
+        let processes = self.shared().pod_processes.of(&package_id);
+        let is_restarted = |address: &str| {
+            processes.values().any(|process| host_of(process.address()) == host_of(address))
+        };
         let hangs = self.outages().hangs(&package_id).into_iter();
+        let hangs = hangs.filter(|hang| !is_restarted(&hang.address));
         let hangs = hangs.map(|hang| Hang { address: hang.address, at_ms: unix_millis(hang.at) });
         Ok(StoredPackage {
             connected: self.is_connected(&package_id),
@@ -112,6 +139,7 @@ impl Runtime {
             hangs: hangs.collect(),
             package_id,
             takes_standby: !kind.is_empty(),
+            processes: u32::try_from(processes.len()).unwrap_or(u32::MAX),
             pod_type: kind,
             image,
             installed_at_ms: installed.map_or(0, unix_millis),

@@ -20,7 +20,6 @@ use crate::connection::{Connection, OUTBOX};
 use crate::dial::{Registration, read_register, serve};
 use crate::package::{PackageId, StoreError};
 use crate::shared::Shared;
-use crate::standby::Listed;
 
 /// The service at which contracts register.
 #[derive(Clone)]
@@ -124,48 +123,38 @@ impl Session {
             tracing::warn!(address = self.address, %refusal, "refused a registration");
             Status::permission_denied(refusal.to_string())
         })?;
-        let _listed = self.stand_by(admitted.id(), &mut inbound).await?;
+        let runs_in_pods = self.runs_in_pods(admitted.id()).await;
         let limit = self.shared.config.max_message_bytes;
         let connection =
             Connection::new(admitted, self.address, has_timestamp, self.out, self.closed, limit);
         let connection = Arc::new(connection);
-        self.shared.registry.register(&connection).map_err(|duplicate| {
-            weft_rpc::sampled!(
-                warn,
-                "registration",
-                chaincode = duplicate.0,
-                "refused a second registration"
-            );
-            Status::already_exists(duplicate.to_string())
-        })?;
-        if let Some(launcher) = &self.shared.launcher {
-            launcher.on_registered(connection.id());
+        let shared = &self.shared;
+        let launcher = shared.launcher.as_ref();
+        let _listed = runs_in_pods.then(|| shared.pod_processes.add(&connection));
+        if runs_in_pods || launcher.is_some_and(|own| own.has_started(&connection, &self.shown)) {
+            shared.registry.join(&connection);
+        } else {
+            shared.registry.register(&connection).map_err(|duplicate| {
+                weft_rpc::sampled!(
+                    warn,
+                    "registration",
+                    chaincode = duplicate.0,
+                    "refused a second registration"
+                );
+                Status::already_exists(duplicate.to_string())
+            })?;
+            if let Some(launcher) = launcher {
+                launcher.on_other_registered(&connection);
+            }
         }
         tracing::info!(chaincode = connection.id(), address = connection.address(), "registered");
-        serve(&self.shared, connection, inbound).await
+        serve(shared, connection, inbound).await
     }
 
-    /// Has the process of a package that pods run wait until the earlier ones are gone.
-    async fn stand_by(
-        &self,
-        package_id: &str,
-        inbound: &mut Streaming<ChaincodeMessage>,
-    ) -> Result<Option<Listed>, Status> {
-        let Ok(id) = package_id.parse::<PackageId>() else { return Ok(None) };
+    async fn runs_in_pods(&self, package_id: &str) -> bool {
+        let Ok(id) = package_id.parse::<PackageId>() else { return false };
         let found = blocking(|| self.shared.pod_type(&id)).await;
-        if !found.is_ok_and(|found| !found.kind.is_empty()) {
-            return Ok(None);
-        }
-        let listed = self.shared.pod_processes.add(package_id);
-        let leaves = async { while let Some(Ok(_)) = inbound.next().await {} };
-        tokio::select! {
-            // A process that need not wait keeps all its messages.
-            biased;
-            () = listed.turn() => {}
-            () = leaves => return Err(Status::cancelled("the stream ended while it stood by")),
-            () = self.closed.cancelled() => return Err(Status::unavailable("the peer shuts down")),
-        }
-        Ok(Some(listed))
+        found.is_ok_and(|found| !found.kind.is_empty())
     }
 
     /// Checks that the client is the announced contract. The certificate is checked before the package, so

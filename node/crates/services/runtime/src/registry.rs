@@ -97,6 +97,18 @@ impl Registry {
         Ok(instances)
     }
 
+    /// Adds an instance that has sent REGISTER, beside those that the contract has.
+    pub(super) fn join(&self, connection: &Arc<Connection>) {
+        // The last other stream may end, or a first one begin, between the two steps.
+        while self.register(connection).is_err() {
+            if let Some(Slot::Ready(instances)) = self.slots.lock().get(connection.id())
+                && instances.join(connection)
+            {
+                return;
+            }
+        }
+    }
+
     /// Records a failed launch, unless the contract has registered meanwhile.
     pub(super) fn fail(&self, id: &str, error: LaunchError) {
         let error = Arc::new(error);

@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
+use weft_blocking::blocking;
 use weft_package::IndexFile;
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{
@@ -122,6 +124,7 @@ impl Runtime {
             launcher,
             pod_types: Default::default(),
             pod_processes: Default::default(),
+            replicas: Default::default(),
             registry: Registry::default(),
             resolver,
             metrics,
@@ -172,6 +175,22 @@ impl Runtime {
         }
     }
 
+    /// Reads the [file of replicas](weft_builder::Replicas), and starts, dials or drains processes
+    /// as it says. A file that cannot be read changes nothing. Call it at an interval.
+    pub async fn follow_replicas(&self) {
+        let Some(launcher) = &self.shared.launcher else { return };
+        match blocking(|| weft_builder::read_replicas(&launcher.replicas_file)).await {
+            Ok(table) if table != *self.shared.replicas.borrow() => {
+                self.shared.replicas.send_replace(table);
+            }
+            Ok(_) => {}
+            Err(error) => {
+                let error = weft_base::report(&error);
+                weft_rpc::sampled!(warn, "replicas", error, "kept the replicas of contracts");
+            }
+        }
+    }
+
     /// The contracts that do not answer.
     #[must_use]
     pub fn outages(&self) -> &Arc<Outages> {
@@ -211,7 +230,8 @@ impl Runtime {
     ) -> Result<Outcome, ExecuteError> {
         let input = ChaincodeInput { decorations: call.decorations.clone(), ..call.input.clone() };
         let client = BuildHasherDefault::<DefaultHasher>::default().hash_one(&call.creator);
-        let origin = Origin { client, streams: Mutex::default() };
+        let origin =
+            Origin { client, streams: Mutex::default(), has_lost_instance: AtomicBool::new(false) };
         let job = Job {
             channel: &call.channel_id,
             tx_id: &call.tx_id,
@@ -221,9 +241,15 @@ impl Runtime {
             origin: &origin,
             depth: 0,
         };
-        let answer = job.run(&self.shared, state, host).await?;
+        let answer = job.run(&self.shared, state, host).await;
         let streams = std::mem::take(&mut *origin.streams.lock());
-        outcome(call, answer, streams)
+        // Boxed, or its size would be allocated for every call.
+        if origin.has_lost_instance.load(Ordering::Relaxed)
+            && Box::pin(async { streams.still_open().allow_repeats().await }).await
+        {
+            return Err(ExecuteError::InstanceLost);
+        }
+        outcome(call, answer?, streams)
     }
 
     /// Connects to the contract of a package ahead of its first transaction.

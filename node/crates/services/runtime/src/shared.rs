@@ -4,16 +4,18 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use weft_builder::{ReplicaTable, Replicas};
 
 use crate::config::RuntimeConfig;
 use crate::launcher::Launcher;
 use crate::metrics::RuntimeMetrics;
 use crate::outages::Outages;
 use crate::package::{PackageId, PackageStore, StoreError};
+use crate::pod_processes::Processes;
 use crate::registry::Registry;
 use crate::resolver::Resolver;
-use crate::standby::Processes;
 
 /// The parts of a runtime that its tasks use.
 pub(crate) struct Shared {
@@ -23,6 +25,8 @@ pub(crate) struct Shared {
     /// Cached, because reading one decompresses its package.
     pub(crate) pod_types: Mutex<HashMap<PackageId, PodType>>,
     pub(crate) pod_processes: Processes,
+    /// The file of replicas, as it was last read.
+    pub(crate) replicas: watch::Sender<ReplicaTable>,
     pub(crate) registry: Registry,
     pub(crate) outages: Arc<Outages>,
     pub(crate) resolver: Arc<dyn Resolver>,
@@ -31,6 +35,10 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
+    pub(crate) fn replicas_of(&self, package_id: &str) -> Replicas {
+        self.replicas.borrow().get(package_id).cloned().unwrap_or_default()
+    }
+
     /// The type of an installed package, if pods run it. Blocks on the disk.
     pub(crate) fn pod_type(&self, id: &PackageId) -> Result<PodType, StoreError> {
         let runs_here = self

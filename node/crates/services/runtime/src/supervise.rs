@@ -1,23 +1,27 @@
 //! The processes of built packages: started when a definition or a call needs them, restarted when
-//! they exit or hang, and stopped when no definition uses them.
+//! they exit or hang, and stopped when no definition uses them. A package has one process, or as many as the
+//! [file of replicas](weft_builder::Replicas) says. A process finishes its calls before it is stopped.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use weft_base::{Backoff, Restarts, report};
 use weft_blocking::blocking;
 use weft_builder::{BuildError, Built, Process};
 use weft_package::output::error_line;
+use weft_rpc::tls::certificates_from_pem;
 
 use crate::builds::{self, on_thread};
 use crate::credentials;
+use crate::instances::MAX_INSTANCES;
 use crate::launcher::{Launcher, Status, Supervised};
 use crate::package::PackageId;
+use crate::replica::Replica;
 use crate::shared::Shared;
 
 /// Interval at which a process is checked.
@@ -43,7 +47,7 @@ pub(crate) fn ensure(
     let supervised = all.entry(id.clone()).or_insert_with(|| {
         let (sender, status) = watch::channel(Status::Active);
         let stop = shared.shutdown.child_token();
-        let has_registered = Arc::new(AtomicBool::new(false));
+        let first = Arc::<Replica>::default();
         let supervisor = Supervisor {
             shared: Arc::clone(shared),
             launcher: Arc::clone(launcher),
@@ -51,10 +55,11 @@ pub(crate) fn ensure(
             name: id.to_string(),
             status: sender,
             stop: stop.clone(),
-            has_registered: Arc::clone(&has_registered),
+            number: 0,
+            replica: Arc::clone(&first),
         };
-        tokio::spawn(supervisor.run());
-        Supervised { status, stop, has_registered, last_used: Instant::now() }
+        tokio::spawn(supervisor.run_all());
+        Supervised { status, stop, replicas: vec![first], last_used: Instant::now() }
     });
     supervised.last_used = Instant::now();
     supervised.status.clone()
@@ -86,6 +91,7 @@ pub(crate) async fn await_stopped(launcher: &Launcher) {
     }
 }
 
+/// Keeps one process running. That of number 0 also starts and stops the further ones.
 struct Supervisor {
     shared: Arc<Shared>,
     launcher: Arc<Launcher>,
@@ -94,21 +100,78 @@ struct Supervisor {
     name: String,
     status: watch::Sender<Status>,
     stop: CancellationToken,
-    has_registered: Arc<AtomicBool>,
+    number: usize,
+    replica: Arc<Replica>,
 }
 
 impl Supervisor {
-    async fn run(self) {
+    async fn run_all(self) {
+        tokio::join!(self.run(), self.run_further());
+        self.launcher.supervised.lock().remove(&self.id);
+    }
+
+    /// Follows the wanted number of processes. Further ones start only while the first serves, so that
+    /// a contract that cannot start is not tried many times over.
+    async fn run_further(&self) {
+        let mut further: Vec<(CancellationToken, JoinHandle<()>)> = Vec::new();
+        loop {
+            let is_stopped = self.stop.run_until_cancelled(sleep(POLL_INTERVAL)).await.is_none();
+            let wanted = if is_stopped { 0 } else { self.wanted_processes() - 1 };
+            if further.len() > wanted {
+                let surplus = further.split_off(wanted);
+                surplus.iter().for_each(|(stop, _)| stop.cancel());
+                futures::future::join_all(surplus.into_iter().map(|(_, task)| task)).await;
+                self.edit_replicas(|replicas| replicas.truncate(wanted + 1));
+            }
+            if is_stopped {
+                return;
+            }
+            while further.len() < wanted && self.replica.serves() {
+                let next = self.further(further.len() + 1);
+                self.edit_replicas(|replicas| replicas.push(Arc::clone(&next.replica)));
+                further.push((next.stop.clone(), tokio::spawn(async move { next.run().await })));
+            }
+        }
+    }
+
+    fn wanted_processes(&self) -> usize {
+        let wanted = self.shared.replicas_of(&self.name).processes.unwrap_or(1);
+        usize::try_from(wanted).unwrap_or(MAX_INSTANCES).clamp(1, MAX_INSTANCES)
+    }
+
+    /// The supervisor of a further process. No call waits for its status.
+    fn further(&self, number: usize) -> Self {
+        Self {
+            shared: Arc::clone(&self.shared),
+            launcher: Arc::clone(&self.launcher),
+            id: self.id.clone(),
+            name: self.name.clone(),
+            status: watch::Sender::new(Status::Active),
+            stop: self.stop.child_token(),
+            number,
+            replica: Arc::default(),
+        }
+    }
+
+    fn edit_replicas(&self, edit: impl FnOnce(&mut Vec<Arc<Replica>>)) {
+        if let Some(supervised) = self.launcher.supervised.lock().get_mut(&self.id) {
+            edit(&mut supervised.replicas);
+        }
+    }
+
+    async fn run(&self) {
         let mut restarts = Restarts::default();
         loop {
             let started = Instant::now();
-            self.has_registered.store(false, Ordering::Relaxed);
+            let earlier_stream = self.replica.stream();
             self.status.send_replace(Status::Active);
             let Err(error) = self.run_once().await else { break };
             if self.stop.is_cancelled() {
                 break;
             }
-            let has_registered = self.has_registered.load(Ordering::Relaxed);
+            let has_registered = self.replica.stream().is_some_and(|stream| {
+                earlier_stream.is_none_or(|earlier| !Arc::ptr_eq(&earlier, &stream))
+            });
             let served = if has_registered { started.elapsed() } else { Duration::ZERO };
             let delay = backoff(restarts.record_failure(served), has_registered);
             tracing::warn!(chaincode = self.name, error, ?delay, "restarting a contract");
@@ -123,7 +186,6 @@ impl Supervisor {
                 metrics.restarted(&self.name);
             }
         }
-        self.launcher.supervised.lock().remove(&self.id);
     }
 
     /// Runs one process. Returns `Ok` after a request to stop, and otherwise why it ended.
@@ -134,8 +196,7 @@ impl Supervisor {
             self.stop.cancelled().await;
             return Ok(());
         };
-        // The stream of the last process may still be open, or a user has started the contract.
-        while self.is_connected() && !self.stop.is_cancelled() {
+        while self.is_taken() && !self.stop.is_cancelled() {
             sleep(POLL_INTERVAL).await;
         }
         if self.stop.is_cancelled() {
@@ -145,11 +206,16 @@ impl Supervisor {
         let mut process = self.start(built).await?;
         tracing::info!(chaincode = self.name, pid = process.id(), "started a contract");
         let fault = self.stop.run_until_cancelled(self.watch(&mut process)).await;
+        if fault.is_none() {
+            self.drain().await;
+        }
+        self.replica.on_exited();
         let launcher = Arc::clone(&self.launcher);
         let id = self.id.clone();
+        let number = self.number;
         let stopped = on_thread(move || {
             let output = process.stop();
-            launcher.builder.clean_up(&id);
+            launcher.builder.clean_up(&id, number);
             error_line(&output)
         });
         match (fault, stopped.await.flatten()) {
@@ -180,8 +246,14 @@ impl Supervisor {
         let issued = credentials::issue(&self.shared, &self.launcher, &self.id, &built).await;
         let registration = issued
             .map_err(|error| format!("failed to prepare its connection: {}", report(&*error)))?;
+        let certificates =
+            certificates_from_pem(registration.client_cert.as_bytes(), &self.name)
+                .map_err(|error| format!("failed to read its certificate: {}", report(&error)))?;
+        self.replica.on_starting(certificates.first().map(|own| own.to_vec()).unwrap_or_default());
         let launcher = Arc::clone(&self.launcher);
-        let started = on_thread(move || launcher.builder.start(&built, &registration)).await;
+        let number = self.number;
+        let started =
+            on_thread(move || launcher.builder.start_replica(&built, &registration, number)).await;
         let started = started.unwrap_or(Err(BuildError::Cancelled));
         started.map_err(|error| format!("failed to start it: {error}"))
     }
@@ -190,16 +262,19 @@ impl Supervisor {
     async fn watch(&self, process: &mut Process) -> String {
         let started = Instant::now();
         let mut last_connected = None;
-        let last_hang = || self.shared.outages.hangs(&self.name).pop();
-        let earlier_hang = last_hang();
+        let earlier_hangs = self.shared.outages.hangs(&self.name);
+        let has_hung = |address: &str| {
+            let hangs = self.shared.outages.hangs(&self.name);
+            hangs.iter().any(|hang| hang.address == address && !earlier_hangs.contains(hang))
+        };
         loop {
             if let Some(status) = process.exit_status() {
                 return format!("the contract exited ({status})");
             }
-            if last_hang() != earlier_hang {
+            if self.replica.stream().is_some_and(|stream| has_hung(stream.address())) {
                 return "the contract stopped answering".to_owned();
             }
-            if self.is_connected() && last_connected.replace(Instant::now()).is_none() {
+            if self.replica.is_connected() && last_connected.replace(Instant::now()).is_none() {
                 self.record_launch(started, true);
             }
             // A process that has lost its stream is not starting up, and calls wait for it.
@@ -214,8 +289,20 @@ impl Supervisor {
         }
     }
 
-    fn is_connected(&self) -> bool {
-        self.shared.registry.is_connected(&self.name)
+    /// Whether the stream of the last process is still open, or a user has started the contract.
+    fn is_taken(&self) -> bool {
+        self.replica.is_connected()
+            || (self.shared.registry.is_connected(&self.name)
+                && !self.launcher.replicas(&self.name).iter().any(|one| one.is_connected()))
+    }
+
+    /// Waits until the process has finished its calls.
+    async fn drain(&self) {
+        if let Some(stream) = self.replica.stream().filter(|stream| stream.is_open()) {
+            stream.drain();
+            // A call that takes longer has timed out anyway.
+            let _ = timeout(self.shared.config.execute_timeout, stream.ended()).await;
+        }
     }
 
     fn record_launch(&self, started: Instant, success: bool) {

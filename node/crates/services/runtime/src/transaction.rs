@@ -6,6 +6,7 @@ mod requests;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -29,6 +30,8 @@ pub(super) struct Origin {
     /// Tells the proposal's creator from others.
     pub(super) client: u64,
     pub(super) streams: Mutex<Streams>,
+    /// Whether a stream ended during a call, while its contract has another one.
+    pub(super) has_lost_instance: AtomicBool,
 }
 
 /// One call: the proposal's own, or one by a contract.
@@ -109,6 +112,11 @@ impl<'a> Job<'a> {
         transaction.close().await;
         if let Some(metrics) = &shared.metrics {
             metrics.executed(self.channel, package_id, begin.elapsed());
+        }
+        if matches!(result, Ok(Err(ExecuteError::StreamTerminated)))
+            && shared.registry.is_connected(package_id)
+        {
+            self.origin.has_lost_instance.store(true, Ordering::Relaxed);
         }
         result.unwrap_or_else(|_| {
             tracing::warn!(chaincode = self.chaincode, tx_id = self.tx_id, "timed out");

@@ -61,12 +61,9 @@ impl Checker {
             "a source package has a process for each peer: leave it out",
         );
         refuse(
-            spec.replicas != 1 && !is_started_service(spec),
+            spec.replicas != 1 && !is_started_service(spec) && !is_built,
             "spec.replicas",
-            match is_built {
-                true => "a source package has a process for each peer: leave it out",
-                false => "is for a program that is started here: leave it out",
-            },
+            "is for a program that is started here: leave it out",
         );
         refuse(
             !spec.indexes.is_empty() && is_built,

@@ -44,7 +44,7 @@ fn fields_that_would_be_ignored_are_refused() {
     refused(&["source: a", "env: [{name: A, value: b}]"], "spec.env: peers start");
     for built in ["source: a", &package()] {
         refused(&[built, "shared: true"], "spec.shared: a source package has a process");
-        refused(&[built, "replicas: 2"], "spec.replicas: a source package has a process");
+        assert_eq!(validated(&text(&[built, "replicas: 2"])).unwrap().replicas, 2);
         refused(&[built, "indexes: [{name: a, fields: [b]}]"], "spec.indexes: a source package");
     }
     refused(&["package: asset_1.0:abc"], "spec.package: must be a package id");

@@ -12,8 +12,9 @@ use k8s_openapi::api::apps::v1::{
     Deployment, DeploymentSpec, DeploymentStrategy, RollingUpdateDeployment,
 };
 use k8s_openapi::api::core::v1::{
-    Container, EmptyDirVolumeSource, EnvVar, PodSpec, PodTemplateSpec, Probe, ResourceRequirements,
-    Service, ServiceSpec, TCPSocketAction, Volume, VolumeMount,
+    Container, EmptyDirVolumeSource, EnvVar, Lifecycle, LifecycleHandler, PodSpec, PodTemplateSpec,
+    Probe, ResourceRequirements, Service, ServiceSpec, SleepAction, TCPSocketAction, Volume,
+    VolumeMount,
 };
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
@@ -33,6 +34,9 @@ use crate::names::{self, annotation, component, label, port};
 /// Name of the container that runs the contract.
 pub const CONTAINER: &str = "chaincode";
 const SCRATCH: &str = "tmp";
+/// How long a deleted pod runs on. Its address leaves the program's name at once, so the peers give it
+/// no further calls. The contract libraries of Fabric would drop the pending ones at SIGTERM.
+const DRAIN_SECONDS: i64 = 10;
 
 /// The program of a version of a contract.
 #[derive(Clone, Debug, PartialEq)]
@@ -185,6 +189,7 @@ fn container(program: &Program) -> Container {
         image_pull_policy: Some("IfNotPresent".to_owned()),
         env: Some(environment(program)),
         ports: Some(vec![container_port(port_name::CHAINCODE, port::CHAINCODE)]),
+        lifecycle: Some(draining()),
         readiness_probe: Some(listens()),
         resources: Some(resources(program.resources.as_ref())),
         security_context: Some(security::container()),
@@ -197,6 +202,12 @@ fn container(program: &Program) -> Container {
         }]),
         ..Container::default()
     }
+}
+
+fn draining() -> Lifecycle {
+    let sleep = Some(SleepAction { seconds: DRAIN_SECONDS });
+    let pre_stop = Some(LifecycleHandler { sleep, ..LifecycleHandler::default() });
+    Lifecycle { pre_stop, ..Lifecycle::default() }
 }
 
 /// Our environment and then the user's, which wins and may refer to ours, as in `$(CHAINCODE_ID)`. Of

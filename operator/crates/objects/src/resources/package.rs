@@ -1,5 +1,5 @@
-//! The pod that runs a source or `k8s` package for one peer. The contract registers with that peer,
-//! at which one process of a package serves.
+//! The pods that run a source or `k8s` package for one peer. Their contracts register with that peer,
+//! and share its calls.
 //!
 //! The pod of a source package has three containers, which run one after the other:
 //!
@@ -83,6 +83,8 @@ pub struct PackagePod {
     pub resources: Option<ResourceRequirements>,
     /// Where it runs, and what it may use.
     pub pod: Option<PodOptions>,
+    /// How many pods run, unless it is stopped.
+    pub replicas: u32,
     /// Whether the Deployment is scaled to zero.
     pub is_stopped: bool,
 }
@@ -132,6 +134,14 @@ impl PackagePod {
         meta(&self.name(), &self.peer.namespace, self.labels(), Some(owner))
     }
 
+    fn wanted_pods(&self) -> i32 {
+        match self.code {
+            _ if self.is_stopped => 0,
+            Code::Image { can_stand_by: false, .. } => 1,
+            _ => i32::try_from(self.replicas).unwrap_or(i32::MAX),
+        }
+    }
+
     fn peer_address(&self) -> String {
         format!("{}:{}", self.peer.host(), port::PEER_CHAINCODE)
     }
@@ -162,7 +172,7 @@ pub fn deployment(pod: &PackagePod, owner: &OwnerReference) -> Result<Deployment
                 Code::Source { .. } => SOURCE_READY_SECONDS,
                 Code::Image { .. } => IMAGE_READY_SECONDS,
             }),
-            replicas: Some(i32::from(!pod.is_stopped)),
+            replicas: Some(pod.wanted_pods()),
             revision_history_limit: Some(2),
             selector: selector(pod.selector()),
             strategy: Some(strategy(&pod.code)),
@@ -181,7 +191,7 @@ pub fn policy(pod: &PackagePod, owner: &OwnerReference) -> NetworkPolicy {
     NetworkPolicy { metadata: pod.meta(owner), spec: Some(spec) }
 }
 
-/// A new pod builds and starts while the old one serves, and stands by at the peer. A peer of an
+/// A new pod builds and starts while the old one serves, and then serves beside it. A peer of an
 /// earlier release refuses a second process, which the image of a `k8s` package cannot wait out.
 fn strategy(code: &Code) -> DeploymentStrategy {
     let (surge, unavailable) = match code {

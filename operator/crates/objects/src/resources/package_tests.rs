@@ -17,6 +17,7 @@ fn source() -> PackagePod {
         env: Vec::new(),
         resources: None,
         pod: None,
+        replicas: 1,
         is_stopped: false,
     }
 }
@@ -113,4 +114,15 @@ fn the_old_pod_serves_until_the_new_one_has_run_for_a_while() {
     // Its peer would refuse the new pod for ever.
     let code = Code::Image { image: "asset@sha256:00".to_owned(), can_stand_by: false };
     assert_eq!(rollout(&PackagePod { code, ..source() }), Some(IntOrString::Int(1)));
+}
+
+#[test]
+fn replicas_change_the_number_of_pods_and_not_their_template() {
+    let spec = |pod: PackagePod| deployment(&pod, &OwnerReference::default()).unwrap().spec;
+    let scaled = spec(PackagePod { replicas: 3, ..source() });
+    assert_eq!(scaled.replicas, Some(3));
+    assert_eq!(scaled.template, spec(source()).template);
+    assert_eq!(spec(PackagePod { replicas: 3, is_stopped: true, ..source() }).replicas, Some(0));
+    let code = Code::Image { image: "asset@sha256:00".to_owned(), can_stand_by: false };
+    assert_eq!(spec(PackagePod { replicas: 3, code, ..source() }).replicas, Some(1));
 }

@@ -257,6 +257,9 @@ impl Steps<'_> {
         if matches!(chaincode.program, Program::Image(_) | Program::Package(_)) {
             self.pods(plan, &subject, earlier.is_none());
         }
+        if earlier.is_some_and(|earlier| earlier.replicas != chaincode.replicas) {
+            plan.change(&subject, format!("scale its programs to {}", chaincode.replicas));
+        }
     }
 
     fn pods(&self, plan: &mut Plan, subject: &str, is_new: bool) {
@@ -268,10 +271,6 @@ impl Steps<'_> {
             plan.change(subject, text);
         } else if POD_FIELDS.into_iter().any(touches) {
             plan.change(subject, "replace its pods one by one");
-        } else if let Some(FieldEdit::Set { value, .. }) =
-            self.objects.edit_of(subject, "spec.replicas")
-        {
-            plan.change(subject, format!("scale its programs to {value}"));
         }
     }
 

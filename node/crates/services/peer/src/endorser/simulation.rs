@@ -9,7 +9,7 @@ use weft_ledger::SimulationResults;
 use weft_ledger::rwset::TxRwSet;
 use weft_ledger::state::StateReader;
 use weft_protos::peer::{ChaincodeEvent, ChaincodeInterest, Response};
-use weft_runtime::{Call, LedgerState, Outcome, Streams};
+use weft_runtime::{Call, ExecuteError, LedgerState, Outcome, Streams};
 
 use super::admission::Admitted;
 use super::distribution;
@@ -21,6 +21,9 @@ use crate::syscc::SystemCall;
 
 /// From this status on a chaincode's response is an error, and is not endorsed.
 pub const ERROR_THRESHOLD: i32 = 400;
+
+/// How often a call runs again after its process has gone. The call itself may be what crashes them.
+const MAX_RERUNS: u32 = 2;
 
 /// The result of a chaincode's execution.
 pub(super) struct Run {
@@ -53,7 +56,18 @@ impl EndorserParts {
             // Boxed, or its size would be allocated and copied for every proposal.
             return Box::pin(self.run_system(admitted)).await;
         }
-        self.run_contract(admitted, memory).await
+        let mut reruns = 0;
+        loop {
+            match self.run_contract(admitted, memory).await {
+                Err(RunError::Simulation(error))
+                    if matches!(error.source, ExecuteError::InstanceLost)
+                        && reruns < MAX_RERUNS =>
+                {
+                    reruns += 1;
+                }
+                run => return run,
+            }
+        }
     }
 
     async fn run_system(&self, admitted: &Admitted) -> Result<Run, RunError> {

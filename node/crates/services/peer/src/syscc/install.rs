@@ -212,6 +212,7 @@ impl Installed {
         );
         let follow = async {
             loop {
+                self.runtime.follow_replicas().await;
                 if self.runtime.has_built_packages() || !self.runtime.outages().lost().is_empty() {
                     let references = blocking(|| self.references()).await;
                     let used = references.into_keys().collect();

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use prometheus::{Registry, TextEncoder};
 use tokio::net::TcpListener;
+use tokio::sync::{Notify, mpsc};
 use weft_contract::{Context, ContractError, Functions};
 use weft_runtime::package::Connection;
 use weft_runtime::{ExecuteError, Resolver, Runtime, RuntimeMetrics};
@@ -154,19 +155,78 @@ async fn a_crash_leaves_the_others_until_it_is_back() {
 #[tokio::test]
 async fn the_addresses_of_a_name_change() {
     let [a, b, c] = addresses().await;
-    let (world, mut instances) = World::with(&[a, b]).await;
+    let (world, instances) = World::with(&[a, b]).await;
     let _new = world.start(c).await;
     world.point_to(&[b, c]);
-    world.connected(3).await;
-    assert_eq!(world.working().await, [a, b, c].into(), "a stream outlives its address");
-    // Both end and come back, but only one still belongs to the name.
-    drop(instances.remove(0));
+    while world.working().await != [b, c].into() {}
     world.connected(2).await;
+    // Both end and come back, but only one still belongs to the name.
     drop(instances);
     world.connected(1).await;
     let _back = (world.start(a).await, world.start(b).await);
     world.connected(2).await;
     assert_eq!(world.working().await, [b, c].into());
+}
+
+#[tokio::test]
+async fn an_instance_that_loses_its_address_finishes_its_call() {
+    let [old, new] = addresses().await;
+    let world = World::new(&Connection::plain("asset:9999"));
+    let (started, mut has_started) = mpsc::unbounded_channel();
+    let finish = Arc::new(Notify::new());
+    let may_finish = Arc::clone(&finish);
+    let slow = instance(old).on("Slow", move |_: Context| {
+        let _ = started.send(());
+        let may_finish = Arc::clone(&may_finish);
+        async move {
+            may_finish.notified().await;
+            Ok::<_, ContractError>("done".to_owned())
+        }
+    });
+    let _old = Process::start(&world.id, old, slow).await;
+    let _new = world.start(new).await;
+    world.point_to(&[old]);
+
+    let mut state = MemoryState::default();
+    let pending = world.peer.invoke(&mut state, call("slow", &["Slow"]));
+    let moves = async {
+        has_started.recv().await.unwrap();
+        world.point_to(&[new]);
+        world.connected(2).await;
+        // Several intervals, in which the name is resolved again.
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        assert_eq!(world.working().await, [new].into());
+        world.connected(2).await;
+        finish.notify_one();
+    };
+    let (outcome, ()) = tokio::join!(pending, moves);
+    assert_eq!(outcome.unwrap().response.payload, "done");
+    world.connected(1).await;
+}
+
+#[tokio::test]
+async fn the_last_instance_stays_while_no_listed_one_serves() {
+    let [old, dead] = addresses().await;
+    let (world, _instances) = World::with(&[old]).await;
+    world.point_to(&[dead]);
+    // Several intervals, in which the name is resolved again.
+    tokio::time::sleep(Duration::from_millis(200)).await;
+    assert_eq!(world.working().await, [old].into());
+}
+
+#[tokio::test]
+async fn a_call_whose_instance_crashes_may_run_again() {
+    let [a, b] = addresses().await;
+    let (world, mut instances) = World::with(&[a, b]).await;
+    let mut state = MemoryState::default();
+    let lost = world.peer.invoke(&mut state, call("long", &["Hang"]));
+    let crashes = async {
+        while world.working().await.len() > 1 {}
+        let is_a_idle = world.working().await.contains(&a);
+        drop(instances.remove(usize::from(is_a_idle)));
+    };
+    let (lost, ()) = tokio::join!(lost, crashes);
+    assert!(matches!(lost.unwrap_err().source, ExecuteError::InstanceLost));
 }
 
 #[tokio::test]
@@ -186,14 +246,14 @@ async fn instances_are_bounded() {
     let world = World::new(&Connection::plain("asset:9999"));
     let everywhere = SocketAddr::from(([0, 0, 0, 0], port));
     let _service = start(&world.id, everywhere, None, contract()).await;
-    let addresses: Vec<_> = (1..=40).map(|n| SocketAddr::from(([127, 0, 0, n], port))).collect();
+    let addresses: Vec<_> = (1..=140).map(|n| SocketAddr::from(([127, 0, 0, n], port))).collect();
     world.point_to(&addresses);
     world.peer.runtime.connect(&world.id).await.unwrap();
-    world.connected(32).await;
+    world.connected(128).await;
     for _ in 0..40 {
         world.ask(&["Get", "a"]).await.unwrap();
     }
-    world.connected(32).await;
+    world.connected(128).await;
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use tonic::Code;
 use weft_package::{Label, Language, Package};
 use weft_protos::packages::packages_client::PackagesClient;
-use weft_protos::packages::{GetStatusRequest, ReadRequest};
+use weft_protos::packages::{DrainRequest, GetStatusRequest, ReadRequest};
 use weft_protos::peer::chaincode_message::Type;
 use weft_runtime::package::Connection;
 
@@ -71,12 +71,13 @@ async fn a_pod_fetches_its_own_package_and_no_other() {
 }
 
 #[tokio::test]
-async fn a_second_pod_stands_by_until_the_first_is_gone() {
+async fn pods_register_side_by_side_and_each_is_drained_alone() {
     let peer = Peer::new(config());
     let (id, _) = install_source(&peer);
     let address = peer.listen().await;
     let mut client =
         PackagesClient::new(connect(address, Some(certificate(&[&id]))).await.unwrap());
+    let mut drainer = client.clone();
     let mut processes = async |count: usize| {
         for _ in 0..1000 {
             let status = client.get_status(GetStatusRequest { package_id: id.clone() }).await;
@@ -97,7 +98,7 @@ async fn a_second_pod_stands_by_until_the_first_is_gone() {
     assert_eq!(old.next().await.unwrap(), Type::Registered);
     let serving = processes(1).await;
 
-    // One that crashes while it stands by leaves the first as it is.
+    // One that crashes leaves the first as it is.
     let crashing = announced().await;
     processes(2).await;
     drop(crashing);
@@ -105,9 +106,15 @@ async fn a_second_pod_stands_by_until_the_first_is_gone() {
     assert!(peer.runtime.is_connected(&id));
 
     let mut new = announced().await;
-    let both = processes(2).await;
-    drop(old);
     assert_eq!(new.next().await.unwrap(), Type::Registered);
+    let both = processes(2).await;
+    let described = peer.runtime.stored_package(&id.parse().unwrap()).unwrap();
+    assert_eq!((described.takes_standby, described.processes), (true, 2));
+
+    let first = DrainRequest { package_id: id.clone(), process: both[0] };
+    let mut member = PackagesClient::new(connect(address, Some(pki::member())).await.unwrap());
+    assert_eq!(member.drain(first.clone()).await.unwrap_err().code(), Code::PermissionDenied);
+    drainer.drain(first).await.unwrap();
     assert_eq!(processes(1).await, both[1..]);
-    assert!(peer.runtime.stored_package(&id.parse().unwrap()).unwrap().takes_standby);
+    assert!(peer.runtime.is_connected(&id));
 }
