@@ -35,6 +35,9 @@ pub enum EndorserError {
     /// Its simulation was discarded, as it collides with another transaction. Only gateways see this.
     #[error("the transaction has to wait for its keys")]
     Collision,
+    /// A gateway has delegated it, and this peer's answer would not be as good as the gateway's own.
+    #[error("this peer declines the delegated proposal")]
+    Declined,
     /// It is malformed.
     #[error("error validating proposal: {}", report(.0))]
     Proposal(#[source] ProposalError),

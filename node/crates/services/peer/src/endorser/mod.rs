@@ -28,6 +28,7 @@
 //! - Private values are neither stored nor pushed when the response is an error.
 
 mod admission;
+pub(crate) mod delegated;
 mod distribution;
 mod error;
 mod host;
@@ -60,6 +61,7 @@ use weft_types::Timestamp;
 use weft_types::proposal::{self, Simulation};
 
 use self::admission::Admitted;
+use self::delegated::Delegation;
 pub use self::distribution::DistributionError;
 pub use self::error::{EndorserError, ResolveError, RunError};
 pub use self::metrics::EndorserMetrics;
@@ -100,6 +102,8 @@ struct Caller<'a> {
     gateway: Option<Sender>,
     /// The turn of this peer's gateway.
     turn: Option<&'a Turn>,
+    /// Set if a busy gateway has delegated the proposal.
+    delegation: Option<&'a Delegation>,
 }
 
 impl Endorser {
@@ -184,16 +188,23 @@ impl Endorser {
             Ok(admitted) => {
                 let _slot = self.slot(&admitted, caller.call.as_ref()).map_err(refused)?;
                 if let Some(channel) = &admitted.channel {
-                    seen::reach(channel, caller.height).await;
+                    if caller.delegation.is_none() {
+                        seen::reach(channel, caller.height).await;
+                    } else if !Box::pin(Delegation::catches_up(channel, caller.height)).await {
+                        return Err(EndorserError::Declined);
+                    }
                 }
                 let foreign = self.foreign_turn(&admitted, &caller);
                 let creator = Holder::organization(admitted.creator.claimed_msp_id());
                 let memory = ResultMemory::new(&self.results, creator);
                 let turn = caller.turn.or(foreign.as_ref());
-                let answer = self.answer(&admitted, turn, &memory).await;
+                let answer = self.answer(&admitted, turn, caller.delegation, &memory).await;
                 let share =
                     memory.finish().map_err(|full| refused(EndorserError::NoMemory(full)))?;
-                let mut answer = answer.ok_or(EndorserError::Collision)?;
+                let mut answer = answer.ok_or(match caller.delegation {
+                    Some(_) => EndorserError::Declined,
+                    None => EndorserError::Collision,
+                })?;
                 if let Some(share) = share {
                     // A gateway keeps the answer while it waits for the other endorsers.
                     answer.payload = counted(answer.payload, share);
@@ -228,15 +239,17 @@ impl Endorser {
         self.slots.enter(&creator).map_err(|_| EndorserError::Busy { limit })
     }
 
-    /// Answers an admitted proposal; failures become responses. `None` if the turn discards it.
+    /// Answers an admitted proposal; failures become responses. `None` if the turn discards it, or
+    /// this peer declines it.
     async fn answer(
         &self,
         admitted: &Admitted,
         turn: Option<&Turn>,
+        delegation: Option<&Delegation>,
         memory: &ResultMemory<'_>,
     ) -> Option<ProposalResponse> {
         let started = Instant::now();
-        let answer = match self.run_in_turn(admitted, turn, memory).await.transpose()? {
+        let answer = match self.run_in_turn(admitted, turn, delegation, memory).await.transpose()? {
             Ok(run) => self.endorse(admitted, run).await.map(|answer| marked(admitted, answer)),
             Err(failed) => Err(failed),
         };
@@ -270,6 +283,7 @@ impl Endorser {
         &self,
         admitted: &Admitted,
         turn: Option<&Turn>,
+        delegation: Option<&Delegation>,
         memory: &ResultMemory<'_>,
     ) -> Result<Option<Run>, RunError> {
         let executing = self.wait_if_large(admitted).await;
@@ -278,6 +292,10 @@ impl Endorser {
         drop(executing);
         // This also fails after a refused write, before anything is claimed, stored or signed.
         memory.add(run.response.payload.len()).map_err(RunError::NoMemory)?;
+        if let Some(delegation) = delegation {
+            let is_accepted = Box::pin(delegation.accepts(admitted, &run)).await;
+            return Ok(is_accepted.then_some(run));
+        }
         let turn = turn.filter(|_| run.response.status < ERROR_THRESHOLD);
         let (Some(turn), Some(channel)) = (turn, &admitted.channel) else { return Ok(Some(run)) };
         let simulated = Simulated {

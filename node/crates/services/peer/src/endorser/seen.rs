@@ -25,7 +25,7 @@ pub(super) fn of<T>(request: &Request<T>) -> u64 {
 }
 
 /// Waits until the channel has this many blocks.
-pub(super) async fn reach(channel: &Channel, height: u64) {
+pub(crate) async fn reach(channel: &Channel, height: u64) {
     if channel.height() < height {
         let mut watch = channel.height_watch();
         let _ = timeout(LIMIT, watch.wait_for(|reached| *reached >= height)).await;

@@ -69,12 +69,16 @@ impl Inner {
                 && !scheduler.excludes(&call.channel, &call.chaincode)
         });
         let turn = scheduler.map(|scheduler| scheduler.own_turn(&channel, budget, deadline));
-        let proposal = Proposed { signed: &proposal, turn: turn.as_ref() };
+        // Transient data usually becomes private values, and other peers decline those.
+        let may_delegate = !call.has_transient;
+        let mut proposal = Proposed { signed: &proposal, turn: turn.as_ref(), may_delegate };
         let organizations = &request.endorsing_organizations;
         let responses = loop {
             match (self.attempt_endorsement(&channel, &call, organizations, proposal).await, &turn)
             {
                 (Err(_), Some(turn)) if turn.is_discarded() => {
+                    // Others wait for its keys from now on, and this peer is the quickest.
+                    proposal.may_delegate = false;
                     let waited = self.deps.shutdown.run_until_cancelled(turn.wait()).await;
                     waited.ok_or_else(|| Status::unavailable("the peer is shutting down"))?;
                 }
@@ -168,7 +172,7 @@ impl Inner {
             }
         };
         let first = self.healthy_first(first);
-        let (peer, mut response) = self.first(channel, &first, proposal).await?;
+        let (peer, mut response) = self.first(channel, call, &first, proposal).await?;
         let interest = match response.interest.take() {
             Some(found) if !found.chaincodes.is_empty() => found,
             _ => interest,
@@ -186,10 +190,11 @@ impl Inner {
     async fn first(
         &self,
         channel: &Channel,
+        call: &Call,
         peers: &[Arc<Member>],
         proposal: Proposed<'_>,
     ) -> Result<(Arc<Member>, ProposalResponse), Status> {
-        let failures = match self.propose_to_any(channel, peers, proposal, |_| false).await {
+        let failures = match self.propose_first(channel, call, peers, proposal, |_| false).await {
             Ok(first) => return Ok(first),
             Err(failures) => failures,
         };

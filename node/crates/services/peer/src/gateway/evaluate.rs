@@ -42,15 +42,10 @@ impl Inner {
                 false => none,
             })
         })?;
-        let failures = match self
-            .propose_to_any(
-                &channel,
-                &peers,
-                Proposed { signed: &proposal, turn: None },
-                |failure| !failure.retry,
-            )
-            .await
-        {
+        let proposal = Proposed { signed: &proposal, turn: None, may_delegate: true };
+        let answer =
+            self.propose_first(&channel, &call, &peers, proposal, |failure| !failure.retry);
+        let failures = match answer.await {
             Ok((_, response)) => return Ok(evaluated(response)),
             Err(failures) => failures,
         };

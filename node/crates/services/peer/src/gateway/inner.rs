@@ -18,6 +18,7 @@ use super::accepted::Accepted;
 use super::broadcast::Broadcasters;
 use super::bursts::Bursts;
 use super::health::{Delays, HealthTable};
+use super::load::Load;
 use super::local::LocalEndorser;
 use super::orderers::OrdererCache;
 use crate::discovery::endorsers::Endorsers;
@@ -90,6 +91,7 @@ pub(super) struct Inner {
     pub(super) orderers: OrdererCache,
     pub(super) orderer_health: HealthTable,
     pub(super) endorser_health: HealthTable,
+    pub(super) load: Mutex<Load>,
     roots: Mutex<HashMap<(ChannelId, MspId), OrgRoots>>,
     turns: AtomicUsize,
 }
@@ -119,6 +121,7 @@ impl Inner {
             orderers: OrdererCache::default(),
             orderer_health,
             endorser_health: HealthTable::new(ENDORSER_DELAYS),
+            load: Mutex::default(),
             roots: Mutex::default(),
             turns: AtomicUsize::new(0),
         }

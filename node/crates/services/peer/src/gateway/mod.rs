@@ -17,6 +17,7 @@
 //!   node the whole timeout. For a query or a first endorsement, the other one is of the same organization.
 //! - A peer that lacks a block, a key's history, a private value or an index does not end `Evaluate`
 //!   (`lacking`) or `ChaincodeEvents` (`relay`): the other peers of its organization are asked.
+//! - A busy peer delegates queries and first endorsements to others of its organization (`delegate`).
 //! - `CommitStatus` ends at a config block that refuses the transaction (`accepted`) or the caller.
 //! - `Endorse` waits for uncommitted transactions on the same keys ([`crate::turns`]).
 //! - Calls beyond the limit fail with RESOURCE_EXHAUSTED.
@@ -26,6 +27,7 @@ mod admission;
 pub mod broadcast;
 mod bursts;
 mod deadline;
+mod delegate;
 mod endorse;
 pub mod error;
 mod evaluate;
@@ -34,6 +36,7 @@ pub mod health;
 pub mod hedge;
 mod inner;
 mod lacking;
+mod load;
 mod local;
 mod orderers;
 mod propose;

@@ -31,6 +31,8 @@ const DRAIN_WAIT: Duration = Duration::from_secs(2);
 pub(super) struct Proposed<'a> {
     pub signed: &'a SignedProposal,
     pub turn: Option<&'a Turn>,
+    /// Whether a busy peer may leave it to another one of its organization.
+    pub may_delegate: bool,
 }
 
 impl Proposed<'_> {
@@ -60,7 +62,7 @@ pub struct Failure {
 }
 
 /// Separates an endorsement from the errors that a response can hold.
-fn endorsement(response: ProposalResponse) -> Result<ProposalResponse, Failure> {
+pub(super) fn endorsement(response: ProposalResponse) -> Result<ProposalResponse, Failure> {
     let (status, message) = match &response.response {
         Some(answer) => (answer.status, answer.message.as_str()),
         None => (0, "the response is empty"),
@@ -229,12 +231,7 @@ impl Inner {
         peer: &Member,
         proposal: Proposed<'_>,
     ) -> Result<Result<ProposalResponse, Failure>, String> {
-        let endpoint = self.peer_endpoint(channel, peer);
-        let transport = self.deps.pool.get(&endpoint).map_err(|error| error.to_string())?;
-        let limit = self.options.max_message_bytes;
-        let mut client = EndorserClient::new(transport)
-            .max_decoding_message_size(limit)
-            .max_encoding_message_size(limit);
+        let mut client = self.endorser_client(channel, peer)?;
         let mut request = Request::new(proposal.signed.clone());
         // Simulations see a block just before it is published.
         seen::set(&mut request, channel.ledger().height());
@@ -255,9 +252,21 @@ impl Inner {
             Err(status) => Err(describe(&status)),
         }
     }
+
+    pub(super) fn endorser_client(
+        &self,
+        channel: &Channel,
+        peer: &Member,
+    ) -> Result<EndorserClient<tonic::transport::Channel>, String> {
+        let endpoint = self.peer_endpoint(channel, peer);
+        let transport = self.deps.pool.get(&endpoint).map_err(|error| error.to_string())?;
+        let limit = self.options.max_message_bytes;
+        let client = EndorserClient::new(transport);
+        Ok(client.max_decoding_message_size(limit).max_encoding_message_size(limit))
+    }
 }
 
-fn is_same_org(peer: &Member, other: &Member) -> bool {
+pub(super) fn is_same_org(peer: &Member, other: &Member) -> bool {
     peer.identity.claimed_msp_id() == other.identity.claimed_msp_id()
 }
 
