@@ -25,6 +25,7 @@ mod cluster_pruning;
 mod cluster_readme;
 mod cluster_release;
 mod cluster_renewal;
+mod cluster_replicas;
 mod cluster_scale;
 mod cluster_size;
 mod cluster_snapshots;

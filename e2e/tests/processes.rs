@@ -59,6 +59,7 @@ mod pruning;
 mod public_addresses;
 mod releases;
 mod replay;
+mod replicas;
 mod restore;
 mod rich_queries;
 mod rollover;

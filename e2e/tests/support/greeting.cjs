@@ -74,7 +74,7 @@ stream.on('data', (chunk) => {
     received = Buffer.concat([received, chunk]);
     while (received.length >= 5 && received.length >= 5 + received.readUInt32BE(1)) {
         const end = 5 + received.readUInt32BE(1);
-        const { 1: type, 4: transaction, 7: channel } = decode(received.subarray(5, end));
+        const { 1: type, 4: transaction, 7: channel = '' } = decode(received.subarray(5, end));
         received = received.subarray(end);
         if (type === TRANSACTION) {
             send({ 1: COMPLETED, 3: encode({ 1: 200, 3: greeting }), 4: transaction, 7: channel });
