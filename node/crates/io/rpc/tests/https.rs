@@ -183,3 +183,17 @@ async fn a_client_reuses_connections_only_if_asked_and_only_for_their_server() {
     }
     assert!(sockets.len() < 10 && !sockets.contains(&from(&client, 1).await), "{sockets:?}");
 }
+
+#[tokio::test]
+async fn shutdown_closes_a_client_that_does_not_read() {
+    const BYTES: usize = 32 << 20;
+    let options = HttpsOptions { shutdown_timeout: Duration::from_millis(100), ..options() };
+    let server = HttpsServer::bind("127.0.0.1:0", options, Security::Plain).await.unwrap();
+    let mut tcp = TcpStream::connect(server.local_addr()).await.unwrap();
+    let router = Router::new().route("/", get(|| async { vec![0_u8; BYTES] }));
+    // The second request is read with the first, so the server has no reason to read again.
+    tcp.write_all(&b"GET / HTTP/1.1\r\nHost: weft\r\n\r\n".repeat(2)).await.unwrap();
+    server.serve(router, async { tcp.readable().await.unwrap() }).await;
+    let received = tokio::io::copy(&mut tcp, &mut tokio::io::sink()).await;
+    assert!(!received.is_ok_and(|bytes| bytes >= BYTES as u64));
+}

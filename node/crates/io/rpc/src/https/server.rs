@@ -10,6 +10,7 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
 use hyper_util::service::TowerToHyperService;
+use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 use tracing::debug;
 use weft_settings::Limits;
@@ -63,7 +64,8 @@ impl HttpsServer {
     /// Serves until `shutdown` is done, then stops accepting, waits for open requests up to the
     /// shutdown timeout and closes the remaining connections.
     pub async fn serve(self, router: Router, shutdown: impl Future<Output = ()> + Send) {
-        let connections = self.listener.connections();
+        // A connection that cannot write does not read either, so only dropping it ends it.
+        let closing = CancellationToken::new();
         let graceful = GracefulShutdown::new();
         let mut incoming = self.listener.into_incoming();
         let mut shutdown = std::pin::pin!(shutdown);
@@ -73,11 +75,12 @@ impl HttpsServer {
                 io = incoming.next() => io,
             };
             let Some(io) = io else { break };
-            serve_connection(io, &router, self.options.listen.handshake_timeout, &graceful);
+            let header_timeout = self.options.listen.handshake_timeout;
+            serve_connection(io, &router, header_timeout, &graceful, closing.child_token());
         }
         drop(incoming);
         if tokio::time::timeout(self.options.shutdown_timeout, graceful.shutdown()).await.is_err() {
-            connections.close_all();
+            closing.cancel();
         }
     }
 }
@@ -87,6 +90,7 @@ fn serve_connection(
     router: &Router,
     header_timeout: Duration,
     graceful: &GracefulShutdown,
+    closing: CancellationToken,
 ) {
     let info = io.info().clone();
     let remote = info.remote;
@@ -100,7 +104,7 @@ fn serve_connection(
         .serve_connection(TokioIo::new(io), TowerToHyperService::new(service));
     let connection = graceful.watch(connection);
     tokio::spawn(async move {
-        if let Err(error) = connection.await {
+        if let Some(Err(error)) = closing.run_until_cancelled(connection).await {
             debug!(%remote, %error, "an HTTP connection ended");
         }
     });
