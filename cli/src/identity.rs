@@ -4,15 +4,13 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use prost::Message as _;
 use serde::Serialize;
 use serde_json::json;
 use weft_api::{CryptoSuite, OrganizationSpec, UserRole, UserSpec};
 use weft_config::Bundle;
-use weft_crypto::{Certificate, PrivateKey};
+use weft_crypto::{Certificate, Crl, PrivateKey};
 pub use weft_local::material::ENCRYPTION;
-use weft_model::pki::{Replaced, serial_of};
-use weft_protos::msp::SerializedIdentity;
+use weft_model::pki::{Replaced, is_serial_revoked, serial_of};
 use zeroize::Zeroizing;
 
 use crate::answer::{CommandError, Output, put, save};
@@ -211,23 +209,35 @@ impl Identity {
     /// If one of them cannot be read.
     pub fn revoke_in(&self, spec: &mut OrganizationSpec) -> Result<(), CommandError> {
         spec.users.retain(|one| one.name != self.user);
-        let encryption = Some(ENCRYPTION[0]).filter(|path| self.file(path).is_ok());
-        for path in [CERTIFICATE, "tls/client.crt"].into_iter().chain(encryption) {
-            spec.ca.revoked.push(serial_of(&Certificate::from_pem(self.file(path)?)?));
-        }
-        spec.ca.revoked.extend(Replaced::read(self.file(Replaced::FILE).ok()).serials());
+        spec.ca.revoked.extend(self.serials()?);
         Ok(())
     }
 
-    /// Whether the nodes of a channel with this config refuse it.
+    /// The numbers of all its certificates, earlier ones too.
+    fn serials(&self) -> Result<Vec<String>, CommandError> {
+        let mut serials = Vec::new();
+        let encryption = Some(ENCRYPTION[0]).filter(|path| self.file(path).is_ok());
+        for path in [CERTIFICATE, "tls/client.crt"].into_iter().chain(encryption) {
+            serials.push(serial_of(&Certificate::from_pem(self.file(path)?)?));
+        }
+        serials.extend(Replaced::read(self.file(Replaced::FILE).ok()).serials());
+        Ok(serials)
+    }
+
+    /// Whether a channel with this config has revoked all its certificates, or lacks its organization.
+    /// That a certificate is not valid now proves nothing: an earlier one may be, or the clock is wrong.
     ///
     /// # Errors
-    /// If its certificate is missing.
+    /// If one of its certificates cannot be read.
     pub fn is_refused_under(&self, config: &Bundle) -> Result<bool, CommandError> {
-        let id_bytes = self.file(CERTIFICATE)?.to_owned().into();
-        let serialized = SerializedIdentity { mspid: self.msp_id.clone(), id_bytes };
-        let known = config.msps().deserialize_identity(&serialized.encode_to_vec());
-        Ok(!known.is_ok_and(|identity| identity.validate(weft_rpc::clock::now()).is_ok()))
+        let members = config.application().into_iter().flat_map(|members| members.orgs.values());
+        let mut orgs = members.map(|member| &member.org);
+        let Some(org) = orgs.find(|org| org.msp_id.as_str() == self.msp_id) else {
+            return Ok(true);
+        };
+        let texts = org.msp.revocation_list.iter().map(|list| String::from_utf8_lossy(list));
+        let lists: Vec<Crl> = texts.filter_map(|text| Crl::from_pem(&text).ok()).collect();
+        Ok(self.serials()?.iter().all(|serial| is_serial_revoked(&lists, serial)))
     }
 
     /// Writes it for its owner alone, and says where.
@@ -280,5 +290,46 @@ pub fn remind(organization: &str, before: &OrganizationSpec, after: &Organizatio
         eprintln!(
             "changed spec.users of Organization {organization}: change your manifest as well, or applying it undoes that"
         );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use weft_model::pki::Replaced;
+    use weft_msp::NodeRole;
+    use weft_testkit::Network;
+    use weft_testkit::clock::NOW;
+    use weft_testkit::network::bundle;
+
+    use super::*;
+
+    #[test]
+    fn a_user_is_refused_only_when_all_its_certificates_are_revoked() {
+        let mut network = Network::new(1, 1);
+        let [present, tls, earlier] = ["present", "tls", "earlier"]
+            .map(|name| network.orgs[0].identity(name, NodeRole::Client).certificate().clone());
+        let mut replaced = Replaced::read(None);
+        replaced.add(&earlier, NOW);
+        let files = [
+            (CERTIFICATE, present.pem()),
+            ("tls/client.crt", tls.pem()),
+            (Replaced::FILE, replaced.text()),
+        ];
+        let mut user = Identity {
+            organization: "org1".to_owned(),
+            msp_id: network.orgs[0].msp_id.to_string(),
+            user: "ada".to_owned(),
+            secret: None,
+            files: files.into_iter().map(|(path, text)| (path.into(), text)).collect(),
+        };
+        let mut config_with = |revoked: &[Certificate]| {
+            network.orgs[0].revoke(revoked);
+            bundle(&network.profile("supply"))
+        };
+        let partly = config_with(&[present.clone(), tls.clone()]);
+        assert!(!user.is_refused_under(&partly).unwrap());
+        assert!(user.is_refused_under(&config_with(&[present, tls, earlier])).unwrap());
+        user.msp_id = "LeftMSP".to_owned();
+        assert!(user.is_refused_under(&partly).unwrap());
     }
 }

@@ -130,8 +130,6 @@ async fn a_revocation_that_no_channel_shows_is_a_failure() {
     server.put(&serde_json::to_value(&all.networks[0]).unwrap(), "ledger");
     server.put(&serde_json::to_value(&all.channels[0]).unwrap(), "ledger");
     let channel = all.channels[0].name_any();
-    let status = json!({"organizations": [{"name": "org1", "mspId": "Org1MSP"}]});
-    server.set_status("Channel", "ledger", &channel, status);
     let user = |organization: &str| identity::Identity {
         organization: organization.to_owned(),
         msp_id: "Org1MSP".to_owned(),
@@ -141,6 +139,9 @@ async fn a_revocation_that_no_channel_shows_is_a_failure() {
     };
     let context = context(&server);
     let limit = Duration::from_secs(1);
+    revocation::await_in_force(&context, &user("org1"), limit).await.unwrap_err();
+    let status = json!({"organizations": [{"name": "org1", "mspId": "Org1MSP"}]});
+    server.set_status("Channel", "ledger", &channel, status);
     let error = revocation::await_in_force(&context, &user("org1"), limit).await.unwrap_err();
     assert!(error.to_string().contains(&format!("not in force yet on channel {channel}")));
     revocation::await_in_force(&context, &user("without-channel"), limit).await.unwrap();

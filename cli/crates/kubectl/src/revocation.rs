@@ -26,8 +26,11 @@ pub(super) async fn await_in_force(
 ) -> Result<(), CommandError> {
     let deadline = Instant::now() + limit;
     let has_it = |channel: &&Channel| {
-        let mut members = channel.status.iter().flat_map(|status| &status.organizations);
-        members.any(|member| member.name == user.organization)
+        // A Channel has no status until the operator has reconciled it, as after a restore.
+        let members = channel.status.as_ref().map_or(&[][..], |status| &status.organizations);
+        let is_unread = channel.status.is_none();
+        members.iter().any(|member| member.name == user.organization)
+            || (is_unread && channel.spec.organizations.contains(&user.organization))
     };
     for channel in Objects::read(context).await?.channels.iter().filter(has_it) {
         let name = channel.name_any();

@@ -30,7 +30,9 @@ mod revocation;
 pub mod rollover;
 
 pub use chain::{CaChain, CaFault, check_suite, define_msp, msp_parts};
-pub use revocation::{MAX_REVOKED, Replaced, is_revoked, revocation_lists, serial_of};
+pub use revocation::{
+    MAX_REVOKED, Replaced, is_revoked, is_serial_revoked, revocation_lists, serial_of,
+};
 
 /// Which of an organization's two roots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

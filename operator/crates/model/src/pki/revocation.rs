@@ -60,6 +60,11 @@ pub fn is_revoked(lists: &[Crl], certificate: &Certificate) -> bool {
     lists.iter().any(|list| list.entry(certificate.serial()).is_some())
 }
 
+/// The same for a number as [`serial_of`] writes it.
+pub fn is_serial_revoked(lists: &[Crl], serial: &str) -> bool {
+    number(serial).is_some_and(|serial| lists.iter().any(|list| list.entry(&serial).is_some()))
+}
+
 /// The list of each CA: `serials`, and what those of the `known` lists have that one of `cas` signed.
 /// The first known list that is complete is kept, as each new one costs a config update.
 ///
