@@ -177,8 +177,13 @@ pub(super) async fn unendorsed(
             let call = async { access.peer(node)?.has_endorsers(&channel.id, name).await };
             timeout(CALL, call).await.ok()?.ok()
         });
-        if join_all(asked).await.into_iter().flatten().max() != Some(false) {
-            continue;
+        match join_all(asked).await.into_iter().flatten().max() {
+            Some(true) => continue,
+            Some(false) => {}
+            None => {
+                found.push(format!("no peer here says whether chaincode {name} has its endorsers"));
+                continue;
+            }
         }
         let version = escaped(&definition.version);
         let mut text = format!(
