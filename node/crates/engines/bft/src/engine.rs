@@ -493,7 +493,7 @@ impl Engine for BftEngine {
 
     fn lane(&self, message: &Bytes) -> Lane {
         // Fabric's orderers drop votes that arrive before the beginning of their view.
-        if self.is_smart() { Lane::Data } else { protobuf::lane(message) }
+        protobuf::lane(message, !self.is_smart())
     }
 
     fn wakeup(&self) -> Option<Millis> {

@@ -38,10 +38,12 @@ pub enum Content {
 
 /// The lane of an encoded [`Message`], by the tag of its [`Content`]. Questions for the last block stay
 /// in order with the blocks.
-pub fn lane(mut message: &[u8]) -> Lane {
-    const VOTES_AND_HEARTBEATS: [u32; 5] = [2, 3, 4, 7, 8];
+pub fn lane(mut message: &[u8], may_votes_overtake: bool) -> Lane {
+    const VOTES: [u32; 3] = [2, 3, 4];
+    const HEARTBEATS: [u32; 2] = [7, 8];
     match prost::encoding::decode_key(&mut message) {
-        Ok((tag, _)) if VOTES_AND_HEARTBEATS.contains(&tag) => Lane::Control,
+        Ok((tag, _)) if HEARTBEATS.contains(&tag) => Lane::Control,
+        Ok((tag, _)) if may_votes_overtake && VOTES.contains(&tag) => Lane::Control,
         _ => Lane::Data,
     }
 }

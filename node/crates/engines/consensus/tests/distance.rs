@@ -21,13 +21,13 @@ fn raft(size: u64, seed: u64, round_trip_ms: u64) -> World {
     elected(world, round_trip_ms)
 }
 
-fn bft(heartbeat_timeout_ms: u64) -> World {
+fn bft(rules: weft_bft::Options, heartbeat_timeout_ms: u64) -> World {
     let options = weft_bft::Options {
         heartbeat_timeout_ms,
         heartbeat_count: 10,
         view_change_resend_ms: 2_000,
         view_change_timeout_ms: 10_000,
-        ..weft_bft::testing::options()
+        ..rules
     };
     let checks = WorldOptions { elected: false, ..WorldOptions::default() };
     elected(World::new(weft_bft::testing::make_with(options), 4, 1, checks).unwrap(), 300)
@@ -126,6 +126,12 @@ fn raft_repeats_a_block_soon_after_its_link_broke() {
 #[test]
 fn bft_keeps_its_leader_and_sends_each_block_once() {
     for heartbeat_timeout_ms in [5_000, 1_000] {
-        assert_eq!(order_large(&mut bft(heartbeat_timeout_ms), |_, _| {}), 3 * BLOCKS);
+        let mut world = bft(weft_bft::testing::options(), heartbeat_timeout_ms);
+        assert_eq!(order_large(&mut world, |_, _| {}), 3 * BLOCKS);
     }
+}
+
+#[test]
+fn bft_keeps_its_leader_under_the_rules_of_fabric() {
+    assert_eq!(order_large(&mut bft(weft_bft::testing::smart(), 2_000), |_, _| {}), 3 * BLOCKS);
 }

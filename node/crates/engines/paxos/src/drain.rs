@@ -9,6 +9,9 @@ use crate::proposer::majority;
 use crate::state::{End, Office, PaxosEngine};
 use crate::store::{FORMAT, Head};
 
+/// How often the wait for the answer to a fetch doubles.
+const FETCH_DOUBLINGS: u32 = 3;
+
 impl PaxosEngine {
     /// Persist, then send, then deliver. The one exception is the leader's phase 2a: it syncs its own
     /// vote while the others do, unless the messages rely on that very write.
@@ -166,7 +169,11 @@ impl PaxosEngine {
     fn fetch(&mut self) {
         let ahead = self.ahead.take().filter(|(_, chosen)| *chosen > self.log.chosen());
         if let Some((to, _)) = ahead.filter(|_| self.may_fetch() && self.next_fetch <= self.now) {
-            self.next_fetch = self.now.plus(self.options.heartbeat_interval_ms);
+            // Each repeat brings another copy of a page, which delays the first on a slow link.
+            let wait_ms =
+                self.options.heartbeat_interval_ms << self.open_fetches.min(FETCH_DOUBLINGS);
+            self.open_fetches = self.open_fetches.saturating_add(1);
+            self.next_fetch = self.now.plus(wait_ms);
             self.send(to, Body::Fetch(self.log.chosen() + 1));
         }
     }

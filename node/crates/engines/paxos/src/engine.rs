@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use weft_engine::{
     Action, Applied, Change, ConsenterSet, ConsenterSetError, Engine, EngineError, Entry, Event,
-    Millis, NodeId, Progress, Properties, Role, Status,
+    Lane, Millis, NodeId, Progress, Properties, Role, Status,
 };
 
+use crate::message::Message;
 use crate::proposer::Proposer;
 use crate::start::check_consenters;
 use crate::state::{End, Leader, Office, PaxosEngine};
@@ -43,6 +45,10 @@ impl Engine for PaxosEngine {
 
     fn limit_entries(&mut self, bytes: usize) {
         self.options.max_entry_bytes = bytes;
+    }
+
+    fn lane(&self, message: &Bytes) -> Lane {
+        Message::lane(message)
     }
 
     fn wakeup(&self) -> Option<Millis> {

@@ -119,6 +119,7 @@ impl PaxosEngine {
             return;
         }
         (self.sync, self.next_fetch) = (true, self.now);
+        self.open_fetches = 0;
         self.office.proposer_mut().into_iter().for_each(|proposer| proposer.skip(chosen));
         let follows = matches!(self.office, Office::Following(_));
         if !follows && self.learner.catching_up_to(&self.log).is_some() {

@@ -2,10 +2,11 @@
 
 use std::cmp::Reverse;
 
+use weft_engine::link::SMALL_BYTES;
 use weft_engine::{Action, EngineError, Entry, NodeId};
 
 use crate::ballot::Ballot;
-use crate::message::{Accept, Accepted, Body};
+use crate::message::{Accept, Accepted, Body, Message};
 use crate::state::{Leader, Office, PaxosEngine};
 use crate::value::{Link, Slot, Value, page};
 
@@ -112,9 +113,30 @@ impl PaxosEngine {
             }
             if heartbeat {
                 messages.extend(self.accepts(to, next, true));
+                messages.extend(self.pulse(to));
             }
         }
         messages
+    }
+
+    /// A heartbeat that does not wait for large values that may still travel to a consenter.
+    fn pulse(&self, to: NodeId) -> Option<Action> {
+        let Office::Leading(leader) = &self.office else { return None };
+        let held = leader.held.get(&to).copied().unwrap_or_default();
+        let known = self.heard.get(&to).map_or(0, |heard| heard.chosen);
+        let mut unanswered_bytes = 0;
+        let is_large = self.log.since(held.max(known) + 1).any(|vote| {
+            unanswered_bytes += vote.value.size();
+            unanswered_bytes > SMALL_BYTES
+        });
+        // News of chosen slots would have the receiver fetch the values that are on their way.
+        let message = Message {
+            ballot: self.acceptor.promised(),
+            chosen: known.min(self.log.chosen()),
+            quarantined: false,
+            body: Some(Body::Accept(Accept::pulse(held))),
+        };
+        is_large.then(|| Action::Send { to, message: message.to_bytes() })
     }
 
     /// The proposals from slot `first` on, in at least one message.

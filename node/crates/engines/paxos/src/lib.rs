@@ -87,6 +87,10 @@
 //! split. A leader that does not hear a majority for an election timeout steps down. To hand over, it
 //! waits until its proposals are chosen, and names a successor whose probe all support.
 //!
+//! Values have one [lane](weft_engine::Lane), and votes and elections another. A heartbeat follows the
+//! proposals, so that its answer shows a lost one. While large values travel, the leader also sends a
+//! *pulse* in the other lane: a heartbeat that names no slot.
+//!
 //! # A lost log
 //!
 //! An acceptor that lost its log has forgotten promises and votes. It returns in quarantine, where

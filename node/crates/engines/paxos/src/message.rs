@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_engine::{LoggedBlock, MessageError, NodeId};
+use weft_engine::link::SMALL_BYTES;
+use weft_engine::{Lane, LoggedBlock, MessageError, NodeId};
 
 use crate::ballot::{self, Ballot};
 use crate::value::{MOST_VALUES, Slot, Snapshot, Value, Vote};
@@ -120,6 +121,13 @@ pub struct Accept {
     pub held: Slot,
 }
 
+impl Accept {
+    /// A heartbeat that may overtake proposals: it names no slot that the receiver could lack.
+    pub(crate) fn pulse(held: Slot) -> Self {
+        Self { first: 1, heartbeat: true, held, ..Self::default() }
+    }
+}
+
 /// Votes for consecutive slots; none in the answer to a heartbeat.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct Accepted {
@@ -172,6 +180,17 @@ impl Message {
         }
         let message = Self::decode(bytes.clone()).map_err(undecodable)?;
         message.check(from).map(|()| message)
+    }
+
+    /// The lane of an encoded message. An ordinary heartbeat finds lost proposals by following them.
+    pub(crate) fn lane(bytes: &Bytes) -> Lane {
+        let small = (bytes.len() <= SMALL_BYTES).then(|| Self::decode(bytes.clone()).ok());
+        match small.flatten().and_then(|message| message.body) {
+            Some(Body::Accept(accept)) if accept == Accept::pulse(accept.held) => Lane::Control,
+            Some(Body::Accept(_) | Body::Chosen(_) | Body::Snapshot(_) | Body::TakeOver(()))
+            | None => Lane::Data,
+            Some(_) => Lane::Control,
+        }
     }
 
     fn check(&self, from: NodeId) -> Result<(), MessageError> {

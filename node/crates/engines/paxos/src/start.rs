@@ -67,6 +67,7 @@ impl PaxosEngine {
             deadline: now,
             beat: now,
             next_fetch: now,
+            open_fetches: 0,
         };
         // A probe disturbs no leader, so one consenter need not wait to see whether there is one.
         if applied.consenters.ids().next() != Some(node) {

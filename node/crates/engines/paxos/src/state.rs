@@ -48,6 +48,8 @@ pub struct PaxosEngine {
     /// The next heartbeat or repetition of a request, and the earliest next fetch.
     pub(crate) beat: Millis,
     pub(crate) next_fetch: Millis,
+    /// The fetches in a row that have brought nothing yet.
+    pub(crate) open_fetches: u32,
 }
 
 /// A consenter's part in proposing.

@@ -4,6 +4,7 @@
 mod common;
 
 mod chaos;
+mod distance;
 mod hostile;
 mod mutants;
 mod rules;

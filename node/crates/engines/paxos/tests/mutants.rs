@@ -55,7 +55,8 @@ planted! {
         mutant(Bug { hear: hide_chosen, ..NONE });
     batch_behind_another_block: V::Expected(_),
         contested(Bug { tamper: overlook_predecessors, ..NONE });
-    reconfiguration_at_once: V::Fork { .. } | V::Incomplete { .. },
+    // A node that has learned another value in a slot passes over all later batches.
+    reconfiguration_at_once: V::Fork { .. } | V::Incomplete { .. } | V::Lost { .. },
         simulate(without_a_window());
     log_end_forgotten: V::ForgotLog { .. } | V::Restart { .. },
         restoring(forget_log_end);
