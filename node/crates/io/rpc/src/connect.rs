@@ -28,6 +28,7 @@ pub use inflow::Inflow;
 pub use resolve::resolve;
 
 use crate::coalesce::Coalesced;
+use crate::round_trips::RoundTrips;
 use crate::tls::{Alpn, ReloadingTls, RootSet, TlsError, TlsIdentity, TlsSession};
 use crate::window::{self, Window, bytes_in};
 use dial::{DialTls, Dialed, Io};
@@ -155,18 +156,24 @@ pub struct Connector {
     tls: ReloadingTls,
     options: ConnectOptions,
     overrides: Arc<[AddressOverride]>,
+    round_trips: RoundTrips,
 }
 
 impl Connector {
     /// A connector that presents `tls`'s certificate and trusts its server roots.
     pub fn new(tls: ReloadingTls, options: ConnectOptions) -> Self {
-        Self { tls, options, overrides: Arc::default() }
+        Self { tls, options, overrides: Arc::default(), round_trips: RoundTrips::default() }
     }
 
     /// Dials the addresses that these name elsewhere.
     #[must_use]
     pub fn overriding(self, overrides: &[AddressOverride]) -> Self {
         Self { overrides: overrides.into(), ..self }
+    }
+
+    /// The round trips that a [`Prober`](crate::probe::Prober) measures for it and its clones.
+    pub fn round_trips(&self) -> &RoundTrips {
+        &self.round_trips
     }
 
     /// The node's TLS material.

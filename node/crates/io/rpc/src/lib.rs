@@ -25,6 +25,8 @@ pub mod listen;
 pub mod metrics;
 mod missing;
 pub mod outbox;
+pub mod probe;
+mod round_trips;
 pub mod sample;
 pub mod server;
 mod shortcut;
@@ -32,3 +34,4 @@ pub mod tls;
 mod window;
 
 pub use deadline::Deadline;
+pub use round_trips::RoundTrips;

@@ -122,6 +122,11 @@ mod wire {
         package!("weft.board");
     }
 
+    /// Distance and load between nodes (package `weft.link`).
+    pub mod link {
+        package!("weft.link");
+    }
+
     /// Queries of a peer's state and indexes (package `weft.inspection`).
     pub mod inspection {
         package!("weft.inspection");
@@ -152,5 +157,5 @@ pub use wire::orderer::{evidence, listed, smartbft, stake};
 pub use wire::protos as peer;
 pub use wire::{
     backup, board, common, discovery, etcdraft, gateway, gossip, inspection, kvrwset, lifecycle,
-    msp, orderer, packages, queryresult, rwset, signer, snapshots, transientstore,
+    link, msp, orderer, packages, queryresult, rwset, signer, snapshots, transientstore,
 };

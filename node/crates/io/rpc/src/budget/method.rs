@@ -5,7 +5,7 @@ use weft_protos::methods::{self, Requests};
 use super::BudgetOptions;
 
 /// Queries, whose requests hold a name, a position or an identity.
-const QUERIES: [&str; 7] = [
+const QUERIES: [&str; 9] = [
     "/discovery.Discovery/Discover",
     "/gateway.Gateway/ChaincodeEvents",
     "/gateway.Gateway/CommitStatus",
@@ -13,6 +13,8 @@ const QUERIES: [&str; 7] = [
     "/protos.Deliver/Deliver",
     "/protos.Deliver/DeliverFiltered",
     "/protos.Deliver/DeliverWithPrivateData",
+    "/weft.link.Echo/Ping",
+    "/weft.link.Routing/Report",
 ];
 /// Methods between nodes, which send large messages once the first one has authenticated them.
 const BETWEEN_NODES: [&str; 3] =
