@@ -33,5 +33,6 @@ pub mod participation;
 pub mod reconfigure;
 pub mod registrar;
 pub mod replication;
+mod routing;
 
 pub use node::{Orderer, OrdererHandle, OrdererParts, StartError};

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use futures::FutureExt as _;
 use prometheus::Registry;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -14,6 +15,7 @@ use weft_ledger::kv::KvError;
 use weft_msp::{CurrentIdentity, CurrentMsps};
 use weft_ops::channel_states::ChannelStates;
 use weft_ops::health::Health;
+use weft_protos::link::routing_server::RoutingServer;
 use weft_protos::orderer::atomic_broadcast_server::AtomicBroadcastServer;
 use weft_protos::orderer::cluster_node_service_server::ClusterNodeServiceServer;
 use weft_protos::orderer::cluster_server::ClusterServer;
@@ -23,6 +25,7 @@ use weft_rpc::deliver::{DeliverMetrics, DeliverOptions, DeliverService};
 use weft_rpc::https::{HttpsOptions, HttpsServer};
 use weft_rpc::listen::{ListenError, Security};
 use weft_rpc::metrics::GrpcMetrics;
+use weft_rpc::probe::{EchoService, Prober};
 use weft_rpc::server::{GrpcOptions, GrpcServer};
 use weft_rpc::tls::{ClientAuth, ReloadingTls, RootSet, TlsError, TlsFiles};
 use weft_settings::OrdererSettings;
@@ -36,6 +39,7 @@ use crate::later::LaterOrderers;
 use crate::metrics::Metrics;
 use crate::participation;
 use crate::registrar::Registrar;
+use crate::routing::{self, RoutingService};
 
 /// Connections kept to other orderers.
 const CONNECTIONS: usize = 256;
@@ -138,6 +142,8 @@ impl Orderer {
             metrics: metrics.clone(),
             runtime: tokio::runtime::Handle::current(),
         });
+        let prober = Prober::register(context.control_pool.clone(), &parts.registry);
+        let prober = prober.map_err(StartError::Metrics)?;
         let states = ChannelStates::register(&parts.registry, &State::WORDS);
         let states = states.map_err(StartError::Metrics)?;
         let registrar = Arc::new(Registrar::new(context, parts.stores.clone(), states));
@@ -160,6 +166,9 @@ impl Orderer {
                 error!(%error, "the gRPC listener ended");
             }
         }));
+        let probing = routing::probe_consenters(registrar.clone(), prober);
+        let probing = shutdown.clone().run_until_cancelled_owned(probing);
+        tasks.push(tokio::spawn(probing.map(drop)));
         let participation = admin.as_ref().map(HttpsServer::local_addr);
         if let Some(admin) = admin {
             let limit = settings.participation.max_request_body_bytes;
@@ -240,7 +249,11 @@ fn routes(
     let signed = ClusterNodeServiceServer::new(signed)
         .max_decoding_message_size(limit)
         .max_encoding_message_size(limit);
-    Routes::new(broadcast).add_service(keyed).add_service(signed)
+    Routes::new(broadcast)
+        .add_service(keyed)
+        .add_service(signed)
+        .add_service(RoutingServer::new(RoutingService(registrar.clone())))
+        .add_service(EchoService::server())
 }
 
 impl OrdererHandle {

@@ -33,6 +33,11 @@ impl BlockCutter {
         self.limits = limits;
     }
 
+    /// Sets PreferredMaxBytes alone.
+    pub fn set_preferred_bytes(&mut self, bytes: u32) {
+        self.limits.preferred_max_bytes = bytes;
+    }
+
     /// Adds an envelope and returns the full batches in order: none, one or two.
     ///
     /// An envelope over PreferredMaxBytes becomes a batch of its own, behind the pending ones. An

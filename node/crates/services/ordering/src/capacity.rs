@@ -66,6 +66,12 @@ impl Capacity {
         BatchSize { preferred_max_bytes: size.preferred_max_bytes.min(most), ..size }
     }
 
+    /// The most bytes of several envelopes that this orderer can deliver and other consenters accept.
+    #[must_use]
+    pub fn largest_batch(self, size: BatchSize) -> usize {
+        Self(self.0.min(size.absolute_max_bytes as usize)).of_batches().0
+    }
+
     /// A block adds some bytes to each envelope: less than a thirty-second, as each has a certificate.
     fn of_batches(self) -> Self {
         Self(self.0 - self.0 / 32)

@@ -24,6 +24,7 @@ use super::partition::Partition;
 use super::published::{Cluster, Published};
 use super::queue::{Inbox, Queued, Received};
 use super::tasks::Tasks;
+use super::writer::Writer;
 use crate::budgets::LogPart;
 use crate::context::nonce;
 use crate::links::{LinkOptions, Links};
@@ -77,7 +78,7 @@ impl Waiters {
     }
 }
 
-/// The runner of a channel's core, and the only writer of its store.
+/// The runner of a channel's core, which orders all writes to its store.
 pub(super) struct Actor {
     channel: Arc<Published>,
     core: Core,
@@ -86,6 +87,7 @@ pub(super) struct Actor {
     /// Answers to effects, processed before other inputs.
     answers: VecDeque<Input>,
     tasks: Tasks,
+    writer: Writer,
     partition: Partition,
     waiters: Waiters,
     links: LinkOptions,
@@ -99,6 +101,7 @@ enum Woken {
     Stop(Option<oneshot::Sender<()>>),
     Input(Input),
     Submit(Queued),
+    Written(Result<(), ChainError>),
 }
 
 impl Actor {
@@ -112,6 +115,7 @@ impl Actor {
     ) -> Self {
         Self {
             tasks: Tasks::new(channel.context.clone(), channel.id.clone()),
+            writer: Writer::new(channel.clone()),
             partition: Partition::new(channel.clone()),
             links: LinkOptions::new(&channel.context, channel.silent.clone(), unreachable),
             log_part: channel.context.budgets.log_part(),
@@ -127,7 +131,9 @@ impl Actor {
 
     /// Runs until the channel is stopped or fails.
     pub(super) async fn run(mut self) {
-        let failure = self.serve().await.err();
+        let served = self.serve().await;
+        let written = self.writer.finish().await;
+        let failure = served.and(written).err();
         self.abandon();
         let may_write = !failure.as_ref().is_some_and(ChainError::is_newer_format);
         if may_write && let Err(error) = self.channel.store.flush() {
@@ -158,7 +164,7 @@ impl Actor {
 
     async fn serve(&mut self) -> Result<(), ChainError> {
         loop {
-            let more = self.work()?;
+            let more = self.work().await?;
             if self.core.is_done(!self.inbox.submits.is_empty()) {
                 return Ok(());
             }
@@ -170,6 +176,7 @@ impl Actor {
                 Woken::Stop(None) => return Ok(()),
                 Woken::Input(input) => self.give(input)?,
                 Woken::Submit(queued) => self.give_submit(queued)?,
+                Woken::Written(written) => written?,
             }
         }
     }
@@ -181,14 +188,16 @@ impl Actor {
             false => self.core.wakeup().map(|at| self.clock.instant(at)),
         };
         let takes = self.core.takes_submits();
-        let Self { inbox, tasks, partition, .. } = self;
+        let Self { inbox, tasks, writer, partition, .. } = self;
         tokio::select! {
             biased;
             stop = inbox.stops.recv() => Woken::Stop(stop),
+            written = writer.finish(), if writer.is_lagging() => Woken::Written(written),
             Some(Received { from, message, .. }) = inbox.messages.recv() => {
                 Woken::Input(Input::Message { from, message })
             }
             Some(node) = inbox.unreachable.recv() => Woken::Input(Input::Unreachable(node)),
+            Some(pause_ms) = inbox.reports.recv() => Woken::Input(Input::Report { pause_ms }),
             input = tasks.next() => Woken::Input(input),
             input = partition.next() => Woken::Input(input),
             Some(submit) = inbox.submits.recv(), if takes => Woken::Submit(submit),
@@ -208,8 +217,10 @@ impl Actor {
     }
 
     /// Processes inputs and executes effects. Whether there is more to do at once.
-    fn work(&mut self) -> Result<bool, ChainError> {
+    async fn work(&mut self) -> Result<bool, ChainError> {
         self.core.limit_log(self.log_part.bytes());
+        let round_trip = self.channel.context.pool.connector().round_trips().longest();
+        self.core.set_round_trip(round_trip.as_millis() as u64);
         while let Some(block) = self.tasks.next_block() {
             self.give(block)?;
         }
@@ -227,7 +238,7 @@ impl Actor {
                 more = false;
                 break;
             }
-            self.execute(effects)?;
+            self.execute(effects).await?;
         }
         self.publish();
         Ok(more)
@@ -260,41 +271,18 @@ impl Actor {
         Ok(())
     }
 
-    /// Executes effects strictly in order. Readers learn of a config block once its configuration
-    /// is in force.
-    fn execute(&mut self, effects: Vec<Effect>) -> Result<(), ChainError> {
+    /// Executes effects in order. Readers learn of a config block once its configuration is in force.
+    async fn execute(&mut self, effects: Vec<Effect>) -> Result<(), ChainError> {
         for effect in effects {
             if !matches!(effect, Effect::Adopt(_)) {
                 self.channel.set_height();
             }
-            if let Some(effect) = self.store(effect)? {
+            if let Some(effect) = self.writer.execute(effect).await? {
                 self.execute_elsewhere(effect)?;
             }
         }
         self.channel.set_height();
         Ok(())
-    }
-
-    /// Executes an effect on the store, and measures it; returns any other effect.
-    fn store(&mut self, effect: Effect) -> Result<Option<Effect>, ChainError> {
-        let started = std::time::Instant::now();
-        let synced_log = matches!(effect, Effect::Persist { .. }) && effect.syncs();
-        let transactions = match &effect {
-            Effect::Append { block, .. } => {
-                Some(weft_types::block::transactions(&block.block).len())
-            }
-            _ => None,
-        };
-        let context = &self.channel.context;
-        let signer = context.identity.current();
-        let rest = carry::out(effect, &self.channel.store, &*signer, nonce)?;
-        let took = started.elapsed().as_secs_f64();
-        if let Some(transactions) = transactions {
-            context.metrics.block_written(self.channel.id.as_str(), transactions, took);
-        } else if synced_log {
-            context.metrics.log_write.observe(took);
-        }
-        Ok(rest)
     }
 
     fn execute_elsewhere(&mut self, effect: Effect) -> Result<(), ChainError> {

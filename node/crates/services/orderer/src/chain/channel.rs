@@ -15,10 +15,12 @@ use weft_engine::NodeId;
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::ChannelStatus;
 use weft_ordering::chain::{Core, Stored};
-use weft_ordering::consenters::Relation;
+use weft_ordering::consenters::{Node, Relation};
 use weft_ordering::outcome::Loss;
 use weft_ordering::store::{ChainStore, StoreError};
 use weft_protos::common::Block;
+use weft_rpc::listen::PeerInfo;
+use weft_rpc::tls::UnixTime;
 use weft_types::{BlockNumber, ChannelId};
 
 use super::actor::{Actor, Clock};
@@ -141,6 +143,34 @@ impl Channel {
     /// The MSP identity of a consenter that signs its streams.
     pub(crate) fn identity_of(&self, id: NodeId) -> Option<Bytes> {
         self.published.cluster.load().view.node(id)?.identity.clone()
+    }
+
+    /// Whether a client's TLS certificate is of one of the channel's organizations.
+    pub(crate) fn is_member(&self, client: &PeerInfo) -> bool {
+        self.published.members.verify_client(client.certificates.chain(), UnixTime::now()).is_ok()
+    }
+
+    /// Takes a gateway's wish for the pause between blocks.
+    pub(crate) fn report(&self, pause_ms: u64) {
+        self.queue.report(pause_ms);
+    }
+
+    /// The other consenters.
+    pub(crate) fn others(&self) -> Vec<Node> {
+        let own = self.published.status.borrow().node;
+        let cluster = self.published.cluster.load();
+        let others = cluster.view.nodes().iter().filter(|(id, _)| Some(**id) != own);
+        others.map(|(_, node)| node.clone()).collect()
+    }
+
+    /// The round trip to the node that orders this node's envelopes, if it is known.
+    pub(crate) fn round_trip_to_leader(&self) -> Option<Duration> {
+        let ChannelStatus { accepts, leader, .. } = self.status();
+        if accepts {
+            return Some(Duration::ZERO);
+        }
+        let address = self.published.cluster.load().view.node(leader?)?.endpoint.to_string();
+        self.published.context.pool.connector().round_trips().to(&address)
     }
 
     /// Whether the channel was left or has failed.

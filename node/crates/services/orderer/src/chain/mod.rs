@@ -1,5 +1,5 @@
 //! One channel: an actor on a thread of its own that runs the channel's core
-//! ([`weft_ordering::chain`]) and is the only writer of the store, and [`Channel`] for everything
+//! ([`weft_ordering::chain`]) and orders all writes to the store, and [`Channel`] for everything
 //! else.
 //!
 //! | Module | Owns |
@@ -8,6 +8,7 @@
 //! | `submit`, `forward` | envelopes on their way to the leader |
 //! | `queue` | the queues to the actor |
 //! | `actor` | running the core: inputs, effects, clocks |
+//! | `writer` | effects on the store; large blocks on another thread |
 //! | `tasks` | work on the orderer's runtime: fetched blocks, probes, forwarded envelopes |
 //! | `partition` | the session with Kafka's brokers; empty without the cargo feature `kafka` |
 //! | `miner` | the search for nonces, on a thread of its own |
@@ -27,6 +28,7 @@ mod published;
 mod queue;
 mod submit;
 mod tasks;
+mod writer;
 
 pub use channel::Channel;
 pub(crate) use queue::NO_ROOM;

@@ -11,6 +11,7 @@ use weft_config::Bundle;
 use weft_ordering::chain::{ChainError, ChannelStatus};
 use weft_ordering::consenters::ClusterView;
 use weft_ordering::store::ChainStore;
+use weft_rpc::tls::RootSet;
 use weft_types::{BlockNumber, ChannelId};
 
 use crate::context::Context;
@@ -39,6 +40,8 @@ pub(super) struct Published {
     pub status: watch::Sender<ChannelStatus>,
     pub cluster: ArcSwap<Cluster>,
     pub silent: SilentNodes,
+    /// The TLS CAs of the organizations of this channel alone.
+    pub members: RootSet,
     pub closed: CancellationToken,
     bundle: ArcSwap<Bundle>,
     watches: RwLock<Option<Watches>>,
@@ -58,6 +61,7 @@ impl Published {
             status: watch::Sender::new(status),
             cluster: ArcSwap::default(),
             silent: SilentNodes::default(),
+            members: RootSet::new(),
             closed: CancellationToken::new(),
             watches: RwLock::new(Some(Watches {
                 height: watch::Sender::new(store.height()),
@@ -102,8 +106,11 @@ impl Published {
     /// Notifies readers of the present height.
     pub fn set_height(&self) {
         if let Some(watches) = &*self.watches.read() {
-            let height = self.store.height();
-            let set = |present: &mut u64| std::mem::replace(present, height) != height;
+            // Read under the watch's lock, because the actor and its writer both publish.
+            let set = |present: &mut u64| {
+                let height = self.store.height();
+                std::mem::replace(present, height) != height
+            };
             watches.height.send_if_modified(set);
         }
     }
@@ -136,7 +143,8 @@ impl Published {
             }
         }
         let source = root_source(&self.id);
-        for set in [self.context.tls.server_roots(), self.context.tls.client_roots()] {
+        for set in [self.context.tls.server_roots(), self.context.tls.client_roots(), &self.members]
+        {
             set.set_revoked(&source, self.bundle.load().tls_revocation_lists());
             for refused in set.set(&source, roots.clone()) {
                 debug!(channel = %self.id, reason = refused.reason, "skipped a TLS CA");

@@ -58,6 +58,8 @@ pub(super) struct Inbox {
     pub submits: mpsc::Receiver<Queued>,
     pub messages: mpsc::Receiver<Received>,
     pub unreachable: mpsc::Receiver<NodeId>,
+    /// The pauses between blocks that gateways wish for, milliseconds.
+    pub reports: mpsc::Receiver<u64>,
     /// Requests to stop, each with the sender to notify.
     pub stops: mpsc::Receiver<oneshot::Sender<()>>,
 }
@@ -68,6 +70,7 @@ pub(super) struct Queue {
     budget: Arc<Semaphore>,
     messages: mpsc::Sender<Received>,
     message_shares: Shares<NodeId>,
+    reports: mpsc::Sender<u64>,
     stops: mpsc::Sender<oneshot::Sender<()>>,
 }
 
@@ -77,17 +80,19 @@ impl Queue {
         let (submits, submits_out) = mpsc::channel(limits.queue_length.max(1));
         let (messages, messages_out) = mpsc::channel(MESSAGE_BYTES / MESSAGE_SIZE.0);
         let (stops, stops_out) = mpsc::channel(CONTROLS);
+        let (reports, reports_out) = mpsc::channel(CONTROLS);
         let (unreachable, unreachable_out) = mpsc::channel(CONTROLS);
         let permits = (limits.queue_bytes / SHARE).clamp(1, Semaphore::MAX_PERMITS);
         let inbox = Inbox {
             submits: submits_out,
             messages: messages_out,
             unreachable: unreachable_out,
+            reports: reports_out,
             stops: stops_out,
         };
         let (budget, message_shares) =
             (Arc::new(Semaphore::new(permits)), Shares::new(MESSAGE_BYTES));
-        (Self { submits, budget, messages, message_shares, stops }, inbox, unreachable)
+        (Self { submits, budget, messages, message_shares, reports, stops }, inbox, unreachable)
     }
 
     /// Queues a message of another consenter; `false` if its share of the queue is used up.
@@ -97,6 +102,11 @@ impl Queue {
         share.is_ok_and(|share| {
             self.messages.try_send(Received { from, message, _share: share, _room: room }).is_ok()
         })
+    }
+
+    /// Queues a gateway's wish for the pause between blocks. Gateways repeat it, so it may be dropped.
+    pub fn report(&self, pause_ms: u64) {
+        let _ = self.reports.try_send(pause_ms);
     }
 
     /// Asks the actor to stop; ends when it has stopped.

@@ -61,7 +61,7 @@ pub(super) async fn exchange(
     // Answers may still arrive when there is nothing more to send.
     while open || !stream.waiting.is_empty() {
         let silent = target.options.silent.contains(target.id);
-        let limit = if silent { OPENING } else { target.patience() };
+        let limit = if silent { OPENING + target.allowance() } else { target.patience() };
         let overdue = stream.waiting.front().map(|(since, _)| *since + limit);
         tokio::select! {
             next = queue.recv(), if open => match next {

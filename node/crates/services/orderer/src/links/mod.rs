@@ -137,7 +137,7 @@ fn open(channel: &ChannelId, id: NodeId, ends: (NodeId, Node), options: &LinkOpt
 }
 
 /// The node in the configuration: its address, and its pinned certificate.
-fn endpoint(node: &Node) -> Endpoint {
+pub(crate) fn endpoint(node: &Node) -> Endpoint {
     let pinned = certificates_from_pem(&node.server_tls_cert, "a consenter's certificate").ok();
     let tls = EndpointTls {
         server_name: None,

@@ -135,6 +135,11 @@ impl Target {
         self.options.rpc_timeout.saturating_add(Duration::from_millis(transfer_ms(bytes)))
     }
 
+    /// The time that a limit adds for the node's distance.
+    pub fn allowance(&self) -> Duration {
+        self.pool.connector().round_trips().allowance(&self.endpoint.address, 0)
+    }
+
     /// Hands a request to the transport.
     pub async fn hand_over<T: Message>(
         &self,

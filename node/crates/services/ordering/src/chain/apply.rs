@@ -138,6 +138,7 @@ impl Core {
             true => Durability::Buffered,
             false => Durability::Synced,
         };
+        self.batcher.on_block(self.now.at);
         self.custody.ordered(proposed.index, &proposed.entry.envelopes, self.now.at);
         self.custody.written(&proposed.entry.envelopes);
         self.settle_held(&proposed.entry.envelopes, true);

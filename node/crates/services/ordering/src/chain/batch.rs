@@ -6,8 +6,9 @@ use bytes::Bytes;
 use weft_config::{BatchSize, OrdererConfig};
 use weft_engine::{Change, Millis};
 
+use super::growth::Growth;
 use super::io::Ticket;
-use super::pace::{Pace, Sample};
+use super::pace::Pace;
 use crate::blockcutter::BlockCutter;
 use crate::protocol::millis;
 
@@ -67,6 +68,9 @@ pub struct Batcher {
     pace: Pace,
     /// The earliest time to cut them by the pace, while the engine takes proposals.
     paced: Option<Millis>,
+    growth: Growth,
+    /// Whether the pending envelopes wait for the engine, also beyond their deadline.
+    is_held: bool,
     ready: VecDeque<Proposal>,
     config_waits: bool,
 }
@@ -81,6 +85,8 @@ impl Batcher {
             last_cut: None,
             pace: Pace::default(),
             paced: None,
+            growth: Growth::default(),
+            is_held: false,
             ready: VecDeque::new(),
             config_waits: false,
         }
@@ -92,9 +98,27 @@ impl Batcher {
         self.timeout = millis(orderer.batch_timeout);
     }
 
-    /// Lowers the size of batches to what this orderer can deliver.
-    pub fn limit(&mut self, size: BatchSize) {
+    /// Lowers the size of batches to what this orderer can deliver. None grows beyond `most_bytes`.
+    pub fn limit(&mut self, size: BatchSize, most_bytes: usize) {
         self.cutter.set_limits(size);
+        self.growth.limit(size.preferred_max_bytes as usize, most_bytes);
+    }
+
+    /// Sets the round trip between consenters that decide one block at a time; 0 for all others.
+    pub fn set_round_trip(&mut self, round_trip_ms: u64) {
+        self.growth.set_round_trip(round_trip_ms);
+    }
+
+    /// The engine has accepted a batch of this size.
+    pub fn on_proposed(&mut self, bytes: usize, now: Millis) {
+        self.growth.on_proposed(bytes, now);
+    }
+
+    /// The engine has delivered a block.
+    pub fn on_block(&mut self, now: Millis) {
+        if let Some(bytes) = self.growth.on_block(now) {
+            self.cutter.set_preferred_bytes(u32::try_from(bytes).unwrap_or(u32::MAX));
+        }
     }
 
     /// Whether more envelopes may be taken from the queue.
@@ -102,11 +126,9 @@ impl Batcher {
         self.ready.len() < READY && !self.config_waits
     }
 
-    /// Shows the pace the next envelope if that begins a batch. The chain has `height` blocks.
-    pub fn sample(&mut self, sample: impl FnOnce() -> Option<Sample>, height: u64, now: Millis) {
-        if let Some(sample) = self.cutter.is_empty().then(sample).flatten() {
-            self.pace.began(sample, height, now.0);
-        }
+    /// Takes a gateway's wish for the pause between blocks.
+    pub fn report(&mut self, pause_ms: u64, now: Millis) {
+        self.pace.report(pause_ms, now);
     }
 
     pub fn add(&mut self, envelope: Bytes, now: Millis) {
@@ -141,11 +163,13 @@ impl Batcher {
     /// `None` if the next one has to wait for them.
     pub fn cut_if_due(&mut self, now: Millis, in_flight: Option<usize>) {
         self.paced = None;
-        if self.cutter.is_empty() {
+        // A batch that is cut now would leave no sooner, and would take a decision of its own.
+        self.is_held = self.growth.is_far() && (in_flight.is_none() || !self.ready.is_empty());
+        if self.cutter.is_empty() || self.is_held {
             return;
         }
         let idle = self.cut_when_idle && in_flight.is_some() && self.ready.is_empty();
-        let pause = self.pace.get().max(PIPELINE_STEP_MS * in_flight.unwrap_or(0) as u64);
+        let pause = self.pace.get(now).max(PIPELINE_STEP_MS * in_flight.unwrap_or(0) as u64);
         let earliest =
             self.last_cut.map(|last| last.plus(pause)).filter(|earliest| *earliest > now);
         let due = self.deadline.is_some_and(|deadline| deadline <= now);
@@ -159,7 +183,7 @@ impl Batcher {
 
     /// The latest time for the next [`Self::cut_if_due`].
     pub fn deadline(&self) -> Option<Millis> {
-        [self.deadline, self.paced].into_iter().flatten().min()
+        [self.deadline.filter(|_| !self.is_held), self.paced].into_iter().flatten().min()
     }
 
     pub fn next(&mut self) -> Option<Proposal> {
@@ -297,6 +321,19 @@ mod tests {
         assert_eq!(batcher.deadline(), Some(now.plus(1000)));
         batcher.cut_if_due(now.plus(1000), None);
         assert_eq!(normal(&mut batcher), Some(1));
+    }
+
+    #[test]
+    fn far_consenters_get_all_that_arrived_during_a_decision() {
+        let mut batcher = batcher(true);
+        batcher.set_round_trip(150);
+        for now in [Millis(0), Millis(5000)] {
+            batcher.add("a".into(), now);
+            batcher.cut_if_due(now.plus(2000), None);
+            assert_eq!((normal(&mut batcher), batcher.deadline()), (None, None));
+        }
+        batcher.cut_if_due(Millis(7000), Some(0));
+        assert_eq!(normal(&mut batcher), Some(2));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use weft_config::Bundle;
 use weft_config::evidence::Equivocation;
 use weft_engine::partition::{Reply, Request};
-use weft_engine::{ConsenterSignature, Lane, Millis, NodeId, Persist, Puzzle, Statement};
+use weft_engine::{ConsenterSignature, Lane, LogWrite, Millis, NodeId, Persist, Puzzle, Statement};
 use weft_ledger::kv::Durability;
 use weft_protos::common::Block;
 use weft_types::{BlockNumber, Timestamp};
@@ -83,6 +83,8 @@ pub enum Input {
     Unreachable(NodeId),
     /// An envelope from the queue; see [`Core::takes_submits`](super::Core::takes_submits).
     Submit(Submit),
+    /// A gateway's wish for the pause between blocks.
+    Report { pause_ms: u64 },
     /// A request to stop; see [`Core::is_done`](super::Core::is_done).
     Stop,
     /// Answers [`Effect::Load`].
@@ -163,6 +165,27 @@ pub enum Effect {
 }
 
 impl Effect {
+    /// Whether it writes a block that the engine's log would deliver again after a crash, and that
+    /// changes no configuration.
+    pub fn may_lag(&self) -> bool {
+        let Self::Append { block, durability: Durability::Buffered, .. } = self else {
+            return false;
+        };
+        block.block.header.as_ref().is_some_and(|header| header.number > block.metadata.last_config)
+    }
+
+    /// Whether it does not depend on the blocks before it. A log drops entries only because the ledger
+    /// has their blocks.
+    pub fn may_overtake(&self) -> bool {
+        match self {
+            Self::Persist { persist, owner: None } => {
+                persist.writes.iter().all(|write| matches!(write, LogWrite::Put { .. }))
+            }
+            Self::Send { .. } | Self::Forward { .. } | Self::Reply(..) | Self::Dropped(..) => true,
+            _ => false,
+        }
+    }
+
     /// Whether it ends only when all writes so far are durable.
     pub fn syncs(&self) -> bool {
         match self {

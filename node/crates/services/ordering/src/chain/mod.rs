@@ -10,7 +10,9 @@
 //! Duties of the runner:
 //!
 //! 1. **Order.** Execute effects in order, each after the one before is done. If the store fails,
-//!    the channel ends: execute nothing after the failed effect.
+//!    the channel ends: execute nothing after the failed effect. One block that
+//!    [may lag](Effect::may_lag) can be written beside the effects that
+//!    [may overtake](Effect::may_overtake) it.
 //! 2. **Answers.** Answer an effect with the input that it names.
 //! 3. **Time.** Pass [`Input::Time`] at [`Core::wakeup`] at the latest.
 //!
@@ -27,7 +29,7 @@
 //! | `apply` | the engine's actions, and blocks of other orderers |
 //! | `sign`, `cores` | proposed blocks: writing, examining and signing them |
 //! | `watch` | consenters that sign two blocks |
-//! | `batch` | envelopes between the queue and a proposal |
+//! | `batch`, `pace`, `growth` | envelopes between the queue and a proposal; the time and size of batches |
 //! | `custody` | accepted envelopes that wait for a leader or an answer |
 //! | `hold`, `pool` | accepted envelopes of a channel whose leader may lie |
 //! | [`carry`] | executing effects on a store, and signing |
@@ -39,13 +41,13 @@ pub mod carry;
 mod cores;
 mod custody;
 mod error;
+mod growth;
 mod hold;
 mod io;
 mod order;
 mod pace;
 mod pool;
 mod role;
-mod sample;
 mod sign;
 mod state;
 mod status;

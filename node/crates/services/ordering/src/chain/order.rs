@@ -11,7 +11,6 @@ use weft_types::block;
 use super::batch::{Config, Proposal};
 use super::error::ChainError;
 use super::io::{Answer, Effect, Submit, Ticket};
-use super::sample;
 use super::state::Core;
 use super::watch::is_expulsion;
 use crate::capacity::Capacity;
@@ -133,8 +132,6 @@ impl Core {
                 return self.drop_envelopes(Loss::Refused, 1);
             }
         }
-        let sample = || sample::of(&submit.envelope, self.published.suite(), self.now.wall);
-        self.batcher.sample(sample, self.tip.height, self.now.at);
         self.batcher.add(submit.envelope, self.now.at);
     }
 
@@ -280,6 +277,7 @@ impl Core {
         match running.engine.receive(now, Event::Propose(entry)) {
             Ok(()) => {
                 self.proposed_hash = header_hash;
+                self.batcher.on_proposed(envelopes.iter().map(Bytes::len).sum(), now);
                 let index = running.engine.status().last_index;
                 // A leaderless engine keeps its proposals itself, and refuses more behind a config.
                 if self.is_leaderless() {
@@ -342,9 +340,10 @@ impl Core {
 
     pub(super) fn adopt_limits(&mut self, bundle: &Bundle) {
         let Some(orderer) = bundle.orderer() else { return };
-        let size = Capacity::of(bundle, &self.settings).limit(orderer.batch_size);
+        let capacity = Capacity::of(bundle, &self.settings);
+        let size = capacity.limit(orderer.batch_size);
         self.batcher.configure(orderer);
-        self.batcher.limit(size);
+        self.batcher.limit(size, capacity.largest_batch(orderer.batch_size));
         if let Some(running) = &mut self.engine {
             running.engine.limit_entries(protocol::max_entry_bytes(orderer));
             let (envelopes, bytes) = (size.max_message_count, size.preferred_max_bytes);

@@ -213,6 +213,7 @@ impl Core {
             Input::Unreachable(node) => self.receive(Event::Unreachable { node })?,
             Input::Partition(ticket, reply) => self.receive(Event::Partition { ticket, reply })?,
             Input::Submit(submit) => self.submit(submit),
+            Input::Report { pause_ms } => self.batcher.report(pause_ms, now.at),
             Input::Stop => {
                 self.stopping = Some(now.at.plus(HAND_OVER));
                 self.receive(Event::TransferLeadership { to: None })?;
@@ -308,6 +309,12 @@ impl Core {
         if let Some(running) = &mut self.engine {
             running.engine.limit_log(bytes);
         }
+    }
+
+    /// Sets the round trip to the farthest consenter.
+    pub fn set_round_trip(&mut self, round_trip_ms: u64) {
+        // The engines of leaders that may lie decide one block at a time.
+        self.batcher.set_round_trip(if self.pool.is_some() { round_trip_ms } else { 0 });
     }
 
     /// Whether the channel has ended after [`Input::Stop`]. `queued`: whether the queue contains

@@ -30,6 +30,8 @@ pub struct Running {
     pub store: Arc<ChainStore>,
     /// The effects to execute.
     pub effects: VecDeque<Effect>,
+    /// A block that later effects overtake, with the time at which it is written.
+    pub lagging: Option<(Effect, u64)>,
     /// Answers to effects, which come first, and other inputs.
     pub answers: VecDeque<Input>,
     pub inbox: VecDeque<Input>,
@@ -43,6 +45,14 @@ pub struct Running {
     /// The writes that the disk is syncing.
     pub syncing: Option<usize>,
     pub stopping: bool,
+}
+
+impl Running {
+    /// The lagging block, if it is due or the next effect has to wait for it.
+    pub fn due_block(&mut self, now: u64) -> Option<Effect> {
+        let is_needed = self.effects.front().is_some_and(|next| !next.may_overtake());
+        self.lagging.take_if(|(_, due)| is_needed || *due <= now).map(|(block, _)| block)
+    }
 }
 
 /// Why no channel runs.

@@ -203,6 +203,7 @@ fn open(host: &Host, store: ChainStore, now: Now) -> Result<Running, String> {
         node: None,
         fetch: None,
         timer: None,
+        lagging: None,
         syncing: None,
         stopping: false,
     })

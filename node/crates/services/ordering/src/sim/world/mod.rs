@@ -32,6 +32,7 @@ pub(super) enum What {
     Arrive { from: u64, to: u64, message: Bytes },
     Timer { host: u64, life: u64 },
     Synced { host: u64, life: u64 },
+    Lagged { host: u64, life: u64 },
     Fetch { host: u64, life: u64, ticket: Ticket },
     Serve { host: u64, life: u64, ticket: Ticket },
     Probed { host: u64, life: u64, from: ChainEnd, trusted: Arc<Bundle> },
@@ -42,6 +43,9 @@ pub(super) enum What {
     Join { host: u64 },
     Hash { host: u64, life: u64 },
 }
+
+/// The time for which every other block [lags](Effect::may_lag).
+const LAG_MS: u64 = 5;
 
 /// A planted bug. It changes the simulation around the orderer, not the orderer itself.
 #[derive(Clone, Copy, Default)]
@@ -190,6 +194,7 @@ impl World {
                 self.give(host, Input::Time);
             }
             What::Synced { host, life } if self.lives(host, life) => self.synced(host),
+            What::Lagged { host, life } if self.lives(host, life) => self.work(host),
             What::Fetch { host, life, ticket } if self.lives(host, life) => {
                 self.fetch(host, ticket);
             }
@@ -252,7 +257,7 @@ impl World {
             if !effects.is_empty() {
                 running.effects.extend(effects);
             } else if running.answers.is_empty() {
-                if running.core.is_done(!running.queue.is_empty()) {
+                if running.lagging.is_none() && running.core.is_done(!running.queue.is_empty()) {
                     self.ended(host);
                 } else {
                     self.set_timer(host);
@@ -278,12 +283,23 @@ impl World {
     fn execute(&mut self, host: u64) -> bool {
         loop {
             let nonce = fixture::nonce(&mut self.rng);
+            let now = self.now();
             let place = &mut self.hosts[host as usize];
+            let life = place.life;
             let (identity, disk) = (place.node.identity.clone(), place.disk.clone());
             let Some(running) = place.awake().filter(|running| running.syncing.is_none()) else {
                 return false;
             };
-            let Some(effect) = running.effects.pop_front() else { return true };
+            let due_block = running.due_block(now);
+            let may_lag = due_block.is_none() && running.store.height() % 2 == 1;
+            let Some(effect) = due_block.or_else(|| running.effects.pop_front()) else {
+                return true;
+            };
+            if may_lag && effect.may_lag() {
+                running.lagging = Some((effect, now + LAG_MS));
+                self.calendar.after(LAG_MS, What::Lagged { host, life });
+                continue;
+            }
             let syncs = effect.syncs();
             let convicted = match &effect {
                 Effect::Convict(found) => Some(found.consenter()),
