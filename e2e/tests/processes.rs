@@ -19,6 +19,7 @@ mod consortium;
 mod deletion;
 mod directory_copies;
 mod encryption;
+mod far_nodes;
 mod fatal_errors;
 mod fault_catch_up;
 mod fault_certificates;

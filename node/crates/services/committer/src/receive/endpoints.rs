@@ -91,6 +91,14 @@ impl Endpoints {
         }
     }
 
+    /// One of the endpoints at these addresses that need not wait.
+    pub(crate) fn among(&mut self, addresses: &[String], now: Instant) -> Option<ServerEndpoint> {
+        let is_ready = |entry: &&Entry| entry.not_before.is_none_or(|until| until <= now);
+        let ready = self.list.iter().filter(is_ready).map(|entry| &entry.endpoint);
+        let wanted: Vec<_> = ready.filter(|one| addresses.contains(&one.address)).collect();
+        wanted.get(self.random.below(wanted.len())).copied().cloned()
+    }
+
     /// Records a failure: the endpoint has to wait.
     pub(crate) fn failed(&mut self, address: &str, severity: Severity, now: Instant) {
         let wait = {

@@ -22,6 +22,7 @@
 //! - it cannot be reached, ends the stream or answers with a status;
 //! - it sends a block that fails verification; it is then avoided for a while;
 //! - it is no longer in the configuration;
+//! - others are clearly nearer, or nearer to the leader (`steering`);
 //! - it sends nothing for the stall timeout while another endpoint shows a newer block with valid
 //!   signatures (`witness`).
 //!
@@ -35,6 +36,7 @@ mod receiver;
 mod routed;
 mod shared;
 mod source;
+mod steering;
 mod witness;
 
 pub use orderers::Orderers;
@@ -42,3 +44,4 @@ pub(crate) use receiver::{BlockReceiver, ReceiverParts};
 pub use routed::Routed;
 pub use shared::SharedConnections;
 pub use source::{BlockSource, BlockStream, Blocks, Followed, ServerEndpoint, SourceError};
+pub use steering::Best;

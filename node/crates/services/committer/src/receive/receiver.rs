@@ -21,6 +21,7 @@ use weft_validation::{BlockRefused, ConfigVerdict, Progress, VerifiedBlock};
 use super::endpoints::{Endpoints, Next, Severity};
 use super::forks::ForkWatch;
 use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
+use super::steering::Steering;
 use super::witness::Witness;
 use crate::channel::Channel;
 use crate::commit::Received;
@@ -50,6 +51,9 @@ pub(crate) struct BlockReceiver {
     /// Whether the one endpoint is a peer.
     follows_peer: bool,
     witness: Witness,
+    steering: Steering,
+    /// The endpoint to use next, because it is better than the last one.
+    better: Option<ServerEndpoint>,
     /// The address of the last stream that was opened, for the [`ForkWatch`].
     opened: watch::Sender<String>,
     /// Endpoints left in a row because they were silent.
@@ -80,7 +84,7 @@ enum Leave {
     Stalled { stalled: Duration, ahead: String },
     #[error("the orderer is no longer in the channel's configuration")]
     Removed,
-    /// No failure: the channel follows another peer now, or none, or has further orderers.
+    /// No failure: the channel follows another peer now, or none, or has further or better orderers.
     #[error("the source of blocks has changed")]
     Rerouted,
     /// The pipeline has stopped.
@@ -131,6 +135,8 @@ impl BlockReceiver {
             followed,
             follows_peer: false,
             witness: Witness::default(),
+            steering: Steering::new(Instant::now()),
+            better: None,
             opened: watch::Sender::new(String::new()),
             stalls: 0,
             progress,
@@ -161,7 +167,8 @@ impl BlockReceiver {
     async fn work(&mut self) {
         loop {
             self.update_endpoints();
-            match self.endpoints.next(Instant::now()) {
+            let better = self.better.take().filter(|better| self.endpoints.contains(better));
+            match better.map_or_else(|| self.endpoints.next(Instant::now()), Next::Ask) {
                 Next::Ask(endpoint) => match self.follow(&endpoint).await {
                     Leave::Closed => return,
                     Leave::Rerouted => {
@@ -252,10 +259,26 @@ impl BlockReceiver {
                 Ok(block) => block,
                 Err(leave) => return leave,
             };
+            let bytes = block.encoded_len();
             if let Err(leave) = self.take(block, endpoint).await {
                 return leave;
             }
+            self.better = self.better_than(endpoint, bytes);
+            if self.better.is_some() {
+                return Leave::Rerouted;
+            }
         }
+    }
+
+    /// The endpoint to move to after a block of this size, if any.
+    fn better_than(&mut self, present: &ServerEndpoint, bytes: usize) -> Option<ServerEndpoint> {
+        if self.follows_peer {
+            return None;
+        }
+        let now = Instant::now();
+        let best = || self.source.best(self.channel.id());
+        let wanted = self.steering.on_block(bytes, &present.address, now, best)?;
+        self.endpoints.among(&wanted, now).filter(|better| better != present)
     }
 
     /// The next block; an error when the endpoint is silent although another one is ahead.

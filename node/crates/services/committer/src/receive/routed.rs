@@ -14,12 +14,14 @@ use weft_types::{ChannelId, block};
 
 use super::orderers::{Orderers, Service};
 use super::source::{BlockSource, BlockStream, Blocks, Followed, ServerEndpoint, SourceError};
+use super::steering::Best;
 
 /// For each channel, the peer that it follows, or else the orderers.
 pub struct Routed {
     orderers: Orderers,
     followed: Mutex<BTreeMap<ChannelId, watch::Sender<Option<ServerEndpoint>>>>,
     suggested: Mutex<BTreeMap<ChannelId, Suggested>>,
+    best: Mutex<BTreeMap<ChannelId, Best>>,
 }
 
 /// The orderers of the config with this sequence.
@@ -33,7 +35,22 @@ impl Routed {
     /// All channels begin with the orderers.
     #[must_use]
     pub fn new(orderers: Orderers) -> Self {
-        Self { orderers, followed: Mutex::default(), suggested: Mutex::default() }
+        Self {
+            orderers,
+            followed: Mutex::default(),
+            suggested: Mutex::default(),
+            best: Mutex::default(),
+        }
+    }
+
+    /// Sets [`Best::nearest`] of a channel.
+    pub fn set_nearest(&self, channel: &ChannelId, addresses: Vec<String>) {
+        self.best.lock().entry(channel.clone()).or_default().nearest = addresses;
+    }
+
+    /// Sets [`Best::quickest`] of a channel.
+    pub fn set_quickest(&self, channel: &ChannelId, addresses: Vec<String>) {
+        self.best.lock().entry(channel.clone()).or_default().quickest = addresses;
     }
 
     /// Also asks these orderers, until the channel's config has reached `sequence`. The same
@@ -124,6 +141,10 @@ impl BlockSource for Routed {
 
     fn followed(&self, channel: &ChannelId) -> Followed {
         self.followed.lock().entry(channel.clone()).or_default().subscribe()
+    }
+
+    fn best(&self, channel: &ChannelId) -> Best {
+        self.best.lock().get(channel).cloned().unwrap_or_default()
     }
 
     async fn open(

@@ -13,6 +13,8 @@ use weft_rpc::tls::{CertificateDer, RootSet, certificates_from_pem};
 use weft_types::ChannelId;
 use weft_types::seek::Seek;
 
+use super::steering::Best;
+
 /// Blocks in the order of their numbers. The end of the stream is a failure of the endpoint.
 pub type Blocks = BoxStream<'static, Result<Block, SourceError>>;
 
@@ -54,6 +56,11 @@ pub trait BlockSource: Send + Sync + 'static {
     /// The peer that takes the place of those endpoints; never any by default.
     fn followed(&self, _channel: &ChannelId) -> Followed {
         watch::channel(None).1
+    }
+
+    /// The endpoints that are better than the others; none by default.
+    fn best(&self, _channel: &ChannelId) -> Best {
+        Best::default()
     }
 
     /// Opens a stream of a channel's blocks from one endpoint. There may be no answer until there is a

@@ -21,6 +21,8 @@ pub const LEASE_MS: Millis = 1000;
 pub(super) const FOREIGN_LEASE_MS: Millis = 2 * LEASE_MS;
 /// Time for nodes to simulate, endorse or order a transaction. It covers an election.
 pub(super) const WORK_MS: Millis = 5000;
+/// Two endorsements in turn, the client, a follower, the consensus, and the block.
+pub(super) const ROUND_TRIPS_PER_TRANSACTION: u64 = 6;
 
 /// A simulated transaction that asks for its keys.
 #[derive(Debug, Clone)]

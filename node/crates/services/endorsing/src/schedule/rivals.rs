@@ -26,11 +26,17 @@ pub(super) struct Rivals {
     last_seen: BTreeMap<GatewayId, Millis>,
     /// The average time from a wake-up to the answer, times [`SMOOTHING`].
     endorsing: Millis,
+    /// The time that a transaction spends between nodes.
+    transit: Millis,
 }
 
 impl Rivals {
     pub fn new(own: GatewayId) -> Self {
-        Self { own, last_seen: BTreeMap::new(), endorsing: 0 }
+        Self { own, last_seen: BTreeMap::new(), endorsing: 0, transit: 0 }
+    }
+
+    pub fn set_transit(&mut self, transit: Millis) {
+        self.transit = transit;
     }
 
     pub fn add(&mut self, gateway: GatewayId, now: Millis) {
@@ -42,7 +48,7 @@ impl Rivals {
 
     /// Whether this gateway is the first to take the keys that a block frees.
     pub fn leads(&mut self, block: BlockNumber, now: Millis) -> bool {
-        self.last_seen.retain(|_, seen| now < *seen + MEMORY_MS);
+        self.last_seen.retain(|_, seen| now < *seen + MEMORY_MS + self.transit);
         let rank = self.last_seen.range(..self.own).count() as u64;
         block / TERM_BLOCKS % (self.last_seen.len() as u64 + 1) == rank
     }
@@ -53,6 +59,7 @@ impl Rivals {
 
     /// A rival is taken to be at least half as fast as this gateway.
     pub fn head_start(&self) -> Millis {
-        (2 * self.endorsing / SMOOTHING).clamp(SHORTEST_HEAD_START_MS, LONGEST_HEAD_START_MS)
+        let longest = LONGEST_HEAD_START_MS + self.transit / 2;
+        (2 * self.endorsing / SMOOTHING).clamp(SHORTEST_HEAD_START_MS, longest)
     }
 }

@@ -8,8 +8,8 @@ use weft_types::{BlockNumber, ValidationCode};
 
 use super::contended::Contended;
 use super::entry::{
-    Claim, ClientId, Entry, FOREIGN_LEASE_MS, GatewayId, LEASE_MS, Millis, Patience, Phase, Ticket,
-    WORK_MS,
+    Claim, ClientId, Entry, FOREIGN_LEASE_MS, GatewayId, LEASE_MS, Millis, Patience, Phase,
+    ROUND_TRIPS_PER_TRANSACTION, Ticket, WORK_MS,
 };
 use super::footprint::{Footprint, Key};
 use super::index::Index;
@@ -49,6 +49,8 @@ pub struct Schedule<M> {
     /// No phase ends earlier.
     due: Option<Millis>,
     foreign_lease: Millis,
+    /// The round trip to the farthest node.
+    round_trip: Millis,
     entries: BTreeMap<Ticket, Entry<M>>,
     tickets: HashMap<Arc<str>, Ticket>,
     held: Index,
@@ -71,6 +73,7 @@ impl<M> Schedule<M> {
             now: 0,
             due: None,
             foreign_lease: FOREIGN_LEASE_MS,
+            round_trip: 0,
             entries: BTreeMap::new(),
             tickets: HashMap::new(),
             held: Index::default(),
@@ -83,6 +86,17 @@ impl<M> Schedule<M> {
             slow_blocks: SlowBlocks::default(),
             contended: Contended::default(),
         }
+    }
+
+    /// Sets the round trip to the farthest node. Phases that begin from now on allow for it.
+    pub fn set_round_trip(&mut self, round_trip: Millis) {
+        self.round_trip = round_trip;
+        self.rivals.set_transit(self.transit());
+    }
+
+    /// The time that a transaction spends between nodes.
+    fn transit(&self) -> Millis {
+        self.round_trip.saturating_mul(ROUND_TRIPS_PER_TRANSACTION)
     }
 
     /// The latest time for [`on_time`](Self::on_time); `None` if the schedule is empty.
@@ -131,7 +145,7 @@ impl<M> Schedule<M> {
             None => self.blocker(ticket, &entry.claim.footprint),
         };
         let Some(key) = blocker.cloned() else {
-            self.insert(ticket, entry, Phase::Endorsing, self.now + WORK_MS);
+            self.insert(ticket, entry, Phase::Endorsing, self.now + WORK_MS + self.transit());
             return Decision::Claimed;
         };
         if self.now >= patience.until || self.waiting.transactions() >= MAX_WAITERS {
@@ -169,7 +183,12 @@ impl<M> Schedule<M> {
             return Decision::Collides;
         }
         let entry = Entry::new(claim, Patience::default(), memory);
-        self.insert(ticket, entry, Phase::Foreign(gateway), self.now + self.foreign_lease);
+        self.insert(
+            ticket,
+            entry,
+            Phase::Foreign(gateway),
+            self.now + self.foreign_lease + self.transit(),
+        );
         Decision::Claimed
     }
 
@@ -195,7 +214,8 @@ impl<M> Schedule<M> {
             return self.on_abandoned(ticket);
         }
         entry.phase = Phase::Answered;
-        entry.due = self.now + LEASE_MS;
+        // The client may be as far away.
+        entry.due = self.now + LEASE_MS + self.round_trip;
         self.due = self.due.map(|due| due.min(entry.due));
     }
 
@@ -208,7 +228,7 @@ impl<M> Schedule<M> {
             return None;
         }
         entry.phase = Phase::Submitted;
-        entry.due = self.now + WORK_MS;
+        entry.due = self.now + WORK_MS + self.round_trip * ROUND_TRIPS_PER_TRANSACTION;
         Some(ticket)
     }
 
@@ -270,7 +290,7 @@ impl<M> Schedule<M> {
                 && let Some(mut entry) = self.detach(ticket)
             {
                 entry.woken = Some(self.now);
-                self.insert(ticket, entry, Phase::Woken, self.now + WORK_MS);
+                self.insert(ticket, entry, Phase::Woken, self.now + WORK_MS + self.transit());
                 self.effects.woken.push(ticket);
             }
         }

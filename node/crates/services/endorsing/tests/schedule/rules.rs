@@ -221,3 +221,13 @@ fn a_claim_of_another_gateway_outlasts_the_batch_timeout() {
     assert_eq!(gateway.after(BATCH.timeout), NOBODY);
     assert_eq!(gateway.after(LEASE_MS), [2]);
 }
+
+#[test]
+fn a_claim_of_a_far_gateway_lasts_until_its_block_can_arrive() {
+    let mut gateway = Gateway::new();
+    gateway.schedule.set_round_trip(300);
+    gateway.foreign(1, "rw:a");
+    gateway.simulate(2, "rw:a");
+    assert_eq!(gateway.after(2 * LEASE_MS + 5 * 300), NOBODY);
+    assert_eq!(gateway.after(300), [2]);
+}

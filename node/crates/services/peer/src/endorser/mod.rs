@@ -57,8 +57,8 @@ use weft_protos::rwset::TxPvtReadWriteSet;
 use weft_rpc::budget::counted;
 use weft_rpc::budget::{self, Holder, Refusals, Slot, Slots};
 use weft_rpc::clock;
-use weft_types::Timestamp;
 use weft_types::proposal::{self, Simulation};
+use weft_types::{SignError, Signer, Timestamp};
 
 use self::admission::Admitted;
 use self::delegated::Delegation;
@@ -335,11 +335,11 @@ impl Endorser {
         };
         let mut response = match endorsed {
             true => {
-                let signer = self.parts.identity.current();
-                let response = proposal::endorse(&admitted.proposal, simulation, &*signer)
-                    .map_err(RunError::Sign)?;
-                cache_own_signature(admitted, &response);
-                response
+                let identity = self.parts.identity.current();
+                let channel = admitted.channel.as_deref();
+                let signer = CachingSigner { identity: &*identity, channel };
+                proposal::endorse(&admitted.proposal, simulation, &signer)
+                    .map_err(RunError::Sign)?
             }
             false => ProposalResponse {
                 response: Some(simulation.response.clone()),
@@ -374,17 +374,29 @@ impl std::fmt::Debug for Endorser {
     }
 }
 
-/// Puts the peer's own endorsement into the channel's cache of valid signatures, so that it is not
-/// verified again when the transaction is committed.
-fn cache_own_signature(admitted: &Admitted, response: &ProposalResponse) {
-    let (Some(channel), Some(endorsement)) = (&admitted.channel, &response.endorsement) else {
-        return;
-    };
-    let bundle = channel.bundle();
-    // An identity that the channel's MSPs refuse is no endorser there.
-    if let Ok(own) = bundle.msps().deserialize_identity(&endorsement.endorser) {
-        let signed = proposal::endorsed_bytes(&response.payload, &endorsement.endorser);
-        own.remember_signature(&signed, &endorsement.signature);
+/// Puts the peer's own endorsements into the channel's cache of valid signatures, so that they are not
+/// verified again when their transactions are committed. Only a signer sees the signed bytes without
+/// another copy of the result.
+struct CachingSigner<'a> {
+    identity: &'a dyn Signer,
+    channel: Option<&'a Channel>,
+}
+
+impl Signer for CachingSigner<'_> {
+    fn serialized_identity(&self) -> Bytes {
+        self.identity.serialized_identity()
+    }
+
+    fn sign(&self, message: &[u8]) -> Result<Bytes, SignError> {
+        let signature = self.identity.sign(message)?;
+        // An identity that the channel's MSPs refuse is no endorser there.
+        if let Some(channel) = self.channel
+            && let Ok(own) =
+                channel.bundle().msps().deserialize_identity(&self.serialized_identity())
+        {
+            own.remember_signature(message, &signature);
+        }
+        Ok(signature)
     }
 }
 

@@ -33,16 +33,18 @@ use super::health::{HealthTable, PendingCall};
 
 /// Streams to one orderer.
 const LANES: usize = 4;
-/// Unanswered transactions on a stream, at most.
-const WINDOW: usize = 128;
+/// Unanswered transactions on a stream, at most. The lanes hold more than a gateway has calls by default,
+/// so that a long round trip does not limit the rate.
+const WINDOW: usize = 1024;
 /// Transactions that wait for a stream, at most.
 const QUEUE: usize = 128;
 /// Transactions in a row that take one lane, and so share its frames and wake-ups.
 const RUN: usize = 32;
-/// Bytes of large transactions in the lanes of one orderer, at most. In BFT they stay there after a
-/// quorum has answered their callers, and so after the callers' budgets have stopped counting them.
-const LARGE_BYTES: u32 = 16 << 20;
-/// Smaller transactions are limited by their number, and pass those that wait.
+/// Bytes of large transactions in the lanes of one orderer, at most, and as many again of small ones. In
+/// BFT they stay there after a quorum has answered their callers, and so after the callers' budgets have
+/// stopped counting them.
+const LANE_BYTES: u32 = 16 << 20;
+/// Transactions up to this size pass larger ones that wait.
 const SMALL_BYTES: u32 = 32 << 10;
 /// Orderers with streams, at most.
 const MAX_ORDERERS: usize = 256;
@@ -72,6 +74,7 @@ struct Orderer {
     endpoint: ServerEndpoint,
     lanes: Vec<mpsc::Sender<Job>>,
     next: AtomicUsize,
+    small_bytes: Arc<Semaphore>,
     large_bytes: Arc<Semaphore>,
 }
 
@@ -146,12 +149,10 @@ impl Broadcasters {
 
 impl Orderer {
     async fn room(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
-        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(LARGE_BYTES);
-        if bytes <= SMALL_BYTES {
-            return None;
-        }
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(LANE_BYTES);
+        let budget = if bytes <= SMALL_BYTES { &self.small_bytes } else { &self.large_bytes };
         // The semaphore is never closed.
-        Arc::clone(&self.large_bytes).acquire_many_owned(bytes).await.ok()
+        Arc::clone(budget).acquire_many_owned(bytes).await.ok()
     }
 
     fn lane(&self) -> mpsc::Sender<Job> {
@@ -177,8 +178,9 @@ impl Orderer {
             jobs
         };
         let lanes = std::iter::repeat_with(lane).take(LANES).collect();
-        let large_bytes = Arc::new(Semaphore::new(LARGE_BYTES as usize));
-        Self { endpoint, lanes, next: AtomicUsize::new(0), large_bytes }
+        let small_bytes = Arc::new(Semaphore::new(LANE_BYTES as usize));
+        let large_bytes = Arc::new(Semaphore::new(LANE_BYTES as usize));
+        Self { endpoint, lanes, next: AtomicUsize::new(0), small_bytes, large_bytes }
     }
 }
 
@@ -235,10 +237,7 @@ impl Lane {
     /// Sends pending and new transactions, and distributes the answers, until the stream ends.
     async fn stream(&mut self) -> End {
         self.answered = false;
-        let endpoint = match self.settings.tls {
-            true => Endpoint::with_roots(&self.endpoint.address, self.endpoint.roots.clone()),
-            false => Endpoint::plain(&self.endpoint.address),
-        };
+        let endpoint = endpoint(&self.endpoint, self.settings.tls);
         let transport = match self.settings.pool.get(&endpoint) {
             Ok(transport) => transport,
             Err(error) => return End::Broken(BroadcastError(error.to_string())),
@@ -302,6 +301,14 @@ impl Lane {
                 }
             }
         }
+    }
+}
+
+/// The endpoint of an orderer, with TLS or without.
+pub(super) fn endpoint(orderer: &ServerEndpoint, tls: bool) -> Endpoint {
+    match tls {
+        true => Endpoint::with_roots(&orderer.address, orderer.roots.clone()),
+        false => Endpoint::plain(&orderer.address),
     }
 }
 

@@ -58,6 +58,8 @@ pub struct Delays {
 #[derive(Debug, Clone)]
 pub struct Health {
     delays: Delays,
+    /// The delay that the node's distance needs, whatever the bounds.
+    least_delay: Duration,
     unanswered: usize,
     /// When calls became pending, or one was last answered while others are pending.
     silent_since: Option<Instant>,
@@ -78,6 +80,7 @@ impl Health {
     pub fn new(delays: Delays) -> Self {
         Self {
             delays,
+            least_delay: Duration::ZERO,
             unanswered: 0,
             silent_since: None,
             rest: None,
@@ -168,7 +171,8 @@ impl Health {
 
     fn usual(&self) -> Duration {
         let usual = self.latencies.high.saturating_mul(FACTOR);
-        usual.clamp(self.delays.floor, self.delays.ceiling.max(self.delays.floor))
+        let usual = usual.clamp(self.delays.floor, self.delays.ceiling.max(self.delays.floor));
+        usual.max(self.least_delay)
     }
 }
 
@@ -296,6 +300,12 @@ impl HealthTable {
     /// Another node, called later, answered first.
     pub fn overtaken(&self, address: &str) {
         self.with(address, |health| health.overtaken(Instant::now()));
+    }
+
+    /// Sets the delay that a node's distance needs. Without it a far node would always be a suspect,
+    /// whose latencies are not recorded.
+    pub fn set_least_delay(&self, address: &str, delay: Duration) {
+        self.with(address, |health| health.least_delay = delay);
     }
 
     /// A call was made, to any node.

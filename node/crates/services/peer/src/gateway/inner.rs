@@ -21,6 +21,7 @@ use super::health::{Delays, HealthTable};
 use super::load::Load;
 use super::local::LocalEndorser;
 use super::orderers::OrdererCache;
+use super::traffic::Traffic;
 use crate::discovery::endorsers::Endorsers;
 use crate::turns::Scheduler;
 
@@ -89,6 +90,7 @@ pub(super) struct Inner {
     pub(super) bursts: Bursts,
     pub(super) accepted: Accepted,
     pub(super) orderers: OrdererCache,
+    pub(super) traffic: Traffic,
     pub(super) orderer_health: HealthTable,
     pub(super) endorser_health: HealthTable,
     pub(super) load: Mutex<Load>,
@@ -119,6 +121,7 @@ impl Inner {
             bursts: Bursts::new(),
             accepted: Accepted::default(),
             orderers: OrdererCache::default(),
+            traffic: Traffic::default(),
             orderer_health,
             endorser_health: HealthTable::new(ENDORSER_DELAYS),
             load: Mutex::default(),

@@ -18,6 +18,7 @@
 //! - A peer that lacks a block, a key's history, a private value or an index does not end `Evaluate`
 //!   (`lacking`) or `ChaincodeEvents` (`relay`): the other peers of its organization are asked.
 //! - A busy peer delegates queries and first endorsements to others of its organization (`delegate`).
+//! - `Submit` prefers the orderers with the shortest way to the leader (`survey`).
 //! - `CommitStatus` ends at a config block that refuses the transaction (`accepted`) or the caller.
 //! - `Endorse` waits for uncommitted transactions on the same keys ([`crate::turns`]).
 //! - Calls beyond the limit fail with RESOURCE_EXHAUSTED.
@@ -28,6 +29,7 @@ pub mod broadcast;
 mod bursts;
 mod deadline;
 mod delegate;
+mod distance;
 mod endorse;
 pub mod error;
 mod evaluate;
@@ -46,6 +48,8 @@ mod selection;
 mod service;
 mod status;
 mod submit;
+mod survey;
+mod traffic;
 
 pub use events::EventStream;
 pub use inner::{Deps, Options};

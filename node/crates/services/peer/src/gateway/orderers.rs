@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use weft_committer::receive::ServerEndpoint;
 use weft_config::Bundle;
 use weft_config::consensus::{StakeConfig, bft_quorum};
@@ -63,7 +63,12 @@ impl Orderers {
         let endpoints = ServerEndpoint::orderers(bundle);
         let (votes, quorum) = votes(bundle, &endpoints);
         let list: Vec<_> = std::iter::zip(endpoints, votes)
-            .map(|(endpoint, votes)| Orderer { msp_id: owner(&endpoint.address), endpoint, votes })
+            .map(|(endpoint, votes)| Orderer {
+                msp_id: owner(&endpoint.address),
+                endpoint,
+                votes,
+                lacked_routing: Mutex::default(),
+            })
             .collect();
         let preferred = AtomicUsize::new(first % list.len().max(1));
         Self { config: bundle.sequence(), list, quorum, preferred, gate: Gate::new() }
@@ -72,7 +77,7 @@ impl Orderers {
     /// All orderers by index, the preferred one first.
     pub(super) fn by_preference(&self) -> Vec<usize> {
         let mut order: Vec<_> = (0..self.list.len()).collect();
-        let first = self.preferred.load(Ordering::Relaxed) % order.len().max(1);
+        let first = self.preferred() % order.len().max(1);
         order.rotate_left(first);
         order
     }
@@ -80,6 +85,21 @@ impl Orderers {
     /// Notes that an orderer accepted a transaction.
     pub(super) fn prefer(&self, index: usize) {
         self.preferred.store(index, Ordering::Relaxed);
+    }
+
+    pub(super) fn preferred(&self) -> usize {
+        self.preferred.load(Ordering::Relaxed)
+    }
+
+    /// Prefers the first of these orderers, unless the preferred one is among them.
+    pub(super) fn prefer_among(&self, best: &[usize]) {
+        if let Some(first) = best.first().filter(|_| !best.contains(&self.preferred())) {
+            self.prefer(*first);
+        }
+    }
+
+    pub(super) fn addresses(&self, indices: &[usize]) -> Vec<String> {
+        indices.iter().map(|index| self.address(*index).to_owned()).collect()
     }
 
     pub(super) fn address(&self, index: usize) -> &str {
@@ -112,6 +132,8 @@ fn votes(bundle: &Bundle, endpoints: &[ServerEndpoint]) -> (Vec<u64>, u64) {
 
 /// An orderer with the organization that it belongs to.
 pub(super) struct Orderer {
+    /// When it last answered that it has no service `Routing`.
+    pub(super) lacked_routing: Mutex<Option<Instant>>,
     pub(super) endpoint: ServerEndpoint,
     pub(super) votes: u64,
     msp_id: String,

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use tokio::time::Instant;
 use tonic::{Request, Response, Status};
+use weft_committer::receive::Routed;
 use weft_protos::gateway::gateway_server;
 use weft_protos::gateway::{
     CommitStatusResponse, EndorseRequest, EndorseResponse, EvaluateRequest, EvaluateResponse,
@@ -10,6 +12,7 @@ use weft_protos::gateway::{
 };
 use weft_rpc::Deadline;
 use weft_rpc::budget::{Call, Refusals, Slots};
+use weft_rpc::probe::Prober;
 use weft_types::ParsedHeader;
 
 use super::admission::Admission;
@@ -38,6 +41,12 @@ impl Gateway {
         Self { slots: self.slots.counted(refusals), ..self }
     }
 
+    /// Measures the round trips to other nodes and reports to orderers, until it is dropped. `source`
+    /// learns which orderers are near.
+    pub(crate) async fn survey(self, prober: Prober, source: Arc<Routed>) {
+        tokio::join!(self.inner.measure(prober, &source), self.inner.report(&source));
+    }
+
     fn admission<T>(&self, method: &'static str, request: &Request<T>) -> Admission<'_> {
         Admission::new(&self.slots, method, request)
     }
@@ -57,7 +66,14 @@ impl gateway_server::Gateway for Gateway {
         let _slot = admission.slot(signer.as_ref())?;
         let deadline = request.extensions().get::<Deadline>().map(|deadline| deadline.0);
         let budget = Call::of(&request).cloned();
-        self.inner.endorse(request.into_inner(), budget, deadline).await.map(Response::new)
+        let request = request.into_inner();
+        let channel = request.channel_id.clone();
+        let began = Instant::now();
+        let endorsed = self.inner.endorse(request, budget, deadline).await?;
+        if self.inner.deps.channels.get_str(&channel).is_some() {
+            self.inner.traffic.count(&channel, |calls| calls.add_endorsement(began.elapsed()));
+        }
+        Ok(Response::new(endorsed))
     }
 
     async fn submit(

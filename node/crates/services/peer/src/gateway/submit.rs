@@ -1,7 +1,8 @@
 //! `Submit`: sends a transaction to the ordering service (Fabric: internal/pkg/gateway/submit.go).
 //!
-//! One orderer is enough: first the one that accepted the last transaction. When it fails, or does not
-//! answer within the delay of [`super::health`], the next one is called as well, and the first that
+//! One orderer is enough: first the one that accepted the last transaction, or that has a clearly
+//! shorter way to the leader. When it fails, or does not answer within the delay of [`super::health`],
+//! the next one is called as well, and the first that
 //! accepts counts. So two may order one transaction: the second copy is invalid (DUPLICATE_TXID), and
 //! clients receive the status of the first. That is rare: an orderer that is merely slow costs a second
 //! copy for at most one transaction in [`super::health::Budget::ONE_IN`].
@@ -47,6 +48,8 @@ const ALREADY_THERE: &str = "failed to submit request: request already exists";
 /// One pass over the orderers with one transaction.
 struct Round<'a> {
     orderers: &'a Orderers,
+    /// The preferred orderer when the call began.
+    preferred: usize,
     race: Race,
     attempts: FuturesUnordered<Pending<'a>>,
     failed: BTreeMap<usize, ErrorDetail>,
@@ -128,11 +131,12 @@ impl Inner {
             }
         };
         submitted?;
+        self.traffic.count(channel.id().as_str(), |_| {});
         self.accepted.add(request.transaction_id, Transaction { envelope, under: bundle });
         Ok(SubmitResponse {})
     }
 
-    fn orderers(&self, channel: &Channel, bundle: &Bundle) -> Arc<Orderers> {
+    pub(super) fn orderers(&self, channel: &Channel, bundle: &Bundle) -> Arc<Orderers> {
         // Peers spread over the orderers by their ids, until a transaction was accepted.
         let first = || {
             let own = self.deps.endorsers.gossip().own().id.0;
@@ -151,6 +155,7 @@ impl Inner {
         self.orderer_health.earn();
         let mut round = Round {
             orderers,
+            preferred: orderers.preferred(),
             race: Race::new(self.order(orderers)),
             attempts: FuturesUnordered::new(),
             failed: BTreeMap::new(),
@@ -262,7 +267,10 @@ impl Inner {
                 for slower in round.race.overtaken_by(index) {
                     self.orderer_health.overtaken(round.orderers.address(slower));
                 }
-                round.orderers.prefer(index);
+                // An answer that was on its way must not undo a new choice.
+                if index != round.preferred {
+                    round.orderers.prefer(index);
+                }
                 Some(Ended::Accepted)
             }
             Attempt::Refused(status) => Some(Ended::Refused(status)),

@@ -128,7 +128,7 @@ impl Gossip {
     }
 
     /// The other peers of a channel.
-    pub(super) fn others_of(&self, channel: &Channel) -> Vec<ChannelPeer> {
+    pub(crate) fn others_of(&self, channel: &Channel) -> Vec<ChannelPeer> {
         let scope = Scope::of(channel);
         let peers: Vec<_> = self.0.table.lock().peers_of(channel.id()).collect();
         peers.into_iter().filter(|peer| scope.includes(&peer.member.identity)).collect()

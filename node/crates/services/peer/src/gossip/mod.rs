@@ -40,4 +40,5 @@ mod stream;
 
 pub use inner::Gossip;
 pub use options::{Deps, GossipError, LocalChaincodes, Options};
+pub(crate) use private::Unhurried;
 pub use service::GossipService;

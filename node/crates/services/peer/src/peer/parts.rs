@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures::future::OptionFuture;
+use parking_lot::Mutex;
 use prometheus::Registry;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -33,6 +34,7 @@ use weft_rpc::connect::{ChannelPool, ConnectOptions, Connector};
 use weft_rpc::deliver::{DeliverMetrics, DeliverOptions, DeliverService};
 use weft_rpc::listen::Security;
 use weft_rpc::metrics::GrpcMetrics;
+use weft_rpc::probe::{EchoService, Prober};
 use weft_rpc::server::{GrpcOptions, GrpcServer};
 use weft_rpc::tls::ReloadingTls;
 use weft_runtime::package::{PackageStore, StoreError};
@@ -188,6 +190,8 @@ pub(super) struct Parts {
     snapshots: SnapshotRequests,
     board: BoardService,
     block_source: Arc<Routed>,
+    /// Taken by the background task.
+    prober: Mutex<Option<Prober>>,
     stop: CancellationToken,
 }
 
@@ -251,6 +255,7 @@ impl Parts {
         let gossip = common.gossip(&channels, Arc::clone(&sources), &pool)?;
         common.exchange.set(Arc::new(gossip.clone()));
         let endorsers = Endorsers::new(gossip.clone());
+        let prober = Prober::register(pool.clone(), &registry).map_err(StartError::Metrics)?;
         let gateway = common.gateway(&channels, &endorsers, &endorser, pool);
         let discovery = common.discovery(&channels, endorsers);
         let snapshots = SnapshotRequests::new(Arc::clone(&channels), common.acl.clone());
@@ -273,6 +278,7 @@ impl Parts {
             snapshots,
             board,
             block_source,
+            prober: Mutex::new(Some(prober)),
             stop,
         })
     }
@@ -298,7 +304,7 @@ impl Parts {
         let gossip = self.gossip.clone().run(self.stop.clone());
         let reconciler = reconcile::run(
             Arc::clone(&self.channels),
-            Arc::new(self.gossip.clone()),
+            Arc::new(gossip::Unhurried(self.gossip.clone())),
             self.identity.clone(),
             self.settings.private_data.reconcile_interval,
             self.stop.clone(),
@@ -319,8 +325,12 @@ impl Parts {
             let steering = self.gossip.clone().steer(Arc::clone(&self.block_source), candidacy);
             tokio::spawn(self.stop.clone().run_until_cancelled_owned(steering))
         }));
+        let survey = OptionFuture::from(self.prober.lock().take().map(|prober| {
+            let survey = self.gateway.clone().survey(prober, Arc::clone(&self.block_source));
+            tokio::spawn(self.stop.clone().run_until_cancelled_owned(survey))
+        }));
         tokio::spawn(async {
-            tokio::join!(contracts, gossip, reconciler, indexer, holdings, steering);
+            tokio::join!(survey, contracts, gossip, reconciler, indexer, holdings, steering);
         })
     }
 
@@ -351,6 +361,7 @@ impl Parts {
         let mut routes = Routes::new(deliver)
             .add_service(endorser)
             .add_service(gossip)
+            .add_service(EchoService::server())
             .add_service(self.board.clone().into_server(refusals))
             .add_service(SnapshotServer::new(self.snapshots.clone()));
         if self.settings.discovery.enabled {
@@ -379,7 +390,9 @@ impl Common<'_> {
         let metrics = CommitMetrics::register(self.registry).map_err(StartError::Metrics)?;
         Ok(Channels::new(ChannelDeps {
             stores,
-            pool: Pool::new(settings.validation.workers).map_err(StartError::Pool)?,
+            pool: Pool::new(settings.validation.workers)
+                .and_then(|pool| pool.with_readers(settings.validation.readers))
+                .map_err(StartError::Pool)?,
             identity: self.identity.clone(),
             tls: self.tls.clone(),
             source,

@@ -1,5 +1,6 @@
 //! Another peer's snapshot, read in parts in the name of this peer. No copy of it touches the disk.
 
+use std::collections::VecDeque;
 use std::error::Error;
 use std::io::{self, Read};
 use std::time::Duration;
@@ -7,7 +8,8 @@ use std::time::Duration;
 use bytes::{Buf as _, Bytes};
 use prost::Message as _;
 use tokio::runtime::Handle;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::task::AbortOnDropHandle;
 use tonic::transport::Channel as Transport;
 use weft_crypto::Suite;
 use weft_endorsing::syscc::QSCC;
@@ -26,6 +28,10 @@ use weft_types::{BlockNumber, ChannelId};
 /// The longest wait for one part, with all attempts. It outlasts a restart of the other peer.
 const PATIENCE: Duration = Duration::from_secs(20);
 const PAUSE: Duration = Duration::from_millis(500);
+/// Parts that are requested at once. They fill the connection's window.
+const MAX_REQUESTS: usize = 4;
+/// After a longer wait for a part the link is the limit, and parts would only share it.
+const SLOW_PART: Duration = Duration::from_secs(2);
 
 type Failure = Box<dyn Error + Send + Sync>;
 
@@ -60,6 +66,7 @@ pub(crate) async fn open_remote(
     Ok(snapshot)
 }
 
+#[derive(Clone)]
 struct Remote {
     transport: Transport,
     identity: CurrentIdentity,
@@ -113,7 +120,15 @@ impl Remote {
 impl Source for Remote {
     fn open(&self, name: &str) -> io::Result<Box<dyn Read + '_>> {
         let next = ReadRequest { block: self.block, file: name.to_owned(), offset: 0 };
-        let file = RemoteFile { remote: self, next, part: Bytes::new(), has_ended: false };
+        let file = RemoteFile {
+            remote: self,
+            next,
+            part: Bytes::new(),
+            has_ended: false,
+            requests: VecDeque::new(),
+            window: 1,
+            part_bytes: 0,
+        };
         Ok(Box::new(file.take(self.size)))
     }
 }
@@ -123,14 +138,48 @@ struct RemoteFile<'a> {
     next: ReadRequest,
     part: Bytes,
     has_ended: bool,
+    /// The requests for the next parts, each with its offset.
+    requests: VecDeque<(u64, AbortOnDropHandle<Result<Bytes, Failure>>)>,
+    /// The number of requests to keep open.
+    window: usize,
+    /// The size of the last part, which the next ones are expected to have.
+    part_bytes: u64,
+}
+
+impl RemoteFile<'_> {
+    fn request_ahead(&mut self) {
+        // A part had another size than expected.
+        if self.requests.front().is_some_and(|(offset, _)| *offset != self.next.offset) {
+            self.requests.clear();
+        }
+        while self.requests.len() < self.window {
+            let last = self.requests.back();
+            let offset = last.map_or(self.next.offset, |(offset, _)| offset + self.part_bytes);
+            let request = ReadRequest { offset, ..self.next.clone() };
+            let remote = self.remote.clone();
+            let task = self.remote.runtime.spawn(async move { remote.part(&request).await });
+            self.requests.push_back((offset, AbortOnDropHandle::new(task)));
+        }
+    }
+
+    fn next_part(&mut self) -> Result<Bytes, Failure> {
+        self.request_ahead();
+        let (_, request) = self.requests.pop_front().ok_or("no part is requested")?;
+        let began = Instant::now();
+        let part = self.remote.runtime.block_on(request)??;
+        // A shorter part is the last one, as a rule.
+        let is_steady = part.len() as u64 == self.part_bytes && began.elapsed() < SLOW_PART;
+        self.window = if is_steady { (self.window + 1).min(MAX_REQUESTS) } else { 1 };
+        self.part_bytes = part.len() as u64;
+        self.next.offset += self.part_bytes;
+        Ok(part)
+    }
 }
 
 impl Read for RemoteFile<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.part.is_empty() && !self.has_ended {
-            let part = self.remote.runtime.block_on(self.remote.part(&self.next));
-            self.part = part.map_err(io::Error::other)?;
-            self.next.offset += self.part.len() as u64;
+            self.part = self.next_part().map_err(io::Error::other)?;
             self.has_ended = self.part.is_empty();
         }
         (&mut self.part).reader().read(buffer)

@@ -124,6 +124,20 @@ impl Scheduler {
         Some(Submission { queue, ticket: Some(ticket) })
     }
 
+    /// Has the leases of a channel allow for the round trip to the farthest node.
+    pub(crate) fn set_round_trip(&self, channel: &Channel, round_trip: Duration) {
+        let round_trip = round_trip.as_millis() as u64;
+        let queue = self.queues.lock().get(channel.id().as_str()).cloned();
+        if let Some(queue) = queue {
+            queue.update(|state| state.schedule.set_round_trip(round_trip));
+        }
+    }
+
+    /// The number of waits for hot keys that have ended on a channel.
+    pub(crate) fn waits(&self, channel: &str) -> u64 {
+        self.queues.lock().get(channel).map_or(0, |queue| queue.metrics.waits.get_sample_count())
+    }
+
     pub(crate) fn hot_keys(&self, channel: &Channel) -> Vec<HotKey> {
         self.queue(channel).update(|state| state.schedule.hot_keys())
     }

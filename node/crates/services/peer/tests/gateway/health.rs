@@ -141,3 +141,15 @@ fn only_silence_is_hedged_without_limit() {
     assert_eq!(hedges("silent", 3_600_000), 100);
     assert_eq!(hedges("slow", 0), Budget::BURST as usize);
 }
+
+#[test]
+fn a_far_node_is_not_silent_while_its_answer_travels() {
+    let table = HealthTable::new(DELAYS);
+    let far = 3 * DELAYS.ceiling;
+    table.set_least_delay("far", far);
+    let _asked = [table.ask("far"), table.ask("near")];
+    let later = Instant::now() + DELAYS.ceiling;
+    assert_eq!(table.standing("near", later), Standing::Suspect);
+    assert_eq!(table.standing("far", later), Standing::Healthy);
+    assert_eq!(table.delay("far", later), far);
+}

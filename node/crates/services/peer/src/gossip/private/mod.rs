@@ -41,6 +41,8 @@ mod plan;
 mod pull;
 mod push;
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use weft_committer::Channel;
 use weft_committer::private::{Exchange, Found, Push, PushError, Wanted};
@@ -56,7 +58,33 @@ impl Exchange for Gossip {
     }
 
     async fn pull(&self, channel: &Channel, wanted: Vec<Wanted>) -> Vec<Found> {
-        self.pull_private(channel, wanted).await
+        self.pull_private(channel, wanted, Duration::ZERO).await
+    }
+}
+
+/// The exchange for pulls that no block waits for. They allow for the largest value on a long way.
+pub(crate) struct Unhurried(pub Gossip);
+
+#[async_trait]
+impl Exchange for Unhurried {
+    async fn push(&self, channel: &Channel, push: Push) -> Result<(), PushError> {
+        self.0.push(channel, push).await
+    }
+
+    async fn pull(&self, channel: &Channel, wanted: Vec<Wanted>) -> Vec<Found> {
+        let gossip = &self.0;
+        let peers = gossip.others_of(channel);
+        let addresses = peers.iter().map(|peer| peer.member.endpoint.as_str());
+        let allowance = gossip.allowance(addresses, gossip.0.options.private_data.max_bytes);
+        gossip.pull_private(channel, wanted, allowance).await
+    }
+}
+
+impl Gossip {
+    /// The time that a limit adds for sending so many bytes to or from the farthest of these peers.
+    fn allowance<'a>(&self, addresses: impl Iterator<Item = &'a str>, bytes: usize) -> Duration {
+        let round_trips = self.0.deps.connector.round_trips();
+        addresses.map(|address| round_trips.allowance(address, bytes)).max().unwrap_or_default()
     }
 }
 

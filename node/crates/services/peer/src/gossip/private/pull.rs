@@ -28,10 +28,16 @@ const UNHURRIED: Duration = Duration::from_secs(5);
 const SHORTEST: Duration = Duration::from_secs(1);
 
 impl Gossip {
-    pub(super) async fn pull_private(&self, channel: &Channel, wanted: Vec<Wanted>) -> Vec<Found> {
+    /// Each peer gets `allowance` beyond the settings' time.
+    pub(super) async fn pull_private(
+        &self,
+        channel: &Channel,
+        wanted: Vec<Wanted>,
+        allowance: Duration,
+    ) -> Vec<Found> {
         let mut plan = self.plan(channel, wanted);
         let mut found = Vec::new();
-        let limit = pull_limit(self.0.options.private_data.pull_timeout);
+        let limit = pull_limit(self.0.options.private_data.pull_timeout) + 2 * allowance;
         let asking = async {
             let mut under_way = FuturesUnordered::new();
             loop {

@@ -92,7 +92,10 @@ impl Gossip {
             );
             return settle(0, required.max(1));
         }
-        let message = self.push_message(channel, push, maximum);
+        let addresses = candidates.iter().map(|candidate| candidate.peer.endpoint.as_str());
+        // The copies share this peer's link.
+        let bytes = size.saturating_mul(maximum.min(candidates.len()));
+        let message = self.push_message(channel, push, maximum, self.allowance(addresses, bytes));
         settle(self.distribute(message, candidates, required).await, required)
     }
 
@@ -110,7 +113,13 @@ impl Gossip {
         in_turn(candidates.collect(), self.0.deps.acl.msp_id())
     }
 
-    fn push_message(&self, channel: &Channel, push: Push, maximum: usize) -> PushMessage {
+    fn push_message(
+        &self,
+        channel: &Channel,
+        push: Push,
+        maximum: usize,
+        allowance: Duration,
+    ) -> PushMessage {
         let name = format!("{}/{}", push.namespace, push.collection.name);
         let payload = PrivatePayload {
             collection_configs: Some(described(&push.collection)),
@@ -123,7 +132,7 @@ impl Gossip {
         let nonce = random();
         let message = message::private_data(nonce, channel.id(), payload);
         // Half the time, so that a silent peer can be replaced.
-        let limit = self.0.options.private_data.push_timeout / 2;
+        let limit = self.0.options.private_data.push_timeout / 2 + allowance;
         PushMessage { bundle: channel.bundle(), nonce, message, maximum, limit, name }
     }
 
@@ -136,7 +145,7 @@ impl Gossip {
         required: usize,
     ) -> usize {
         let (reporter, mut progress) = watch::channel(Progress { reached: 0, pending: 1 });
-        let limit = self.0.options.private_data.push_timeout;
+        let limit = 2 * message.limit;
         let unattended = Arc::clone(&self.0.limits.unattended).try_acquire_owned().ok();
         let may_continue = unattended.is_some();
         let given_up = CancellationToken::new();
