@@ -56,6 +56,7 @@ use answer::UsageError;
 pub use answer::{CommandError, Output, patiently, put, save};
 use args::{ChannelCommand, Cli, Command, Name, completions};
 use call::{Reached, Wanted};
+pub use status::RoundTrips;
 use weft_model::text::report;
 use weft_settings::key_tables;
 use weft_types::ChannelId;

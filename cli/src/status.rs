@@ -1,6 +1,7 @@
 //! `weft status`: what runs, its ledger height, and when the first certificate expires.
 
 mod indexes;
+mod round_trips;
 mod shared;
 
 use std::collections::BTreeMap;
@@ -25,11 +26,13 @@ use weft_local::state::{State, split_organization};
 use weft_local::{LocalError, copies, material, read_manifest};
 use weft_model::text::report;
 use weft_model::{Network, NodeKind};
+use weft_plan::exposition;
 use weft_plan::history::{Gap, LedgerStart, gaps};
-use weft_plan::holdings::{self, Holdings};
+use weft_plan::holdings::Holdings;
 use weft_types::{ChannelId, Timestamp};
 
 use self::indexes::IndexWarning;
+pub use self::round_trips::RoundTrips;
 use crate::answer::{CommandError, Output, put};
 
 /// Time for a node to report its health.
@@ -108,6 +111,9 @@ pub struct NodeStatus {
     /// Where its ledgers begin.
     #[serde(skip)]
     pub ledger_starts: Vec<LedgerStart>,
+    /// Its round trips to the other nodes that answer.
+    #[serde(skip_serializing_if = "RoundTrips::is_empty")]
+    pub round_trips_ms: RoundTrips,
     /// What it said when it was asked and did not answer well.
     pub problem: Option<String>,
     /// The channels that it does not serve although it runs, each with the reason.
@@ -256,6 +262,7 @@ async fn node_status(
         heights: Vec::new(),
         lacks: BTreeMap::new(),
         ledger_starts: Vec::new(),
+        round_trips_ms: RoundTrips::default(),
         problem: None,
         failed_channels: BTreeMap::new(),
     };
@@ -267,7 +274,8 @@ async fn node_status(
     let (health, metrics) = futures::future::join(operations.healthy(), operations.metrics()).await;
     let is_healthy = health.is_ok();
     status.failed_channels = health.unwrap_or_default();
-    let samples = holdings::samples(&metrics.unwrap_or_default());
+    let samples = exposition::read(&metrics.unwrap_or_default());
+    status.round_trips_ms = RoundTrips::read(&samples);
     for channel in &network.channels {
         if node.kind == NodeKind::Peer && !channel.organizations.contains(&node.organization) {
             continue;
@@ -381,6 +389,7 @@ fn text(status: &NetworkStatus) -> String {
         lines.extend(problem_lines(&node.failed_channels, node.problem.as_deref()));
         let lacks = node.lacks.iter();
         lines.extend(lacks.map(|(id, lacks)| format!("{:<18}channel {id} lacks {lacks}", "")));
+        lines.extend(node.round_trips_ms.line().map(|line| format!("{:<18}{line}", "")));
     }
     for chaincode in &status.chaincodes {
         let of = chaincode.organization.iter().map(|one| format!("/{one}"));

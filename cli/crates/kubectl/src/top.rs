@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::Pod;
 use serde::Serialize;
+use weft_cli::RoundTrips;
 use weft_cli::args::TopArgs;
 use weft_cli::table::Table;
 use weft_cli::{CommandError, Output, patiently, put};
@@ -36,6 +37,9 @@ struct NodeLoad {
     heights: BTreeMap<String, u64>,
     /// Channels that it leads.
     leads: Vec<String>,
+    /// Its round trips to the other nodes that answer.
+    #[serde(skip_serializing_if = "RoundTrips::is_empty")]
+    round_trips_ms: RoundTrips,
     /// Why it could not be asked.
     problem: Option<String>,
 }
@@ -159,6 +163,7 @@ fn unknown(node: &str, problem: &str) -> NodeLoad {
         transactions_per_second: None,
         heights: BTreeMap::new(),
         leads: Vec::new(),
+        round_trips_ms: RoundTrips::default(),
         problem: Some(problem.to_owned()),
     }
 }
@@ -178,6 +183,7 @@ fn load(node: &str, now: &[Sample], before: Option<(Duration, &[Sample])>) -> No
         transactions_per_second: rate("ledger_transaction_count"),
         heights: heights(now),
         leads: leads(now),
+        round_trips_ms: RoundTrips::read(now),
         problem: None,
     }
 }
@@ -212,7 +218,8 @@ fn render(loads: &[NodeLoad]) -> String {
             load.problem.clone().unwrap_or_else(|| ledgers(load)),
         ]);
     }
-    table.render()
+    let far = loads.iter().filter_map(|load| Some((&load.name, load.round_trips_ms.line()?)));
+    far.fold(table.render(), |text, (name, line)| format!("{text}{name}: {line}\n"))
 }
 
 fn ledgers(load: &NodeLoad) -> String {
