@@ -1369,7 +1369,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   annotations:
-    weft.dev/template-hash: db3db988a3961687dfbd874ff4c7d6dae0f7cbef7705ec677fedcdd9685831cb
+    weft.dev/template-hash: 9691143a90111d0a547ff59732d456f6ce9df2c1639e5281d185fe33573ded9b
   labels:
     app.kubernetes.io/component: chaincode
     app.kubernetes.io/instance: order-book
@@ -1450,6 +1450,10 @@ spec:
               name: order-book
         image: registry.example/order-book:2.1
         imagePullPolicy: IfNotPresent
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 10
         name: chaincode
         ports:
         - containerPort: 9999
@@ -1576,7 +1580,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   annotations:
-    weft.dev/template-hash: 04e89a0927bd032507fb946fa71395d51a2be230ef16588448b208def3e500ec
+    weft.dev/template-hash: 5d900b8159eecf9eaaa94fc1d4370e72dc1467affa2a1f51d0632b0b7c612ebb
   labels:
     app.kubernetes.io/component: chaincode
     app.kubernetes.io/instance: order-book
@@ -1657,6 +1661,10 @@ spec:
               name: order-book
         image: registry.example/order-book:2.1
         imagePullPolicy: IfNotPresent
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 10
         name: chaincode
         ports:
         - containerPort: 9999

@@ -906,7 +906,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   annotations:
-    weft.dev/template-hash: d14cc68b8bc1b3ae5e0c2c2caa7c38f8cb832220282a79046bd7f2b67888b120
+    weft.dev/template-hash: ee17f082bb7df6610c294c0228013309ae6ba8810bfb3166f67d3453151ca66e
   labels:
     app.kubernetes.io/component: chaincode
     app.kubernetes.io/instance: asset
@@ -980,6 +980,10 @@ spec:
           value: warning
         image: asset-contract:0.1.0
         imagePullPolicy: IfNotPresent
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 10
         name: chaincode
         ports:
         - containerPort: 9999
