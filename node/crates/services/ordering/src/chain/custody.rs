@@ -163,8 +163,9 @@ impl Custody {
         config: bool,
         sequence: u64,
     ) {
-        debug_assert!(self.proposed.back().is_none_or(|last| last.index < index));
-        self.proposed.push_back(Proposed { index, envelopes, data_hash, config, sequence });
+        // Proposals of an earlier term may have later places, which another leader took from this log.
+        let place = self.proposed.partition_point(|earlier| earlier.index <= index);
+        self.proposed.insert(place, Proposed { index, envelopes, data_hash, config, sequence });
     }
 
     /// The hash of these envelopes, if they are the oldest proposal. Comparing them is much cheaper
@@ -286,6 +287,17 @@ mod tests {
         assert_eq!(custody.data_hash(&["a".into(), "b".into()]), None);
         custody.ordered(4, &["a".into()], NOW);
         assert_eq!(custody.data_hash(&["b".into()]), None);
+    }
+
+    #[test]
+    fn a_leader_that_returns_with_a_shorter_log_orders_nothing_twice() {
+        let mut custody = Custody::new(NOW);
+        custody.proposed(5, vec!["cut off".into()], None, false, 1);
+        custody.proposed(6, vec!["cut off too".into()], None, false, 1);
+        custody.proposed(5, vec!["new".into()], None, false, 1);
+        custody.ordered(5, &["new".into()], NOW);
+        custody.applied(6, NOW);
+        assert_eq!(waiting(&mut custody), ["cut off", "cut off too"]);
     }
 
     #[test]
