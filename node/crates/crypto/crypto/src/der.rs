@@ -2,7 +2,8 @@
 //!
 //! Reading is left to `x509-parser`; writing is done here because issued certificates must keep an
 //! issuer's name byte for byte, repeat attributes (several organizational units) and name any
-//! suite's algorithms. Every function returns one complete element (tag, length, content).
+//! suite's algorithms. A function returns one complete element (tag, length, content), unless its
+//! name ends in `_start`.
 
 /// Universal tags that are written here (X.690).
 mod tag {
@@ -29,6 +30,24 @@ pub fn element(tag: u8, content: &[u8]) -> Vec<u8> {
     out.push(tag);
     push_length(&mut out, content.len());
     out.extend_from_slice(content);
+    out
+}
+
+/// Tag and length of a SEQUENCE, for content that is too large to copy.
+#[must_use]
+pub fn sequence_start(length: usize) -> Vec<u8> {
+    start(tag::SEQUENCE, length)
+}
+
+/// The same for an OCTET STRING.
+#[must_use]
+pub fn octet_string_start(length: usize) -> Vec<u8> {
+    start(tag::OCTET_STRING, length)
+}
+
+fn start(tag: u8, length: usize) -> Vec<u8> {
+    let mut out = vec![tag];
+    push_length(&mut out, length);
     out
 }
 

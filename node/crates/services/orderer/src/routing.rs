@@ -46,7 +46,8 @@ impl Routing for RoutingService {
 pub(crate) async fn probe_consenters(registrar: Arc<Registrar>, mut prober: Prober) {
     loop {
         let channels = registrar.names().into_iter().filter_map(|id| registrar.find(id.as_str()));
-        prober.follow(channels.flat_map(|channel| channel.others()).map(target));
+        let updated = channels.inspect(|channel| channel.update_round_trip());
+        prober.follow(updated.flat_map(|channel| channel.others()).map(target));
         sleep(POLL_INTERVAL).await;
     }
 }

@@ -62,33 +62,51 @@ pub enum ProposalError {
 /// sequence.
 #[must_use]
 pub fn write(suite: Suite, assembled: &AssembledBlock, config_sequence: u64) -> Proposal {
+    let proposal = without_digest(assembled, config_sequence);
+    Proposal { digest: digest(suite, &proposal), ..proposal }
+}
+
+fn without_digest(assembled: &AssembledBlock, config_sequence: u64) -> Proposal {
     let AssembledBlock { block, metadata } = assembled;
     let mut block = block.clone();
     metadata::set_unsigned(&mut block, metadata);
     let Block { header, data, metadata: slots } = block;
-    let data = der::octet_string(&data.unwrap_or_default().encode_to_vec());
-    let slots = der::octet_string(&slots.unwrap_or_default().encode_to_vec());
-    let proposal = Proposal {
+    Proposal {
         header: block::header_bytes(&header.unwrap_or_default()).into(),
-        payload: der::sequence([data, slots]).into(),
+        payload: encode_payload(&data.unwrap_or_default(), &slots.unwrap_or_default()),
         metadata: metadata.consenter_metadata.clone(),
         config_sequence,
         digest: String::new(),
-    };
-    Proposal { digest: digest(suite, &proposal), ..proposal }
+    }
+}
+
+/// Copies the envelopes once.
+fn encode_payload(data: &BlockData, slots: &BlockMetadata) -> Bytes {
+    let slots = der::octet_string(&slots.encode_to_vec());
+    let data_start = der::octet_string_start(data.encoded_len());
+    let length = data_start.len() + data.encoded_len() + slots.len();
+    let mut payload = der::sequence_start(length);
+    payload.reserve_exact(length);
+    payload.extend(data_start);
+    data.encode_raw(&mut payload);
+    payload.extend(slots);
+    payload.into()
 }
 
 /// The digest of a proposal's other fields, by the channel's hash (SmartBFT: `types.Proposal`).
 #[must_use]
 pub fn digest(suite: Suite, proposal: &Proposal) -> String {
     let Proposal { header, payload, metadata, config_sequence, .. } = proposal;
-    let fields = [payload, header, metadata].map(|field| der::octet_string(field));
+    let payload_start = der::octet_string_start(payload.len());
     let sequence = der::integer(*config_sequence);
-    suite.hash(&der::sequence(fields.into_iter().chain([sequence]))).to_string()
+    let rest = der::concat([der::octet_string(header), der::octet_string(metadata), sequence]);
+    let start = der::sequence_start(payload_start.len() + payload.len() + rest.len());
+    suite.hash_parts([&start[..], &payload_start, payload, &rest]).to_string()
 }
 
 /// The block in another consenter's proposal. Checks the block by itself ([`block::check`]), and that
-/// [`write()`] makes the same proposal from it.
+/// [`write()`] makes the same proposal from it. The digest is not hashed again: no message carries it
+/// with the proposal, so this node has computed it.
 ///
 /// # Errors
 /// [`ProposalError`].
@@ -104,7 +122,8 @@ pub fn read(suite: Suite, proposal: &Proposal) -> Result<AssembledBlock, Proposa
     block::check(suite, &block).map_err(ProposalError::Block)?;
     let metadata = OrdererMetadata::from_value(value).map_err(ProposalError::Metadata)?;
     let assembled = AssembledBlock { block, metadata };
-    match write(suite, &assembled, proposal.config_sequence) == *proposal {
+    let written = without_digest(&assembled, proposal.config_sequence);
+    match (Proposal { digest: proposal.digest.clone(), ..written }) == *proposal {
         true => Ok(assembled),
         false => Err(ProposalError::Encoding),
     }
@@ -338,8 +357,6 @@ mod tests {
         (data_hash..good.header.len()).for_each(|at| check(&|p| p.header = flipped(&p.header, at)));
         check(&|p| p.payload = [&p.payload[..], b"x"].concat().into());
         check(&|p| p.header = Bytes::new());
-        let renamed = Proposal { digest: String::new(), ..good };
-        assert!(matches!(read(Suite::P256Sha256, &renamed), Err(ProposalError::Encoding)));
     }
 
     #[test]

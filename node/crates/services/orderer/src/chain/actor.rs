@@ -2,6 +2,7 @@
 //! core, and executes the effects with the channel's store, links and tasks.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ use super::partition::Partition;
 use super::published::{Cluster, Published};
 use super::queue::{Inbox, Queued, Received};
 use super::tasks::Tasks;
-use super::writer::Writer;
+use super::writer::{Writer, is_small};
 use crate::budgets::LogPart;
 use crate::context::nonce;
 use crate::links::{LinkOptions, Links};
@@ -219,8 +220,7 @@ impl Actor {
     /// Processes inputs and executes effects. Whether there is more to do at once.
     async fn work(&mut self) -> Result<bool, ChainError> {
         self.core.limit_log(self.log_part.bytes());
-        let round_trip = self.channel.context.pool.connector().round_trips().longest();
-        self.core.set_round_trip(round_trip.as_millis() as u64);
+        self.core.set_round_trip(self.channel.round_trip_ms.load(Ordering::Relaxed));
         while let Some(block) = self.tasks.next_block() {
             self.give(block)?;
         }
@@ -297,6 +297,10 @@ impl Actor {
                 let result = self.reprocess(&submit.envelope);
                 self.answers.push_back(Input::Reprocessed(submit, result));
             }
+            Effect::Hash { ticket, suite, envelopes } if is_small(&envelopes) => {
+                self.answers.push_back(carry::hash(ticket, suite, &envelopes));
+            }
+            Effect::Hash { ticket, suite, envelopes } => self.tasks.hash(ticket, suite, envelopes),
             Effect::Sign { ticket, node, statement } => {
                 let signer = self.channel.context.identity.current();
                 let signature = carry::sign(&statement, node, &*signer, nonce())?;

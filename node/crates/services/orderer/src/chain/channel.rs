@@ -1,6 +1,7 @@
 //! A channel of this orderer, for everything outside its actor.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -161,6 +162,15 @@ impl Channel {
         let cluster = self.published.cluster.load();
         let others = cluster.view.nodes().iter().filter(|(id, _)| Some(**id) != own);
         others.map(|(_, node)| node.clone()).collect()
+    }
+
+    /// Tells the actor the round trip to the farthest other consenter.
+    pub(crate) fn update_round_trip(&self) {
+        let round_trips = self.published.context.pool.connector().round_trips();
+        let others = self.others();
+        let measured = others.iter().filter_map(|node| round_trips.to(&node.endpoint.to_string()));
+        let longest = measured.max().unwrap_or_default();
+        self.published.round_trip_ms.store(longest.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// The round trip to the node that orders this node's envelopes, if it is known.

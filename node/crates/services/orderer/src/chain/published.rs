@@ -1,6 +1,7 @@
 //! The published state of a channel. The actor writes it, all others read it.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use arc_swap::ArcSwap;
 use parking_lot::RwLock;
@@ -43,6 +44,8 @@ pub(super) struct Published {
     /// The TLS CAs of the organizations of this channel alone.
     pub members: RootSet,
     pub closed: CancellationToken,
+    /// To the farthest other consenter. The actor only reads it.
+    pub round_trip_ms: AtomicU64,
     bundle: ArcSwap<Bundle>,
     watches: RwLock<Option<Watches>>,
 }
@@ -63,6 +66,7 @@ impl Published {
             silent: SilentNodes::default(),
             members: RootSet::new(),
             closed: CancellationToken::new(),
+            round_trip_ms: AtomicU64::new(0),
             watches: RwLock::new(Some(Watches {
                 height: watch::Sender::new(store.height()),
                 sequence: watch::Sender::new(bundle.sequence()),

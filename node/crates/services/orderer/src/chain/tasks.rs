@@ -1,16 +1,18 @@
-//! The tasks of a channel's actor on the orderer's runtime: blocks from other orderers, probes, and
-//! forwarded envelopes. Their results are inputs for the core.
+//! The tasks of a channel's actor on the orderer's runtime: blocks from other orderers, probes, hashes
+//! and forwarded envelopes. Their results are inputs for the core.
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use weft_config::Bundle;
+use weft_crypto::Suite;
 use weft_engine::Puzzle;
-use weft_ordering::chain::{Answer, ChainError, Input, Ticket};
+use weft_ordering::chain::{Answer, ChainError, Input, Ticket, carry};
 use weft_ordering::pull::{Ahead, ChainEnd, Fork, Pulled};
 use weft_protos::common::Status;
 use weft_types::{BlockNumber, ChannelId};
@@ -28,6 +30,7 @@ pub(super) struct Tasks {
     eviction_check: Option<JoinHandle<Option<Ahead>>>,
     probe: Option<JoinHandle<bool>>,
     miner: Option<Miner>,
+    hashes: FuturesUnordered<JoinHandle<Input>>,
     forwards: FuturesUnordered<BoxFuture<'static, (Ticket, Answer)>>,
 }
 
@@ -41,16 +44,19 @@ impl Tasks {
             eviction_check: None,
             probe: None,
             miner: None,
+            hashes: FuturesUnordered::new(),
             forwards,
         }
     }
 
     /// The next result.
     pub async fn next(&mut self) -> Input {
-        let Self { puller, eviction_check, probe, miner, forwards, .. } = self;
+        let Self { puller, eviction_check, probe, miner, hashes, forwards, .. } = self;
         tokio::select! {
             biased;
             Some(input) = Miner::next(miner) => input,
+            // A hash fails only when the runtime ends.
+            Some(Ok(input)) = hashes.next() => input,
             input = pulled(puller) => input,
             newest = finished(eviction_check) => Input::EvictionChecked(newest.flatten()),
             ahead = finished(probe) => Input::Probed { ahead: ahead.unwrap_or_default() },
@@ -82,6 +88,11 @@ impl Tasks {
             self.miner.take().map_or_else(|| Miner::start(&self.context, &self.channel), Ok);
         self.miner.insert(started?).set(puzzle);
         Ok(())
+    }
+
+    pub fn hash(&mut self, ticket: Ticket, suite: Suite, envelopes: Vec<Bytes>) {
+        let hash = move || carry::hash(ticket, suite, &envelopes);
+        self.hashes.push(self.context.runtime.spawn_blocking(hash));
     }
 
     pub fn stop_pulling(&mut self) {

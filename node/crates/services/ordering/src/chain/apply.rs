@@ -6,7 +6,8 @@ use bytes::Bytes;
 use tracing::{debug, info};
 use weft_config::Bundle;
 use weft_config::block as config_block;
-use weft_engine::{Action, Delivered, Event, Hashes, NodeId, Persist, ProposedBlock};
+use weft_crypto::Suite;
+use weft_engine::{Action, Delivered, Entry, Event, Hashes, NodeId, Persist, ProposedBlock};
 use weft_ledger::block_store::Tip;
 use weft_ledger::kv::Durability;
 use weft_msp::ValidAt;
@@ -35,8 +36,11 @@ fn check_hashes(proposed: &ProposedBlock, assembled: &AssembledBlock) -> Result<
     if same || proposed.entry.hashes == Hashes::default() {
         return Ok(());
     }
-    let what = "its leader proposed another header".to_owned();
-    Err(ChainError::Block { number: proposed.number, what })
+    Err(another_header(proposed.number))
+}
+
+pub(super) fn another_header(number: BlockNumber) -> ChainError {
+    ChainError::Block { number, what: "its leader proposed another header".to_owned() }
 }
 
 impl Core {
@@ -119,7 +123,7 @@ impl Core {
     /// Writes a final block.
     fn write(&mut self, delivered: Delivered) -> Result<(), ChainError> {
         let Delivered { block: proposed, signatures } = delivered;
-        let assembled = self.assemble(&proposed)?;
+        let (assembled, unchecked) = self.assemble_final(&proposed)?;
         check_hashes(&proposed, &assembled)?;
         let next = match (proposed.entry.is_config(), &self.bundle) {
             (true, Some(bundle)) => {
@@ -144,12 +148,34 @@ impl Core {
         self.settle_held(&proposed.entry.envelopes, true);
         let metadata = assembled.metadata.consenter_metadata.clone();
         self.extend(assembled.clone().signed_by(&signatures), metadata, proposed.entry.is_config());
-        self.effects.push(Effect::Append { block: assembled, signatures, durability });
+        self.effects.push(Effect::Append { block: assembled, signatures, durability, unchecked });
         if let Some(next) = next {
             self.config_in_flight = false;
             self.adopt(next);
         }
         Ok(())
+    }
+
+    /// Leaves the check of another leader's data hash to the block's writer, who runs beside the core.
+    /// A configuration takes effect at once, so it is checked here.
+    fn assemble_final(
+        &self,
+        proposed: &ProposedBlock,
+    ) -> Result<(AssembledBlock, Option<Suite>), ChainError> {
+        let Entry { envelopes, hashes, .. } = &proposed.entry;
+        if let Some(own) = self.custody.data_hash(envelopes) {
+            Ok((self.assemble_hashed(proposed, own)?, None))
+        } else if hashes.data.is_empty() || proposed.entry.is_config() {
+            Ok((self.assemble(proposed)?, None))
+        } else {
+            Ok((self.assemble_hashed(proposed, hashes.data.clone())?, Some(self.published.suite())))
+        }
+    }
+
+    /// Writes a block as if the engine had delivered it.
+    #[cfg(test)]
+    pub fn deliver(&mut self, block: ProposedBlock) -> Result<(), ChainError> {
+        self.write(Delivered { block, signatures: Vec::new() })
     }
 
     /// Continues from this block as the end of the chain.
@@ -163,6 +189,7 @@ impl Core {
             last_config: if config { number } else { self.tip.last_config },
         };
         self.metadata = metadata;
+        self.hashed = None;
         self.see(&block);
         self.newest = Some(block);
     }
@@ -296,8 +323,7 @@ impl Core {
 
 #[cfg(test)]
 mod tests {
-    use weft_crypto::Suite;
-    use weft_engine::{Applied, ConsenterSet, Entry};
+    use weft_engine::{Applied, ConsenterSet};
 
     use super::*;
     use crate::assembler::assemble;

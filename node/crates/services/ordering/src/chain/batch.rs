@@ -22,16 +22,28 @@ const PIPELINE_STEP_MS: u64 = 20;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Proposal {
     /// A batch of transactions.
-    Normal(Vec<Bytes>),
+    Normal(Vec<Bytes>, DataHash),
     /// A configuration.
     Config(Config),
 }
 
+/// The hash of a batch, which an engine with a log of blocks needs with the proposal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DataHash {
+    Missing,
+    Requested(Ticket),
+    Known(Bytes),
+}
+
 impl Proposal {
+    fn normal(envelopes: Vec<Bytes>) -> Self {
+        Self::Normal(envelopes, DataHash::Missing)
+    }
+
     /// The ticket of the sender that waits for an answer.
     pub fn reply(&self) -> Option<Ticket> {
         match self {
-            Self::Normal(_) => None,
+            Self::Normal(..) => None,
             Self::Config(config) => config.reply,
         }
     }
@@ -137,7 +149,7 @@ impl Batcher {
         if cut {
             self.last_cut = Some(now);
         }
-        self.ready.extend(full.into_iter().map(Proposal::Normal));
+        self.ready.extend(full.into_iter().map(Proposal::normal));
         if self.cutter.is_empty() {
             self.deadline = None;
         } else if cut || self.deadline.is_none() {
@@ -156,7 +168,7 @@ impl Batcher {
     fn cut(&mut self) {
         self.pace.cut(self.cutter.len());
         self.deadline = None;
-        self.ready.extend(self.cutter.cut().map(Proposal::Normal));
+        self.ready.extend(self.cutter.cut().map(Proposal::normal));
     }
 
     /// Cuts a batch at the deadline, or by the pace. `in_flight` counts the engine's proposals, and is
@@ -186,11 +198,43 @@ impl Batcher {
         [self.deadline.filter(|_| !self.is_held), self.paced].into_iter().flatten().min()
     }
 
+    /// Returns a batch whose hash nobody computes yet. It then waits for [`Self::set_hash`].
+    pub fn request_hash(&mut self, ticket: Ticket) -> Option<Vec<Bytes>> {
+        self.ready.iter_mut().find_map(|proposal| match proposal {
+            Proposal::Normal(envelopes, hash @ DataHash::Missing) => {
+                *hash = DataHash::Requested(ticket);
+                Some(envelopes.clone())
+            }
+            _ => None,
+        })
+    }
+
+    /// Ignores the hash of a batch that was removed meanwhile.
+    pub fn set_hash(&mut self, ticket: Ticket, data_hash: Bytes) {
+        for proposal in &mut self.ready {
+            if let Proposal::Normal(_, hash) = proposal
+                && *hash == DataHash::Requested(ticket)
+            {
+                *hash = DataHash::Known(data_hash.clone());
+            }
+        }
+    }
+
+    /// The oldest proposal, unless it waits for its hash.
     pub fn next(&mut self) -> Option<Proposal> {
         debug_assert!(
-            self.ready.iter().rev().skip(1).all(|proposal| matches!(proposal, Proposal::Normal(_))),
+            self.ready
+                .iter()
+                .rev()
+                .skip(1)
+                .all(|proposal| matches!(proposal, Proposal::Normal(..))),
             "a config entry is the last one"
         );
+        let is_waiting =
+            |next: &Proposal| matches!(next, Proposal::Normal(_, DataHash::Requested(_)));
+        if self.ready.front().is_some_and(is_waiting) {
+            return None;
+        }
         let next = self.ready.pop_front()?;
         if matches!(next, Proposal::Config(..)) {
             self.config_waits = false;
@@ -225,7 +269,7 @@ impl Batcher {
         let mut taken = Taken { envelopes: Vec::new(), configs: Vec::new() };
         for proposal in std::mem::take(&mut self.ready) {
             match proposal {
-                Proposal::Normal(envelopes) => taken.envelopes.extend(envelopes),
+                Proposal::Normal(envelopes, _) => taken.envelopes.extend(envelopes),
                 Proposal::Config(config) => taken.configs.push(config),
             }
         }
@@ -250,7 +294,7 @@ mod tests {
 
     fn normal(batcher: &mut Batcher) -> Option<usize> {
         batcher.next().map(|proposal| match proposal {
-            Proposal::Normal(envelopes) => envelopes.len(),
+            Proposal::Normal(envelopes, _) => envelopes.len(),
             Proposal::Config(..) => 0,
         })
     }
@@ -262,6 +306,25 @@ mod tests {
         batcher.cut_if_due(now, Some(0));
         assert_eq!(normal(&mut batcher), Some(1));
         assert_eq!(batcher.deadline(), None);
+    }
+
+    #[test]
+    fn batches_are_hashed_once_and_keep_their_order() {
+        let mut batcher = batcher(true);
+        for envelope in ["a", "b"] {
+            batcher.add(envelope.into(), Millis(0));
+            batcher.cut_now(Millis(0));
+        }
+        assert_eq!(batcher.request_hash(1), Some(vec!["a".into()]));
+        assert_eq!(batcher.request_hash(2), Some(vec!["b".into()]));
+        batcher.set_hash(2, "of b".into());
+        batcher.set_hash(7, "of a removed batch".into());
+        assert_eq!(batcher.next(), None);
+        batcher.set_hash(1, "of a".into());
+        let refused = batcher.next().unwrap();
+        assert_eq!(refused, Proposal::Normal(vec!["a".into()], DataHash::Known("of a".into())));
+        batcher.put_back(refused);
+        assert_eq!(batcher.request_hash(3), None);
     }
 
     #[test]

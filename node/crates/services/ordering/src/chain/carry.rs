@@ -1,13 +1,16 @@
-//! Effects on the store and signatures: the same on a real disk and a simulated one.
+//! Effects on the store, hashes and signatures: the same on a real disk and a simulated one.
 
+use bytes::Bytes;
+use weft_crypto::Suite;
 use weft_engine::{ConsenterSignature, NodeId, Statement};
 use weft_ledger::kv::Durability;
 use weft_protos::common::Block;
 use weft_types::block::metadata::MetadataError;
-use weft_types::{Nonce, SignError, Signer};
+use weft_types::{Nonce, SignError, Signer, block};
 
+use super::apply::another_header;
 use super::error::ChainError;
-use super::io::{Effect, Loaded};
+use super::io::{Effect, Input, Loaded, Ticket};
 use crate::assembler::AssembledBlock;
 use crate::proposal::{self, ProposalError};
 use crate::protocol::NodeIdentity;
@@ -26,7 +29,10 @@ pub fn out(
 ) -> Result<Option<Effect>, ChainError> {
     let stored = match effect {
         Effect::Persist { persist, owner } => store.persist(persist, owner),
-        Effect::Append { block, signatures, durability } => {
+        Effect::Append { block, signatures, durability, unchecked } => {
+            if let Some(suite) = unchecked {
+                check_data_hash(suite, &block.block)?;
+            }
             let block = match signatures.is_empty() {
                 true => sign_block(block, signer, nonce())?,
                 false => block.signed_by(&signatures),
@@ -41,6 +47,20 @@ pub fn out(
         other => return Ok(Some(other)),
     };
     stored.map_err(ChainError::Store).map(|()| None)
+}
+
+/// The answer to [`Effect::Hash`].
+#[must_use]
+pub fn hash(ticket: Ticket, suite: Suite, envelopes: &[Bytes]) -> Input {
+    Input::Hashed(ticket, block::data_hash(suite, envelopes).into())
+}
+
+fn check_data_hash(suite: Suite, block: &Block) -> Result<(), ChainError> {
+    let header = block.header.clone().unwrap_or_default();
+    if block::data_hash(suite, block::transactions(block)) == *header.data_hash {
+        return Ok(());
+    }
+    Err(another_header(header.number))
 }
 
 fn sign_block(

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use weft_config::Bundle;
 use weft_config::evidence::Equivocation;
+use weft_crypto::Suite;
 use weft_engine::partition::{Reply, Request};
 use weft_engine::{ConsenterSignature, Lane, LogWrite, Millis, NodeId, Persist, Puzzle, Statement};
 use weft_ledger::kv::Durability;
@@ -106,6 +107,8 @@ pub enum Input {
     Reprocessed(Submit, Result<(Bytes, u64), Outcome>),
     /// Answers [`Effect::Partition`].
     Partition(Ticket, Reply),
+    /// Answers [`Effect::Hash`].
+    Hashed(Ticket, Bytes),
     /// Answers [`Effect::Sign`].
     Signed(Ticket, ConsenterSignature),
     /// Answers [`Effect::Mine`]: the puzzle's ticket, and its solution.
@@ -118,9 +121,17 @@ pub enum Effect {
     /// Write to the engine's log; with its owner if that is not stored yet.
     Persist { persist: Persist, owner: Option<LogOwner> },
     /// Append this block with the signatures of consenters; without any, with this orderer's own.
-    Append { block: AssembledBlock, signatures: Vec<ConsenterSignature>, durability: Durability },
+    /// With `unchecked`, its data hash is the leader's word, and is checked first by that suite.
+    Append {
+        block: AssembledBlock,
+        signatures: Vec<ConsenterSignature>,
+        durability: Durability,
+        unchecked: Option<Suite>,
+    },
     /// Append another orderer's block.
     Copy(Block),
+    /// Compute the data hash of a batch, while the core goes on.
+    Hash { ticket: Ticket, suite: Suite, envelopes: Vec<Bytes> },
     /// Sign this statement as a consenter.
     Sign { ticket: Ticket, node: NodeId, statement: Statement },
     /// Solve this puzzle instead of any earlier one, while the core goes on; with `None`, stop.
@@ -181,7 +192,11 @@ impl Effect {
             Self::Persist { persist, owner: None } => {
                 persist.writes.iter().all(|write| matches!(write, LogWrite::Put { .. }))
             }
-            Self::Send { .. } | Self::Forward { .. } | Self::Reply(..) | Self::Dropped(..) => true,
+            Self::Send { .. }
+            | Self::Forward { .. }
+            | Self::Hash { .. }
+            | Self::Reply(..)
+            | Self::Dropped(..) => true,
             _ => false,
         }
     }

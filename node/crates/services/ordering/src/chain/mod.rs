@@ -27,7 +27,7 @@
 //! | `role` | this node's role: consenter with an engine, or follower; its removal |
 //! | `order` | envelopes: into batches, to the engine, or to the leader |
 //! | `apply` | the engine's actions, and blocks of other orderers |
-//! | `sign`, `cores` | proposed blocks: writing, examining and signing them |
+//! | `sign`, `cores`, `hashed` | proposed blocks: writing, examining and signing them |
 //! | `watch` | consenters that sign two blocks |
 //! | `batch`, `pace`, `growth` | envelopes between the queue and a proposal; the time and size of batches |
 //! | `custody` | accepted envelopes that wait for a leader or an answer |
@@ -42,6 +42,7 @@ mod cores;
 mod custody;
 mod error;
 mod growth;
+mod hashed;
 mod hold;
 mod io;
 mod order;

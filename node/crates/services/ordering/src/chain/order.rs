@@ -5,10 +5,10 @@ use bytes::Bytes;
 use tracing::{debug, info, warn};
 use weft_config::Bundle;
 use weft_engine::{Change, Engine, Entry, Event, Hashes, Severity};
-use weft_protos::common::Status;
+use weft_protos::common::{BlockHeader, Status};
 use weft_types::block;
 
-use super::batch::{Config, Proposal};
+use super::batch::{Config, DataHash, Proposal};
 use super::error::ChainError;
 use super::io::{Answer, Effect, Submit, Ticket};
 use super::state::Core;
@@ -237,12 +237,16 @@ impl Core {
     pub(super) fn cut_and_propose(&mut self) -> Result<(), ChainError> {
         let Some(running) = self.engine.as_ref().filter(|_| self.leading) else { return Ok(()) };
         let status = running.engine.status();
+        let needs_hashes = running.engine.properties().durable_log;
         // Where every consenter proposes, the engine forms the blocks at its own pace.
         let pipelines = status.accepts_proposals && !self.is_leaderless();
         let in_flight = Some(status.in_flight).filter(|count| *count == 0 || pipelines);
         match self.stopping {
             Some(_) => self.batcher.cut_now(self.now.at),
             None => self.batcher.cut_if_due(self.now.at, in_flight),
+        }
+        if needs_hashes {
+            self.request_hashes();
         }
         while let Some(proposal) = self.batcher.next() {
             if !self.propose(proposal)? {
@@ -252,12 +256,19 @@ impl Core {
         Ok(())
     }
 
+    fn request_hashes(&mut self) {
+        while let Some(envelopes) = self.batcher.request_hash(self.tickets + 1) {
+            let ticket = self.ticket();
+            self.effects.push(Effect::Hash { ticket, suite: self.published.suite(), envelopes });
+        }
+    }
+
     /// Proposes; `false` if the engine accepts no more proposals for now.
     fn propose(&mut self, proposal: Proposal) -> Result<bool, ChainError> {
         let (now, present) = (self.now.at, self.sequence());
         debug_assert!(!self.config_in_flight, "a config entry has to be applied first");
         let (entry, sequence, config) = match proposal.clone() {
-            Proposal::Normal(envelopes) => (Entry::normal(envelopes), present, false),
+            Proposal::Normal(envelopes, _) => (Entry::normal(envelopes), present, false),
             Proposal::Config(Config { envelope, sequence, .. }) if sequence < present => {
                 // Another configuration was ordered meanwhile.
                 let Proposal::Config(Config { reply, .. }) = proposal else { return Ok(false) };
@@ -270,7 +281,7 @@ impl Core {
             }
         };
         let envelopes = entry.envelopes.clone();
-        let (hashes, header_hash) = self.hashes(&envelopes);
+        let (hashes, header_hash) = self.hashes(&proposal, &envelopes);
         let data_hash = Some(hashes.data.clone()).filter(|hash| !hash.is_empty());
         let Some(running) = &mut self.engine else { return Ok(false) };
         let entry = detached(Entry { hashes, ..entry }, &*running.engine);
@@ -312,7 +323,7 @@ impl Core {
 
     /// The hashes in the header of the block that this leader proposes next, and that of the header;
     /// empty for an engine whose log does not hold blocks.
-    fn hashes(&self, envelopes: &[Bytes]) -> (Hashes, Bytes) {
+    fn hashes(&self, proposal: &Proposal, envelopes: &[Bytes]) -> (Hashes, Bytes) {
         let engine = self.engine.as_ref().map(|running| &running.engine);
         let Some(engine) = engine.filter(|engine| engine.properties().durable_log) else {
             return Default::default();
@@ -320,8 +331,11 @@ impl Core {
         let in_flight = engine.status().in_flight as u64;
         let previous = if in_flight == 0 { &self.tip.last_hash } else { &self.proposed_hash };
         let (suite, number) = (self.published.suite(), self.tip.height + in_flight);
-        let block = block::new(suite, number, previous.clone(), envelopes.to_vec());
-        let header = block.header.unwrap_or_default();
+        let data_hash = match proposal {
+            Proposal::Normal(_, DataHash::Known(hash)) => hash.clone(),
+            _ => block::data_hash(suite, envelopes).into(),
+        };
+        let header = BlockHeader { number, previous_hash: previous.clone(), data_hash };
         let hash = block::header_hash(suite, &header).into();
         (Hashes { previous: header.previous_hash, data: header.data_hash }, hash)
     }

@@ -10,6 +10,7 @@ use weft_msp::ValidAt;
 use weft_types::block;
 
 use super::error::ChainError;
+use super::hashed::Hashed;
 use super::io::{Effect, Ticket};
 use super::pool::RequestId;
 use super::state::Core;
@@ -48,6 +49,17 @@ enum Refusal {
 impl Core {
     /// The block that `proposed` becomes behind the present end of the chain.
     pub(super) fn assemble(&self, proposed: &ProposedBlock) -> Result<AssembledBlock, ChainError> {
+        let envelopes = &proposed.entry.envelopes;
+        let known = self.hashed.as_ref().and_then(|hashed| hashed.data_hash(envelopes));
+        let hash = || block::data_hash(self.published.suite(), envelopes).into();
+        self.assemble_hashed(proposed, known.unwrap_or_else(hash))
+    }
+
+    pub(super) fn assemble_hashed(
+        &self,
+        proposed: &ProposedBlock,
+        data_hash: Bytes,
+    ) -> Result<AssembledBlock, ChainError> {
         let number = proposed.number;
         if number != self.tip.height {
             let what = format!("the chain has {} blocks", self.tip.height);
@@ -56,10 +68,7 @@ impl Core {
         let bundle = self.bundle.as_ref().ok_or(ChainError::NotJoined)?;
         let (protocol, _) = protocol::of(bundle).map_err(ChainError::Protocol)?;
         let metadata = protocol.encode_metadata(proposed);
-        Ok(match self.custody.data_hash(&proposed.entry.envelopes) {
-            Some(data_hash) => assembler::assemble_hashed(data_hash, &self.tip, proposed, metadata),
-            None => assembler::assemble(self.published.suite(), &self.tip, proposed, metadata),
-        })
+        Ok(assembler::assemble_hashed(data_hash, &self.tip, proposed, metadata))
     }
 
     pub(super) fn write_proposal(
@@ -71,6 +80,7 @@ impl Core {
         let proposal =
             Arc::new(proposal::write(self.published.suite(), &assembled, self.sequence()));
         self.well_formed = Some(proposal.clone());
+        self.hashed = Hashed::of(&assembled.block);
         self.receive(Event::Assembled { ticket, proposal })
     }
 
@@ -81,8 +91,9 @@ impl Core {
         admitted: bool,
     ) -> Result<(), ChainError> {
         let block = match self.next_block_in(&proposal, admitted) {
-            Ok(block) => {
+            Ok((block, hashed)) => {
                 self.well_formed = Some(proposal);
+                self.hashed = Some(hashed);
                 Some(Box::new(block))
             }
             Err(refusal) => {
@@ -103,7 +114,11 @@ impl Core {
     /// this node assembles from the same envelopes, all of which may be ordered now. Certificates
     /// count as they were issued, so that all honest consenters come to the same result. `admitted`:
     /// whether an honest one accepted the transactions.
-    fn next_block_in(&self, proposal: &Proposal, admitted: bool) -> Result<ProposedBlock, Refusal> {
+    fn next_block_in(
+        &self,
+        proposal: &Proposal,
+        admitted: bool,
+    ) -> Result<(ProposedBlock, Hashed), Refusal> {
         let (bundle, running) =
             self.bundle.as_ref().zip(self.engine.as_ref()).ok_or(Refusal::NotReady)?;
         let (found, present) = (proposal.config_sequence, bundle.sequence());
@@ -125,8 +140,11 @@ impl Core {
             Change::To(next) => Arc::new(next.clone()),
         };
         let next = ProposedBlock { number, index, entry, consenters, engine_data };
-        match self.assemble(&next) {
-            Ok(assembled) if assembled == read => Ok(next),
+        // Reading has checked the header's hash.
+        let hashed = Hashed::of(&read.block).ok_or(Refusal::Chain)?;
+        let data_hash = hashed.data_hash(&next.entry.envelopes).ok_or(Refusal::Chain)?;
+        match self.assemble_hashed(&next, data_hash) {
+            Ok(assembled) if assembled == read => Ok((next, hashed)),
             _ => Err(Refusal::Chain),
         }
     }

@@ -19,6 +19,7 @@ use super::batch::Batcher;
 use super::cores::{self, Cores};
 use super::custody::Custody;
 use super::error::ChainError;
+use super::hashed::Hashed;
 use super::io::{Effect, Input, Now, Ticket};
 use super::pool::Pool;
 use super::status::ChannelStatus;
@@ -85,6 +86,8 @@ pub struct Core {
     pub(super) newest: Option<Block>,
     /// The last proposal that was found to have the only encoding of its block.
     pub(super) well_formed: Option<Arc<Proposal>>,
+    /// The envelopes of the last proposal that this node wrote or accepted, until the next block.
+    pub(super) hashed: Option<Hashed>,
     /// The hash of the last proposed block's header, while blocks are in flight.
     pub(super) proposed_hash: Bytes,
     /// The configuration after the newest block; `None` before the genesis block.
@@ -157,6 +160,7 @@ impl Core {
             next_expulsion: now.at,
             witness: Witness::new(stored.equivocations, stored.bundle.as_ref()),
             well_formed: None,
+            hashed: None,
             proposed_hash: Bytes::new(),
             bundle: stored.bundle.map(Arc::new),
             published,
@@ -229,6 +233,7 @@ impl Core {
             Input::EvictionChecked(newest) => self.handle_eviction_check(newest)?,
             Input::Answered(ticket, answer) => self.answered(ticket, answer),
             Input::Reprocessed(submit, result) => self.reprocessed(submit, result),
+            Input::Hashed(ticket, data_hash) => self.batcher.set_hash(ticket, data_hash),
             Input::Mined(ticket, nonce) => self.receive(Event::Mined { ticket, nonce })?,
             Input::Signed(ticket, signature) => {
                 self.receive(Event::Signed { ticket, signature })?

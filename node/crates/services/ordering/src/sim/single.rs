@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use weft_engine::{Entry, Millis};
+use weft_engine::{Entry, Hashes, Millis};
 use weft_ledger::kv::Durability;
 use weft_ledger::kv::memory::MemoryKv;
 use weft_protos::common::{Envelope, HeaderType, Status};
@@ -74,6 +74,9 @@ impl Single {
                         let loaded = carry::load(&self.store, self.identity.clone(), 1)?;
                         self.core.take(self.now(), Input::Loaded(loaded))?;
                     }
+                    Some(Effect::Hash { ticket, suite, envelopes }) => {
+                        self.core.take(self.now(), carry::hash(ticket, suite, &envelopes))?;
+                    }
                     other => others.extend(other),
                 }
             }
@@ -131,6 +134,25 @@ fn a_sole_consenter_leads_and_orders_at_once() {
     assert_eq!(single.store.height(), 2);
     let newest = single.store.newest().unwrap().unwrap();
     assert_eq!(block::transactions(&newest), [envelope]);
+}
+
+#[test]
+fn a_follower_writes_a_block_only_if_it_has_the_hash_that_its_leader_names() {
+    let height_after = |is_honest: bool| {
+        let mut single = Single::of(Kind::Raft, 3, 1);
+        single.pass(1);
+        single.give(Input::Probed { ahead: false }).unwrap();
+        let bundle = fixture::bundle(&single.store.block(0).unwrap().unwrap());
+        let envelope = encode(&fixture::envelope(1, 10, &mut single.rng));
+        let data = bundle.suite().hash(if is_honest { &envelope } else { b"another" }).into();
+        let hashes = Hashes { previous: single.store.tip().last_hash, data };
+        let entry = Entry { hashes, ..Entry::normal(vec![envelope]) };
+        let applied = consenters::applied(&bundle, &Bytes::new(), 1).unwrap();
+        single.core.deliver(applied.next_block(applied.index + 1, entry)).unwrap();
+        assert_eq!(single.give(Input::Time).is_ok(), is_honest);
+        single.store.height()
+    };
+    assert_eq!([true, false].map(height_after), [2, 1]);
 }
 
 #[test]

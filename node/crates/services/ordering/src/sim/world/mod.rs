@@ -33,6 +33,7 @@ pub(super) enum What {
     Timer { host: u64, life: u64 },
     Synced { host: u64, life: u64 },
     Lagged { host: u64, life: u64 },
+    BatchHashed { host: u64, life: u64, input: Box<Input> },
     Fetch { host: u64, life: u64, ticket: Ticket },
     Serve { host: u64, life: u64, ticket: Ticket },
     Probed { host: u64, life: u64, from: ChainEnd, trusted: Arc<Bundle> },
@@ -195,6 +196,9 @@ impl World {
             }
             What::Synced { host, life } if self.lives(host, life) => self.synced(host),
             What::Lagged { host, life } if self.lives(host, life) => self.work(host),
+            What::BatchHashed { host, life, input } if self.lives(host, life) => {
+                self.give(host, *input);
+            }
             What::Fetch { host, life, ticket } if self.lives(host, life) => {
                 self.fetch(host, ticket);
             }
@@ -431,6 +435,16 @@ impl World {
                         }
                     }
                     Err(error) => self.stopped(host, &error),
+                }
+            }
+            Effect::Hash { ticket, suite, envelopes } => {
+                let input = carry::hash(ticket, suite, &envelopes);
+                // As with large batches, whose hashes come late and may pass each other.
+                if ticket.is_multiple_of(3) {
+                    let input = Box::new(input);
+                    self.calendar.after(LAG_MS, What::BatchHashed { host, life, input });
+                } else {
+                    running.answers.push_back(input);
                 }
             }
             Effect::Adopt(bundle) => running.bundle = bundle,
