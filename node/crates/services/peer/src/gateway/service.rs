@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 use weft_committer::receive::Routed;
 use weft_protos::gateway::gateway_server;
@@ -67,13 +66,10 @@ impl gateway_server::Gateway for Gateway {
         let deadline = request.extensions().get::<Deadline>().map(|deadline| deadline.0);
         let budget = Call::of(&request).cloned();
         let request = request.into_inner();
-        let channel = request.channel_id.clone();
-        let began = Instant::now();
-        let endorsed = self.inner.endorse(request, budget, deadline).await?;
-        if self.inner.deps.channels.get_str(&channel).is_some() {
-            self.inner.traffic.count(&channel, |calls| calls.add_endorsement(began.elapsed()));
-        }
-        Ok(Response::new(endorsed))
+        let channel = &request.channel_id;
+        let is_counted = signer.is_some() && self.inner.deps.channels.get_str(channel).is_some();
+        let _endorsing = is_counted.then(|| self.inner.traffic.begin_endorsement(channel));
+        Ok(Response::new(self.inner.endorse(request, budget, deadline).await?))
     }
 
     async fn submit(

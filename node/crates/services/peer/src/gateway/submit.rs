@@ -131,7 +131,7 @@ impl Inner {
             }
         };
         submitted?;
-        self.traffic.count(channel.id().as_str(), |_| {});
+        self.traffic.note(channel.id().as_str());
         self.accepted.add(request.transaction_id, Transaction { envelope, under: bundle });
         Ok(SubmitResponse {})
     }

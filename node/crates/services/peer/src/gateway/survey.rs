@@ -54,7 +54,8 @@ impl Inner {
             let orderers = channels.iter().flat_map(|channel| self.orderer_targets(channel));
             let peers = channels.iter().flat_map(|channel| self.peer_targets(channel));
             prober.follow(orderers.chain(peers));
-            channels.iter().for_each(|channel| self.adapt(channel, source));
+            // Takes the channels along, because a store must close when its channel stops.
+            channels.into_iter().for_each(|channel| self.adapt(&channel, source));
             sleep(POLL_INTERVAL).await;
         }
     }
@@ -97,13 +98,15 @@ impl Inner {
             let way = distance.unwrap_or_default() + farthest.min(MAX_FORWARD);
             self.orderer_health.set_least_delay(&orderer.endpoint.address, way * LATE_FACTOR);
         }
+        let mut longest = farthest;
         for peer in self.deps.endorsers.gossip().others_of(channel) {
             let address = &peer.member.endpoint;
             let distance = round_trips.to(address).unwrap_or_default();
+            longest = longest.max(distance);
             self.endorser_health.set_least_delay(address, distance * LATE_FACTOR);
         }
         if let Some(scheduler) = &self.deps.scheduler {
-            scheduler.set_round_trip(channel, round_trips.longest());
+            scheduler.set_round_trip(channel, longest);
         }
         source.set_nearest(channel.id(), orderers.addresses(&distance::shortest(&distances)));
     }
