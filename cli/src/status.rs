@@ -135,6 +135,9 @@ pub struct ChaincodeState {
     /// How many of its processes run; for a contract from source, at the peer that has the fewest.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub processes: Option<usize>,
+    /// How many the manifest asks for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<usize>,
     /// What the contract calls itself when it registers.
     pub package_id: String,
     /// The peers that it does not answer, or at which a contract from source does not run, each with
@@ -174,8 +177,9 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let expiry = soonest_expiry(&layout, &network, &all)?;
     let processes = peer_contracts::all(&network, &all, &state);
     let reports = Reports::gather(&all).await;
+    let packages = state.packages.iter();
     let asked =
-        state.packages.iter().map(|(name, id)| chaincode(&state, &processes, &reports, name, id));
+        packages.map(|(name, id)| chaincode(&network, &state, &processes, &reports, name, id));
     let chaincodes = futures::future::join_all(asked).await;
     let supervisor = state
         .running_supervisor()
@@ -200,6 +204,7 @@ async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
 }
 
 async fn chaincode(
+    network: &Network,
     state: &State,
     processes: &[PeerContract],
     reports: &Reports,
@@ -228,13 +233,14 @@ async fn chaincode(
     let running = runs.map(|_| match state.contract_runs(package) {
         Some(_) => state.running_replicas(package),
         None => {
-            let counts: BTreeMap<_, _> = reports.connections(package_id).into_iter().collect();
+            let counts = reports.connections(package_id);
             let own = processes.iter().filter(|process| process.contract == package);
             own.map(|process| counts.get(&process.peer).copied().unwrap_or(0)).min().unwrap_or(0)
         }
     });
     ChaincodeState {
         processes: running,
+        replicas: running.and_then(|_| wanted_replicas(network, name)),
         name: name.to_owned(),
         organization: organization.map(str::to_owned),
         state: shown,
@@ -242,6 +248,15 @@ async fn chaincode(
         stopped_at,
         has_replacement: state.replacement_runs(package),
     }
+}
+
+/// The manifest's `replicas` of the chaincode `CHANNEL.NAME`.
+fn wanted_replicas(network: &Network, name: &str) -> Option<usize> {
+    network.channels.iter().find_map(|channel| {
+        let name = name.strip_prefix(channel.id.as_str())?.strip_prefix('.')?;
+        let chaincode = channel.chaincodes.iter().find(|one| one.name.as_str() == name)?;
+        Some(chaincode.replicas as usize)
+    })
 }
 
 async fn node_status(
@@ -395,8 +410,11 @@ fn text(status: &NetworkStatus) -> String {
         let of = chaincode.organization.iter().map(|one| format!("/{one}"));
         let name = format!("{}{} ", chaincode.name, of.collect::<String>());
         let id = &chaincode.package_id;
-        let state = match chaincode.processes {
-            Some(count @ 2..) => format!("{} ({count})", chaincode.state),
+        let state = match (chaincode.processes, chaincode.replicas) {
+            (Some(count @ 1..), Some(wanted)) if count < wanted => {
+                format!("{} ({count} of {wanted})", chaincode.state)
+            }
+            (Some(count @ 2..), _) => format!("{} ({count})", chaincode.state),
             _ => chaincode.state.to_owned(),
         };
         lines.push(format!("{name:<18}{state:<18}  {id}"));

@@ -129,7 +129,8 @@ async fn a_command_is_scaled_up_and_down_under_load() {
     assert!(plan.contains("scale its programs to 3") && !plan.contains("approve"), "{plan}");
 
     network.apply(&manifest(1, COMMAND, 3)).await.unwrap();
-    assert_eq!(contract_status(&network)["processes"], 3);
+    let scaled = contract_status(&network);
+    assert_eq!([&scaled["processes"], &scaled["replicas"]], [3, 3]);
     let further = [2, 3].map(|number| format!("{PROGRAM}#{number}"));
     let processes = further.clone().map(|key| network.state().unwrap().processes[&key]);
     let gateway = network.gateway(0).unwrap();

@@ -461,7 +461,7 @@ spec:
                 description: |-
                   Processes of the contract, over which the peers spread their transactions: for each
                   organization with `command` or `image`, for each peer with `source` or `package`. In a cluster
-                  each is a pod. A change upgrades nothing, and a process finishes its calls before it stops.
+                  each is a pod. A change upgrades nothing, and fails no call.
                 format: int64
                 maximum: 100.0
                 minimum: 1.0

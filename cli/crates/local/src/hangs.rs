@@ -47,7 +47,7 @@ impl Reports {
 
     /// How many processes of a package each peer is connected to. A peer that has never had one is
     /// left out.
-    pub fn connections(&self, package_id: &str) -> Vec<(String, usize)> {
+    pub fn connections(&self, package_id: &str) -> BTreeMap<String, usize> {
         let is_own = |sample: &&Sample| {
             sample.name == "chaincode_connections"
                 && sample.labels.get("chaincode").is_some_and(|id| id == package_id)

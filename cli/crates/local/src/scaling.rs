@@ -65,14 +65,15 @@ impl Runner {
         let peers: Vec<_> = self.channel_peers(channel).into_iter().cloned().collect();
         let mut patience = Patience::new(chaincode.startup_timeout);
         loop {
-            let connections = Reports::gather(&peers).await.connections(id);
-            let Some((peer, found)) = connections.into_iter().find(|(_, found)| *found != wanted)
-            else {
-                return Ok(());
-            };
+            let counts = Reports::gather(&peers).await.connections(id);
+            // A peer that does not answer has shown none of its processes.
+            let count_at = |peer: &str| counts.get(peer).copied().unwrap_or(0);
+            let mut names = peers.iter().map(|peer| peer.name.as_str());
+            let Some(peer) = names.find(|peer| count_at(peer) != wanted) else { return Ok(()) };
+            let found = count_at(peer);
             if !patience.lasts().await {
                 let what = format!(
-                    "{peer} runs {found} of its processes, not {wanted}; `weft logs {}` shows why",
+                    "{peer} reports {found} of its processes, not {wanted}; `weft logs {}` shows why",
                     chaincode.name
                 );
                 return Err(LocalError::Chaincode { chaincode: chaincode.name.clone(), what });
@@ -178,8 +179,8 @@ impl Runner {
             return Ok(());
         }
         let mut patience = Patience::new(DRAIN_PATIENCE);
-        let is_drained = |(_, streams): &(String, usize)| *streams <= chaincode.replicas as usize;
-        while !Reports::gather(&self.nodes).await.connections(package_id).iter().all(is_drained) {
+        let is_drained = |streams: &usize| *streams <= chaincode.replicas as usize;
+        while !Reports::gather(&self.nodes).await.connections(package_id).values().all(is_drained) {
             if !patience.lasts().await {
                 break;
             }

@@ -117,7 +117,7 @@ pub struct ChaincodeSpec {
     pub shared: bool,
     /// Processes of the contract, over which the peers spread their transactions: for each
     /// organization with `command` or `image`, for each peer with `source` or `package`. In a cluster
-    /// each is a pod. A change upgrades nothing, and a process finishes its calls before it stops.
+    /// each is a pod. A change upgrades nothing, and fails no call.
     #[serde(default = "default_replicas")]
     #[schemars(range(min = 1, max = 100))]
     pub replicas: u32,
