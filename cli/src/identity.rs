@@ -231,13 +231,14 @@ impl Identity {
     /// If one of its certificates cannot be read.
     pub fn is_refused_under(&self, config: &Bundle) -> Result<bool, CommandError> {
         let members = config.application().into_iter().flat_map(|members| members.orgs.values());
-        let mut orgs = members.map(|member| &member.org);
-        let Some(org) = orgs.find(|org| org.msp_id.as_str() == self.msp_id) else {
-            return Ok(true);
-        };
-        let texts = org.msp.revocation_list.iter().map(|list| String::from_utf8_lossy(list));
-        let lists: Vec<Crl> = texts.filter_map(|text| Crl::from_pem(&text).ok()).collect();
-        Ok(self.serials()?.iter().all(|serial| is_serial_revoked(&lists, serial)))
+        let orderers = config.orderer().into_iter().flat_map(|orderers| orderers.orgs.values());
+        let orgs = members.map(|member| &member.org).chain(orderers.map(|orderer| &orderer.org));
+        let serials = self.serials()?;
+        Ok(orgs.filter(|org| org.msp_id.as_str() == self.msp_id).all(|org| {
+            let texts = org.msp.revocation_list.iter().map(|list| String::from_utf8_lossy(list));
+            let lists: Vec<Crl> = texts.filter_map(|text| Crl::from_pem(&text).ok()).collect();
+            serials.iter().all(|serial| is_serial_revoked(&lists, serial))
+        }))
     }
 
     /// Writes it for its owner alone, and says where.
@@ -331,5 +332,7 @@ mod tests {
         assert!(user.is_refused_under(&config_with(&[present, tls, earlier])).unwrap());
         user.msp_id = "LeftMSP".to_owned();
         assert!(user.is_refused_under(&partly).unwrap());
+        user.msp_id = network.orderer_org.msp_id.to_string();
+        assert!(!user.is_refused_under(&partly).unwrap());
     }
 }
