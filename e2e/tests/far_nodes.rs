@@ -14,6 +14,7 @@ use crate::support::links::Links;
 use crate::support::{BASIC, channel, eventually, node_named, node_tls};
 
 const PRIVATE: &str = include_str!("../../examples/private.yaml");
+const ORDER_BFT: &str = include_str!("../../examples/order-bft.yaml");
 const PEER: &str = "peer0.org1";
 
 fn far(round_trip_ms: u64, megabits_per_second: u64) -> Flow {
@@ -55,10 +56,12 @@ async fn served(network: &LocalNetwork) -> Vec<[f64; 2]> {
 
 /// Writes through both peers until the leader alone takes their transactions and sends their blocks.
 async fn await_way_through_leader(network: &LocalNetwork) {
+    // Gateways that spread their transactions would not hit the leader this often by chance.
+    const WRITES: usize = 8;
     let gateways = [0, 1].map(|org| network.gateway(org).unwrap());
     eventually("the way through the leader", || async {
         let before = served(network).await;
-        for gateway in &gateways {
+        for gateway in gateways.iter().cycle().take(WRITES) {
             gateway.submit(Call::new("asset", "Put", ["key", "value"])).await.unwrap();
         }
         network.settled().await.unwrap();
@@ -66,7 +69,9 @@ async fn await_way_through_leader(network: &LocalNetwork) {
         let leader = leader(network).await;
         let mut grown = orderers(network).into_iter().zip(before.iter().zip(after));
         grown.all(|(name, (before, after))| match name == leader {
-            true => after[0] - before[0] == 2.0 && after[1] - before[1] >= 4.0,
+            true => {
+                after[0] - before[0] == WRITES as f64 && after[1] - before[1] >= 2.0 * WRITES as f64
+            }
             // A peer that checks on its orderer reads headers, which count as blocks.
             false => after[0] == before[0],
         })
@@ -95,6 +100,24 @@ async fn far_peers_go_through_the_leader() {
         })
         .await;
     }
+}
+
+/// Three of the envelopes fill a block of the preferred size.
+#[tokio::test(flavor = "multi_thread")]
+async fn far_bft_batches_grow_beyond_the_preferred_size() {
+    let batch = "organizations: [org1]\n  batch: {preferredMaxBytes: 16384}";
+    let links = Links::start(&ORDER_BFT.replace("organizations: [org1]", batch)).await;
+    let network = &links.network;
+    let envelopes_per_block = || {
+        let load = ["--size", "4096", "--clients", "1", "--in-flight", "60", "--warm-up", "0"];
+        let command = ["bench", "order", "-o", "json", "--transactions", "60"];
+        let output = network.weft(&[&command[..], &load].concat()).unwrap();
+        let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert_eq!(report["lost"], 0);
+        report["envelopesPerBlock"].as_f64().unwrap()
+    };
+    links.set_all(far(200, 1000));
+    eventually("larger blocks", || async { envelopes_per_block() > 6.0 }).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
