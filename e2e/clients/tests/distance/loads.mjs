@@ -31,7 +31,18 @@ const BESIDE_LARGEST = [
     { clients: 2, 'value-size': 300_000 },
 ];
 
+/**
+ * A leader of 0.1.0 can lose its lead over larger ones.
+ * @type {Writers[]}
+ */
+const VARIED = [
+    { clients: 50, 'value-size': 100 },
+    { clients: 2, 'value-size': 50_000 },
+];
+
 const ENVELOPES = { clients: 8, 'in-flight': 125, size: 20_000 };
+/** The envelopes of the blocks that open the connections before a burst. */
+const SMALL_BLOCKS = [12, 12, 12];
 /** The shortest run sends this many transactions for each one in flight. */
 const LEAST_WAVES = 2;
 /** The contract's code takes some calls to be compiled. */
@@ -103,19 +114,42 @@ export async function writeCost(network, { seconds }) {
     };
 }
 
-/** @type {Load} */
-export async function orderingRate(network, { seconds }) {
+/**
+ * @param {Network} network
+ * @param {number} transactions
+ */
+async function order(network, transactions) {
     // A BFT client sends to every orderer.
     const to = network.elects ? { orderers: network.leader.directAddress } : {};
-    const send = async (/** @type {number} */ transactions) => {
-        const flags = { ...ENVELOPES, ...to, 'config-block': network.genesis, transactions };
-        const report = await bench(flags, 'order');
-        assert.equal(report.lost, 0, `${report.lost} envelopes are in no block`);
-        assert.equal(report.envelopes, transactions, 'the orderers stopped taking envelopes');
-        return report;
-    };
+    const flags = { ...ENVELOPES, ...to, 'config-block': network.genesis, transactions };
+    const report = await bench(flags, 'order');
+    assert.equal(report.lost, 0, `${report.lost} envelopes are in no block`);
+    assert.equal(report.envelopes, transactions, 'the orderers stopped taking envelopes');
+    return report;
+}
+
+/**
+ * One wave of envelopes, on connections that have carried only small blocks.
+ * @type {Load}
+ */
+export async function orderingBurst(network) {
+    for (const transactions of SMALL_BLOCKS) {
+        await order(network, transactions);
+    }
+    const report = await order(network, ENVELOPES.clients * ENVELOPES['in-flight']);
+    return { 'tx/s': report.throughput, seconds: report.seconds };
+}
+
+/**
+ * Wave after wave, on connections whose windows have grown.
+ * @type {Load}
+ */
+export async function orderingRate(network, { seconds }) {
+    const send = (/** @type {number} */ transactions) => order(network, transactions);
     const inFlight = ENVELOPES.clients * ENVELOPES['in-flight'];
-    const count = countFor(await send(inFlight), inFlight, seconds);
+    // The first wave opens connections and windows, so its rate would make the run too short.
+    await send(inFlight);
+    const count = countFor(await send(LEAST_WAVES * inFlight), inFlight, seconds);
     const cpuBefore = cpu(network.nodes);
     const report = await send(count);
     return {
@@ -134,6 +168,25 @@ export const oneClient =
         const { total } = await write({ ...SMALL, clients: 1, seconds });
         return { 'p50, ms': total.p50, 'round trips': total.p50 / roundTripMs };
     };
+
+/**
+ * Small and large writes at once, through both peers.
+ * @type {Load}
+ */
+export async function variedWrites() {
+    const runs = VARIED.map((writers) => {
+        const flags = { ...writers, transactions: LEAST_WAVES * writers.clients };
+        return bench({ chaincode: CHAINCODE, function: 'put', ...flags });
+    });
+    // After a failure, the other clients must not write into the next network.
+    await Promise.allSettled(runs);
+    const reports = await Promise.all(runs);
+    const failure = reports.find((report) => report.failed > 0)?.firstFailure;
+    assert.ok(!failure, `a transaction failed: ${failure}`);
+    const sum = (/** @type {string} */ field) =>
+        reports.reduce((total, report) => total + report[field], 0);
+    return { committed: sum('transactions'), failed: sum('failed') };
+}
 
 /** @type {Load} */
 export const firstLeader = async (network) => ({ seconds: network.electionSeconds });

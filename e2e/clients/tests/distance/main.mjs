@@ -5,8 +5,8 @@
 //     make fabric-distance FABRIC_HOME=DIR WEFT_BIN=DIR WEFT_BEFORE=DIR \
 //         [ROUNDS=3] [SECONDS=12] [MINUTES=5] [ONLY="large plot"]
 //
-// WEFT_BEFORE has the `weft-node` that the rows of `cpu` compare with. MINUTES is the length of
-// `leader-changes`. The command fails when a transaction does, not when a target is missed.
+// WEFT_BEFORE has the earlier `weft-node` for the rows of `cpu` and `mixed`. MINUTES is the length
+// of `leader-changes`. The command fails when a transaction does, not when a target is missed.
 
 import assert from 'node:assert/strict';
 import { dir, scenario } from '../../lib/fabric.mjs';
@@ -35,8 +35,8 @@ function checkArguments() {
         `ONLY takes: ${KNOWN.join(' ')}`,
     );
     assert.ok(
-        process.env.WEFT_BEFORE || !CHOSEN.includes('cpu'),
-        'set WEFT_BEFORE to the directory of another weft-node, or leave `cpu` out with ONLY',
+        process.env.WEFT_BEFORE || !CHOSEN.some((name) => ['cpu', 'mixed'].includes(name)),
+        'set WEFT_BEFORE to the directory of another weft-node, or leave out `cpu` and `mixed` with ONLY',
     );
 }
 

@@ -6,8 +6,10 @@ import {
     LARGE,
     leaderChanges,
     oneClient,
+    orderingBurst,
     orderingRate,
     SMALL,
+    variedWrites,
     writeCost,
     writeRate,
 } from './loads.mjs';
@@ -25,6 +27,11 @@ import {
 export const PLOT_ROUND_TRIPS_MS = [0, 30, 80, 150, 300];
 /** @type {Layout['consensus'][]} */
 const CONSENSUS_TYPES = ['Raft', 'BFT'];
+/** In both orders, so that each kind has the majority of three orderers, and leads four. */
+const MIXES = ['Fabric', 'before'].flatMap((other) => [
+    ['Weft', other],
+    [other, 'Weft'],
+]);
 const ELECTION_ROUND_TRIPS_MS = [150, 300];
 
 /** @type {Layout} */
@@ -45,6 +52,7 @@ for (const roundTripMs of PLOT_ROUND_TRIPS_MS) {
 }
 for (const consensus of CONSENSUS_TYPES) {
     const layout = far(150, { consensus, hasPeers: false });
+    MEASUREMENTS.set(`burst-${consensus}`, { layout, load: orderingBurst, beside: 'Fabric' });
     MEASUREMENTS.set(`ordering-${consensus}`, { layout, load: orderingRate, beside: 'Fabric' });
 }
 for (const roundTripMs of ELECTION_ROUND_TRIPS_MS) {
@@ -58,6 +66,17 @@ for (const consensus of CONSENSUS_TYPES) {
     const layout = { consensus, timing: 'manifest', hasPeers: true, line };
     MEASUREMENTS.set(`changes-${consensus}`, { layout, load: leaderChanges, once: true });
 }
+
+/** The names of the networks in which every other node is Fabric's, or of the earlier build. */
+const MIXED = CONSENSUS_TYPES.flatMap((consensus) =>
+    MIXES.map((mixes) => {
+        const name = `${consensus}, ${mixes.join(' and ')}`;
+        const timing = mixes.includes('Fabric') ? 'sample' : 'manifest';
+        const layout = far(300, { consensus, timing, mixes });
+        MEASUREMENTS.set(name, { layout, load: variedWrites, once: true });
+        return name;
+    }),
+);
 
 /** @type {Pick<Row, 'figure' | 'against' | 'better'>} */
 const RATE = { figure: 'tx/s', against: 'Fabric', better: 'higher' };
@@ -86,13 +105,20 @@ export const rowsByName = (minutes) => ({
         required: 2.2,
         aim: 4,
     })),
-    ordering: CONSENSUS_TYPES.map((consensus) => ({
-        ...RATE,
-        work: `ordering alone, 20 kB, 150 ms, ${consensus}: tx/s`,
-        measurement: `ordering-${consensus}`,
-        required: 1.2,
-        aim: 3,
-    })),
+    ordering: CONSENSUS_TYPES.flatMap((consensus) => [
+        {
+            ...RATE,
+            work: `ordering alone, 1,000 of 20 kB at once, 150 ms, ${consensus}: tx/s`,
+            measurement: `burst-${consensus}`,
+            required: 1.2,
+            aim: 3,
+        },
+        {
+            ...RATE,
+            work: `the same, sustained, ${consensus}: tx/s`,
+            measurement: `ordering-${consensus}`,
+        },
+    ]),
     'one-client': [
         {
             work: 'one client, 80 ms: p50 in round trips',
@@ -115,6 +141,13 @@ export const rowsByName = (minutes) => ({
         work: `changes of leader in ${minutes} min of full load, 300 ms, 50 Mbit/s, ${consensus}`,
         measurement: `changes-${consensus}`,
         figure: 'changes',
+        better: 'lower',
+        required: 0,
+    })),
+    mixed: MIXED.map((name) => ({
+        work: `failed writes, 300 ms, ${name}`,
+        measurement: name,
+        figure: 'failed',
         better: 'lower',
         required: 0,
     })),

@@ -18,6 +18,7 @@ import { anchors, BenchNetwork, CHANNEL, createMembers, RAFT } from '../speed/ne
  * @property {'sample' | 'manifest'} timing That of Fabric's sample, or a manifest's default.
  * @property {boolean} hasPeers
  * @property {import('./relay.mjs').Line} [line] Without it, nodes connect directly.
+ * @property {string[]} [mixes] The kinds that its nodes have in turn, instead of one kind.
  */
 
 /** The chaincode on the contract in Node, which needs one endorsement. */
@@ -99,8 +100,9 @@ export class Sites {
             node.port = layout.line ? this.sparePorts[index] : node.listenPort;
         }
         const network = await this.#form(layout);
+        const run = () => network.running(layout.mixes ?? kind, () => measure(network));
         if (!layout.line) {
-            return network.running(kind, () => measure(network));
+            return run();
         }
         const routes = nodes.map((node) => ({ from: node.port, to: node.listenPort }));
         const program = path.join(here, 'tests/distance/relay.mjs');
@@ -108,7 +110,7 @@ export class Sites {
         const relay = start('relay', process.execPath, [program, settings], {});
         try {
             await until('the relay listens', () => accepts(routes[routes.length - 1].from));
-            await network.running(kind, () => measure(network));
+            await run();
         } finally {
             await stop(relay, 'SIGKILL');
         }

@@ -144,11 +144,15 @@ export class BenchNetwork {
         return [...this.orderers, ...this.peers];
     }
 
-    /** Runs `measure` on nodes of one kind, with empty ledgers and new processes. */
+    /**
+     * Runs `measure` with empty ledgers and new processes. The nodes have one kind, or the kinds of
+     * a list in turn.
+     */
     async running(kind, measure) {
+        const kinds = [kind].flat();
         const contracts = Object.entries(this.packages).map(([name, one]) => CONTRACTS[name](one));
-        for (const one of this.nodes) {
-            startNode(one, kind);
+        for (const [index, one] of this.nodes.entries()) {
+            startNode(one, kinds[index % kinds.length]);
         }
         try {
             await this.#joinOrderers();
@@ -192,8 +196,13 @@ export class BenchNetwork {
         const lifecycle = (peer, ...args) =>
             peer.command(['lifecycle', 'chaincode', ...args, ...definition]);
         const { id } = this.packages[contract];
+        // Far orderers take some round trips until they accept the first transaction.
+        const approves = (peer) =>
+            lifecycle(peer, 'approveformyorg', '--package-id', id).then(() => true);
         await Promise.all(
-            this.peers.map((peer) => lifecycle(peer, 'approveformyorg', '--package-id', id)),
+            this.peers.map((peer) =>
+                until(`${peer.name} approves`, () => approves(peer), PATIENCE),
+            ),
         );
         const endorsers = this.peers.flatMap(({ org, directAddress }) => [
             `--peerAddresses=${directAddress}`,
