@@ -74,7 +74,8 @@ pub struct Batcher {
     /// BatchTimeout, milliseconds.
     timeout: u64,
     cut_when_idle: bool,
-    /// The latest time to cut the pending envelopes.
+    /// When the first of the pending envelopes came, and the latest time to cut them.
+    opened: Option<Millis>,
     deadline: Option<Millis>,
     last_cut: Option<Millis>,
     pace: Pace,
@@ -93,6 +94,7 @@ impl Batcher {
             cutter: BlockCutter::new(BatchSize::default()),
             timeout: 2000,
             cut_when_idle,
+            opened: None,
             deadline: None,
             last_cut: None,
             pace: Pace::default(),
@@ -153,6 +155,7 @@ impl Batcher {
         if self.cutter.is_empty() {
             self.deadline = None;
         } else if cut || self.deadline.is_none() {
+            self.opened = Some(now);
             self.deadline = Some(now.plus(self.timeout));
         }
     }
@@ -181,9 +184,10 @@ impl Batcher {
             return;
         }
         let idle = self.cut_when_idle && in_flight.is_some() && self.ready.is_empty();
-        let pause = self.pace.get(now).max(PIPELINE_STEP_MS * in_flight.unwrap_or(0) as u64);
-        let earliest =
-            self.last_cut.map(|last| last.plus(pause)).filter(|earliest| *earliest > now);
+        let gap = self.pace.after_cut().max(PIPELINE_STEP_MS * in_flight.unwrap_or(0) as u64);
+        let after_cut = self.last_cut.map(|last| last.plus(gap));
+        let after_first = self.opened.map(|at| at.plus(self.pace.after_first_envelope(now)));
+        let earliest = after_cut.max(after_first).filter(|earliest| *earliest > now);
         let due = self.deadline.is_some_and(|deadline| deadline <= now);
         if due || (idle && earliest.is_none()) {
             self.last_cut = Some(now);
@@ -359,6 +363,19 @@ mod tests {
         batcher.add("c".into(), later);
         batcher.cut_if_due(later, Some(0));
         assert_eq!(batcher.deadline(), Some(later.plus(25)));
+    }
+
+    #[test]
+    fn a_reported_pause_gathers_a_wave_that_follows_a_silence() {
+        let mut batcher = batcher(true);
+        batcher.report(200, Millis(5000));
+        for now in [5000, 5199].map(Millis) {
+            batcher.add("a".into(), now);
+            batcher.cut_if_due(now, Some(0));
+            assert_eq!((normal(&mut batcher), batcher.deadline()), (None, Some(Millis(5200))));
+        }
+        batcher.cut_if_due(Millis(5200), Some(0));
+        assert_eq!(normal(&mut batcher), Some(2));
     }
 
     #[test]

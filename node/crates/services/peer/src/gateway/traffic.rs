@@ -18,6 +18,8 @@ const MIN_PAUSE_MS: u32 = 10;
 /// The pause may be this many times an endorsement's time, and as many milliseconds for each call
 /// in progress. So neither one slow call nor many quick ones lengthen it.
 const PAUSE_FACTOR: u32 = 2;
+/// A longer pause could empty a short queue, so beyond this the factor is a divisor.
+const LONG_PAUSE_MS: u32 = 100;
 
 /// The calls of one channel in an [`INTERVAL`].
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,7 +37,8 @@ impl Calls {
         let endorsing_ms = u32::try_from(self.endorsing.as_millis()).unwrap_or(u32::MAX);
         let mean_ms = endorsing_ms / self.endorsements.max(1);
         let in_progress = endorsing_ms / INTERVAL.as_millis() as u32;
-        let pause_ms = if has_hot_keys { 0 } else { PAUSE_FACTOR * mean_ms.min(in_progress) };
+        let queue = if has_hot_keys { 0 } else { mean_ms.min(in_progress) };
+        let pause_ms = (queue * PAUSE_FACTOR).min(LONG_PAUSE_MS).max(queue / PAUSE_FACTOR);
         Load { channel, has_pause: has_hot_keys || pause_ms >= MIN_PAUSE_MS, pause_ms }
     }
 }
@@ -138,7 +141,8 @@ mod tests {
     #[test]
     fn only_many_calls_that_queue_afford_a_pause() {
         assert_eq!(pause_after(200, 40, false), Some(80));
-        assert_eq!(pause_after(100, 200, false), Some(200));
+        assert_eq!(pause_after(100, 200, false), Some(100));
+        assert_eq!(pause_after(150, 600, false), Some(225));
         assert_eq!(pause_after(2000, 2, false), None, "a large machine");
         assert_eq!(pause_after(2, 200, false), None, "a slow contract");
         assert_eq!(pause_after(4, 150, false), None, "a far endorser");
