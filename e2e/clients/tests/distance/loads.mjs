@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { cpu, metric } from '../../lib/measure.mjs';
 import { bench, CHANNEL } from '../speed/network.mjs';
 import { CHAINCODE } from './sites.mjs';
-import { busiestByStage, readSerialThreads } from './threads.mjs';
+import { busiestByStage, readProcesses, readSerialThreads } from './threads.mjs';
 
 /** @typedef {{ seconds: number, minutes: number }} Durations */
 /** @typedef {import('../speed/network.mjs').BenchNetwork} Network */
@@ -99,9 +99,11 @@ export const writeRate =
 export async function writeCost(network, { seconds }) {
     const count = await warmUpWriters(SMALL, seconds);
     const threadsBefore = readSerialThreads(network.nodes, CHANNEL);
+    const processesBefore = readProcesses(network);
     const cpuBefore = cpu(network.nodes);
     const report = await write({ ...SMALL, transactions: count });
     const nodesMs = cpu(network.nodes) - cpuBefore;
+    const processes = busiestByStage(processesBefore, readProcesses(network));
     const stages = busiestByStage(threadsBefore, readSerialThreads(network.nodes, CHANNEL));
     return {
         'tx/s': report.throughput,
@@ -109,7 +111,7 @@ export async function writeCost(network, { seconds }) {
         "client's CPU, ms": report.allCpuPerTransaction,
         'busiest thread, µs': Math.max(...stages.values()) / count,
         ...Object.fromEntries(
-            [...stages].map(([stage, spent]) => [`thread: ${stage}`, spent / count]),
+            [...stages, ...processes].map(([stage, spent]) => [`stage: ${stage}`, spent / count]),
         ),
     };
 }

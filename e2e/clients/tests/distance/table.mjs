@@ -14,7 +14,7 @@ import { spread } from '../../lib/measure.mjs';
  * @property {number} [aim]
  */
 
-const THREAD_PREFIX = 'thread: ';
+const STAGE_PREFIX = 'stage: ';
 const { format } = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 
 export class Results {
@@ -144,13 +144,13 @@ export function threadTable(results) {
     const kinds = ['before', 'Weft'];
     const figures = new Set(kinds.flatMap((kind) => results.figures('cost', kind)));
     const rows = [...figures]
-        .filter((figure) => figure.startsWith(THREAD_PREFIX))
+        .filter((figure) => figure.startsWith(STAGE_PREFIX))
         .toSorted()
         .map((figure) => [
-            figure.slice(THREAD_PREFIX.length),
+            figure.slice(STAGE_PREFIX.length),
             ...kinds.map((kind) => cell(results.spread('cost', kind, figure))),
         ]);
-    return markdown(['Serial thread', 'Before, µs', 'Weft, µs'], rows);
+    return markdown(['Serial thread or process', 'Before, µs', 'Weft, µs'], rows);
 }
 
 /**

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// The CPU time of a channel's serial threads, which nodes name `STAGE-CHANNEL`.
+// The CPU time of a channel's serial threads, which nodes name `STAGE-CHANNEL`, and of whole
+// processes.
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import { cpu } from '../../lib/measure.mjs';
 
 /** @typedef {{ role: string, process: { pid: number } }} RunningNode */
 /** @typedef {Map<string, { stage: string, microseconds: number }>} Threads By thread id. */
@@ -49,6 +51,20 @@ export function readSerialThreads(nodes, channel) {
         }
     }
     return threads;
+}
+
+/**
+ * @param {{ nodes: RunningNode[], contracts: RunningNode['process'][] }} network
+ * @returns {Threads}
+ */
+export function readProcesses({ nodes, contracts }) {
+    const all = [...nodes, ...contracts.map((process) => ({ role: 'contract', process }))];
+    return new Map(
+        all.map((one) => [
+            `${one.process.pid}`,
+            { stage: `whole ${one.role}`, microseconds: 1000 * cpu([one]) },
+        ]),
+    );
 }
 
 /**

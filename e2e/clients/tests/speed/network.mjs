@@ -109,6 +109,8 @@ export class BenchNetwork {
     leader;
     /** Seconds from the orderers' join until then. */
     electionSeconds;
+    /** The processes of the contracts. */
+    contracts = [];
 
     /**
      * `packages` has the contracts of the `chaincodes`. Without `elects`, the first orderer leads
@@ -150,7 +152,7 @@ export class BenchNetwork {
      */
     async running(kind, measure) {
         const kinds = [kind].flat();
-        const contracts = Object.entries(this.packages).map(([name, one]) => CONTRACTS[name](one));
+        this.contracts = Object.entries(this.packages).map(([name, one]) => CONTRACTS[name](one));
         for (const [index, one] of this.nodes.entries()) {
             startNode(one, kinds[index % kinds.length]);
         }
@@ -161,7 +163,7 @@ export class BenchNetwork {
             await measure();
         } finally {
             await wipe(this.nodes);
-            await Promise.all(contracts.map((contract) => stop(contract, 'SIGKILL')));
+            await Promise.all(this.contracts.map((contract) => stop(contract, 'SIGKILL')));
         }
     }
 
