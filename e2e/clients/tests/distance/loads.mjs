@@ -183,8 +183,8 @@ export async function variedWrites() {
     // After a failure, the other clients must not write into the next network.
     await Promise.allSettled(runs);
     const reports = await Promise.all(runs);
-    const failure = reports.find((report) => report.failed > 0)?.firstFailure;
-    assert.ok(!failure, `a transaction failed: ${failure}`);
+    const failed = reports.find((report) => report.failed > 0);
+    assert.ok(!failed, `a transaction failed: ${failed?.firstFailure}`);
     const sum = (/** @type {string} */ field) =>
         reports.reduce((total, report) => total + report[field], 0);
     return { committed: sum('transactions'), failed: sum('failed') };

@@ -117,6 +117,8 @@ export const rowsByName = (minutes) => ({
             ...RATE,
             work: `the same, sustained, ${consensus}: tx/s`,
             measurement: `ordering-${consensus}`,
+            required: 1.2,
+            aim: 3,
         },
     ]),
     'one-client': [

@@ -10,7 +10,7 @@ import { spread } from '../../lib/measure.mjs';
  * @property {string} figure
  * @property {string} [against] With it, the targets are for Weft's ratio to this kind of node.
  * @property {'higher' | 'lower'} better
- * @property {number} [required] A row without it only informs.
+ * @property {number} required
  * @property {number} [aim]
  */
 
@@ -114,7 +114,6 @@ function resultOf({ measurement, figure, against }, results) {
 function verdict({ better, required, aim }, result) {
     const meets = (/** @type {number} */ target) =>
         better === 'higher' ? result >= target : result <= target;
-    if (required === undefined) return '';
     if (aim !== undefined && meets(aim)) return 'aim';
     return meets(required) ? 'required' : 'neither';
 }
