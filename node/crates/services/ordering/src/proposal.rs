@@ -62,22 +62,18 @@ pub enum ProposalError {
 /// sequence.
 #[must_use]
 pub fn write(suite: Suite, assembled: &AssembledBlock, config_sequence: u64) -> Proposal {
-    let proposal = without_digest(assembled, config_sequence);
-    Proposal { digest: digest(suite, &proposal), ..proposal }
-}
-
-fn without_digest(assembled: &AssembledBlock, config_sequence: u64) -> Proposal {
     let AssembledBlock { block, metadata } = assembled;
     let mut block = block.clone();
     metadata::set_unsigned(&mut block, metadata);
     let Block { header, data, metadata: slots } = block;
-    Proposal {
+    let proposal = Proposal {
         header: block::header_bytes(&header.unwrap_or_default()).into(),
         payload: encode_payload(&data.unwrap_or_default(), &slots.unwrap_or_default()),
         metadata: metadata.consenter_metadata.clone(),
         config_sequence,
         digest: String::new(),
-    }
+    };
+    Proposal { digest: digest(suite, &proposal), ..proposal }
 }
 
 /// Copies the envelopes once.
@@ -105,8 +101,7 @@ pub fn digest(suite: Suite, proposal: &Proposal) -> String {
 }
 
 /// The block in another consenter's proposal. Checks the block by itself ([`block::check`]), and that
-/// [`write()`] makes the same proposal from it. The digest is not hashed again: no message carries it
-/// with the proposal, so this node has computed it.
+/// [`write()`] makes the same proposal from it.
 ///
 /// # Errors
 /// [`ProposalError`].
@@ -122,8 +117,7 @@ pub fn read(suite: Suite, proposal: &Proposal) -> Result<AssembledBlock, Proposa
     block::check(suite, &block).map_err(ProposalError::Block)?;
     let metadata = OrdererMetadata::from_value(value).map_err(ProposalError::Metadata)?;
     let assembled = AssembledBlock { block, metadata };
-    let written = without_digest(&assembled, proposal.config_sequence);
-    match (Proposal { digest: proposal.digest.clone(), ..written }) == *proposal {
+    match write(suite, &assembled, proposal.config_sequence) == *proposal {
         true => Ok(assembled),
         false => Err(ProposalError::Encoding),
     }
@@ -357,6 +351,8 @@ mod tests {
         (data_hash..good.header.len()).for_each(|at| check(&|p| p.header = flipped(&p.header, at)));
         check(&|p| p.payload = [&p.payload[..], b"x"].concat().into());
         check(&|p| p.header = Bytes::new());
+        let renamed = Proposal { digest: String::new(), ..good };
+        assert!(matches!(read(Suite::P256Sha256, &renamed), Err(ProposalError::Encoding)));
     }
 
     #[test]
