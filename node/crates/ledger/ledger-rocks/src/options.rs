@@ -25,6 +25,10 @@ const MOSTLY_MISSED: [Column; 2] = [TRANSACTIONS.raw(), STATE.raw()];
 /// The log of their blocks is full, and flushed, long before ids fill their write buffer.
 const ID_BLOOM_RATIO: f64 = 0.0025;
 
+/// The number of tables at which those of the consensus log are merged. RocksDB's four are as large
+/// as the part that Raft keeps, so a merge would rewrite most entries just before their deletion.
+const LOG_TABLES_MERGED: i32 = 8;
+
 /// A cache of the uncompressed blocks of tables, with their indexes and filters. Clones share it.
 #[derive(Clone)]
 pub struct BlockCache(Cache);
@@ -134,6 +138,7 @@ impl RocksOptions {
         if column == CONSENSUS_LOG {
             // Its entries are deleted within seconds, and read only at a start.
             options.set_compression_type(DBCompressionType::None);
+            options.set_level_zero_file_num_compaction_trigger(LOG_TABLES_MERGED);
         }
         if column.large_values() {
             options.set_enable_blob_files(true);
