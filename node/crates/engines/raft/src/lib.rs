@@ -73,7 +73,7 @@
 //!
 //! **Compaction.** When the log in memory exceeds `snapshot_interval_size`, or the memory that the
 //! orderer has for it, the older half of the applied entries is dropped. A node that needs dropped
-//! entries gets a snapshot, which consists of index, term, consenter set and the height of the ledger
+//! entries gets a snapshot, which consists of index, term, consenter set and the newest block
 //! there. The node adopts them as the new base of its log and requests the blocks
 //! ([`Action::CatchUp`](weft_engine::Action::CatchUp)). It delivers nothing until it has them.
 //!

@@ -27,7 +27,8 @@ pub struct Base {
     pub voters: Voters,
     /// The number of blocks after that entry.
     pub height: u64,
-    /// The newest of them, as the log held it; empty if there is none.
+    /// The newest of them, as the log held it; empty if there is none. It stays whole, because a
+    /// Fabric orderer that lacks only this block commits it from the snapshot.
     block: Bytes,
 }
 
@@ -37,7 +38,8 @@ impl Base {
         Self::at_height(applied.index, 1, Voters::of(&applied.consenters), applied.height)
     }
 
-    /// A base whose block is not at hand. Of a snapshot's block only the number is ever read.
+    /// A base whose block is not at hand. Weft reads only the number of a snapshot's block, and
+    /// Fabric's orderers can join such a log only by a later block.
     pub(super) fn at_height(index: Index, term: u64, voters: Voters, height: u64) -> Self {
         let (hashes, envelopes) = (Hashes::default(), vec![Bytes::from_static(b"restored")]);
         let block = LoggedBlock { number: height.saturating_sub(1), hashes, envelopes }.encode();
