@@ -212,7 +212,8 @@ async fn chaincode(
     package_id: &str,
 ) -> ChaincodeState {
     let (name, organization) = split_organization(package);
-    let mut runs = state.contract_runs(package);
+    let program_runs = state.contract_runs(package).map(|_| state.running_replicas(package) > 0);
+    let mut runs = program_runs;
     let mut stopped_at = BTreeMap::new();
     for process in processes.iter().filter(|process| process.contract == package) {
         let reason = match process.state().await {
@@ -224,13 +225,13 @@ async fn chaincode(
         runs = Some(stopped_at.is_empty());
     }
     let mut shown = runs.map_or("external", word);
-    if state.contract_runs(package) != Some(false) {
+    if program_runs != Some(false) {
         for peer in reports.unanswered_peers(package_id) {
             stopped_at.insert(peer, "it does not answer".to_owned());
             shown = "unresponsive";
         }
     }
-    let running = runs.map(|_| match state.contract_runs(package) {
+    let running = runs.map(|_| match program_runs {
         Some(_) => state.running_replicas(package),
         None => {
             let counts = reports.connections(package_id);

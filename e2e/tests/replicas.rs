@@ -157,6 +157,36 @@ async fn a_command_is_scaled_up_and_down_under_load() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_contract_runs_while_any_of_its_processes_does() {
+    let network = LocalNetwork::start(&manifest(1, COMMAND, 2)).await.unwrap();
+    let shows = async |key: &str, expected: &str| {
+        let process = network.state().unwrap().processes[key];
+        network.signal(key, Signal::KILL).unwrap();
+        eventually("the end of the process", async || !process.is_running()).await;
+        let status = String::from_utf8(network.weft(&["status"]).unwrap().stdout).unwrap();
+        assert!(status.contains(expected), "{status}");
+    };
+    shows(PROGRAM, "running (1 of 2)").await;
+    shows(&format!("{PROGRAM}#2"), " stopped ").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_added_orderer_gets_the_address_that_the_plan_names() {
+    let orderers = |count: u32| {
+        let ordering = format!("consensus: Raft, replicas: {count}");
+        manifest(1, COMMAND, 1).replace("consensus: Solo, replicas: 1", &ordering)
+    };
+    let network = LocalNetwork::start(&orderers(1)).await.unwrap();
+    let file = network.dir().with_file_name("scaled.yaml");
+    fs::write(&file, in_suite(&orderers(2)).unwrap()).unwrap();
+    let output = network.weft(&["up", "--detach", "-f", file.to_str().unwrap()]).unwrap();
+    let port = network.state().unwrap().ports["orderer1/grpc"];
+    assert!(network.weft(&["down"]).unwrap().status.success());
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(printed.contains(&format!("add consenter localhost:{port}")), "{printed}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_contract_from_source_is_scaled_up_and_down_under_load() {
     if skips_gm("Node") {
         return;

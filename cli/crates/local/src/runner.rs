@@ -202,6 +202,7 @@ impl Runner {
         keep_private(layout)?;
         let mut state = load(layout, network)?;
         self.earlier = Earlier::of(layout, &state).filter(|one| one.read.manifest != *manifest);
+        state.keep_planned_ports(&self.state);
         state.network.clone_from(&network.name);
         // A new object may take the name of one that is gone, as in a cluster.
         state.committed.retain(|name, _| manifest.chaincodes.iter().any(|one| one.name == *name));

@@ -244,6 +244,16 @@ impl State {
         Ok(port)
     }
 
+    /// Gives new nodes the addresses that a plan has named, unless those are taken by now.
+    pub(super) fn keep_planned_ports(&mut self, planned: &State) {
+        for (purpose, port) in &planned.ports {
+            let is_free = !self.ports.values().any(|taken| taken == port);
+            if purpose.ends_with("/grpc") && is_free {
+                self.ports.entry(purpose.clone()).or_insert(*port);
+            }
+        }
+    }
+
     /// Whether the program behind the package of that name runs; `None` for one that is not started
     /// here.
     pub fn contract_runs(&self, package: &str) -> Option<bool> {
