@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { cpu, metric } from '../../lib/measure.mjs';
 import { bench, CHANNEL } from '../speed/network.mjs';
 import { CHAINCODE } from './sites.mjs';
-import { busiestByStage, readProcesses, readSerialThreads } from './threads.mjs';
 
 /** @typedef {{ seconds: number, minutes: number }} Durations */
 /** @typedef {import('../speed/network.mjs').BenchNetwork} Network */
@@ -50,9 +49,9 @@ const CONTRACT_WARM_UP_WAVES = 2;
 
 /**
  * `weft bench` waits for each commit, and counts any code but VALID as a failure.
- * @param {Writers & Record<string, number>} flags
+ * @param {Writers & Record<string, number | string>} flags
  */
-async function write(flags) {
+export async function write(flags) {
     const report = await bench({ chaincode: CHAINCODE, function: 'put', ...flags });
     assert.equal(report.failed, 0, `${report.failed} transactions failed: ${report.firstFailure}`);
     assert.ok(report.transactions > 0, `no value of ${flags['value-size']} bytes was committed`);
@@ -72,10 +71,10 @@ function countFor({ throughput }, inFlight, seconds) {
 
 /**
  * Returns the number of transactions for `seconds`.
- * @param {Writers} writers
+ * @param {Writers & { dir?: string }} writers
  * @param {number} seconds
  */
-async function warmUpWriters(writers, seconds) {
+export async function warmUpWriters(writers, seconds) {
     const transactions = CONTRACT_WARM_UP_WAVES * writers.clients;
     return countFor(await write({ ...writers, transactions }), writers.clients, seconds);
 }
@@ -94,27 +93,6 @@ export const writeRate =
             "client's CPU, ms": report.allCpuPerTransaction,
         };
     };
-
-/** @type {Load} */
-export async function writeCost(network, { seconds }) {
-    const count = await warmUpWriters(SMALL, seconds);
-    const threadsBefore = readSerialThreads(network.nodes, CHANNEL);
-    const processesBefore = readProcesses(network);
-    const cpuBefore = cpu(network.nodes);
-    const report = await write({ ...SMALL, transactions: count });
-    const nodesMs = cpu(network.nodes) - cpuBefore;
-    const processes = busiestByStage(processesBefore, readProcesses(network));
-    const stages = busiestByStage(threadsBefore, readSerialThreads(network.nodes, CHANNEL));
-    return {
-        'tx/s': report.throughput,
-        "nodes' CPU, ms": nodesMs / count,
-        "client's CPU, ms": report.allCpuPerTransaction,
-        'busiest thread, µs': Math.max(...stages.values()) / count,
-        ...Object.fromEntries(
-            [...stages, ...processes].map(([stage, spent]) => [`stage: ${stage}`, spent / count]),
-        ),
-    };
-}
 
 /**
  * @param {Network} network

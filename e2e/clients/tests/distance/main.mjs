@@ -81,6 +81,7 @@ async function measure(sites, group, kind) {
     try {
         await sites.running(group[0].layout, kind, async (network) => {
             for (const { name, load } of group) {
+                assert.ok(load, `${name} needs a second network`);
                 record(
                     name,
                     kind,
@@ -95,6 +96,27 @@ async function measure(sites, group, kind) {
     }
 }
 
+/**
+ * One round of both kinds, whose networks run at the same time.
+ * @param {Sites} sites
+ * @param {Sites} otherSites
+ * @param {Named} measurement
+ */
+async function measureBoth(sites, otherSites, { name, layout, turns, beside }) {
+    assert.ok(turns && beside, `${name} has no second network`);
+    try {
+        await otherSites.running(layout, beside, (other) =>
+            sites.running(layout, 'Weft', async (network) => {
+                const [others, own] = await turns([other, network], { seconds, minutes });
+                record(name, beside, others);
+                record(name, 'Weft', own);
+            }),
+        );
+    } catch (cause) {
+        record(name, 'Weft', new Error(`the networks did not run: ${cause}`));
+    }
+}
+
 scenario('networks of Fabric and of Weft over distance', async () => {
     checkArguments();
     const rows = Object.entries(ROWS).flatMap(([name, all]) => (CHOSEN.includes(name) ? all : []));
@@ -105,8 +127,13 @@ scenario('networks of Fabric and of Weft over distance', async () => {
     ]);
     const sites = await Sites.create();
     for (const group of groups) {
-        const [{ beside, once }] = group;
+        const [{ beside, once, turns }] = group;
+        const otherSites = turns && (await Sites.create('other'));
         for (let round = 0; round < (once ? 1 : rounds); round += 1) {
+            if (otherSites) {
+                await measureBoth(sites, otherSites, group[0]);
+                continue;
+            }
             if (beside) await measure(sites, group, beside);
             await measure(sites, group, 'Weft');
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The measurements, and the rows that hold them against their targets.
 
+import { writeCosts } from './cost.mjs';
 import {
     firstLeader,
     LARGE,
@@ -10,7 +11,6 @@ import {
     orderingRate,
     SMALL,
     variedWrites,
-    writeCost,
     writeRate,
 } from './loads.mjs';
 
@@ -19,7 +19,8 @@ import {
 /**
  * @typedef {object} Measurement
  * @property {Layout} layout
- * @property {import('./loads.mjs').Load} load
+ * @property {import('./loads.mjs').Load} [load] For one network at a time.
+ * @property {import('./cost.mjs').Turns} [turns] Instead, for a network of each kind at once.
  * @property {string} [beside] The kind of node that takes turns with Weft.
  * @property {boolean} [once] Whether it has one round, whatever the others have.
  */
@@ -59,7 +60,7 @@ for (const roundTripMs of ELECTION_ROUND_TRIPS_MS) {
     const layout = far(roundTripMs, { timing: 'manifest', hasPeers: false });
     MEASUREMENTS.set(`election-${roundTripMs}`, { layout, load: firstLeader });
 }
-MEASUREMENTS.set('cost', { layout: NEAR, load: writeCost, beside: 'before' });
+MEASUREMENTS.set('cost', { layout: NEAR, turns: writeCosts, beside: 'before' });
 for (const consensus of CONSENSUS_TYPES) {
     const line = { roundTripMs: 300, megabitsPerSecond: 50 };
     /** @type {Layout} */

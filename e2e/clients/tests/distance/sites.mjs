@@ -60,26 +60,30 @@ async function accepts(port) {
 /** The identities and ports from which each layout's network is formed. */
 export class Sites {
     /**
+     * @param {string | undefined} name
      * @param {Orderer[]} orderers
      * @param {import('../../lib/nodes.mjs').Peer[]} peers
      * @param {object} contract
      * @param {number[]} sparePorts One for each node.
      */
-    constructor(orderers, peers, contract, sparePorts) {
+    constructor(name, orderers, peers, contract, sparePorts) {
+        this.name = name;
         this.orderers = orderers;
         this.peers = peers;
         this.contract = contract;
         this.sparePorts = sparePorts;
     }
 
-    static async create() {
-        const peers = await createMembers();
+    /** @param {string} [name] For sites whose network runs beside another. */
+    static async create(name) {
+        const peers = await createMembers(name);
         const orderers = [];
         for (let id = 1; id <= ORDERER_COUNTS.BFT; id += 1) {
-            orderers.push(await Orderer.create(`bench${id}.ordering`, CHANNEL));
+            orderers.push(await Orderer.create(`${name ?? CHANNEL}${id}.ordering`, CHANNEL));
         }
-        const contract = await servicePackage('node');
+        const contract = await servicePackage(name ?? 'node');
         return new Sites(
+            name,
             orderers,
             peers,
             contract,
@@ -125,6 +129,7 @@ export class Sites {
             address: hasPeers ? orderer.address : orderer.directAddress,
         }));
         return new BenchNetwork({
+            name: this.name,
             orderers,
             peers: hasPeers ? this.peers : [],
             genesis: await genesis(CHANNEL, endpoints, ordering, anchors(this.peers)),

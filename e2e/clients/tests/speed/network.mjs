@@ -26,7 +26,7 @@ import { bin, here, weft } from '../../lib/weft.mjs';
 
 export const CHANNEL = 'bench';
 const ORGS = ['org1', 'org2'];
-const CLIENTS = path.join(work, 'clients');
+const FIRST_NETWORK = 'bench';
 const BENCH_LIMIT_MS = 3_600_000;
 
 /** The contract of each chaincode, and its policy over the two organizations. */
@@ -63,28 +63,34 @@ export function startNode(node, kind, fabricSettings = {}) {
     }
 }
 
+/** The directory through which clients reach the network of this name. */
+export const clientsOf = (name = FIRST_NETWORK) => path.join(work, `clients-${name}`);
+
 /** The report of `weft bench`, or of its `subcommand`, with these flags. */
 export async function bench(flags, ...subcommand) {
-    const given = Object.entries({ 'warm-up': 0, ...flags }).map(
+    const given = Object.entries({ 'warm-up': 0, dir: clientsOf(), ...flags }).map(
         ([name, value]) => `--${name}=${value}`,
     );
-    const command = ['bench', ...subcommand, '--dir', CLIENTS, '-o', 'json', ...given];
+    const command = ['bench', ...subcommand, '-o', 'json', ...given];
     return JSON.parse(await weft(command, { limit: BENCH_LIMIT_MS }));
 }
 
-/** Creates the CAs and the clients' identities, and returns a peer of each organization. */
-export async function createMembers() {
+/**
+ * Creates the CAs and the clients' identities, and returns a peer of each organization. Networks
+ * with different names can run at the same time.
+ */
+export async function createMembers(name = FIRST_NETWORK) {
     await up(manifest('Solo'));
     const connection = JSON.parse(fs.readFileSync(path.join(dir, 'connection.json')));
     await down();
     const peers = [];
     for (const org of ORGS) {
-        const peer = await Peer.create(`bench.${org}`, CHANNEL, org);
+        const peer = await Peer.create(`${name}.${org}`, CHANNEL, org);
         connection.orgs.find((one) => one.mspId === mspId(org)).peer = peer.directAddress;
         peers.push(peer);
     }
-    fs.cpSync(dir, CLIENTS, { recursive: true });
-    fs.writeFileSync(path.join(CLIENTS, 'connection.json'), JSON.stringify(connection));
+    fs.cpSync(dir, clientsOf(name), { recursive: true });
+    fs.writeFileSync(path.join(clientsOf(name), 'connection.json'), JSON.stringify(connection));
     return peers;
 }
 
@@ -116,7 +122,8 @@ export class BenchNetwork {
      * `packages` has the contracts of the `chaincodes`. Without `elects`, the first orderer leads
      * from the start, as with BFT.
      */
-    constructor({ orderers, peers, genesis, packages, chaincodes, elects = true }) {
+    constructor({ orderers, peers, genesis, packages, chaincodes, elects = true, name }) {
+        this.clients = clientsOf(name);
         this.orderers = orderers;
         this.peers = peers;
         this.genesis = genesis;
@@ -215,7 +222,7 @@ export class BenchNetwork {
         const trial = { chaincode, workload: 'counters', clients: 2, transactions: 4 };
         await until(
             'the peers know each other',
-            async () => (await bench(trial)).failed === 0,
+            async () => (await bench({ ...trial, dir: this.clients })).failed === 0,
             PATIENCE,
         );
     }
