@@ -14,51 +14,60 @@ import { busiestByStage, readProcesses, readSerialThreads } from './threads.mjs'
 /** Of each network. Even, so that each is the first as often as the other. */
 const TURNS = 6;
 
-/** @param {Network} network */
-function readCpu(network) {
-    return {
-        threads: readSerialThreads(network.nodes, CHANNEL),
-        processes: readProcesses(network),
-        nodesMs: cpu(network.nodes),
-    };
-}
+/** One network's CPU time from now on. */
+class Account {
+    /** @type {Map<string, number>} Microseconds by serial stage. */
+    #stages = new Map();
+    #transactions = 0;
 
-/**
- * @param {ReturnType<typeof readCpu>} before
- * @param {ReturnType<typeof readCpu>} after
- * @param {number} transactions
- */
-function costOf(before, after, transactions) {
-    const stages = busiestByStage(before.threads, after.threads);
-    const processes = busiestByStage(before.processes, after.processes);
-    const parts = [...stages, ...processes].map(([stage, spent]) => [
-        `stage: ${stage}`,
-        spent / transactions,
-    ]);
-    return {
-        "nodes' CPU, ms": (after.nodesMs - before.nodesMs) / transactions,
-        'busiest thread, µs': Math.max(...stages.values()) / transactions,
-        ...Object.fromEntries(parts),
-    };
-}
-
-/**
- * The readings enclose all turns, so a network also pays for the work that it puts off.
- * @type {Turns}
- */
-export async function writeCosts(networks, { seconds }) {
-    const writers = networks.map((network) => ({ ...SMALL, dir: network.clients }));
-    let transactions = 0;
-    for (const one of writers) {
-        transactions = Math.max(transactions, await warmUpWriters(one, seconds / TURNS));
+    /** @param {Network} network */
+    constructor(network) {
+        this.network = network;
+        this.processesBefore = readProcesses(network);
+        this.nodesMsBefore = cpu(network.nodes);
     }
-    const before = networks.map(readCpu);
+
+    /**
+     * Threads are read in each turn, because idle ones exit.
+     * @param {number} transactions
+     */
+    async takeTurn(transactions) {
+        const before = readSerialThreads(this.network.nodes, CHANNEL);
+        await write({ ...SMALL, dir: this.network.clients, transactions });
+        const after = readSerialThreads(this.network.nodes, CHANNEL);
+        for (const [stage, spent] of busiestByStage(before, after)) {
+            this.#stages.set(stage, (this.#stages.get(stage) ?? 0) + spent);
+        }
+        this.#transactions += transactions;
+    }
+
+    /** Processes are read around all turns, so they also pay for the work that they put off. */
+    figures() {
+        const processes = busiestByStage(this.processesBefore, readProcesses(this.network));
+        const parts = [...this.#stages, ...processes].map(([stage, spent]) => [
+            `stage: ${stage}`,
+            spent / this.#transactions,
+        ]);
+        return {
+            "nodes' CPU, ms": (cpu(this.network.nodes) - this.nodesMsBefore) / this.#transactions,
+            'busiest thread, µs': Math.max(...this.#stages.values()) / this.#transactions,
+            ...Object.fromEntries(parts),
+        };
+    }
+}
+
+/** @type {Turns} */
+export async function writeCosts(networks, { seconds }) {
+    let transactions = 0;
+    for (const { clients } of networks) {
+        const count = await warmUpWriters({ ...SMALL, dir: clients }, seconds / TURNS);
+        transactions = Math.max(transactions, count);
+    }
+    const accounts = networks.map((network) => new Account(network));
     for (let turn = 0; turn < TURNS; turn += 1) {
-        for (const one of turn % 2 === 0 ? writers : writers.toReversed()) {
-            await write({ ...one, transactions });
+        for (const account of turn % 2 === 0 ? accounts : accounts.toReversed()) {
+            await account.takeTurn(transactions);
         }
     }
-    return networks.map((network, index) =>
-        costOf(before[index], readCpu(network), TURNS * transactions),
-    );
+    return accounts.map((account) => account.figures());
 }

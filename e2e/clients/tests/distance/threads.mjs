@@ -75,13 +75,14 @@ export function readProcesses({ nodes, contracts }) {
  */
 export function busiestByStage(before, after) {
     assert.ok(after.size > 0, 'the nodes have no thread that is named after the channel');
-    for (const [id, { stage }] of before) {
-        assert.ok(after.has(id), `the thread of the ${stage} exited, and took its CPU time along`);
-    }
     const stages = new Map();
     for (const [id, { stage, microseconds }] of after) {
         const spent = microseconds - (before.get(id)?.microseconds ?? 0);
         stages.set(stage, Math.max(stages.get(stage) ?? 0, spent));
+    }
+    // An idle thread exits, and the next work starts another.
+    for (const { stage } of before.values()) {
+        assert.ok(stages.has(stage), `the ${stage} exited, and took its CPU time along`);
     }
     return stages;
 }
