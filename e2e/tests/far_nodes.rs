@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::future::join_all;
 use tonic::Code;
 use weft_client::Call;
 use weft_e2e::LocalNetwork;
@@ -100,6 +101,27 @@ async fn far_peers_go_through_the_leader() {
         })
         .await;
     }
+}
+
+/// Calls that wait for a hot key make a gateway report to near orderers too.
+#[tokio::test(flavor = "multi_thread")]
+async fn busy_gateways_submit_to_a_near_leader() {
+    let network = LocalNetwork::start(BASIC).await.unwrap();
+    let gateways = [0, 1].map(|org| network.gateway(org).unwrap());
+    eventually("transactions at the leader alone", || async {
+        let before = served(&network).await;
+        let add = |call: usize| {
+            let org = call % 2;
+            gateways[org].submit(Call::new("asset", "Add", [format!("hot{org}"), "1".to_owned()]))
+        };
+        let has_committed = join_all((0..16).map(add)).await.iter().all(Result::is_ok);
+        let after = served(&network).await;
+        let leader = leader(&network).await;
+        let mut grown = orderers(&network).into_iter().zip(before.iter().zip(after));
+        has_committed
+            && grown.all(|(name, (before, after))| (name == leader) == (after[0] > before[0]))
+    })
+    .await;
 }
 
 /// Three of the envelopes fill a block of the preferred size.

@@ -2,7 +2,7 @@
 //! to the orderers, and finds those with the shortest way to the leader.
 //!
 //! A transaction takes two round trips through the leader, and three through a far follower. A follower
-//! beside this peer is as good as the leader. With near orderers and little load, no report is sent.
+//! beside this peer is as quick as the leader. With near orderers and little load, no report is sent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use weft_rpc::RoundTrips;
 use weft_rpc::connect::Endpoint;
 use weft_rpc::probe::{Prober, Target};
 
-use super::distance;
+use super::distance::{self, Way};
 use super::inner::Inner;
 use super::orderers::{Orderer, Orderers};
 
@@ -159,24 +159,29 @@ impl Inner {
         // A channel's store must close when the channel stops.
         drop(channel);
         let ways = join_all(orderers.list.iter().map(|one| self.way_through(one, &load))).await;
-        let shortest = if is_bft { Vec::new() } else { distance::shortest(&ways) };
-        orderers.prefer_among(&shortest);
-        source.set_quickest(&id, orderers.addresses(&shortest));
+        let ways = if is_bft { Vec::new() } else { ways };
+        orderers.prefer_among(&distance::best_for_transactions(&ways));
+        source.set_quickest(&id, orderers.addresses(&distance::shortest_ways(&ways)));
     }
 
-    /// The round trip to the leader through an orderer, if that is known.
-    async fn way_through(&self, orderer: &Orderer, load: &Load) -> Option<Duration> {
+    /// The way to the leader through an orderer, if that is known.
+    async fn way_through(&self, orderer: &Orderer, load: &Load) -> Option<Way> {
         let distance = self.round_trips().to(&orderer.endpoint.address);
         let lacked_service = *orderer.lacked_routing.lock();
         if lacked_service.is_some_and(|at| at.elapsed() < UPGRADE_INTERVAL) {
-            return Some(distance? + self.round_trips().longest());
+            let round_trip = distance? + self.round_trips().longest();
+            return Some(Way { round_trip, is_direct: false });
         }
         let transport = self.deps.pool.get(&self.endpoint(&orderer.endpoint)).ok()?;
         let mut client = RoutingClient::new(transport);
         match timeout(REPORT_TIMEOUT, client.report(load.clone())).await.ok()? {
             Ok(answer) => {
                 let route = Some(answer.into_inner()).filter(|route| route.is_known)?;
-                Some(distance?.saturating_add(Duration::from_micros(route.leader_micros)))
+                let onward = Duration::from_micros(route.leader_micros);
+                Some(Way {
+                    round_trip: distance?.saturating_add(onward),
+                    is_direct: onward.is_zero(),
+                })
             }
             Err(status) => {
                 if status.code() == Code::Unimplemented {
