@@ -252,7 +252,7 @@ fn routes(
     Routes::new(broadcast)
         .add_service(keyed)
         .add_service(signed)
-        .add_service(RoutingServer::new(RoutingService(registrar.clone())))
+        .add_service(RoutingServer::new(RoutingService::new(registrar.clone())))
         .add_service(EchoService::server())
 }
 

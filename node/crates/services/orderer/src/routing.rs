@@ -1,35 +1,82 @@
 //! Distance and load: this orderer measures its round trips to the other consenters, tells gateways how
 //! far it is from a channel's leader, and takes their wishes for the pace of blocks.
 
+use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
+use weft_crypto::Digest;
 use weft_ordering::consenters::Node;
 use weft_protos::link::routing_server::Routing;
 use weft_protos::link::{Load, Route};
 use weft_rpc::listen::PeerInfo;
 use weft_rpc::probe::{Prober, Target};
 
+use crate::chain::Channel;
 use crate::links;
 use crate::registrar::Registrar;
 
 /// The time after which a new consenter is measured.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// A busy gateway reports five times a second, and each check of its certificate verifies signatures.
+const MEMBERSHIP_LIFETIME: Duration = Duration::from_secs(5);
+
+/// The clients that were found to be members of a channel, each by its TLS certificate's hash.
+struct RecentMembers {
+    since: Instant,
+    found: HashSet<(String, Digest)>,
+}
+
+impl RecentMembers {
+    fn new() -> Self {
+        Self { since: Instant::now(), found: HashSet::new() }
+    }
+
+    fn contains(&mut self, member: &(String, Digest)) -> bool {
+        if self.since.elapsed() >= MEMBERSHIP_LIFETIME {
+            *self = Self::new();
+        }
+        self.found.contains(member)
+    }
+}
+
 /// Serves `weft.link.Routing`.
-pub(crate) struct RoutingService(pub Arc<Registrar>);
+pub(crate) struct RoutingService {
+    registrar: Arc<Registrar>,
+    members: Mutex<RecentMembers>,
+}
+
+impl RoutingService {
+    pub(crate) fn new(registrar: Arc<Registrar>) -> Self {
+        Self { registrar, members: Mutex::new(RecentMembers::new()) }
+    }
+
+    /// The channel of this name, if the client is one of its members.
+    fn channel_of(&self, name: &str, client: &PeerInfo) -> Option<Arc<Channel>> {
+        let channel = self.registrar.find(name)?;
+        // A certificate that the server did not accept has a hash too.
+        client.certificates.leaf()?;
+        let member = (name.to_owned(), client.certificates.leaf_sha256()?);
+        if !self.members.lock().contains(&member) {
+            channel.is_member(client).then_some(())?;
+            self.members.lock().found.insert(member);
+        }
+        Some(channel)
+    }
+}
 
 #[tonic::async_trait]
 impl Routing for RoutingService {
     async fn report(&self, request: Request<Load>) -> Result<Response<Route>, Status> {
         let load = request.get_ref();
-        let client = PeerInfo::of(&request);
         // One answer for both, so that nobody learns the names of others' channels.
-        let channel = (self.0.find(&load.channel))
-            .filter(|channel| client.is_some_and(|client| channel.is_member(client)))
+        let channel = PeerInfo::of(&request)
+            .and_then(|client| self.channel_of(&load.channel, client))
             .ok_or_else(|| Status::permission_denied("no such channel has the caller's TLS CA"))?;
         if load.has_pause {
             channel.report(load.pause_ms.into());
@@ -59,5 +106,21 @@ fn target(node: Node) -> Target<'static> {
         address: node.endpoint.to_string(),
         version: pinned.finish(),
         endpoint: Box::new(move || Some(links::endpoint(&node))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_membership_holds_for_one_channel_and_is_checked_again() {
+        let member = |channel: &str| (channel.to_owned(), Digest::from([1; Digest::LEN]));
+        let mut members = RecentMembers::new();
+        members.found.insert(member("supply"));
+        assert!(members.contains(&member("supply")));
+        assert!(!members.contains(&member("another")));
+        sleep(MEMBERSHIP_LIFETIME).await;
+        assert!(!members.contains(&member("supply")));
     }
 }
