@@ -8,11 +8,14 @@ use prometheus::{PullingGauge, Registry};
 use weft_base::memory::PROCESS;
 use weft_settings::Limits;
 
-/// Kubernetes can resize a running pod, and a process can be moved to another cgroup.
-const LIMIT_INTERVAL: Duration = Duration::from_secs(1);
-/// Measurements of the use within that interval, while a burst could reach the limit in it.
+/// The longest time between two measurements of the use.
+const USE_INTERVAL: Duration = Duration::from_secs(1);
+/// The limit is read again after this many intervals: Kubernetes can resize a running pod, and a
+/// process can be moved to another cgroup.
+const LIMIT_INTERVALS: u32 = 5;
+/// Measurements of the use within an interval, while a burst could reach the limit in it.
 const MEASUREMENTS: u32 = 20;
-/// The most that a burst adds in that interval.
+/// The most that a burst adds in an interval.
 const BURST_BYTES: usize = 2 << 30;
 
 /// Reports the limit now, and follows limit and use on a thread.
@@ -24,16 +27,22 @@ pub fn watch(limits: &Limits, registry: &Registry) -> anyhow::Result<()> {
     registry.register(Box::new(PullingGauge::new("weft_memory_limit_bytes", help, read)?))?;
     std::thread::Builder::new().name("memory".to_owned()).spawn(move || {
         loop {
-            let is_near = measure().saturating_add(BURST_BYTES) > PROCESS.limit();
-            let measurements = if is_near { MEASUREMENTS } else { 1 };
-            for _ in 0..measurements {
-                std::thread::sleep(LIMIT_INTERVAL / measurements);
-                measure();
-            }
+            (0..LIMIT_INTERVALS).for_each(|_| follow_use());
             PROCESS.set_limit(limit(chosen));
         }
     })?;
     Ok(())
+}
+
+/// Measures the use for one interval.
+fn follow_use() {
+    let is_near = measure().saturating_add(BURST_BYTES) > PROCESS.limit();
+    let measurements = if is_near { MEASUREMENTS } else { 1 };
+    for _ in 1..measurements {
+        std::thread::sleep(USE_INTERVAL / measurements);
+        measure();
+    }
+    std::thread::sleep(USE_INTERVAL / measurements);
 }
 
 /// The node's limit in bytes: the chosen one, or with 0 the system's.
