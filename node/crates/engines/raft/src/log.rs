@@ -38,8 +38,8 @@ impl Base {
         Self::at_height(applied.index, 1, Voters::of(&applied.consenters), applied.height)
     }
 
-    /// A base whose block is not at hand. Weft reads only the number of a snapshot's block, and
-    /// Fabric's orderers can join such a log only by a later block.
+    /// A base whose block is not at hand. Weft reads only the number of a snapshot's block. A Fabric
+    /// orderer that lacks only this block would try to commit the placeholder.
     pub(super) fn at_height(index: Index, term: u64, voters: Voters, height: u64) -> Self {
         let (hashes, envelopes) = (Hashes::default(), vec![Bytes::from_static(b"restored")]);
         let block = LoggedBlock { number: height.saturating_sub(1), hashes, envelopes }.encode();

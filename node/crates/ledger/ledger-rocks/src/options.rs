@@ -25,7 +25,7 @@ const MOSTLY_MISSED: [Column; 2] = [TRANSACTIONS.raw(), STATE.raw()];
 /// The log of their blocks is full, and flushed, long before ids fill their write buffer.
 const ID_BLOOM_RATIO: f64 = 0.0025;
 
-/// The number of tables at which those of the consensus log are merged. RocksDB's four are as large
+/// The consensus log's tables are merged when there are this many. RocksDB's four are as large
 /// as the part that Raft keeps, so a merge would rewrite most entries just before their deletion.
 const LOG_TABLES_MERGED: i32 = 8;
 

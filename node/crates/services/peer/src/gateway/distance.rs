@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// A smaller gain is noise. So near peers keep spreading over all orderers.
+/// A smaller gain is noise. So near peers keep taking blocks from all orderers.
 const MIN_GAIN: Duration = Duration::from_millis(15);
 /// The same as a part of the distance.
 const GAIN_DIVISOR: u32 = 4;
