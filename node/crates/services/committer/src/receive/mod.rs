@@ -22,7 +22,7 @@
 //! - it cannot be reached, ends the stream or answers with a status;
 //! - it sends a block that fails verification; it is then avoided for a while;
 //! - it is no longer in the configuration;
-//! - others are clearly nearer, or nearer to the leader (`steering`);
+//! - others are clearly nearer, or nearer to the leader (`steering`), and one of them serves (`successor`);
 //! - it sends nothing for the stall timeout while another endpoint shows a newer block with valid
 //!   signatures (`witness`).
 //!
@@ -37,6 +37,7 @@ mod routed;
 mod shared;
 mod source;
 mod steering;
+mod successor;
 mod witness;
 
 pub use orderers::Orderers;

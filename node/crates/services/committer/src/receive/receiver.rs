@@ -22,6 +22,7 @@ use super::endpoints::{Endpoints, Next, Severity};
 use super::forks::ForkWatch;
 use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
 use super::steering::Steering;
+use super::successor::{Candidates, Successor};
 use super::witness::Witness;
 use crate::channel::Channel;
 use crate::commit::Received;
@@ -53,7 +54,7 @@ pub(crate) struct BlockReceiver {
     witness: Witness,
     steering: Steering,
     /// The endpoint to use next, because it is better than the last one.
-    better: Option<ServerEndpoint>,
+    successor: Option<Successor>,
     /// The address of the last stream that was opened, for the [`ForkWatch`].
     opened: watch::Sender<String>,
     /// Endpoints left in a row because they were silent.
@@ -136,7 +137,7 @@ impl BlockReceiver {
             follows_peer: false,
             witness: Witness::default(),
             steering: Steering::new(Instant::now()),
-            better: None,
+            successor: None,
             opened: watch::Sender::new(String::new()),
             stalls: 0,
             progress,
@@ -167,7 +168,8 @@ impl BlockReceiver {
     async fn work(&mut self) {
         loop {
             self.update_endpoints();
-            let better = self.better.take().filter(|better| self.endpoints.contains(better));
+            self.successor.take_if(|successor| !self.endpoints.contains(&successor.endpoint));
+            let better = self.successor.as_ref().map(|successor| successor.endpoint.clone());
             match better.map_or_else(|| self.endpoints.next(Instant::now()), Next::Ask) {
                 Next::Ask(endpoint) => match self.follow(&endpoint).await {
                     Leave::Closed => return,
@@ -241,8 +243,14 @@ impl BlockReceiver {
 
     /// Receives blocks from one endpoint until it fails.
     async fn follow(&mut self, endpoint: &ServerEndpoint) -> Leave {
-        let start = Position::Block(self.progress.next());
-        let opened = self.source.open(self.channel.id(), endpoint, Seek::from(start)).await;
+        let next = self.progress.next();
+        let opened = match self.successor.take() {
+            Some(successor) => Ok(successor.stream_from(next)),
+            None => {
+                let seek = Seek::from(Position::Block(next));
+                self.source.open(self.channel.id(), endpoint, seek).await
+            }
+        };
         let mut stream = match opened {
             Ok(stream) => stream,
             Err(error) => return Leave::Source(error),
@@ -254,18 +262,28 @@ impl BlockReceiver {
             { field::CHANNEL } = %self.channel.id(), { field::ORDERER } = endpoint.address,
             { field::BLOCK } = self.progress.next(), "taking blocks from {}", self.kind()
         );
+        let mut candidates = Candidates::default();
         loop {
-            let block = match self.receive(&mut stream, endpoint).await {
+            let received = tokio::select! {
+                biased;
+                successor = candidates.serving() => {
+                    self.successor = Some(successor);
+                    return Leave::Rerouted;
+                }
+                received = self.receive(&mut stream, endpoint) => received,
+            };
+            let block = match received {
                 Ok(block) => block,
                 Err(leave) => return leave,
             };
+            let number = self.progress.next();
             let bytes = block.encoded_len();
             if let Err(leave) = self.take(block, endpoint).await {
                 return leave;
             }
-            self.better = self.better_than(endpoint, bytes);
-            if self.better.is_some() {
-                return Leave::Rerouted;
+            if let Some(better) = self.better_than(endpoint, bytes) {
+                let source = Arc::clone(&self.source);
+                candidates.open(source, self.channel.id().clone(), better, number);
             }
         }
     }

@@ -1,13 +1,16 @@
 //! Any source of blocks: the receiver chooses among its endpoints and trusts none of them.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream;
 use tokio::sync::watch;
 use weft_channels::memory::MemoryStores;
-use weft_committer::receive::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
+use weft_committer::receive::{
+    Best, BlockSource, BlockStream, Followed, ServerEndpoint, SourceError,
+};
 use weft_committer::{Channel, Channels};
 use weft_config::genesis::OrgProfile;
 use weft_config::{Bundle, Endpoint, edit};
@@ -56,8 +59,41 @@ impl BlockSource for MemorySource {
     }
 }
 
+/// While the second endpoint is cut off, it counts as the quickest, and an attempt to open it hangs.
+struct SecondIsQuickest {
+    memory: MemorySource,
+    is_cut_off: watch::Sender<bool>,
+    /// The attempts to take blocks from it.
+    attempts: watch::Sender<usize>,
+}
+
+#[async_trait]
+impl BlockSource for SecondIsQuickest {
+    fn endpoints(&self, config: &Bundle) -> Vec<ServerEndpoint> {
+        self.memory.endpoints(config)
+    }
+
+    fn best(&self, _: &ChannelId) -> Best {
+        let quickest = self.is_cut_off.borrow().then(|| "1".to_owned());
+        Best { quickest: Vec::from_iter(quickest), nearest: Vec::new() }
+    }
+
+    async fn open(
+        &self,
+        channel: &ChannelId,
+        endpoint: &ServerEndpoint,
+        seek: Seek,
+    ) -> Result<BlockStream, SourceError> {
+        if endpoint.address == "1" && seek == Seek::from(seek.start) {
+            self.attempts.send_modify(|count| *count += 1);
+            self.is_cut_off.subscribe().wait_for(|is_cut_off| !is_cut_off).await.unwrap();
+        }
+        self.memory.open(channel, endpoint, seek).await
+    }
+}
+
 /// Joins a channel whose blocks come from `source`.
-async fn join(world: &World, source: &Arc<MemorySource>) -> (Arc<Channels>, Arc<Channel>) {
+async fn join(world: &World, source: &Arc<impl BlockSource>) -> (Arc<Channels>, Arc<Channel>) {
     let store = Arc::clone(&world.store);
     define(&store);
     let stores = Arc::new(MemoryStores::new(move || Arc::clone(&store)));
@@ -136,5 +172,40 @@ async fn the_blocks_of_a_followed_peer_are_verified_and_validated_again() {
 
     source.1.send_replace(None);
     reaches(&channel, 3).await;
+    channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blocks_keep_coming_until_a_better_endpoint_serves() {
+    let mut world = World::new(1).await;
+    world.order_many(6);
+    let blocks = [world.chain[..2].to_vec(), Vec::new()];
+    let source = Arc::new(SecondIsQuickest {
+        memory: MemorySource(blocks.map(watch::Sender::new), Default::default()),
+        is_cut_off: watch::Sender::new(false),
+        attempts: watch::Sender::new(0),
+    });
+    let [present, better] = &source.memory.0;
+    let (channels, channel) = join(&world, &source).await;
+    reaches(&channel, 2).await;
+
+    let mut attempts = source.attempts.subscribe();
+    source.is_cut_off.send_replace(true);
+    // The load is judged after a second.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    present.send_replace(world.chain[..3].to_vec());
+    tokio::time::timeout(SOON, attempts.changed()).await.unwrap().unwrap();
+    present.send_replace(world.chain[..5].to_vec());
+    reaches(&channel, 5).await;
+
+    better.send_replace(world.chain[..5].to_vec());
+    source.is_cut_off.send_replace(false);
+    let mut status = channel.source_watch();
+    let has_moved = status.wait_for(|status| status.endpoint.as_deref() == Some("1"));
+    assert!(tokio::time::timeout(SOON, has_moved).await.is_ok());
+    better.send_replace(world.chain.clone());
+    reaches(&channel, 7).await;
+    // A block that it had already would have been refused, and the endpoint opened again.
+    assert!(!attempts.has_changed().unwrap());
     channels.shutdown().await;
 }
