@@ -238,7 +238,7 @@ impl Connector {
         let dialer = self.dialer(endpoint, Alpn::H2)?;
         let began = Instant::now();
         let io = dialer.dial().await?;
-        let dial_time = began.elapsed();
+        let dial_time = self.round_trips().usual_dial_time(&endpoint.address, began.elapsed());
         let mut window = Window::new(&window::BUDGET, STREAM_WINDOW);
         window.grow_to(&None, bytes_in(dial_time, WINDOW_BYTES_PER_DIAL_MS));
         let transport = self

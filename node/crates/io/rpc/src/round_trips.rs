@@ -8,8 +8,9 @@ use parking_lot::RwLock;
 
 /// A node can answer late on purpose, so timers follow no longer round trip.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(1);
-/// A request may have to connect first, which takes three round trips, and may lose a packet.
-const ROUND_TRIPS_PER_REQUEST: u32 = 5;
+const ROUND_TRIPS_PER_DIAL: u32 = 3;
+/// A request may have to connect first, and may lose a packet.
+const ROUND_TRIPS_PER_REQUEST: u32 = ROUND_TRIPS_PER_DIAL + 2;
 /// The smallest window of a receiver.
 const BYTES_PER_ROUND_TRIP: usize = 256 << 10;
 const MAX_ALLOWANCE: Duration = Duration::from_secs(30);
@@ -52,6 +53,12 @@ impl RoundTrips {
         self.to(address).unwrap_or_default().saturating_mul(round_trips).min(MAX_ALLOWANCE)
     }
 
+    /// The part of a dial's time that the distance explains. The rest was an outage or a queue, and
+    /// must not lengthen the timers of the connection for as long as it lasts.
+    pub(crate) fn usual_dial_time(&self, address: &str, took: Duration) -> Duration {
+        self.to(address).map_or(took, |round_trip| took.min(round_trip * ROUND_TRIPS_PER_DIAL))
+    }
+
     /// Adds a measurement, and returns the round trip that counts now.
     pub fn record(&self, address: &str, latest: Duration) -> Duration {
         let mut all = self.0.write();
@@ -75,6 +82,16 @@ mod tests {
         let round_trips = RoundTrips::default();
         let after = |ms| round_trips.record("a:1", Duration::from_millis(ms)).as_millis();
         assert_eq!([80, 400, 81, 300, 310, 20].map(after), [80, 80, 81, 81, 300, 20]);
+    }
+
+    #[test]
+    fn a_dial_that_waited_for_an_outage_is_no_distance() {
+        let round_trips = RoundTrips::default();
+        round_trips.record("a:1", Duration::from_millis(80));
+        let usual = |address, ms| {
+            round_trips.usual_dial_time(address, Duration::from_millis(ms)).as_millis()
+        };
+        assert_eq!([usual("a:1", 170), usual("a:1", 2500), usual("b:1", 900)], [170, 240, 900]);
     }
 
     #[test]
