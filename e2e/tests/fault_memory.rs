@@ -305,6 +305,13 @@ async fn peaks<T>(
     }
 }
 
+/// The readers at each node, and the writers. Unoptimized nodes get a quarter: on two slow cores
+/// they pass under 2 MB a second to a contract, and every call would wait beyond its timeout.
+fn load_size() -> (usize, usize) {
+    let is_unoptimized = cfg!(debug_assertions) && std::env::var_os("PROGRAM_DIR").is_none();
+    if is_unoptimized { (250, 64) } else { (1000, 256) }
+}
+
 async fn no_node_is_killed(ordering: &str) {
     const CHANNELS: usize = 10;
     const PHASE: Duration = Duration::from_secs(20);
@@ -324,8 +331,9 @@ async fn no_node_is_killed(ordering: &str) {
     let modest = network.gateway_of(1, &channel_id(0)).unwrap();
     let call = || Call::new("asset", "Put", ["modest", "v"]);
     eventually("a commit", async || modest.submit(call()).await.is_ok()).await;
-    for (reader_count, writer_count, channels) in [(1000, 0, 1), (0, 256, 1), (1000, 256, CHANNELS)]
-    {
+    let (all_readers, all_writers) = load_size();
+    let phases = [(all_readers, 0, 1), (0, all_writers, 1), (all_readers, all_writers, CHANNELS)];
+    for (reader_count, writer_count, channels) in phases {
         let starts = &starts[..channels];
         let load = async {
             let at_orderer = paused_readers(&network, "orderer0", reader_count, starts).await;
