@@ -1,6 +1,6 @@
 //! Consenters that are far apart, with a manifest's default times. The time is virtual.
 
-use weft_engine::{Entry, Event};
+use weft_engine::{Entry, Event, Role};
 use weft_sim::{Distance, World, WorldOptions};
 
 use crate::common::{followers, leader, load, settle, try_propose};
@@ -91,6 +91,35 @@ fn raft_sends_no_copy_of_blocks_that_still_travel() {
         }
     };
     assert_eq!(order_large(&mut raft(3, 1, 300), overflow), 2 * BLOCKS);
+}
+
+#[test]
+fn raft_keeps_a_leader_whose_small_block_waits_behind_a_large_one() {
+    for bytes in [BLOCK_BYTES, 900_000] {
+        let mut world = raft(3, 1, 300);
+        world.run(1_000).unwrap();
+        for bytes in [bytes, 15_000] {
+            try_propose(&mut world, &Entry::normal(vec!["x".repeat(bytes).into()])).unwrap();
+            world.run(10).unwrap();
+        }
+        world.run_until(20_000, "both blocks", |world| world.height() == 3).unwrap();
+        settle(&mut world);
+        assert_eq!(world.terms_led(), 1, "behind {bytes} bytes");
+    }
+}
+
+#[test]
+fn a_raft_leader_does_not_take_its_own_pause_for_silence() {
+    for begin_ms in (3_000..6_000).step_by(50) {
+        let mut world = raft(3, 1, 300);
+        let first = leader(&world);
+        world.run(begin_ms).unwrap();
+        world.pause(first);
+        world.run(800).unwrap();
+        world.resume(first);
+        world.run(10).unwrap();
+        assert_eq!(world.status(first).unwrap().role, Role::Leader, "paused at {begin_ms} ms");
+    }
 }
 
 #[test]

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use raft::{ProgressState, SnapshotStatus, StateRole};
 
-use super::elections::Lateness;
+use super::elections::{Backlog, Lateness};
 use super::engine::RaftEngine;
 use super::store::Quarantine;
-use weft_engine::engine::Event;
-use weft_engine::link::transfer_ms;
+use weft_engine::engine::{Engine as _, Event};
 use weft_engine::units::{Millis, NodeId};
 
 impl RaftEngine {
@@ -18,11 +17,26 @@ impl RaftEngine {
 
     /// Lets the time pass up to an event.
     pub(super) fn advance_time(&mut self, now: Millis, event: &Event) {
+        let limit = match self.raw.raft.state {
+            StateRole::Leader => self.most_ticks_of_leader(now),
+            _ => self.most_ticks_before(event),
+        };
         self.now = self.now.max(now);
         let queued = self.raw.raft.msgs.len();
-        self.tick_raft(self.most_ticks_before(event));
+        self.tick_raft(limit);
         self.thin_heartbeats(queued);
         self.campaign_early();
+    }
+
+    /// A leader that was busy finds its followers' answers waiting. They were not silent then, so the
+    /// time after its wake-up does not count, unless it has outlasted every follower's timeout.
+    fn most_ticks_of_leader(&self, now: Millis) -> u64 {
+        let step = self.options.fine_tick_ms();
+        let due = (now.since(self.ticked) / step) as usize;
+        let may_be_late = due > self.raw.raft.heartbeat_timeout()
+            && due <= self.options.fine_max_election_ticks();
+        let wakeup = may_be_late.then(|| self.wakeup()).flatten();
+        wakeup.map_or(u64::MAX, |wakeup| wakeup.since(self.ticked).div_ceil(step))
     }
 
     /// A follower that was busy finds its leader's messages waiting. The leader was not silent then, so
@@ -89,11 +103,11 @@ impl RaftEngine {
             return self.lateness = Lateness::default();
         }
         let (committed, last) = (raft.raft_log.committed, raft.raft_log.last_index());
-        let much = self.in_flight.bytes() > self.options.max_append_bytes;
-        let late = self.lateness.record(self.now, committed, last, much);
+        let is_much = self.in_flight.bytes() > self.options.max_append_bytes;
         let uncommitted = (committed + 1..=last).filter_map(|index| raft.store().entry(index));
         let bytes = uncommitted.map(|entry| entry.data.len()).sum();
-        if late >= self.options.lateness_limit_ms().saturating_add(transfer_ms(bytes)) {
+        let late = self.lateness.record(self.now, &Backlog { committed, last, bytes, is_much });
+        if late >= self.options.lateness_limit_ms() {
             let term = raft.term;
             self.raw.raft.become_follower(term, raft::INVALID_ID);
             self.redraw_timeout();

@@ -10,6 +10,7 @@ use super::log::Log;
 use super::options::Options;
 use weft_engine::consenter_set::ConsenterSet;
 use weft_engine::engine::Start;
+use weft_engine::link::transfer_ms;
 use weft_engine::rng::Rng;
 use weft_engine::units::{Index, Millis, NodeId};
 
@@ -155,25 +156,43 @@ pub(super) struct Lateness {
     committed: Index,
     /// When the commit index last advanced.
     advanced: Millis,
-    /// Uncommitted ends of the log with the times at which they were reached.
-    ends: VecDeque<(Index, Millis)>,
+    ends: VecDeque<End>,
+}
+
+/// An end of the log that is not committed.
+#[derive(Debug)]
+struct End {
+    index: Index,
+    reached: Millis,
+    /// The uncommitted bytes at that time, which travel before it.
+    bytes: usize,
+}
+
+/// What a leader has not committed.
+pub(super) struct Backlog {
+    pub committed: Index,
+    pub last: Index,
+    pub bytes: usize,
+    /// Whether throughput is the limit.
+    pub is_much: bool,
 }
 
 impl Lateness {
-    /// Records the state of a leader's log and returns the age of its oldest uncommitted entry in
-    /// milliseconds. With `much` data in flight, throughput is the limit: then it returns at most
-    /// the time since the last commit.
-    pub(super) fn record(&mut self, now: Millis, committed: Index, last: Index, much: bool) -> u64 {
+    /// Records a leader's backlog. Returns the milliseconds that its oldest entry has waited beyond
+    /// the time of a slow link; for much data, at most those since the last commit.
+    pub(super) fn record(&mut self, now: Millis, backlog: &Backlog) -> u64 {
+        let Backlog { committed, last, bytes, is_much } = *backlog;
         if committed != self.committed {
             (self.committed, self.advanced) = (committed, now);
         }
-        while self.ends.front().is_some_and(|(end, _)| *end <= committed) {
+        while self.ends.front().is_some_and(|end| end.index <= committed) {
             self.ends.pop_front();
         }
-        if last > self.ends.back().map_or(committed, |(end, _)| *end) {
-            self.ends.push_back((last, now));
+        if last > self.ends.back().map_or(committed, |end| end.index) {
+            self.ends.push_back(End { index: last, reached: now, bytes });
         }
-        let oldest = self.ends.front().map_or(now, |(_, at)| *at);
-        now.since(if much { oldest.max(self.advanced) } else { oldest })
+        let Some(oldest) = self.ends.front() else { return 0 };
+        let since = if is_much { oldest.reached.max(self.advanced) } else { oldest.reached };
+        now.since(since).saturating_sub(transfer_ms(bytes.max(oldest.bytes)))
     }
 }

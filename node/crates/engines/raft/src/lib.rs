@@ -69,7 +69,8 @@
 //! **Distance.** Entries and snapshots have one [lane](weft_engine::Lane), and all other messages
 //! another. A heartbeat may overtake entries, as it commits only what its receiver has acknowledged.
 //! A candidate adds the round trip of its pre-vote to its wait, and a leader adds the
-//! [time of a slow link](weft_engine::transfer_ms) for its uncommitted entries.
+//! [time of a slow link](weft_engine::transfer_ms) for its uncommitted entries, and for those that
+//! travelled before them.
 //!
 //! **Compaction.** When the log in memory exceeds `snapshot_interval_size`, or the memory that the
 //! orderer has for it, the older half of the applied entries is dropped. A node that needs dropped
