@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// The CPU time of small writes on two networks. A shared machine changes its speed by more than two
-// builds differ, so the networks take many short turns, and meet the same speeds.
+// The CPU time of small writes on two networks that take turns.
 
 import { cpu } from '../../lib/measure.mjs';
 import { CHANNEL } from '../speed/network.mjs';
 import { SMALL, warmUpWriters, write } from './loads.mjs';
 import { busiestByStage, readProcesses, readSerialThreads } from './threads.mjs';
+import { inTurns } from './turns.mjs';
 
 /** @typedef {import('./loads.mjs').Network} Network */
-/** @typedef {import('./loads.mjs').Durations} Durations */
-/** @typedef {(networks: Network[], durations: Durations) => Promise<Record<string, number>[]>} Turns */
 
-/** Of each network. Even, so that each is the first as often as the other. */
+/** Of each network. */
 const TURNS = 6;
 
 /** One network's CPU time from now on. */
@@ -56,7 +54,7 @@ class Account {
     }
 }
 
-/** @type {Turns} */
+/** @type {import('./turns.mjs').Turns} */
 export async function writeCosts(networks, { seconds }) {
     let transactions = 0;
     for (const { clients } of networks) {
@@ -64,10 +62,8 @@ export async function writeCosts(networks, { seconds }) {
         transactions = Math.max(transactions, count);
     }
     const accounts = networks.map((network) => new Account(network));
-    for (let turn = 0; turn < TURNS; turn += 1) {
-        for (const account of turn % 2 === 0 ? accounts : accounts.toReversed()) {
-            await account.takeTurn(transactions);
-        }
+    for (const account of inTurns(accounts, TURNS)) {
+        await account.takeTurn(transactions);
     }
     return accounts.map((account) => account.figures());
 }

@@ -79,21 +79,6 @@ export async function warmUpWriters(writers, seconds) {
     return countFor(await write({ ...writers, transactions }), writers.clients, seconds);
 }
 
-/** @type {(writers: Writers) => Load} */
-export const writeRate =
-    (writers) =>
-    async (network, { seconds }) => {
-        const count = await warmUpWriters(writers, seconds);
-        const cpuBefore = cpu(network.nodes);
-        const report = await write({ ...writers, transactions: count });
-        return {
-            'tx/s': report.throughput,
-            seconds: report.seconds,
-            "nodes' CPU, ms": (cpu(network.nodes) - cpuBefore) / count,
-            "client's CPU, ms": report.allCpuPerTransaction,
-        };
-    };
-
 /**
  * @param {Network} network
  * @param {number} transactions

@@ -49,7 +49,7 @@ function groupByLayout(names) {
     const groups = new Map();
     for (const [name, measurement] of MEASUREMENTS) {
         if (!names.includes(name)) continue;
-        const key = JSON.stringify(measurement.layout);
+        const key = JSON.stringify([measurement.layout, 'turns' in measurement]);
         groups.set(key, [...(groups.get(key) ?? []), { name, ...measurement }]);
     }
     return [...groups.values()];
@@ -100,20 +100,27 @@ async function measure(sites, group, kind) {
  * One round of both kinds, whose networks run at the same time.
  * @param {Sites} sites
  * @param {Sites} otherSites
- * @param {Named} measurement
+ * @param {Named[]} group
  */
-async function measureBoth(sites, otherSites, { name, layout, turns, beside }) {
-    assert.ok(turns && beside, `${name} has no second network`);
+async function measureBoth(sites, otherSites, group) {
+    const [{ layout, beside }] = group;
+    assert.ok(beside, `${group[0].name} has no second network`);
+    const takeTurns = async (/** @type {import('./loads.mjs').Network[]} */ networks) => {
+        for (const { name, turns } of group) {
+            assert.ok(turns, `${name} needs a network to itself`);
+            const [others, own] = await turns(networks, { seconds, minutes });
+            record(name, beside, others);
+            record(name, 'Weft', own);
+        }
+    };
     try {
         await otherSites.running(layout, beside, (other) =>
-            sites.running(layout, 'Weft', async (network) => {
-                const [others, own] = await turns([other, network], { seconds, minutes });
-                record(name, beside, others);
-                record(name, 'Weft', own);
-            }),
+            sites.running(layout, 'Weft', (network) => takeTurns([other, network])),
         );
     } catch (cause) {
-        record(name, 'Weft', new Error(`the networks did not run: ${cause}`));
+        for (const { name } of group) {
+            record(name, 'Weft', new Error(`the networks did not run: ${cause}`));
+        }
     }
 }
 
@@ -126,12 +133,13 @@ scenario('networks of Fabric and of Weft over distance', async () => {
         ...plotted.flatMap((roundTripMs) => [`small-${roundTripMs}`, `large-${roundTripMs}`]),
     ]);
     const sites = await Sites.create();
+    const needsBoth = groups.some(([{ turns }]) => turns);
+    const otherSites = needsBoth && (await Sites.create('other'));
     for (const group of groups) {
         const [{ beside, once, turns }] = group;
-        const otherSites = turns && (await Sites.create('other'));
         for (let round = 0; round < (once ? 1 : rounds); round += 1) {
-            if (otherSites) {
-                await measureBoth(sites, otherSites, group[0]);
+            if (turns && otherSites) {
+                await measureBoth(sites, otherSites, group);
                 continue;
             }
             if (beside) await measure(sites, group, beside);

@@ -11,8 +11,8 @@ import {
     orderingRate,
     SMALL,
     variedWrites,
-    writeRate,
 } from './loads.mjs';
+import { writeRates } from './turns.mjs';
 
 /** @typedef {import('./sites.mjs').Layout} Layout */
 /** @typedef {import('./table.mjs').Row} Row */
@@ -20,7 +20,7 @@ import {
  * @typedef {object} Measurement
  * @property {Layout} layout
  * @property {import('./loads.mjs').Load} [load] For one network at a time.
- * @property {import('./cost.mjs').Turns} [turns] Instead, for a network of each kind at once.
+ * @property {import('./turns.mjs').Turns} [turns] Instead, for a network of each kind at once.
  * @property {string} [beside] The kind of node that takes turns with Weft.
  * @property {boolean} [once] Whether it has one round, whatever the others have.
  */
@@ -41,15 +41,15 @@ const NEAR = { consensus: 'Raft', timing: 'sample', hasPeers: true };
 const far = (roundTripMs, differences) => ({ ...NEAR, line: { roundTripMs }, ...differences });
 
 /**
- * Measurements with equal layouts share a network, in this order.
+ * Measurements of one method with equal layouts share their networks, in this order.
  * @type {Map<string, Measurement>}
  */
 export const MEASUREMENTS = new Map();
 MEASUREMENTS.set('one-client-80', { layout: far(80), load: oneClient(80), beside: 'Fabric' });
 for (const roundTripMs of PLOT_ROUND_TRIPS_MS) {
     const shared = { layout: far(roundTripMs), beside: 'Fabric' };
-    MEASUREMENTS.set(`small-${roundTripMs}`, { ...shared, load: writeRate(SMALL) });
-    MEASUREMENTS.set(`large-${roundTripMs}`, { ...shared, load: writeRate(LARGE) });
+    MEASUREMENTS.set(`small-${roundTripMs}`, { ...shared, turns: writeRates(SMALL) });
+    MEASUREMENTS.set(`large-${roundTripMs}`, { ...shared, turns: writeRates(LARGE) });
 }
 for (const consensus of CONSENSUS_TYPES) {
     const layout = far(150, { consensus, hasPeers: false });
