@@ -238,14 +238,15 @@ impl Connector {
         let dialer = self.dialer(endpoint, Alpn::H2)?;
         let began = Instant::now();
         let io = dialer.dial().await?;
-        let dial_time = self.round_trips().usual_dial_time(&endpoint.address, began.elapsed());
+        let dial_time = began.elapsed();
         let mut window = Window::new(&window::BUDGET, STREAM_WINDOW);
         window.grow_to(&None, bytes_in(dial_time, WINDOW_BYTES_PER_DIAL_MS));
         let transport = self
             .transport(&dialer)?
             .initial_stream_window_size(STREAM_WINDOW + window.growth())
             .initial_connection_window_size(CONNECTION_WINDOW + window.growth());
-        let (io, inflow) = Inflow::of(io, dial_time, window);
+        let usual_time = self.round_trips().usual_dial_time(&endpoint.address, dial_time);
+        let (io, inflow) = Inflow::of(io, usual_time, window);
         Ok((channel_over(io, transport, &dialer).await?, inflow))
     }
 
