@@ -309,7 +309,11 @@ async fn peaks<T>(
 /// they pass under 2 MB a second to a contract, and every call would wait beyond its timeout.
 fn load_size() -> (usize, usize) {
     let is_unoptimized = cfg!(debug_assertions) && std::env::var_os("PROGRAM_DIR").is_none();
-    if is_unoptimized { (250, 64) } else { (1000, 256) }
+    if is_unoptimized {
+        weft_skip::unavailable("the full load needs optimized programs in PROGRAM_DIR");
+        return (250, 64);
+    }
+    (1000, 256)
 }
 
 async fn no_node_is_killed(ordering: &str) {
