@@ -18,11 +18,10 @@ use weft_protos::peer::chaincode_message::Type;
 use crate::admission::Admitted;
 use crate::config::RuntimeConfig;
 use crate::error::ExecuteError;
+use crate::outbox::Outbox;
 use crate::runs::{Key, Probe, Runs, Sign, Standing, TICKS_PER_TIMEOUT};
 use crate::shim;
 
-/// Queued messages to a contract; senders wait when there are more.
-pub(super) const OUTBOX: usize = 256;
 /// Queued messages of one transaction. Contracts wait for each answer, so only a faulty one sends more.
 const INBOX: usize = 4;
 /// Most refusals and probes that wait for room in the outbox.
@@ -44,7 +43,7 @@ pub(super) struct Connection {
     address: String,
     /// Whether its REGISTER had one.
     has_timestamp: bool,
-    out: mpsc::Sender<ChaincodeMessage>,
+    out: Outbox,
     backlog: Arc<Semaphore>,
     /// `None` once the stream has ended.
     runs: Mutex<Option<Runs>>,
@@ -63,7 +62,7 @@ impl Connection {
         admitted: Admitted,
         address: String,
         has_timestamp: bool,
-        out: mpsc::Sender<ChaincodeMessage>,
+        out: Outbox,
         closed: CancellationToken,
         max_message_bytes: usize,
     ) -> Self {
@@ -112,15 +111,16 @@ impl Connection {
 
     /// Queues a message if there is room, for senders that must not wait.
     pub(super) fn try_send(&self, message: ChaincodeMessage) -> bool {
-        self.out.try_send(message).is_ok()
+        self.out.queue_of(&message).try_send(message).is_ok()
     }
 
     /// Sends a message that must not be lost to a full outbox, without waiting.
     fn send_soon(&self, message: ChaincodeMessage) {
-        let Err(TrySendError::Full(message)) = self.out.try_send(message) else { return };
+        let queue = self.out.queue_of(&message);
+        let Err(TrySendError::Full(message)) = queue.try_send(message) else { return };
         let Ok(permit) = Arc::clone(&self.backlog).try_acquire_owned() else { return };
         let Ok(tasks) = tokio::runtime::Handle::try_current() else { return };
-        let out = self.out.clone();
+        let out = queue.clone();
         let closed = self.closed.clone();
         tasks.spawn(async move {
             let _ = closed.run_until_cancelled(out.send(message)).await;
@@ -370,7 +370,7 @@ impl Exchange {
         let room = tokio::select! {
             biased;
             () = connection.closed.cancelled() => None,
-            room = connection.out.reserve() => room.ok(),
+            room = connection.out.queue_of(&message).reserve() => room.ok(),
         };
         let room = room.ok_or(ExecuteError::StreamTerminated)?;
         // Recorded first, so that the run's end cannot overtake its start.

@@ -14,7 +14,6 @@ use std::time::Duration;
 use futures::stream::FuturesUnordered;
 use futures::{Stream, StreamExt};
 use parking_lot::Mutex;
-use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -25,12 +24,12 @@ use weft_base::{Backoff, report};
 use weft_protos::peer::chaincode_client::ChaincodeClient;
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{ChaincodeId, ChaincodeMessage};
-use weft_rpc::outbox::gathered;
 
 use crate::admission::Admitted;
-use crate::connection::{Connection, OUTBOX};
+use crate::connection::Connection;
 use crate::error::LaunchError;
 use crate::instances::{Instances, MAX_INSTANCES};
+use crate::outbox::Outbox;
 use crate::package;
 use crate::shared::Shared;
 
@@ -240,7 +239,7 @@ impl Service {
         address: SocketAddr,
         channel: Channel,
     ) -> Result<Opened, LaunchError> {
-        let (out, outbox) = mpsc::channel(OUTBOX);
+        let (out, outbox) = Outbox::open();
         let closed = self.shared.shutdown.child_token();
         let mut inbound = open_stream(&self.shared, channel, outbox, closed.clone())
             .await
@@ -291,14 +290,14 @@ fn endpoint(target: &package::Connection, address: &str) -> Result<Endpoint, Lau
 async fn open_stream(
     shared: &Shared,
     channel: Channel,
-    outbox: mpsc::Receiver<ChaincodeMessage>,
+    outbox: impl Stream<Item = ChaincodeMessage> + Send + 'static,
     closed: CancellationToken,
 ) -> Result<Streaming<ChaincodeMessage>, Status> {
     let limit = shared.config.max_message_bytes;
     let mut client = ChaincodeClient::new(channel)
         .max_decoding_message_size(limit)
         .max_encoding_message_size(limit);
-    let outbound = gathered(outbox).take_until(closed.cancelled_owned());
+    let outbound = outbox.take_until(closed.cancelled_owned());
     Ok(client.connect(outbound).await?.into_inner())
 }
 

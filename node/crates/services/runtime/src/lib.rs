@@ -57,6 +57,7 @@ mod ledger_state;
 pub mod metrics;
 mod old_builds;
 mod outages;
+mod outbox;
 pub mod package;
 mod pod_processes;
 mod pods;

@@ -5,19 +5,19 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 
 use futures::{Stream, StreamExt};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 use weft_blocking::blocking;
 use weft_protos::peer::ChaincodeMessage;
 use weft_protos::peer::chaincode_support_server::{self, ChaincodeSupportServer};
 use weft_rpc::listen::{PeerCertificates, PeerInfo};
-use weft_rpc::outbox::gathered;
 
 use crate::admission::{Admitted, Holder, Refusal};
 use crate::builds;
-use crate::connection::{Connection, OUTBOX};
+use crate::connection::Connection;
 use crate::dial::{Registration, read_register, serve};
+use crate::outbox::Outbox;
 use crate::package::{PackageId, StoreError};
 use crate::shared::Shared;
 
@@ -60,7 +60,7 @@ impl chaincode_support_server::ChaincodeSupport for ChaincodeSupport {
         let address =
             info.map_or_else(|| "a local stream".to_owned(), |info| info.remote.to_string());
         let shown = info.map(|info| info.certificates.clone()).unwrap_or_default();
-        let (out, outbox) = mpsc::channel(OUTBOX);
+        let (out, outbox) = Outbox::open();
         let session = Session {
             shared: Arc::clone(&self.shared),
             address,
@@ -79,12 +79,12 @@ impl chaincode_support_server::ChaincodeSupport for ChaincodeSupport {
 
 /// The messages to the contract, with the status at the end if the stream failed.
 fn outbound(
-    outbox: mpsc::Receiver<ChaincodeMessage>,
+    outbox: impl Stream<Item = ChaincodeMessage> + Send,
     closed: CancellationToken,
     end: Arc<OnceLock<Status>>,
 ) -> impl Stream<Item = Result<ChaincodeMessage, Status>> + Send {
     let last = futures::stream::once(async move { end.get().cloned() });
-    gathered(outbox)
+    outbox
         .take_until(closed.cancelled_owned())
         .map(Ok)
         .chain(last.filter_map(|status| std::future::ready(status.map(Err))))
@@ -96,7 +96,7 @@ struct Session {
     address: String,
     /// The client's certificates.
     shown: PeerCertificates,
-    out: mpsc::Sender<ChaincodeMessage>,
+    out: Outbox,
     closed: CancellationToken,
     end: Arc<OnceLock<Status>>,
     _slot: OwnedSemaphorePermit,
