@@ -9,7 +9,7 @@ use weft_ledger::kv::column::{CONSENSUS_LOG, HISTORY, STATE, TRANSACTIONS};
 
 const MIB: usize = 1024 * 1024;
 
-/// Values of at least this many bytes go to blob files in columns declared for large values.
+/// Values of at least this many bytes go to blob files in the columns of blocks and of the log.
 const MIN_BLOB_BYTES: u64 = 1024;
 
 /// A blob file ends at about this many bytes.
@@ -24,10 +24,6 @@ const MOSTLY_MISSED: [Column; 2] = [TRANSACTIONS.raw(), STATE.raw()];
 
 /// The log of their blocks is full, and flushed, long before ids fill their write buffer.
 const ID_BLOOM_RATIO: f64 = 0.0025;
-
-/// The consensus log's tables are merged when there are this many. RocksDB's four are as large
-/// as the part that Raft keeps, so a merge would rewrite most entries just before their deletion.
-const LOG_TABLES_MERGED: i32 = 8;
 
 /// A cache of the uncompressed blocks of tables, with their indexes and filters. Clones share it.
 #[derive(Clone)]
@@ -138,13 +134,14 @@ impl RocksOptions {
         if column == CONSENSUS_LOG {
             // Its entries are deleted within seconds, and read only at a start.
             options.set_compression_type(DBCompressionType::None);
-            options.set_level_zero_file_num_compaction_trigger(LOG_TABLES_MERGED);
+        } else {
+            options.set_blob_compression_type(DBCompressionType::Lz4);
         }
-        if column.large_values() {
+        // A merge does not rewrite the values in blob files.
+        if is_bulk {
             options.set_enable_blob_files(true);
             options.set_min_blob_size(MIN_BLOB_BYTES);
             options.set_blob_file_size(BLOB_FILE_BYTES);
-            options.set_blob_compression_type(DBCompressionType::Lz4);
         }
         options
     }
