@@ -209,10 +209,7 @@ impl ParsedTransaction {
     /// # Errors
     /// [`TransactionError`] naming the layer or rule.
     pub fn parse(suite: Suite, payload: &ParsedPayload) -> Result<Self, TransactionError> {
-        let transaction: Transaction = read("transaction", payload.data.clone())?;
-        let count = transaction.actions.len();
-        let [action] = <[TransactionAction; 1]>::try_from(transaction.actions)
-            .map_err(|_| TransactionError::Actions { count })?;
+        let action = only_action(payload)?;
         let header: SignatureHeader = read("action's signature header", action.header.clone())?;
         present(&header.nonce, "nonce in the action's header")?;
         present(&header.creator, "creator in the action's header")?;
@@ -246,6 +243,27 @@ impl ParsedTransaction {
     pub fn endorsed_bytes(&self, endorsement: &Endorsement) -> Vec<u8> {
         endorsed_bytes(&self.response_payload, &endorsement.endorser)
     }
+}
+
+/// The endorsements of an `ENDORSER_TRANSACTION`, without the hash that [`ParsedTransaction::parse`]
+/// checks.
+///
+/// # Errors
+/// [`TransactionError`] naming the layer that cannot be read.
+pub fn unchecked_endorsements(
+    payload: &ParsedPayload,
+) -> Result<Vec<Endorsement>, TransactionError> {
+    let content: ChaincodeActionPayload =
+        read("chaincode action payload", only_action(payload)?.payload)?;
+    Ok(content.action.ok_or(missing("endorsed action"))?.endorsements)
+}
+
+fn only_action(payload: &ParsedPayload) -> Result<TransactionAction, TransactionError> {
+    let transaction: Transaction = read("transaction", payload.data.clone())?;
+    let count = transaction.actions.len();
+    let [action] = <[TransactionAction; 1]>::try_from(transaction.actions)
+        .map_err(|_| TransactionError::Actions { count })?;
+    Ok(action)
 }
 
 fn read<M: prost::Message + Default>(

@@ -19,7 +19,7 @@ use weft_msp::policy::{PolicyError, SignedData};
 use weft_msp::{DeserializeError, MAX_SERIALIZED_IDENTITY, Msp, Rules, ValidAt};
 use weft_protos::common::{ConfigEnvelope, Envelope, HeaderType, Status};
 use weft_protos::ext::{DecodeError, decode};
-use weft_types::transaction::ParsedTransaction;
+use weft_types::transaction::unchecked_endorsements;
 use weft_types::{
     ChannelId, EnvelopeError, MspId, Nonce, ParsedEnvelope, SignError, Signer, SuiteError,
     Timestamp,
@@ -252,9 +252,8 @@ impl<'a> Processor<'a> {
         if self.at == ValidAt::Issuance || envelope.payload.data.len() <= MAX_SERIALIZED_IDENTITY {
             return Ok(());
         }
-        let transaction = ParsedTransaction::parse(self.bundle.suite(), &envelope.payload);
-        let endorsements = transaction.iter().flat_map(|parsed| &parsed.endorsements);
-        match endorsements.map(|endorsement| endorsement.endorser.len()).max() {
+        let endorsements = unchecked_endorsements(&envelope.payload).unwrap_or_default();
+        match endorsements.iter().map(|endorsement| endorsement.endorser.len()).max() {
             Some(size) if size > MAX_SERIALIZED_IDENTITY => {
                 Err(Rejection::EndorserTooLarge { size })
             }
