@@ -471,5 +471,7 @@ mod tests {
         assert!((shares - 1.0).abs() < 1e-9);
         assert!((report.node_cpu_per_transaction - 2.0).abs() < 1e-9);
         assert!((report.all_cpu_per_transaction - 6.0).abs() < 1e-9);
+        let empty = summarize(Tally::default(), Duration::from_secs(2), &at(100), &at(108));
+        assert_eq!(format!("{:.0}", empty.stages[0].share), "0");
     }
 }

@@ -82,7 +82,7 @@ pub fn cpu_each(processes: &[ProcessCost], count: usize, of: impl Fn(&str) -> bo
 
 /// The sum of durations, in seconds.
 pub fn seconds(times: &[Duration]) -> f64 {
-    times.iter().map(Duration::as_secs_f64).sum()
+    times.iter().sum::<Duration>().as_secs_f64()
 }
 
 /// Nearest ranks: the smallest time that at least this part of all times does not exceed.
