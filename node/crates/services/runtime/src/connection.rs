@@ -21,6 +21,7 @@ use crate::error::ExecuteError;
 use crate::outbox::Outbox;
 use crate::runs::{Key, Probe, Runs, Sign, Standing, TICKS_PER_TIMEOUT};
 use crate::shim;
+use crate::start_window::{StartWindow, Ticket};
 
 /// Queued messages of one transaction. Contracts wait for each answer, so only a faulty one sends more.
 const INBOX: usize = 4;
@@ -44,6 +45,7 @@ pub(super) struct Connection {
     /// Whether its REGISTER had one.
     has_timestamp: bool,
     out: Outbox,
+    window: StartWindow,
     backlog: Arc<Semaphore>,
     /// `None` once the stream has ended.
     runs: Mutex<Option<Runs>>,
@@ -71,6 +73,7 @@ impl Connection {
             address,
             has_timestamp,
             out,
+            window: StartWindow::default(),
             backlog: Arc::new(Semaphore::new(BACKLOG)),
             runs: Mutex::new(Some(Runs::default())),
             freed: Notify::new(),
@@ -140,7 +143,14 @@ impl Connection {
         runs.insert(key.clone(), sender);
         drop(guard);
         let connection = Arc::clone(self);
-        Ok(Exchange { connection, key, inbox, unstarted: Some(client), unanswered: None })
+        Ok(Exchange {
+            connection,
+            key,
+            inbox,
+            unstarted: Some(client),
+            unheard: None,
+            unanswered: None,
+        })
     }
 
     /// Whether a transaction may run here again as soon as it has ended. The first call probes the shim.
@@ -348,6 +358,8 @@ pub(super) struct Exchange {
     inbox: mpsc::Receiver<Box<ChaincodeMessage>>,
     /// The client, until the first message is sent.
     unstarted: Option<u64>,
+    /// Until the contract's first message.
+    unheard: Option<Ticket>,
     /// The request that is being served.
     unanswered: Option<Type>,
 }
@@ -359,7 +371,7 @@ impl Exchange {
 
     /// Sends the first message of this transaction, or the answer to a request.
     pub(super) async fn send(&mut self, mut message: ChaincodeMessage) -> Result<(), ExecuteError> {
-        let Self { connection, key, unstarted, unanswered, .. } = self;
+        let Self { connection, key, unstarted, unheard, unanswered, .. } = self;
         message.channel_id.clone_from(&key.channel);
         message.txid.clone_from(&key.tx_id);
         let size = message.encoded_len();
@@ -367,10 +379,17 @@ impl Exchange {
         if size > limit {
             return Err(ExecuteError::TooLarge { size, limit });
         }
+        let queue = connection.out.queue_of(&message);
+        let turn = async {
+            if unstarted.is_some() {
+                *unheard = Some(connection.window.enter().await);
+            }
+            queue.reserve().await
+        };
         let room = tokio::select! {
             biased;
             () = connection.closed.cancelled() => None,
-            room = connection.out.queue_of(&message).reserve() => room.ok(),
+            room = turn => room.ok(),
         };
         let room = room.ok_or(ExecuteError::StreamTerminated)?;
         // Recorded first, so that the run's end cannot overtake its start.
@@ -385,6 +404,9 @@ impl Exchange {
     /// Waits for the contract's next message.
     pub(super) async fn receive(&mut self) -> Result<ChaincodeMessage, ExecuteError> {
         let message = self.inbox.recv().await.ok_or(ExecuteError::StreamTerminated)?;
+        if let Some(ticket) = self.unheard.take() {
+            self.connection.window.on_heard(ticket);
+        }
         self.unanswered = Some(message.r#type());
         Ok(*message)
     }

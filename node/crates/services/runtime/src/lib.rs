@@ -71,6 +71,7 @@ mod runs;
 mod runtime;
 mod shared;
 mod shim;
+mod start_window;
 mod state;
 mod supervise;
 mod transaction;

@@ -1,8 +1,7 @@
 //! The messages that wait for room on a contract's stream.
 //!
-//! Answers to running calls go before the starts of new ones. In one queue, every call of a burst
-//! would start before the first could end. All would then reach the orderers together, and the
-//! contract would idle until their clients came back.
+//! Answers to running calls go before the starts of new ones. Otherwise a call would wait at each
+//! request for the arguments of all calls behind it.
 
 use std::task::{Context, Poll, ready};
 
