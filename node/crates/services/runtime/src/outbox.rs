@@ -9,7 +9,7 @@ use futures::{Stream, stream};
 use tokio::sync::mpsc::{self, Receiver, Sender};
 use weft_protos::peer::ChaincodeMessage;
 use weft_protos::peer::chaincode_message::Type;
-use weft_rpc::outbox::gathered;
+use weft_rpc::outbox::gathered_from;
 
 /// Queued messages of each kind; senders wait when there are more.
 const CAPACITY: usize = 256;
@@ -31,7 +31,7 @@ impl Outbox {
         let mut waiting =
             Waiting { answers: waiting_answers, starts: waiting_starts, answers_in_a_row: 0 };
         let messages = stream::poll_fn(move |context| waiting.poll_next(context));
-        (Self { answers, starts }, gathered(messages))
+        (Self { answers, starts }, gathered_from(messages))
     }
 
     /// The queue in which a message waits.

@@ -19,7 +19,6 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout};
-use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 use weft_committer::receive::ServerEndpoint;
 use weft_protos::common::{self, Envelope};
@@ -256,7 +255,7 @@ impl Lane {
                 return End::Broken(BroadcastError("the stream was closed".to_owned()));
             }
         }
-        let mut opening = pin!(client.broadcast(gathered(ReceiverStream::new(messages))));
+        let mut opening = pin!(client.broadcast(gathered(messages)));
         let mut inbound: Option<Streaming<BroadcastResponse>> = None;
         loop {
             let overdue = self.pending.front().map(|job| job.deadline);
