@@ -369,9 +369,17 @@ impl Exchange {
         &self.connection
     }
 
+    /// Waits in the stream's [window](StartWindow) until this transaction may start.
+    pub(super) async fn await_turn(&mut self) -> Result<(), ExecuteError> {
+        let Connection { window, closed, .. } = &*self.connection;
+        let ticket = closed.run_until_cancelled(window.enter()).await;
+        self.unheard = Some(ticket.ok_or(ExecuteError::StreamTerminated)?);
+        Ok(())
+    }
+
     /// Sends the first message of this transaction, or the answer to a request.
     pub(super) async fn send(&mut self, mut message: ChaincodeMessage) -> Result<(), ExecuteError> {
-        let Self { connection, key, unstarted, unheard, unanswered, .. } = self;
+        let Self { connection, key, unstarted, unanswered, .. } = self;
         message.channel_id.clone_from(&key.channel);
         message.txid.clone_from(&key.tx_id);
         let size = message.encoded_len();
@@ -379,17 +387,10 @@ impl Exchange {
         if size > limit {
             return Err(ExecuteError::TooLarge { size, limit });
         }
-        let queue = connection.out.queue_of(&message);
-        let turn = async {
-            if unstarted.is_some() {
-                *unheard = Some(connection.window.enter().await);
-            }
-            queue.reserve().await
-        };
         let room = tokio::select! {
             biased;
             () = connection.closed.cancelled() => None,
-            room = turn => room.ok(),
+            room = connection.out.queue_of(&message).reserve() => room.ok(),
         };
         let room = room.ok_or(ExecuteError::StreamTerminated)?;
         // Recorded first, so that the run's end cannot overtake its start.

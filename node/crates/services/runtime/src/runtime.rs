@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -14,6 +14,7 @@ use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{
     ChaincodeEvent, ChaincodeInput, ChaincodeMessage, Response, SignedProposal,
 };
+use weft_rpc::RoundTrips;
 
 use crate::builds::{self, InstallError};
 use crate::config::RuntimeConfig;
@@ -127,6 +128,7 @@ impl Runtime {
             replicas: Default::default(),
             registry: Registry::default(),
             resolver,
+            round_trips: OnceLock::new(),
             metrics,
             shutdown: CancellationToken::new(),
         };
@@ -135,6 +137,11 @@ impl Runtime {
 
     pub(crate) fn shared(&self) -> &Arc<Shared> {
         &self.shared
+    }
+
+    /// Spreads the starts of a burst of calls while one of these nodes is far. The first call counts.
+    pub fn pace_by(&self, round_trips: &RoundTrips) {
+        self.shared.round_trips.get_or_init(|| round_trips.clone());
     }
 
     /// The installed packages.

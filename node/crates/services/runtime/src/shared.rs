@@ -1,12 +1,14 @@
 //! The parts that all transactions and connections of a runtime share.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use weft_builder::{ReplicaTable, Replicas};
+use weft_rpc::RoundTrips;
 
 use crate::config::RuntimeConfig;
 use crate::launcher::Launcher;
@@ -30,11 +32,17 @@ pub(crate) struct Shared {
     pub(crate) registry: Registry,
     pub(crate) outages: Arc<Outages>,
     pub(crate) resolver: Arc<dyn Resolver>,
+    /// To the other nodes, once the peer measures them.
+    pub(crate) round_trips: OnceLock<RoundTrips>,
     pub(crate) metrics: Option<RuntimeMetrics>,
     pub(crate) shutdown: CancellationToken,
 }
 
 impl Shared {
+    pub(crate) fn longest_round_trip(&self) -> Duration {
+        self.round_trips.get().map(RoundTrips::longest).unwrap_or_default()
+    }
+
     pub(crate) fn replicas_of(&self, package_id: &str) -> Replicas {
         self.replicas.borrow().get(package_id).cloned().unwrap_or_default()
     }

@@ -7,6 +7,9 @@
 //! So only a window of starts may be *unheard*: the contract has sent nothing for them, or for any
 //! later one. That does not limit the calls that run. A contract may also be slow to send a call's
 //! first message, so the window moves on by itself.
+//!
+//! With near orderers nothing idles for long, and a burst that stays together costs less CPU: its
+//! calls share wake-ups and batches of signatures. So the window is only for [far](is_needed) nodes.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -23,6 +26,13 @@ const DELAY_STEP: Duration = Duration::from_millis(10);
 const SILENCE: Duration = Duration::from_millis(50);
 /// The longest time for which one start counts.
 const PATIENCE: Duration = Duration::from_millis(250);
+/// The round trip from which ordering leaves a contract idle for long.
+const FAR: Duration = Duration::from_millis(20);
+
+/// Whether calls pass the window, given the round trip to the farthest node.
+pub(crate) fn is_needed(longest_round_trip: Duration) -> bool {
+    longest_round_trip >= FAR
+}
 
 /// A call that has been let through.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

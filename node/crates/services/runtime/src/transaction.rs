@@ -23,6 +23,7 @@ use crate::host::{Host, Target};
 use crate::launch::instances;
 use crate::runs::Key;
 use crate::shared::Shared;
+use crate::start_window;
 use crate::state::{BlockingState, StateAccess};
 
 /// What the calls of one proposal share.
@@ -97,7 +98,7 @@ impl<'a> Job<'a> {
         state: &mut BlockingState,
         host: &dyn Host,
     ) -> Result<ChaincodeMessage, ExecuteError> {
-        let exchange = self.open(shared, package_id).await?;
+        let mut exchange = self.open(shared, package_id).await?;
         self.origin.streams.lock().add(exchange.connection());
         let kind = if init { Type::Init } else { Type::Transaction };
         let start = ChaincodeMessage {
@@ -106,7 +107,14 @@ impl<'a> Job<'a> {
             ..message_of(kind)
         };
         let mut transaction = Transaction::new(shared, &self, package_id, init, state, host);
-        let conversation = transaction.run(exchange, start);
+        // A call by a contract is part of a running one.
+        let is_paced = self.depth == 0 && start_window::is_needed(shared.longest_round_trip());
+        let conversation = async {
+            if is_paced {
+                exchange.await_turn().await?;
+            }
+            transaction.run(exchange, start).await
+        };
         let begin = Instant::now();
         let result = timeout(shared.config.execute_timeout, conversation).await;
         transaction.close().await;

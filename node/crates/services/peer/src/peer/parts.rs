@@ -252,6 +252,7 @@ impl Parts {
         );
         let endorser = common.endorser(&channels, &runtime, &sources, installed.clone())?;
         let pool = common.pool();
+        runtime.pace_by(pool.connector().round_trips());
         let gossip = common.gossip(&channels, Arc::clone(&sources), &pool)?;
         common.exchange.set(Arc::new(gossip.clone()));
         let endorsers = Endorsers::new(gossip.clone());
