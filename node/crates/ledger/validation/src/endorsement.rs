@@ -18,7 +18,8 @@
 //!
 //! - Namespaces are checked in the order of their names. Fabric's order is random, so that its own peers
 //!   can give different codes to a transaction with two faults.
-//! - These are the rules for application capability V2_0 and later, and are used below it too.
+//! - These are the default rules of application capability V2_0 and later. Others are
+//!   [foreign](ForeignRule).
 //! - A key policy that cannot be decoded fails the transaction; Fabric's peer stops the channel.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -32,6 +33,7 @@ use weft_msp::policy::Policy;
 use weft_msp::{Authenticated, ValidAt};
 use weft_types::ValidationCode;
 
+use crate::foreign::ForeignRule;
 use crate::lifecycle::{IMPLICIT_COLLECTION, NAMESPACE};
 use crate::rules::{RuleBook, Rules};
 use crate::transaction::Endorsed;
@@ -48,13 +50,19 @@ pub struct BlockEndorsements<'a> {
     bundle: &'a Bundle,
     state: &'a dyn StateReader,
     changed_policies: HashSet<(String, String, Bytes)>,
+    foreign: Option<ForeignRule>,
 }
 
 impl<'a> BlockEndorsements<'a> {
     /// Checks by the configuration and the state before the block.
     pub fn new(book: &'a mut RuleBook, bundle: &'a Bundle, state: &'a dyn StateReader) -> Self {
         book.prepare(bundle);
-        Self { book, bundle, state, changed_policies: HashSet::new() }
+        Self { book, bundle, state, changed_policies: HashSet::new(), foreign: None }
+    }
+
+    /// The foreign rule that a [check](Self::check) has met, whose code then does not count.
+    pub fn take_foreign(&mut self) -> Option<ForeignRule> {
+        self.foreign.take()
     }
 
     /// The code of the block's next transaction, [`ValidationCode::Valid`] when it is endorsed.
@@ -89,7 +97,6 @@ impl<'a> BlockEndorsements<'a> {
         part: Option<&NsRwSet>,
         endorsers: &[Authenticated],
     ) -> Result<ValidationCode, StateError> {
-        let failed = ValidationCode::EndorsementPolicyFailure;
         let (policy, rules) = if namespace == NAMESPACE {
             (self.lifecycle_policy(), None)
         } else {
@@ -100,16 +107,31 @@ impl<'a> BlockEndorsements<'a> {
         };
         let mut checked =
             NamespaceCheck { policy, rules, endorsers, satisfied: BTreeSet::new(), any: false };
+        let is_endorsed = self.check_keys(namespace, part, &mut checked)?;
+        // An old definition refuses what its policy refuses. A plugin may decide anything.
+        let deciding = checked.rules.filter(|rules| is_endorsed || !rules.is_old());
+        if let Some(rule) = deciding.as_ref().and_then(|rules| rules.foreign.as_ref()) {
+            self.foreign = Some(rule.clone());
+        }
+        Ok(match is_endorsed {
+            true => ValidationCode::Valid,
+            false => ValidationCode::EndorsementPolicyFailure,
+        })
+    }
+
+    fn check_keys(
+        &mut self,
+        namespace: &str,
+        part: Option<&NsRwSet>,
+        check: &mut NamespaceCheck<'_>,
+    ) -> Result<bool, StateError> {
         for key in part.into_iter().flat_map(written_keys) {
-            if !self.check_key(namespace, key, &mut checked)? {
-                return Ok(failed);
+            if !self.check_key(namespace, key, check)? {
+                return Ok(false);
             }
         }
         // A call without writes needs the chaincode's endorsement too.
-        if !checked.any && !checked.by_chaincode() {
-            return Ok(failed);
-        }
-        Ok(ValidationCode::Valid)
+        Ok(check.any || check.by_chaincode())
     }
 
     /// The policy of definitions; where the configuration has none, a member of more than half of
@@ -168,6 +190,9 @@ impl<'a> BlockEndorsements<'a> {
     }
 
     fn collection_policy(&mut self, collection: &str, rules: Option<&Rules>) -> CollectionPolicy {
+        if rules.is_some_and(Rules::is_old) {
+            return CollectionPolicy::Chaincode;
+        }
         if let Some(msp_id) = collection.strip_prefix(IMPLICIT_COLLECTION) {
             return self.organization_policy(msp_id);
         }

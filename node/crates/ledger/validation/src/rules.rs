@@ -11,13 +11,17 @@ use weft_msp::policy::Policy;
 use weft_msp::policy::application::ApplicationPolicy;
 use weft_protos::common::SignaturePolicyEnvelope;
 use weft_protos::ext::decode;
+use weft_protos::peer::ChaincodeData;
 
-use crate::lifecycle::{DefinitionError, Parameters, definition};
+use crate::foreign::{ForeignRule, OnForeignRule};
+use crate::lifecycle::{Definition, DefinitionError, VALIDATION_PLUGIN, definition};
 
 /// Policies kept at most; key-level policies can be as many as keys.
 const MAX_POLICIES: usize = 4096;
 /// Definitions kept at most; clients can invoke any number of undefined chaincodes.
 const MAX_RULES: usize = 4096;
+/// The namespace of the older lifecycle's definitions, which a snapshot of Fabric can bring.
+const OLD_NAMESPACE: &str = "lscc";
 
 /// The part of a chaincode's definition that validation uses.
 pub(crate) struct Rules {
@@ -25,12 +29,15 @@ pub(crate) struct Rules {
     pub(crate) policy: Bytes,
     /// The encoded policies of its collections by name; `None` for a collection without its own.
     pub(crate) collections: BTreeMap<String, Option<Bytes>>,
+    /// The rule that Fabric applies beyond these.
+    pub(crate) foreign: Option<ForeignRule>,
 }
 
 /// Policies and definitions of one channel. Policies are dropped when the configuration changes,
 /// definitions when a block writes any.
 #[derive(Default)]
 pub(crate) struct RuleBook {
+    on_foreign: OnForeignRule,
     sequence: Option<u64>,
     policies: HashMap<Bytes, Option<Arc<Policy>>>,
     rules: HashMap<String, Option<Arc<Rules>>>,
@@ -38,6 +45,14 @@ pub(crate) struct RuleBook {
 }
 
 impl RuleBook {
+    pub(crate) fn new(on_foreign: OnForeignRule) -> Self {
+        Self { on_foreign, ..Self::default() }
+    }
+
+    pub(crate) fn refuses_foreign(&self) -> bool {
+        self.on_foreign == OnForeignRule::Refuse
+    }
+
     /// Drops all definitions, as they may have changed.
     pub(crate) fn drop_definitions(&mut self) {
         self.rules.clear();
@@ -72,7 +87,12 @@ impl RuleBook {
             return Ok(known.clone());
         }
         let found = match definition(state, name).map_err(DefinitionError::into_state) {
-            Ok(found) => found.map(|found| Arc::new(Rules::of(&found.parameters))),
+            Ok(Some(found)) => Some(Arc::new(Rules::of(&found, self.refuses_foreign()))),
+            Ok(None) if self.refuses_foreign() => {
+                let old = state.get(OLD_NAMESPACE, name)?;
+                old.map(|old| Arc::new(Rules::of_old(name, old.value)))
+            }
+            Ok(None) => None,
             Err(Ok(unreadable)) => return Err(unreadable),
             Err(Err(unsound)) => {
                 self.unsound.push(unsound);
@@ -110,12 +130,38 @@ impl RuleBook {
 }
 
 impl Rules {
-    fn of(parameters: &Parameters) -> Self {
+    fn of(definition: &Definition, notes_plugin: bool) -> Self {
+        let Definition { name, parameters, .. } = definition;
         let collections = parameters.static_collections().map(|collection| {
             let policy = collection.endorsement_policy.as_ref();
             (collection.name.clone(), policy.map(|policy| policy.encode_to_vec().into()))
         });
         let collections = collections.collect();
-        Self { policy: parameters.validation_parameter.clone(), collections }
+        let foreign = plugin_rule(name, &parameters.validation_plugin).filter(|_| notes_plugin);
+        Self { policy: parameters.validation_parameter.clone(), collections, foreign }
     }
+
+    /// The policy is kept, so that a transaction without endorsements cannot stop the channel.
+    fn of_old(name: &str, encoded: Bytes) -> Self {
+        let old: ChaincodeData = decode("chaincode data", encoded).unwrap_or_default();
+        let policy = old.policy.map(|policy| ApplicationPolicy::Signature(policy).encode());
+        let foreign = plugin_rule(name, &old.vscc)
+            .unwrap_or_else(|| ForeignRule::OldDefinition(name.to_owned()));
+        Self {
+            policy: policy.unwrap_or_default(),
+            collections: BTreeMap::new(),
+            foreign: Some(foreign),
+        }
+    }
+
+    /// Whether only the older lifecycle defines the chaincode.
+    pub(crate) fn is_old(&self) -> bool {
+        matches!(self.foreign, Some(ForeignRule::OldDefinition(_)))
+    }
+}
+
+fn plugin_rule(chaincode: &str, plugin: &str) -> Option<ForeignRule> {
+    let is_default = plugin.is_empty() || plugin == VALIDATION_PLUGIN;
+    (!is_default)
+        .then(|| ForeignRule::Plugin { chaincode: chaincode.to_owned(), plugin: plugin.to_owned() })
 }

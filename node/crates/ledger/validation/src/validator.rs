@@ -11,6 +11,7 @@ use weft_types::ValidationCode;
 
 use crate::endorsement::BlockEndorsements;
 use crate::error::ValidateError;
+use crate::foreign::{ForeignRule, OnForeignRule};
 use crate::input::{Before, CheckedBlock, KnownIds};
 use crate::lifecycle::{DefinitionError, NAMESPACE};
 use crate::preload::Preloaded;
@@ -70,6 +71,12 @@ pub struct ValidatedBlock {
 }
 
 impl Validator {
+    /// A validator that has seen no block.
+    #[must_use]
+    pub fn new(on_foreign: OnForeignRule) -> Self {
+        Self { rules: RuleBook::new(on_foreign) }
+    }
+
     /// Validates a block's transactions: duplicate ids in the chain, content, endorsements, duplicate
     /// ids in the block, and versions (MVCC), in this order
     /// (Fabric: core/committer/txvalidator/v20/validator.go).
@@ -78,7 +85,7 @@ impl Validator {
     /// fails for its versions.
     ///
     /// # Errors
-    /// [`ValidateError`] when the ledger cannot be read.
+    /// [`ValidateError`] when the ledger cannot be read, or for a [`ForeignRule`].
     pub fn validate(
         &mut self,
         block: CheckedBlock<'_>,
@@ -112,6 +119,12 @@ impl Validator {
         state: &dyn StateReader,
     ) -> Result<Vec<ValidationCode>, ValidateError> {
         let CheckedBlock { bundle, transactions, .. } = block;
+        if self.rules.refuses_foreign()
+            && let Some(rule) = ForeignRule::of_config(bundle)
+            && let Some(first) = transactions.iter().find(|one| is_endorsed(one))
+        {
+            return Err(ValidateError::Foreign { tx_id: first.tx_id.clone(), rule });
+        }
         let repeated = repeated_ids(transactions, known).map_err(ValidateError::Ids)?;
         let mut endorsements = BlockEndorsements::new(&mut self.rules, bundle, state);
         let codes = transactions.iter().zip(repeated).map(|(transaction, repeated)| {
@@ -123,7 +136,12 @@ impl Validator {
                 Outcome::Endorsed(_) if repeated => ValidationCode::DuplicateTxid,
                 Outcome::Endorsed(Err(code)) => *code,
                 Outcome::Endorsed(Ok(endorsed)) => {
-                    endorsements.check(endorsed).map_err(ValidateError::State)?
+                    let code = endorsements.check(endorsed).map_err(ValidateError::State)?;
+                    if let Some(rule) = endorsements.take_foreign() {
+                        let tx_id = transaction.tx_id.clone();
+                        return Err(ValidateError::Foreign { tx_id, rule });
+                    }
+                    code
                 }
             })
         });
@@ -131,15 +149,18 @@ impl Validator {
     }
 }
 
+fn is_endorsed(transaction: &Checked) -> bool {
+    matches!(transaction.outcome, Outcome::Endorsed(_))
+}
+
 fn repeated_ids(
     transactions: &[Checked],
     known: &dyn KnownIds,
 ) -> Result<Vec<bool>, BlockStoreError> {
-    let endorsed = |checked: &Checked| matches!(checked.outcome, Outcome::Endorsed(_));
     let ids: Vec<&str> =
-        transactions.iter().filter(|tx| endorsed(tx)).map(|tx| tx.tx_id.as_str()).collect();
+        transactions.iter().filter(|tx| is_endorsed(tx)).map(|tx| tx.tx_id.as_str()).collect();
     let mut found = known.known(&ids)?.into_iter();
-    Ok(transactions.iter().map(|tx| endorsed(tx) && found.next().unwrap_or(false)).collect())
+    Ok(transactions.iter().map(|tx| is_endorsed(tx) && found.next().unwrap_or(false)).collect())
 }
 
 fn mark_repeated_in_block(transactions: &[Checked], codes: &mut [ValidationCode]) {

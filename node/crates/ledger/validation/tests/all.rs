@@ -3,6 +3,7 @@
 
 mod support;
 
+mod foreign;
 mod layout;
 mod rules;
 mod validation;

@@ -205,6 +205,12 @@ impl Msp {
         self.parsed.units.roles_enabled()
     }
 
+    /// Whether an organizational unit stands for `role`.
+    #[must_use]
+    pub fn defines(&self, role: NodeRole) -> bool {
+        self.parsed.units.defines(role)
+    }
+
     /// Reads an encoded `msp.SerializedIdentity` of this MSP.
     ///
     /// # Errors

@@ -350,6 +350,10 @@ pub struct Validation {
     /// Threads that read the keys of a block together, at most 256; raise it where the state is much
     /// larger than the memory. Default 0: from 1 to 16, by the node's cores and memory.
     pub readers: usize,
+    /// Channels on which the default rules and plugins decide every transaction. On other channels
+    /// the peer stops where Fabric would apply its older lifecycle, an older capability or a custom
+    /// plugin. List a channel only if all its peers are Weft's and list it. Default none.
+    pub default_rules_on: Vec<String>,
 }
 
 /// Private data collections: values that only the peers of a collection's members hold.

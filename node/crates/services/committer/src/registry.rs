@@ -25,6 +25,7 @@ use weft_protos::common::Block;
 use weft_rpc::tls::{ReloadingTls, certificates_from_pem};
 use weft_snapshot::Snapshot;
 use weft_types::ChannelId;
+use weft_validation::OnForeignRule;
 use weft_validation::Progress;
 
 use crate::channel::{Channel, Fork, Snapshots};
@@ -75,6 +76,7 @@ pub struct ChannelDeps {
 /// The channels of a peer.
 pub struct Channels {
     deps: ChannelDeps,
+    default_rules_on: Vec<String>,
     states: Mutex<States>,
     serving: RwLock<BTreeMap<ChannelId, Serving>>,
     snapshot_joins: Mutex<BTreeMap<ChannelId, Arc<SnapshotJoin>>>,
@@ -115,8 +117,16 @@ impl Channels {
     /// No channels yet. Must be used within a tokio runtime.
     #[must_use]
     pub fn new(deps: ChannelDeps) -> Arc<Self> {
+        Self::with_default_rules_on(deps, Vec::new())
+    }
+
+    /// As [`new`](Self::new). The named channels do not stop at a
+    /// [foreign rule](weft_validation::ForeignRule).
+    #[must_use]
+    pub fn with_default_rules_on(deps: ChannelDeps, default_rules_on: Vec<String>) -> Arc<Self> {
         Arc::new(Self {
             deps,
+            default_rules_on,
             states: Mutex::new(States::default()),
             serving: RwLock::default(),
             snapshot_joins: Mutex::default(),
@@ -417,6 +427,10 @@ impl Channels {
             pool: deps.pool.clone(),
             metrics: deps.metrics.clone(),
             history: deps.history,
+            on_foreign: match self.default_rules_on.iter().any(|name| name == id.as_str()) {
+                true => OnForeignRule::ApplyDefault,
+                false => OnForeignRule::Refuse,
+            },
             listener: roots,
             members: Members {
                 identity: deps.identity.clone(),

@@ -16,7 +16,7 @@ use weft_ledger::state::OverlayState;
 use weft_types::block;
 use weft_validation::transaction::{self, Checked};
 use weft_validation::{
-    Before, CheckedBlock, ConfigVerdict, ValidateError, Validator, VerifiedBlock,
+    Before, CheckedBlock, ConfigVerdict, OnForeignRule, ValidateError, Validator, VerifiedBlock,
 };
 
 use super::in_flight::{InFlight, Known};
@@ -34,6 +34,9 @@ use crate::private::members::Members;
 const BETWEEN: usize = 8;
 /// Time without a block after which the threads end.
 const IDLE: Duration = Duration::from_secs(5);
+/// The way past a foreign rule on a channel without Fabric's peers.
+const ONLY_WEFT: &str =
+    "If all peers of the channel are Weft's, list it in validation.defaultRulesOn on each instead";
 
 /// The parts that the stages share.
 #[derive(Clone)]
@@ -44,6 +47,7 @@ pub(crate) struct Pipeline {
     pub(crate) pool: Pool,
     pub(crate) metrics: Option<CommitMetrics>,
     pub(crate) history: bool,
+    pub(crate) on_foreign: OnForeignRule,
     pub(crate) listener: Arc<dyn ConfigListener>,
     pub(crate) members: Members,
 }
@@ -86,7 +90,7 @@ impl Pipeline {
     }
 
     fn start(self, blocks: mpsc::Receiver<Received>) -> std::io::Result<[JoinHandle<()>; 4]> {
-        let Self { channel, pool, metrics, history, listener, members, .. } = self;
+        let Self { channel, pool, metrics, history, on_foreign, listener, members, .. } = self;
         let in_flight = Arc::new(InFlight::default());
         let publisher = Arc::new(Publisher::new(metrics.clone(), listener, members.clone()));
         let (to_validate, verified) = sync_channel(BETWEEN);
@@ -98,7 +102,7 @@ impl Pipeline {
         let first = spawn("verify", &channel, move |_| verify(blocks, &workers, &to_validate))?;
         let flying = Arc::clone(&in_flight);
         let second = spawn("validate", &channel, move |channel| {
-            let validator = Validator::default();
+            let validator = Validator::new(on_foreign);
             let stage = Validating { channel, validator, in_flight: &flying, pool, history };
             stage.run(&verified, &to_write);
         })?;
@@ -191,7 +195,7 @@ struct Validating<'a> {
     history: bool,
 }
 
-/// The second stage failed: the ledger cannot be read.
+/// The second stage gave a block no result.
 #[derive(Debug, thiserror::Error)]
 enum StageError {
     #[error("failed to read which private data expires with the block")]
@@ -215,6 +219,10 @@ impl Validating<'_> {
                     if next.send(ready).is_err() {
                         return;
                     }
+                }
+                Err(error @ StageError::Validate(ValidateError::Foreign { .. })) => {
+                    let reason = format!("{}. {ONLY_WEFT}", report(&error));
+                    return self.channel.stop_with(number, reason, Cure::Repair);
                 }
                 Err(error) => return self.channel.stop(number, report(&error)),
             }

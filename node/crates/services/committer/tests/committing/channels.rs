@@ -6,6 +6,8 @@ use std::sync::atomic::Ordering;
 use weft_channels::memory::MemoryStores;
 use weft_channels::{Created, Cure, Opened, Removal, State, Stores};
 use weft_committer::{JoinError, StatusError};
+use weft_config::capabilities::Scope;
+use weft_config::edit;
 use weft_ledger::kv::memory::MemoryKv;
 use weft_ledger::kv::{Kv, KvError};
 use weft_protos::common::Block;
@@ -188,6 +190,25 @@ async fn a_peer_refuses_a_channel_with_an_idemix_msp() {
     let refusal = weft_base::report(&channels.join(genesis).await.unwrap_err());
     assert!(refusal.contains("IdemixMSP is an Idemix MSP"), "{refusal}");
     assert!(channels.names().is_empty());
+    channels.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_under_an_old_capability_stops_the_channel_before_its_block() {
+    let mut world = World::new(1).await;
+    let (channels, channel) = world.joined().await;
+    let old = ["V1_4_2".to_owned()].into();
+    let block =
+        world.configure(|config| edit::set_capabilities(config, Scope::Application, &old).unwrap());
+    world.send(&block);
+    reaches(&channel, 2).await;
+    world.order_many(1);
+    let fault = tokio::time::timeout(SOON, channel.faulted()).await.unwrap();
+    assert_eq!((fault.block, fault.cure), (2, Cure::Repair));
+    for text in ["older lifecycle (lscc)", "Join by a snapshot", "validation.defaultRulesOn"] {
+        assert!(fault.reason.contains(text), "{fault}");
+    }
+    assert_eq!(channel.height(), 2);
     channels.shutdown().await;
 }
 

@@ -18,7 +18,8 @@ use weft_validation::lifecycle::layout::{
 };
 use weft_validation::lifecycle::state::{AccessError, ReadHashes, SnapshotHashes};
 use weft_validation::lifecycle::{
-    Definition, DefinitionError, NAMESPACE, definition, implicit_collection,
+    Definition, DefinitionError, ENDORSEMENT_PLUGIN, NAMESPACE, VALIDATION_PLUGIN, definition,
+    implicit_collection,
 };
 
 /// The parts of a chaincode's definition and approval that an endorser needs.
@@ -65,6 +66,17 @@ pub enum SourcesError {
     /// The approved package is not installed.
     #[error("chaincode definition for '{0}' exists, but chaincode is not installed")]
     NotInstalled(String),
+    /// The definition names a custom plugin. An endorsement could stop the channel at Weft's peers.
+    #[error(
+        "chaincode definition for '{name}' names the plugin {plugin:?}, and this peer has only the \
+         default plugins. Define it with those, or see the peer's setting validation.defaultRulesOn"
+    )]
+    Plugin {
+        /// The chaincode.
+        name: String,
+        /// The plugin.
+        plugin: String,
+    },
     /// The definition cannot be read.
     #[error("{0}")]
     Definition(#[source] DefinitionError),
@@ -78,6 +90,7 @@ pub struct Sources {
     msp_id: MspId,
     collection: String,
     development: bool,
+    default_rules_on: Vec<String>,
     installed: RwLock<BTreeSet<String>>,
     known: RwLock<HashMap<ChannelId, HashMap<String, Arc<Known>>>>,
 }
@@ -98,6 +111,7 @@ impl Sources {
         Self {
             collection: implicit_collection(msp_id.as_str()),
             development: false,
+            default_rules_on: Vec::new(),
             msp_id,
             installed: RwLock::new(installed.collect()),
             known: RwLock::default(),
@@ -109,6 +123,12 @@ impl Sources {
     #[must_use]
     pub fn in_development(self, development: bool) -> Self {
         Self { development, ..self }
+    }
+
+    /// On these channels the default plugins stand in for those that a definition names.
+    #[must_use]
+    pub fn with_default_rules_on(self, default_rules_on: Vec<String>) -> Self {
+        Self { default_rules_on, ..self }
     }
 
     /// The peer's organization.
@@ -156,6 +176,7 @@ impl Sources {
             let (name, current) = (name.to_owned(), current.sequence);
             return Err(SourcesError::Changed { name, current, seen: sequence });
         }
+        self.check_plugins(channel, &current)?;
         let package_id = match self.package_of(channel, state, &current) {
             Err(SourcesError::NotInstalled(name)) if self.development => {
                 let version = current.parameters.version;
@@ -177,6 +198,23 @@ impl Sources {
             all.entry(channel.clone()).or_default().insert(name.to_owned(), Arc::new(known));
         }
         Ok(endorsable)
+    }
+
+    fn check_plugins(&self, channel: &ChannelId, current: &Definition) -> Result<(), SourcesError> {
+        if self.default_rules_on.iter().any(|name| name == channel.as_str()) {
+            return Ok(());
+        }
+        let plugins = [
+            (&current.parameters.endorsement_plugin, ENDORSEMENT_PLUGIN),
+            (&current.parameters.validation_plugin, VALIDATION_PLUGIN),
+        ];
+        match plugins.into_iter().find(|(plugin, default)| !plugin.is_empty() && plugin != default)
+        {
+            Some((plugin, _)) => {
+                Err(SourcesError::Plugin { name: current.name.clone(), plugin: plugin.clone() })
+            }
+            None => Ok(()),
+        }
     }
 
     /// The installed package that the organization approved for a definition.

@@ -223,7 +223,8 @@ impl Parts {
         )
         .map_err(StartError::Packages)?;
         let installed = packages.list().map_err(StartError::Packages)?;
-        let sources = Sources::new(installed, msp_id.clone());
+        let sources = Sources::new(installed, msp_id.clone())
+            .with_default_rules_on(settings.validation.default_rules_on.clone());
         let sources = Arc::new(sources.in_development(settings.chaincode.development));
         let wait = settings.gateway.hot_key_wait;
         let scheduler = (!wait.is_zero()).then(|| {
@@ -389,7 +390,7 @@ impl Common<'_> {
     ) -> Result<Arc<Channels>, StartError> {
         let settings = self.settings;
         let metrics = CommitMetrics::register(self.registry).map_err(StartError::Metrics)?;
-        Ok(Channels::new(ChannelDeps {
+        let deps = ChannelDeps {
             stores,
             pool: Pool::new(settings.validation.workers)
                 .and_then(|pool| pool.with_readers(settings.validation.readers))
@@ -419,7 +420,8 @@ impl Common<'_> {
             exchange: self.exchange.clone(),
             pull_timeout: settings.private_data.pull_timeout,
             snapshot_dir: snapshot_dir(settings),
-        }))
+        };
+        Ok(Channels::with_default_rules_on(deps, settings.validation.default_rules_on.clone()))
     }
 
     fn deliver(&self, channels: &Arc<Channels>) -> Result<DeliverService<PeerBlocks>, StartError> {

@@ -241,3 +241,15 @@ async fn a_new_definition_replaces_the_package() {
     let envelope = weft_types::transaction::assemble_signed(&put.proposal, &stale, client).unwrap();
     assert_eq!(world.order(&peers, &[envelope]).await, [ValidationCode::MvccReadConflict]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_chaincode_with_a_custom_plugin_is_not_endorsed() {
+    let world = World::new().await;
+    let one = world.peer(1).await;
+    let two = world.peer(2).await;
+    let custom = Draft { validation_plugin: "own".to_owned(), ..Draft::new("asset") };
+    start(&world, &[&one, &two], custom).await;
+    let response = one.call(world.client(1), "asset", &[b"Put", b"key", b"value"]).await;
+    assert_eq!(response.status, 500);
+    assert!(response.message.contains("names the plugin \"own\""), "{}", response.message);
+}

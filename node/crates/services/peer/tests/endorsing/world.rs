@@ -373,6 +373,7 @@ pub struct Draft {
     pub version: String,
     pub sequence: i64,
     pub policy: Bytes,
+    pub validation_plugin: String,
     pub init_required: bool,
     pub collections: Option<CollectionConfigPackage>,
 }
@@ -384,6 +385,7 @@ impl Draft {
             version: "1.0".to_owned(),
             sequence: 1,
             policy: Bytes::new(),
+            validation_plugin: String::new(),
             init_required: false,
             collections: None,
         }
@@ -395,6 +397,7 @@ impl Draft {
             sequence: self.sequence,
             name: self.name.clone(),
             version: self.version.clone(),
+            validation_plugin: self.validation_plugin.clone(),
             validation_parameter: self.policy.clone(),
             init_required: self.init_required,
             collections: self.collections.clone(),
@@ -408,6 +411,7 @@ impl Draft {
             sequence: self.sequence,
             name: self.name.clone(),
             version: self.version.clone(),
+            validation_plugin: self.validation_plugin.clone(),
             validation_parameter: self.policy.clone(),
             init_required: self.init_required,
             collections: self.collections.clone(),
