@@ -142,7 +142,7 @@ struct LogSpec {
 
 /// The body is read as JSON whatever its content type, as Fabric does.
 async fn set_logspec(State(operations): State<Operations>, body: String) -> Response {
-    let wanted: LogSpec = match serde_json::from_str(&body) {
+    let wanted: LogSpec = match weft_base::go_json::from_slice(body.as_bytes()) {
         Ok(wanted) => wanted,
         Err(error) => return failure(StatusCode::BAD_REQUEST, &error),
     };

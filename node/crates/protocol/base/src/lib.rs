@@ -8,6 +8,7 @@ mod backoff;
 pub mod duration;
 mod error;
 pub mod format;
+pub mod go_json;
 pub mod memory;
 pub mod shares;
 

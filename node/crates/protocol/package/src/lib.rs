@@ -273,7 +273,7 @@ impl Reach {
 /// Editors on Windows begin a file with a byte order mark.
 fn parse_json<T: DeserializeOwned>(file: &'static str, json: &[u8]) -> Result<T, PackageError> {
     let json = json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json);
-    serde_json::from_slice(json).map_err(|source| PackageError::Json { file, source })
+    weft_base::go_json::from_slice(json).map_err(|source| PackageError::Json { file, source })
 }
 
 fn assemble(
@@ -289,4 +289,21 @@ fn assemble(
     let metadata = serde_json::to_vec(&metadata)
         .map_err(|source| PackageError::Json { file: METADATA, source })?;
     Ok(archive::write("the package", &[(METADATA, &metadata), (CODE, &code)])?.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_in_json_files_have_any_case() {
+        let connection = br#"{"Address": "asset:7052", "domain": null, "Dial_Timeout": "9s"}"#;
+        let code = archive::write("code", &[(CONNECTION, connection)]).unwrap();
+        let metadata = br#"{"Path": null, "Type": "ccaas", "Label": "asset"}"#;
+        let bytes = archive::write("package", &[(METADATA, metadata), (CODE, &code)]).unwrap();
+        let package = Package::parse(Suite::P256Sha256, &bytes).unwrap();
+        assert_eq!(package.id().label().to_string(), "asset");
+        let Reach::Dialled(read) = package.reach().unwrap() else { panic!("no address") };
+        assert_eq!((read.address.as_str(), read.dial_timeout().as_secs()), ("asset:7052", 9));
+    }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
-use serde_json::{Map, Value};
+use weft_base::go_json;
 use weft_crypto::Timestamp;
 
 use crate::error::Refusal;
@@ -22,15 +22,10 @@ pub struct Request<'a> {
 }
 
 impl Request<'_> {
-    /// The body's fields. As for Go's reader the case of names does not matter, and null is absence.
+    /// The body's fields, as Go reads them.
     pub(crate) fn fields<T: DeserializeOwned>(&self) -> Result<T, Refusal> {
-        let fields: Map<String, Value> = match self.body.trim_ascii() {
-            [] => Map::new(),
-            text => serde_json::from_slice(text).map_err(malformed)?,
-        };
-        let present = fields.into_iter().filter(|(_, value)| !value.is_null());
-        let fields = present.map(|(name, value)| (name.to_ascii_lowercase(), value));
-        serde_json::from_value(fields.collect()).map_err(malformed)
+        let body = self.body.trim_ascii();
+        go_json::from_slice(if body.is_empty() { b"{}" } else { body }).map_err(malformed)
     }
 
     /// A parameter of the query; empty if it is absent.

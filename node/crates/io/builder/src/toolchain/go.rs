@@ -1,18 +1,20 @@
 //! Builds a package of the type `golang`.
 
+use std::fs;
+use std::path::Path;
+
 use super::job::{Job, unusable};
 use crate::error::BuildError;
-use crate::files::is_executable;
+use crate::files::{entries, has_extension, is_executable, is_real_file};
 use crate::start::{GO_PROGRAM, Start};
 
 /// `path` is the import path of the main package.
 pub(super) fn build(job: &Job<'_>, path: &str) -> Result<Start, BuildError> {
     let workspace = job.workspace;
     let sources = workspace.source.join("src");
-    // Packages that are made by hand often have a directory of their author's machine there.
-    let path = if is_import_path(path) { path } else { "." };
-    let (dir, target) = match sources.join(path) {
-        _ if sources.join("go.mod").is_file() => (sources, path),
+    let path = main_package(&sources, path);
+    let (dir, target) = match sources.join(&path) {
+        _ if sources.join("go.mod").is_file() => (sources, path.as_str()),
         nested if nested.is_dir() => (nested, "."),
         _ => return Err(unusable("the package has neither src/go.mod nor its path below src/")),
     };
@@ -34,6 +36,42 @@ pub(super) fn build(job: &Job<'_>, path: &str) -> Result<Start, BuildError> {
     Ok(Start::Go)
 }
 
+/// The main package, as an import path or a directory below `sources`.
+///
+/// Go also takes `./DIRECTORY` and extra slashes. But packages that are made by hand often name a
+/// directory of their author's machine, so such a path counts only if a program is there.
+fn main_package(sources: &Path, path: &str) -> String {
+    if is_import_path(path) {
+        return path.to_owned();
+    }
+    let elements = path.split('/').filter(|element| !matches!(*element, "" | "."));
+    let cleaned = Vec::from_iter(elements).join("/");
+    let in_module = module_name(sources)
+        .and_then(|module| cleaned.strip_prefix(&module)?.strip_prefix('/').map(str::to_owned));
+    let mut directories = in_module.into_iter().chain([cleaned]);
+    let found = directories.find(|dir| is_import_path(dir) && has_main(&sources.join(dir)));
+    found.map_or_else(|| ".".to_owned(), |dir| format!("./{dir}"))
+}
+
+fn module_name(sources: &Path) -> Option<String> {
+    declared(&sources.join("go.mod"), "module")
+}
+
+fn has_main(dir: &Path) -> bool {
+    let mut files = entries(dir).into_iter().filter(|file| has_extension(file, "go"));
+    files.any(|file| declared(&file, "package").is_some_and(|name| name == "main"))
+}
+
+/// The name after `keyword` in the first line that begins with it.
+fn declared(file: &Path, keyword: &str) -> Option<String> {
+    let text = is_real_file(file).then(|| fs::read_to_string(file))?.ok()?;
+    text.trim_start_matches('\u{feff}').lines().find_map(|line| {
+        let mut words = line.split_whitespace();
+        let name = words.next().filter(|first| *first == keyword).and(words.next())?;
+        Some(name.trim_matches(['"', ';']).to_owned())
+    })
+}
+
 /// Also keeps the path from being an option or leaving the sources.
 fn is_import_path(path: &str) -> bool {
     let is_element = |element: &str| {
@@ -42,4 +80,36 @@ fn is_import_path(path: &str) -> bool {
             && element.chars().all(|c| c.is_ascii_alphanumeric() || "-._~+".contains(c))
     };
     path.split('/').all(is_element)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unusual_path_counts_if_a_program_is_there() {
+        let sources = tempfile::tempdir().unwrap();
+        for (name, text) in [
+            ("go.mod", "// The contracts.\r\nmodule acme.test/m\r\n"),
+            ("cmd/cc/main.go", "// A comment.\n\npackage main // of the contract\n"),
+            ("chaincode/asset.go", "package chaincode\n"),
+        ] {
+            let file = sources.path().join(name);
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, text).unwrap();
+        }
+        for (path, expected) in [
+            ("acme.test/m/cmd/cc", "acme.test/m/cmd/cc"),
+            ("acme.test/m/cmd/cc/", "./cmd/cc"),
+            ("./cmd//cc/", "./cmd/cc"),
+            ("acme.test/m/", "."),
+            ("./chaincode", "."),
+            ("../cmd/cc", "."),
+            ("/home/someone/cc", "."),
+            ("-toolexec=a", "."),
+            ("", "."),
+        ] {
+            assert_eq!(main_package(sources.path(), path), expected, "{path}");
+        }
+    }
 }
