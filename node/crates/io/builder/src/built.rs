@@ -16,7 +16,7 @@ use weft_package::{IndexFile, Language, MAX_INDEX_FILE_BYTES, MAX_INDEX_FILES, P
 use crate::error::{BuildError, failed};
 use crate::files;
 use crate::process::Echo;
-use crate::start::{GO_PROGRAM, JAVA_JAR, NODE_SHIM, OUTPUT, Start};
+use crate::start::{GO_PROGRAM, JAVA_JAR, JAVA_MAIN_CLASS, NODE_SHIM, OUTPUT, Start};
 use crate::steps::Steps;
 use crate::toolchain::{self, Job, Toolchain, Variables, Workspace, own_variables};
 
@@ -27,8 +27,6 @@ pub(crate) const WORK: &str = "work";
 pub(crate) const RELEASE: &str = "release";
 /// In a release: the address of a contract that runs as a service.
 pub(crate) const CONNECTION: &str = "chaincode/server/connection.json";
-
-const JAVA_MAIN_CLASS: &str = "org.hyperledger.fabric.contract.ContractRouter";
 
 #[derive(Serialize, Deserialize)]
 struct Record {

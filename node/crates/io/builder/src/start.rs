@@ -10,6 +10,8 @@ pub(crate) const GO_PROGRAM: &str = "chaincode";
 pub(crate) const NODE_SHIM: &str = "node_modules/.bin/fabric-chaincode-node";
 /// In the output: a jar with all dependencies.
 pub(crate) const JAVA_JAR: &str = "chaincode.jar";
+/// The class of Fabric's library that starts a contract in several jars.
+pub(crate) const JAVA_MAIN_CLASS: &str = "org.hyperledger.fabric.contract.ContractRouter";
 
 /// How the result of a build starts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -115,6 +115,23 @@ fn a_package_that_can_never_run_is_refused() {
 }
 
 #[test]
+fn jars_without_fabrics_library_are_refused_with_the_remedy() {
+    if !has_program("java") {
+        return;
+    }
+    let peer = Peer::new();
+    let own = ("src/lib/cars.jar", "PK org/example/Cars.class");
+    let refusal = peer.refusal(&package("java", &[own]));
+    assert!(refusal.contains("`implementation` instead of `compileOnly`"), "{refusal}");
+
+    // The name lies across the end of the first part that is read.
+    let filler = "0".repeat((1 << 20) - 9);
+    let library = format!("{filler}org/hyperledger/fabric/contract/ContractRouter.class");
+    let complete = package("java", &[own, ("src/lib/shim.jar", &library)]);
+    assert!(peer.builder().build(&complete).unwrap().is_some());
+}
+
+#[test]
 fn a_peer_in_a_pod_only_checks_packages() {
     let mut peer = Peer::new();
     peer.settings.chaincode.source.mode = SourceMode::Auto;

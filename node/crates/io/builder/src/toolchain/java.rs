@@ -1,6 +1,7 @@
 //! Builds a package of the type `java`.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, File, Permissions};
+use std::io::Read as _;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,7 +9,11 @@ use std::process::Command;
 use super::job::{Job, unusable};
 use crate::error::{BuildError, failed};
 use crate::files::{self, entries, has_extension, is_real_file};
-use crate::start::{JAVA_JAR, Start};
+use crate::start::{JAVA_JAR, JAVA_MAIN_CLASS, Start};
+
+const NO_LIBRARY: &str = "no jar has ContractRouter of Fabric's library, which only Fabric's image \
+    adds by itself. Pack fabric-chaincode-shim and its dependencies with the contract: declare it as \
+    `implementation` instead of `compileOnly` in Gradle, and without the scope `provided` in Maven";
 
 pub(super) fn build(job: &Job<'_>) -> Result<Start, BuildError> {
     job.toolchain.find("java")?;
@@ -88,11 +93,29 @@ fn take_fat_jar(job: &Job<'_>, dir: &Path) -> Result<Option<Start>, BuildError> 
 
 /// The numbers keep the order, and jars of the same name apart.
 fn take_class_path(job: &Job<'_>, jars: Vec<PathBuf>) -> Result<Start, BuildError> {
+    let mut has_library = false;
     for (position, jar) in jars.iter().enumerate() {
         let name = jar.file_name().unwrap_or_default().to_string_lossy().replace(':', "_");
-        take(job, jar, &format!("{position:04}-{name}"))?;
+        let name = format!("{position:04}-{name}");
+        take(job, jar, &name)?;
+        has_library = has_library || has_main_class(&job.workspace.output.join(name))?;
     }
-    Ok(Start::JavaClassPath)
+    has_library.then_some(Start::JavaClassPath).ok_or_else(|| unusable(NO_LIBRARY))
+}
+
+/// A jar has the names of its files uncompressed. It is read in parts, as a build decides its size.
+fn has_main_class(jar: &Path) -> Result<bool, BuildError> {
+    const PART_BYTES: u64 = 1 << 20;
+    let name = format!("{}.class", JAVA_MAIN_CLASS.replace('.', "/"));
+    let mut file = File::open(jar).map_err(failed("read", jar))?;
+    let mut bytes = Vec::new();
+    while (&mut file).take(PART_BYTES).read_to_end(&mut bytes).map_err(failed("read", jar))? > 0 {
+        if memchr::memmem::find(&bytes, name.as_bytes()).is_some() {
+            return Ok(true);
+        }
+        bytes.drain(..bytes.len().saturating_sub(name.len()));
+    }
+    Ok(false)
 }
 
 /// Moves a jar to the output. The build may have replaced its directory by a link to anywhere.
