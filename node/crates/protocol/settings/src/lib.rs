@@ -43,7 +43,7 @@ pub use deprecated::{Deprecated, deprecated_in};
 pub use error::{Problem, SettingsError};
 pub use load::{Settings, ignored_overrides, override_names};
 pub use orderer::{
-    Batching, Cluster, Kafka, KafkaSasl, KafkaTls, Mining, OrdererLimits, OrdererSettings,
+    Batching, Cluster, Kafka, KafkaSasl, KafkaTls, KeyPair, Mining, OrdererLimits, OrdererSettings,
     Participation, RaftOverrides, Replication, SaslMechanism,
 };
 pub use peer::{

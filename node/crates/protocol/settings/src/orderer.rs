@@ -84,6 +84,8 @@ impl Default for OrdererSettings {
 pub struct Participation {
     /// `host:port` of the HTTPS listener; empty turns it off. Default `127.0.0.1:7053`.
     pub listen: String,
+    /// The listener's certificate. Default: that of `tls`.
+    pub tls: KeyPair,
     /// Whether clients must present a certificate. Default `required`. `optional` is
     /// refused by validation: the API has no other authentication.
     pub client_auth: ClientAuth,
@@ -98,6 +100,7 @@ impl Default for Participation {
     fn default() -> Self {
         Self {
             listen: "127.0.0.1:7053".to_owned(),
+            tls: KeyPair::default(),
             client_auth: ClientAuth::Required,
             root_cas: Vec::new(),
             max_request_body_bytes: 1024 * 1024,
@@ -105,10 +108,47 @@ impl Default for Participation {
     }
 }
 
+/// A TLS certificate that replaces the node's own for one purpose.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct KeyPair {
+    /// PEM file of the certificate chain, leaf first.
+    pub cert: PathBuf,
+    /// PEM file of its private key.
+    pub key: PathBuf,
+}
+
+impl KeyPair {
+    /// Whether it names a file.
+    #[must_use]
+    pub fn is_set(&self) -> bool {
+        *self != Self::default()
+    }
+}
+
+impl OrdererSettings {
+    /// The certificates beside that of `tls`, each with the path of its setting.
+    pub fn key_pairs_mut(&mut self) -> [(&'static str, &mut KeyPair); 3] {
+        [
+            ("participation.tls", &mut self.participation.tls),
+            ("cluster.serverTls", &mut self.cluster.server_tls),
+            ("cluster.clientTls", &mut self.cluster.client_tls),
+        ]
+    }
+}
+
 /// Traffic between orderers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Cluster {
+    /// `host:port` of a second gRPC listener, for channels that name another port for the consenter
+    /// than for clients. It requires client certificates. Default none.
+    pub listen: String,
+    /// That listener's certificate. Default: that of `tls`.
+    pub server_tls: KeyPair,
+    /// The certificate with which this orderer calls others, by which Raft channels know it.
+    /// Default: that of `cluster.serverTls`.
+    pub client_tls: KeyPair,
     /// Time for a connection to be made. Default 5 s.
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
@@ -127,6 +167,9 @@ pub struct Cluster {
 impl Default for Cluster {
     fn default() -> Self {
         Self {
+            listen: String::new(),
+            server_tls: KeyPair::default(),
+            client_tls: KeyPair::default(),
             dial_timeout: Duration::from_secs(5),
             rpc_timeout: Duration::from_secs(7),
             send_buffer: 100,

@@ -10,8 +10,8 @@ use weft_base::address::{HostPort, host_of};
 use crate::pruning::{self, Owner};
 use crate::shared::{Backup, ClientAuth, Limits, Logging, Msp, Operations, Storage, Tls};
 use crate::{
-    AddressOverride, CaSettings, EncryptionScope, Kafka, OrdererSettings, PeerSettings, Problem,
-    SaslMechanism, Settings, SettingsError, SignerSettings,
+    AddressOverride, CaSettings, EncryptionScope, Kafka, KeyPair, OrdererSettings, PeerSettings,
+    Problem, SaslMechanism, Settings, SettingsError, SignerSettings,
 };
 
 impl Settings for OrdererSettings {
@@ -52,6 +52,7 @@ impl Settings for OrdererSettings {
             ("listen", &self.listen),
             ("operations.listen", &self.operations.listen),
             ("participation.listen", &self.participation.listen),
+            ("cluster.listen", &self.cluster.listen),
         ]);
         check.finish()
     }
@@ -60,6 +61,9 @@ impl Settings for OrdererSettings {
         resolve(base, [&mut self.msp.dir, &mut self.data_dir, &mut self.logging.file.path]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
         resolve(base, self.participation.root_cas.iter_mut());
+        for (_, KeyPair { cert, key }) in self.key_pairs_mut() {
+            resolve(base, [cert, key]);
+        }
         resolve(base, self.storage.archive.paths_mut());
         let Kafka { tls, sasl } = &mut self.kafka;
         resolve(base, tls.root_certificates.iter_mut().chain([&mut tls.certificate, &mut tls.key]));
@@ -470,12 +474,23 @@ impl Check {
                 "must be required: the API has no other authentication",
             );
         }
+        self.key_pair("participation.tls", &participation.tls);
         self.paths("participation.rootCas", &participation.root_cas);
         self.positive("participation.maxRequestBodyBytes", participation.max_request_body_bytes);
     }
 
+    fn key_pair(&mut self, path: &str, pair: &KeyPair) {
+        if pair.is_set() {
+            self.set(&format!("{path}.cert"), &pair.cert);
+            self.set(&format!("{path}.key"), &pair.key);
+        }
+    }
+
     fn cluster(&mut self, settings: &OrdererSettings) {
         let cluster = &settings.cluster;
+        self.optional_address("cluster.listen", &cluster.listen);
+        self.key_pair("cluster.serverTls", &cluster.server_tls);
+        self.key_pair("cluster.clientTls", &cluster.client_tls);
         self.duration("cluster.dialTimeout", cluster.dial_timeout);
         self.duration("cluster.rpcTimeout", cluster.rpc_timeout);
         self.positive("cluster.sendBuffer", cluster.send_buffer);

@@ -19,7 +19,7 @@ pub struct Context {
     pub settings: OrdererSettings,
     /// The signing identity.
     pub identity: CurrentIdentity,
-    /// The TLS certificate and the trusted roots.
+    /// The TLS certificate for calls to other orderers, and the trusted roots.
     pub tls: ReloadingTls,
     /// Connections to other orderers.
     pub pool: ChannelPool,

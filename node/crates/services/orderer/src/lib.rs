@@ -21,6 +21,7 @@ pub mod auth;
 mod board;
 pub mod broadcast;
 pub mod budgets;
+mod certificates;
 pub mod chain;
 pub mod cluster;
 pub mod context;

@@ -1,4 +1,4 @@
-//! An orderer on sockets: the gRPC listener, the participation API, and the shutdown.
+//! An orderer on sockets: the gRPC listeners, the participation API, and the shutdown.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -32,6 +32,7 @@ use weft_settings::OrdererSettings;
 
 use crate::broadcast::BroadcastService;
 use crate::budgets::{Budgets, RECEIVED};
+use crate::certificates::Certificates;
 use crate::cluster::keyed::ClusterService;
 use crate::cluster::signed::NodeService;
 use crate::context::Context;
@@ -65,6 +66,9 @@ pub enum StartError {
     /// A file with the CAs of administrators cannot be read.
     #[error("failed to read the roots of the participation API: {0}")]
     Roots(#[source] Box<TlsError>),
+    /// A certificate of `cluster` or `participation` cannot be used.
+    #[error("failed to load a TLS certificate: {0}")]
+    Certificate(#[source] Box<TlsError>),
 }
 
 /// The parts of an orderer.
@@ -126,9 +130,11 @@ impl Orderer {
             DeliverMetrics::register(&parts.registry).map_err(StartError::Metrics)?;
         let grpc_metrics = GrpcMetrics::register(&parts.registry).map_err(StartError::Metrics)?;
         let settings = &parts.settings;
+        let Certificates { participation, cluster_server, cluster_client, watches } =
+            Certificates::load(&parts.tls, settings)?;
         let options = ConnectOptions::new(settings.cluster.dial_timeout, &settings.limits);
         let connector =
-            Connector::new(parts.tls.clone(), options).overriding(&settings.address_overrides);
+            Connector::new(cluster_client.clone(), options).overriding(&settings.address_overrides);
         let budgets = Arc::new(Budgets::new(settings));
         budgets.register(&parts.registry).map_err(StartError::Metrics)?;
         let context = Arc::new(Context {
@@ -138,7 +144,7 @@ impl Orderer {
             later: LaterOrderers::new(parts.tls.clone()),
             settings: settings.clone(),
             identity: parts.identity.clone(),
-            tls: parts.tls.clone(),
+            tls: cluster_client,
             metrics: metrics.clone(),
             runtime: tokio::runtime::Handle::current(),
         });
@@ -150,8 +156,9 @@ impl Orderer {
         let board = board(&parts, &registrar)?;
         let shutdown = CancellationToken::new();
         let budget = Budget::of_node(&settings.limits, RECEIVED, grpc_metrics.refusals().clone());
-        let server = bind_grpc(&parts, grpc_metrics).await?.with_budget(&budget);
-        let admin = bind_participation(&parts).await?;
+        let cluster = bind_cluster(settings, &cluster_server, grpc_metrics.clone()).await?;
+        let server = bind_grpc(&parts, grpc_metrics).await?;
+        let admin = bind_participation(&parts, participation).await?;
         registrar.open_all().await.map_err(StartError::List)?;
         // Not a health check: a restart would help no failed channel more than its next reopening,
         // and would stop the others.
@@ -160,12 +167,17 @@ impl Orderer {
         let routes = routes(&parts, &registrar, deliver_metrics, metrics, (&budget, &shutdown));
         let routes = routes.add_service(board.into_server(budget.refusals()));
         let (grpc, mut tasks) = (server.local_addr(), Vec::new());
-        let stopped = shutdown.clone();
-        tasks.push(tokio::spawn(async move {
-            if let Err(error) = server.serve(routes, stopped.cancelled_owned()).await {
-                error!(%error, "the gRPC listener ended");
-            }
-        }));
+        // Both serve everything: orderers also fetch blocks at the consenters' addresses.
+        for server in cluster.into_iter().chain([server]) {
+            let server = server.with_budget(&budget);
+            let serving = server.serve(routes.clone(), shutdown.clone().cancelled_owned());
+            tasks.push(tokio::spawn(async move {
+                if let Err(error) = serving.await {
+                    error!(%error, "the gRPC listener ended");
+                }
+            }));
+        }
+        tasks.push(tokio::spawn(shutdown.clone().cancelled_owned().map(|()| drop(watches))));
         let probing = routing::probe_consenters(registrar.clone(), prober);
         let probing = shutdown.clone().run_until_cancelled_owned(probing);
         tasks.push(tokio::spawn(probing.map(drop)));
@@ -192,13 +204,32 @@ async fn bind_grpc(parts: &OrdererParts, metrics: GrpcMetrics) -> Result<GrpcSer
         .map_err(|error| StartError::Listen { listener: "gRPC", source: Box::new(error) })
 }
 
-async fn bind_participation(parts: &OrdererParts) -> Result<Option<HttpsServer>, StartError> {
+async fn bind_cluster(
+    settings: &OrdererSettings,
+    tls: &ReloadingTls,
+    metrics: GrpcMetrics,
+) -> Result<Option<GrpcServer>, StartError> {
+    if settings.cluster.listen.is_empty() {
+        return Ok(None);
+    }
+    let security = Security::tls(tls, ClientAuth::Required);
+    let options = GrpcOptions::from(&settings.limits);
+    GrpcServer::bind(&settings.cluster.listen, options, security, Some(metrics))
+        .await
+        .map(Some)
+        .map_err(|error| StartError::Listen { listener: "cluster", source: Box::new(error) })
+}
+
+async fn bind_participation(
+    parts: &OrdererParts,
+    tls: ReloadingTls,
+) -> Result<Option<HttpsServer>, StartError> {
     let settings = &parts.settings;
     if settings.participation.listen.is_empty() {
         return Ok(None);
     }
     let security = Security::Tls {
-        tls: parts.tls.clone(),
+        tls,
         client_auth: ClientAuth::Required,
         client_roots: parts.admin_roots.clone(),
     };

@@ -8,6 +8,7 @@ mod board;
 mod capacity;
 mod channels;
 mod cluster;
+mod cluster_port;
 mod companies;
 mod fabric;
 mod failover;

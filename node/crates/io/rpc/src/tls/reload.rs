@@ -12,7 +12,7 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer};
 use tracing::{info, warn};
 use weft_crypto::{Digest, Suite};
-use weft_settings::Tls;
+use weft_settings::{KeyPair, Tls};
 use zeroize::Zeroizing;
 
 use super::identity::read;
@@ -59,6 +59,8 @@ pub struct ReloadingTls {
 #[derive(Debug)]
 struct Shared {
     files: Option<TlsFiles>,
+    /// Whether the root sets are another instance's, which keeps them current.
+    borrows_roots: bool,
     fingerprint: Mutex<Option<Digest>>,
     identity: ArcSwapOption<TlsIdentity>,
     server_roots: RootSet,
@@ -86,6 +88,28 @@ impl ReloadingTls {
         Ok(tls)
     }
 
+    /// Another certificate with the same root sets; a clone if `pair` names none.
+    ///
+    /// # Errors
+    /// [`TlsError`] names the file that cannot be used.
+    pub fn with_certificate(&self, pair: &KeyPair) -> Result<Self, TlsError> {
+        if !pair.is_set() {
+            return Ok(self.clone());
+        }
+        let KeyPair { cert, key } = pair.clone();
+        let shared = Shared {
+            files: Some(TlsFiles { cert, key, ..TlsFiles::default() }),
+            borrows_roots: true,
+            fingerprint: Mutex::default(),
+            identity: ArcSwapOption::empty(),
+            server_roots: self.server_roots().clone(),
+            client_roots: self.client_roots().clone(),
+        };
+        let tls = Self { shared: Arc::new(shared) };
+        tls.reload()?;
+        Ok(tls)
+    }
+
     /// TLS material without files: `server_roots` check servers, `client_roots` check
     /// clients. Without an identity it can only connect, as a client without certificate.
     pub fn from_parts(
@@ -104,7 +128,14 @@ impl ReloadingTls {
     ) -> Self {
         let identity = ArcSwapOption::from_pointee(identity);
         let fingerprint = Mutex::default();
-        let shared = Shared { files, fingerprint, identity, server_roots, client_roots };
+        let shared = Shared {
+            files,
+            borrows_roots: false,
+            fingerprint,
+            identity,
+            server_roots,
+            client_roots,
+        };
         Self { shared: Arc::new(shared) }
     }
 
@@ -147,10 +178,12 @@ impl ReloadingTls {
             return Ok(false);
         }
         let parsed = contents.parse(files)?;
-        self.shared.server_roots.set_crls(parsed.crls.clone())?;
-        self.shared.client_roots.set_crls(parsed.crls)?;
-        self.shared.server_roots.set(FILES, parsed.roots);
-        self.shared.client_roots.set(FILES, parsed.client_roots);
+        if !self.shared.borrows_roots {
+            self.shared.server_roots.set_crls(parsed.crls.clone())?;
+            self.shared.client_roots.set_crls(parsed.crls)?;
+            self.shared.server_roots.set(FILES, parsed.roots);
+            self.shared.client_roots.set(FILES, parsed.client_roots);
+        }
         self.set_identity(parsed.identity);
         *fingerprint = Some(read);
         Ok(true)
