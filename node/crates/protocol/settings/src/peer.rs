@@ -376,6 +376,11 @@ pub struct PrivateData {
     #[serde(with = "crate::duration")]
     #[schemars(with = "String")]
     pub reconcile_interval: Duration,
+    /// Peers that must acknowledge an endorsement's values in the implicit collection of the peer's
+    /// own organization, also of an approval. Default 0.
+    pub implicit_required_peers: Option<usize>,
+    /// Most peers that those values are passed to. Default 1.
+    pub implicit_max_peers: Option<usize>,
     /// Largest private write set of one transaction in one collection, bytes; larger ones cannot be
     /// passed to other peers. Default 16 MiB.
     pub max_bytes: usize,
@@ -390,6 +395,8 @@ impl Default for PrivateData {
             pull_timeout: Duration::from_secs(5),
             push_timeout: Duration::from_secs(3),
             reconcile_interval: Duration::from_secs(60),
+            implicit_required_peers: None,
+            implicit_max_peers: None,
             max_bytes: 16 * 1024 * 1024,
             partial_queries: false,
         }

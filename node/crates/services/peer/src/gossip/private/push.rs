@@ -23,6 +23,7 @@ use weft_protos::peer::{
 };
 use weft_types::MspId;
 use weft_validation::Collection;
+use weft_validation::lifecycle::IMPLICIT_COLLECTION;
 
 use super::answer::COMMITTED;
 use crate::gossip::inner::Gossip;
@@ -69,8 +70,9 @@ impl Gossip {
     pub(super) async fn push_private(
         &self,
         channel: &Channel,
-        push: Push,
+        mut push: Push,
     ) -> Result<(), PushError> {
+        self.apply_implicit_counts(&mut push.collection);
         let required = push.collection.required_peers;
         let maximum = push.collection.maximum_peers.max(required);
         let (namespace, collection) = (push.namespace.clone(), push.collection.name.clone());
@@ -97,6 +99,18 @@ impl Gossip {
         let bytes = size.saturating_mul(maximum.min(candidates.len()));
         let message = self.push_message(channel, push, maximum, self.allowance(addresses, bytes));
         settle(self.distribute(message, candidates, required).await, required)
+    }
+
+    /// No definition says how far an organization's implicit collection spreads; its peers do.
+    fn apply_implicit_counts(&self, collection: &mut Collection) {
+        let owner = collection.name.strip_prefix(IMPLICIT_COLLECTION);
+        if owner != Some(self.0.deps.acl.msp_id().as_str()) {
+            return;
+        }
+        let settings = &self.0.options.private_data;
+        collection.required_peers =
+            settings.implicit_required_peers.unwrap_or(collection.required_peers);
+        collection.maximum_peers = settings.implicit_max_peers.unwrap_or(collection.maximum_peers);
     }
 
     /// The peers of members, in the order in which they are tried.

@@ -6,7 +6,7 @@ use weft_protos::gossip::gossip_message::Content;
 use weft_validation::Collection;
 
 use super::fake::{self, Fake};
-use super::{asking, define, implicit, meet, push, shared, start, wanted};
+use super::{asking, define, implicit, meet, push, quick, shared, start, wanted};
 use crate::node::{Node, until};
 use crate::world::World;
 
@@ -39,6 +39,26 @@ async fn members_get_values_and_others_do_not() {
     assert!(b.has(&to_one));
     // Who pushes has kept it before, or has not: that is not for the exchange to do.
     assert_eq!([a.transient(), b.transient(), c.transient()], [0, 1, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peers_settings_say_how_far_its_own_implicit_collection_spreads() {
+    let world = World::new().await;
+    let mut needs_two = quick();
+    needs_two.private_data.implicit_required_peers = Some(2);
+    let mut passes_none = quick();
+    passes_none.private_data.implicit_max_peers = Some(0);
+    let a = Node::start_on(&world, 1, "peer0", &[], needs_two).await;
+    let b = Node::start_on(&world, 1, "peer1", &[&a], passes_none).await;
+    let c = start(&world, 2, "peer0", &[&a]).await;
+    meet(&[&a, &b, &c]).await;
+    assert_eq!(a.pushes(&push(implicit(1), "too few")).await, Err((0, 2)));
+    let kept = push(asking(implicit(1), 0, 9), "kept");
+    assert_eq!(b.pushes(&kept).await, Ok(()));
+    // Another organization's collection is not affected.
+    assert_eq!(b.pushes(&push(asking(implicit(2), 1, 1), "for two")).await, Ok(()));
+    assert_eq!(a.pushes(&push(implicit(2), "for two")).await, Ok(()));
+    assert!(!a.has(&kept));
 }
 
 /// A collection's policy applies to the peer, not to its organization.
