@@ -8,8 +8,10 @@ use clap::Args;
 use tracing::{info, warn};
 use weft_ops::logging::{self, LogHandle};
 use weft_ops::yaml_file::{self, Search};
-use weft_settings::fabric::{self, FromFabric};
-use weft_settings::{Logging, Settings, deprecated_in, ignored_overrides};
+use weft_settings::fabric::{self, FromFabric, Taken};
+use weft_settings::{Logging, Problem, Settings, deprecated_in, ignored_overrides};
+
+use crate::findings::Findings;
 
 /// Fabric's names have up to 80 characters, and the log cuts a longer field.
 const NAMES_IN_A_LINE: usize = logging::MAX_FIELD_BYTES / 80;
@@ -33,6 +35,7 @@ pub struct Loaded<T> {
     origin: Option<String>,
     /// Fabric's settings that mean nothing here.
     without_effect: Vec<String>,
+    findings: Vec<Problem>,
     print: bool,
 }
 
@@ -49,7 +52,13 @@ impl NodeArgs {
         let path = absolute(self.config.as_ref().context("name the settings with --config FILE")?)?;
         let mut settings = T::load(&read(&path)?, variables())?;
         settings.resolve_paths(path.parent().unwrap_or(&path));
-        Ok(Loaded { settings, origin: None, without_effect: Vec::new(), print: self.print_config })
+        Ok(Loaded {
+            settings,
+            origin: None,
+            without_effect: Vec::new(),
+            findings: Vec::new(),
+            print: self.print_config,
+        })
     }
 
     /// Reads the settings file, or without one Fabric's settings.
@@ -70,10 +79,16 @@ impl NodeArgs {
             }
         };
         let loaded = fabric::load::<T>(&text, &Vec::from_iter(variables()));
-        let (mut settings, without_effect) =
+        let Taken { mut settings, without_effect, findings } =
             loaded.with_context(|| format!("without --config, {origin}"))?;
         settings.resolve_paths(&folder);
-        Ok(Loaded { settings, origin: Some(origin), without_effect, print: self.print_config })
+        Ok(Loaded {
+            settings,
+            origin: Some(origin),
+            without_effect,
+            findings,
+            print: self.print_config,
+        })
     }
 }
 
@@ -81,6 +96,11 @@ impl<T: Settings> Loaded<T> {
     /// The settings, unless they are only to be printed.
     pub fn to_run(&self) -> Option<&T> {
         (!self.print).then_some(&self.settings)
+    }
+
+    /// What Fabric's node would do otherwise; `None` for Weft's own settings.
+    pub fn findings(&self) -> Option<Findings> {
+        self.origin.as_ref().map(|_| Findings::new(self.findings.clone()))
     }
 
     /// Sets logging up and reports what is ignored; `None` if the settings were only to be printed.
@@ -92,6 +112,9 @@ impl<T: Settings> Loaded<T> {
         if self.print {
             for setting in deprecated {
                 eprintln!("warning: {setting}");
+            }
+            for finding in self.findings {
+                eprintln!("warning: not honoured: {finding}");
             }
             print!("{}", serde_yaml::to_string(&self.settings)?);
             return Ok(None);

@@ -11,6 +11,7 @@ mod ca;
 mod chain;
 mod contract;
 mod encryption;
+mod findings;
 mod identity;
 mod memory;
 mod orderer;

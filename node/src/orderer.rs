@@ -25,7 +25,8 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     if let Some(settings) = loaded.to_run() {
         crate::allocator::tune(&settings.limits, &args.file::<OrdererSettings>());
     }
-    let Some((settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
+    let findings = loaded.findings();
+    let Some((mut settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
     setup::tighten(&settings.data_dir);
     weft_crypto::limit_key_tables(settings.limits.key_tables);
@@ -41,6 +42,10 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let identity = folder.msp().identity().clone();
     let local_msp = folder.msp().msps().clone();
     let tls = setup::tls(&settings.tls)?;
+    if let Some(mut findings) = findings {
+        findings.drop_unusable_certificates(&mut settings, &tls);
+        findings.show(&health);
+    }
     show_expiry(&registry, folder.msp(), &tls)?;
     // Renewed certificates are picked up while the node runs.
     let interval = settings.tls.reload_interval;

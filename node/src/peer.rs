@@ -26,6 +26,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     if let Some(settings) = loaded.to_run() {
         crate::allocator::tune(&settings.limits, &args.file::<PeerSettings>());
     }
+    let findings = loaded.findings();
     let Some((mut settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     settings.chaincode.source.hidden_paths.push(args.file::<PeerSettings>());
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
@@ -39,6 +40,9 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     settings.validation.readers = resources.block_readers(settings.validation.readers);
     resources.apply(&settings.limits, &settings.storage, Some(settings.validation.readers))?;
     let health = Health::new();
+    if let Some(findings) = findings {
+        findings.show(&health);
+    }
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
     let tls = setup::tls(&settings.tls)?;

@@ -24,9 +24,13 @@ const MIN_EXECUTE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Fabric raises a shorter timeout to this one.
 const MIN_LAUNCH_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// An interval that is turned off. Fabric takes its default for an interval of zero.
+pub(super) const NEVER: &str = "(never)";
+
 /// The value for the setting at `path`, whose default shows its type. `None` keeps the default.
 pub(super) fn convert(path: &str, default: &Value, text: &str) -> Option<String> {
     let converted = match default {
+        _ if text == NEVER => Some("0s".to_owned()),
         Value::Bool(_) => scalar::boolean(text).map(|flag| flag.to_string()),
         Value::Number(_) => match scalar::integer(text) {
             Some(0) if DEFAULT_FOR_ZERO.contains(&path) => return None,
@@ -41,6 +45,21 @@ pub(super) fn convert(path: &str, default: &Value, text: &str) -> Option<String>
         _ => None,
     };
     Some(converted.unwrap_or_else(|| text.to_owned()))
+}
+
+/// A size such as `1 MB`, in powers of 1024 (Fabric: common/viperutil).
+pub(super) fn bytes(text: &str) -> Option<u32> {
+    let text = text.to_ascii_lowercase();
+    let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
+    let (number, unit) = text.split_at(digits);
+    let factor = match unit.trim_start() {
+        "" => 1,
+        "k" | "kb" => 1 << 10,
+        "m" | "mb" => 1 << 20,
+        "g" | "gb" => 1 << 30,
+        _ => return None,
+    };
+    number.parse::<u32>().ok()?.checked_mul(factor)
 }
 
 /// A number without a unit counts nanoseconds.
