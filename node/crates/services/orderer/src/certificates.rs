@@ -1,11 +1,7 @@
 //! The TLS certificates that an orderer shows, by purpose. All share the roots of the node's own.
 
-use std::time::Duration;
-
-use weft_rpc::tls::{ReloadingTls, WatchGuard};
+use weft_rpc::tls::{ReloadingTls, TlsError, WatchGuard};
 use weft_settings::{KeyPair, OrdererSettings};
-
-use crate::node::StartError;
 
 /// The certificates for which the settings may name other files than `tls` does.
 pub(crate) struct Certificates {
@@ -17,14 +13,13 @@ pub(crate) struct Certificates {
 }
 
 impl Certificates {
-    pub(crate) fn load(own: &ReloadingTls, settings: &OrdererSettings) -> Result<Self, StartError> {
-        let interval: Duration = settings.tls.reload_interval;
+    pub(crate) fn load(own: &ReloadingTls, settings: &OrdererSettings) -> Result<Self, TlsError> {
+        let interval = settings.tls.reload_interval;
         let mut watches = Vec::new();
         let mut load = |default: &ReloadingTls, pair: &KeyPair| {
-            let loaded = default.with_certificate(pair);
-            let tls = loaded.map_err(|error| StartError::Certificate(Box::new(error)))?;
+            let tls = default.with_certificate(pair)?;
             watches.extend(pair.is_set().then(|| tls.watch(interval)));
-            Ok::<_, StartError>(tls)
+            Ok::<_, TlsError>(tls)
         };
         let participation = load(own, &settings.participation.tls)?;
         let cluster_server = load(own, &settings.cluster.server_tls)?;

@@ -131,7 +131,8 @@ impl Orderer {
         let grpc_metrics = GrpcMetrics::register(&parts.registry).map_err(StartError::Metrics)?;
         let settings = &parts.settings;
         let Certificates { participation, cluster_server, cluster_client, watches } =
-            Certificates::load(&parts.tls, settings)?;
+            Certificates::load(&parts.tls, settings)
+                .map_err(|error| StartError::Certificate(Box::new(error)))?;
         let options = ConnectOptions::new(settings.cluster.dial_timeout, &settings.limits);
         let connector =
             Connector::new(cluster_client.clone(), options).overriding(&settings.address_overrides);
