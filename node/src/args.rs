@@ -78,7 +78,7 @@ impl NodeArgs {
                 (String::new(), absolute(search.first_directory())?, origin)
             }
         };
-        let loaded = fabric::load::<T>(&text, &Vec::from_iter(variables()));
+        let loaded = fabric::load_with_findings::<T>(&text, &Vec::from_iter(variables()));
         let Taken { mut settings, without_effect, findings } =
             loaded.with_context(|| format!("without --config, {origin}"))?;
         settings.resolve_paths(&folder);

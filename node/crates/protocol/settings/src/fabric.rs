@@ -46,11 +46,24 @@ pub struct Taken<T> {
     pub findings: Vec<Problem>,
 }
 
-/// Reads Fabric's file, which may be empty, then its variables, then Weft's.
+/// As [`load_with_findings`], with only the names of the settings that are without effect.
 ///
 /// # Errors
 /// [`SettingsError`] names the setting at fault.
 pub fn load<T: FromFabric>(
+    yaml: &str,
+    env: &[(String, String)],
+) -> Result<(T, Vec<String>), SettingsError> {
+    let Taken { settings, mut without_effect, findings } = load_with_findings(yaml, env)?;
+    without_effect.extend(findings.into_iter().map(|finding| finding.path));
+    Ok((settings, without_effect))
+}
+
+/// Reads Fabric's file, which may be empty, then its variables, then Weft's.
+///
+/// # Errors
+/// [`SettingsError`] names the setting at fault.
+pub fn load_with_findings<T: FromFabric>(
     yaml: &str,
     env: &[(String, String)],
 ) -> Result<Taken<T>, SettingsError> {

@@ -87,7 +87,8 @@ impl FromFabric for PeerSettings {
 impl Values {
     /// The organization's other peers. A peer that has none names itself.
     fn take_bootstrap(&mut self) {
-        let (own, msp_id) = (self.value("externalAddress"), self.value("msp.id"));
+        let own = self.value("externalAddress");
+        let msp_id = self.value("msp.id");
         let listen = spelling::with_local_host(&self.value("listen"), "127.0.0.1");
         for address in spelling::items(&self.or("CORE_PEER_GOSSIP_BOOTSTRAP", "")) {
             if address != own && address != listen {

@@ -13,7 +13,7 @@ fn with<T: FromFabric>(yaml: &str, env: &[(&str, &str)]) -> Result<(T, Vec<Strin
 fn taken<T: FromFabric>(yaml: &str, env: &[(&str, &str)]) -> Result<Taken<T>, String> {
     let env: Vec<_> =
         env.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-    load(yaml, &env).map_err(|error| error.to_string())
+    load_with_findings(yaml, &env).map_err(|error| error.to_string())
 }
 
 #[test]
