@@ -13,8 +13,8 @@ use weft_protos::discovery::{
     query_result,
 };
 use weft_protos::lifecycle::{
-    InstallChaincodeArgs, InstallChaincodeResult, QueryInstalledChaincodesArgs,
-    QueryInstalledChaincodesResult,
+    GetInstalledChaincodePackageArgs, GetInstalledChaincodePackageResult, InstallChaincodeArgs,
+    InstallChaincodeResult, QueryInstalledChaincodesArgs, QueryInstalledChaincodesResult,
 };
 use weft_protos::names::LIFECYCLE;
 use weft_protos::peer::endorser_client::EndorserClient;
@@ -159,6 +159,18 @@ impl Peer {
         let answer = self.call(None, LIFECYCLE, "QueryInstalledChaincodes", args).await?;
         let result: QueryInstalledChaincodesResult = self.read(answer)?;
         Ok(result.installed_chaincodes.into_iter().map(|package| package.package_id).collect())
+    }
+
+    /// The bytes of an installed package.
+    ///
+    /// # Errors
+    /// [`ClientError::Proposal`].
+    pub async fn installed_package(&self, package_id: &str) -> Result<Bytes, ClientError> {
+        let args = GetInstalledChaincodePackageArgs { package_id: package_id.to_owned() };
+        let args = args.encode_to_vec().into();
+        let answer = self.call(None, LIFECYCLE, "GetInstalledChaincodePackage", args).await?;
+        let result: GetInstalledChaincodePackageResult = self.read(answer)?;
+        Ok(result.chaincode_install_package)
     }
 
     /// Whether the peer knows enough endorsers for the chaincode's policy, which its Gateway needs

@@ -36,6 +36,11 @@ pub trait Stores: Send + Sync {
     /// [`KvError`] of the database.
     fn remove(&self, removal: &Removal) -> Result<(), KvError>;
 
+    /// Whether a channel has a store that the node must leave closed.
+    fn is_paused(&self, _channel: &ChannelId) -> bool {
+        false
+    }
+
     /// Where the stores' pruned blocks are.
     fn archive(&self) -> Option<Arc<Archive>> {
         None

@@ -17,7 +17,7 @@ use crate::history::HistoryQuery;
 use crate::indexes::Indexes;
 use crate::kv::column::{BlockTree, PRIVATE_DATA, SAVEPOINT, Savepoint, TREES, WritesKey};
 use crate::kv::{Batch, Durability, Kv, KvError};
-use crate::prepared::{PreparedBlock, Preparer};
+use crate::prepared::{OpenCommitHash, PreparedBlock, Preparer};
 use crate::private::inventory;
 use crate::simulator::{QueryLimits, Simulator};
 use crate::state::KvState;
@@ -134,6 +134,17 @@ pub struct Ledger {
 struct Hashes {
     commit: Bytes,
     trees: Option<Digest>,
+}
+
+impl Hashes {
+    /// The genesis block has no commit hash, and neither have blocks of a chain that began without one
+    /// (Fabric: core/ledger/kvledger/kv_ledger.go).
+    fn next_commit_hash(&self, number: BlockNumber, open: OpenCommitHash) -> Bytes {
+        match number == 1 || !self.commit.is_empty() {
+            true => open.finish(&self.commit).into(),
+            false => Bytes::new(),
+        }
+    }
 }
 
 impl Ledger {
@@ -285,6 +296,11 @@ impl Ledger {
         self.hashes.lock().commit.clone()
     }
 
+    /// The commit hash that a block would get as the next one.
+    pub fn next_commit_hash(&self, prepared: &PreparedBlock) -> Bytes {
+        self.hashes.lock().next_commit_hash(self.height(), prepared.commit_hash.clone())
+    }
+
     /// Commits the next block: block, state, history and indexes in one write that is on disk
     /// when this returns.
     ///
@@ -321,11 +337,8 @@ impl Ledger {
             prepared;
         let number = block::header(&block).map_err(LedgerError::Block)?.number;
         check_codes(number, &block, &codes)?;
-        // The genesis block has no commit hash, and neither have blocks of a chain that began
-        // without one (Fabric: core/ledger/kvledger/kv_ledger.go).
-        let mut commit_hash = Bytes::new();
-        if number == 1 || !previous.commit.is_empty() {
-            commit_hash = open_hash.finish(&previous.commit).into();
+        let commit_hash = previous.next_commit_hash(number, open_hash);
+        if !commit_hash.is_empty() {
             metadata::set_commit_hash(&mut block, &commit_hash);
         } else if number > 0 && !metadata::commit_hash(&block).is_ok_and(|hash| hash.is_empty()) {
             // A block from another peer has that peer's, and no signature covers it.

@@ -89,6 +89,7 @@ impl OpenEncoding {
 }
 
 /// A [`block::commit_hash`] up to its last input, the commit hash of the block before.
+#[derive(Clone)]
 pub(crate) struct OpenCommitHash(Hasher);
 
 impl OpenCommitHash {

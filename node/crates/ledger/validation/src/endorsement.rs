@@ -108,7 +108,7 @@ impl<'a> BlockEndorsements<'a> {
         let mut checked =
             NamespaceCheck { policy, rules, endorsers, satisfied: BTreeSet::new(), any: false };
         let is_endorsed = self.check_keys(namespace, part, &mut checked)?;
-        // An old definition refuses what its policy refuses. A plugin may decide anything.
+        // An old definition refuses what its policy refuses. Other foreign rules may decide anything.
         let deciding = checked.rules.filter(|rules| is_endorsed || !rules.is_old());
         if let Some(rule) = deciding.as_ref().and_then(|rules| rules.foreign.as_ref()) {
             self.foreign = Some(rule.clone());

@@ -56,7 +56,8 @@ pub enum ForeignRule {
 
 impl ForeignRule {
     /// The rule on which every endorsed transaction under this configuration depends.
-    pub(crate) fn of_config(bundle: &Bundle) -> Option<Self> {
+    #[must_use]
+    pub fn of_config(bundle: &Bundle) -> Option<Self> {
         if !bundle.application()?.capabilities.lifecycle_v2() {
             return Some(Self::OldValidation);
         }

@@ -12,13 +12,14 @@
 //!    duplicates, endorsement policies, versions. The table of all checks is there.
 //!
 //! Beside these: the definitions of chaincodes ([`lifecycle`]) and of collections of private data
-//! ([`Collection`]).
+//! ([`Collection`]), and the [`comparison`] with the results that another peer has recorded.
 //!
 //! This crate is pure: bytes and readers come in, codes and updates go out. Threads, clocks, metrics,
 //! logs and the writing of blocks are the caller's.
 
 mod block;
 pub mod collection;
+pub mod comparison;
 mod endorsement;
 mod error;
 mod foreign;

@@ -14,14 +14,14 @@ use weft_protos::ext::decode;
 use weft_protos::peer::ChaincodeData;
 
 use crate::foreign::{ForeignRule, OnForeignRule};
-use crate::lifecycle::{Definition, DefinitionError, VALIDATION_PLUGIN, definition};
+use crate::lifecycle::{Definition, DefinitionError, definition, is_default_validation};
 
 /// Policies kept at most; key-level policies can be as many as keys.
 const MAX_POLICIES: usize = 4096;
 /// Definitions kept at most; clients can invoke any number of undefined chaincodes.
 const MAX_RULES: usize = 4096;
 /// The namespace of the older lifecycle's definitions, which a snapshot of Fabric can bring.
-const OLD_NAMESPACE: &str = "lscc";
+pub(crate) const OLD_NAMESPACE: &str = "lscc";
 
 /// The part of a chaincode's definition that validation uses.
 pub(crate) struct Rules {
@@ -154,14 +154,13 @@ impl Rules {
         }
     }
 
-    /// Whether only the older lifecycle defines the chaincode.
+    /// Whether only the older lifecycle defines the chaincode, with a policy that can be read.
     pub(crate) fn is_old(&self) -> bool {
-        matches!(self.foreign, Some(ForeignRule::OldDefinition(_)))
+        matches!(self.foreign, Some(ForeignRule::OldDefinition(_))) && !self.policy.is_empty()
     }
 }
 
 fn plugin_rule(chaincode: &str, plugin: &str) -> Option<ForeignRule> {
-    let is_default = plugin.is_empty() || plugin == VALIDATION_PLUGIN;
-    (!is_default)
+    (!is_default_validation(plugin))
         .then(|| ForeignRule::Plugin { chaincode: chaincode.to_owned(), plugin: plugin.to_owned() })
 }

@@ -2,6 +2,7 @@
 
 use weft_channels::Cure;
 use weft_ledger::kv::KvError;
+use weft_ledger::private::PrivateError;
 use weft_ledger::{BlockStoreError, LedgerError};
 use weft_types::ChannelId;
 use weft_types::block::BlockError;
@@ -81,6 +82,14 @@ pub enum OpenError {
         #[source]
         source: LedgerError,
     },
+    /// The private data from before an unjoin cannot be taken into the ledger.
+    #[error("failed to restore the kept private data of channel {channel}")]
+    Kept {
+        /// The channel.
+        channel: ChannelId,
+        /// The cause.
+        source: PrivateError,
+    },
     /// The task that opened it was cancelled.
     #[error("failed to open channel {channel}: the task was cancelled")]
     Broken {
@@ -124,6 +133,15 @@ pub enum JoinError {
     /// The peer has joined the channel, or is joining it.
     #[error("failed to join channel {channel}: the peer has joined it already")]
     AlreadyJoined {
+        /// The channel.
+        channel: ChannelId,
+    },
+    /// The peer has a ledger of the channel, and does not open it.
+    #[error(
+        "failed to join channel {channel}: it is paused on this peer; stop the peer and run \
+         `weft-node channel resume`"
+    )]
+    Paused {
         /// The channel.
         channel: ChannelId,
     },

@@ -25,9 +25,10 @@ pub mod reconcile;
 pub mod registry;
 
 pub use channel::{
-    Channel, CommitListener, CommitStatus, Fault, Fork, PublishedBlock, SourceStatus, StatusError,
+    Channel, CommitListener, CommitStatus, Fault, Fork, Inheritance, PublishedBlock, Rewound,
+    SourceStatus, StatusError,
 };
-pub use commit::{Pool, PoolError};
+pub use commit::{Pool, PoolError, ReplayError, ReplayOptions, Replayer};
 pub use error::{JoinError, OpenError};
 pub use joins::SnapshotJoin;
 pub use metrics::CommitMetrics;

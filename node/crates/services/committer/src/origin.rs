@@ -6,11 +6,12 @@ use weft_base::report;
 use weft_config::Bundle;
 use weft_config::block as config_block;
 use weft_ledger::kv::{Batch, Kv};
-use weft_ledger::{CommitInput, Ledger, LedgerError, UpdateBatch};
+use weft_ledger::{BlockStore, CommitInput, Ledger, LedgerError, UpdateBatch};
 use weft_msp::SigningIdentity;
 use weft_protos::common::Block;
 use weft_snapshot::{Snapshot, SnapshotError};
-use weft_types::{ChannelId, ParsedEnvelope, TxFilter, ValidationCode, block};
+use weft_types::{BlockNumber, ChannelId, ParsedEnvelope, TxFilter, ValidationCode, block};
+use weft_validation::ForeignRule;
 
 use crate::error::{JoinError, OpenError};
 use crate::joins::SnapshotJoin;
@@ -76,6 +77,22 @@ pub(crate) fn newest_config(ledger: &Ledger) -> Result<Bundle, OpenError> {
         .map_err(|source| OpenError::Config { channel, source: Box::new(source) })
 }
 
+/// The first block with an endorsed transaction, if a foreign rule of its config applies to it. 0.1.0
+/// committed such blocks by the default rules. Capabilities only rise, so the first one tells.
+pub(crate) fn misjudged_block(blocks: &BlockStore) -> Option<(BlockNumber, ForeignRule)> {
+    let mut rule = None;
+    // An archive is not asked, because a peer must start without it.
+    let end = if blocks.first_kept() == 0 { blocks.height() } else { 0 };
+    for number in 0..end {
+        let block = blocks.block(number).ok()??;
+        if !config_block::is_config_block(&block) {
+            return Some((number, rule?));
+        }
+        rule = Some(ForeignRule::of_config(&config_block::bundle_from_block(&block).ok()?)?);
+    }
+    None
+}
+
 /// Nothing signs a snapshot. That its config knows this peer's CA tells it from one of another network.
 fn check_snapshot_config(config: &Bundle, peer: &SigningIdentity) -> Result<(), String> {
     check_config(config, peer).map_err(|error| report(&error))?;
@@ -111,7 +128,7 @@ fn check_config(bundle: &Bundle, peer: &SigningIdentity) -> Result<(), JoinError
     bundle.check_node(peer).map_err(JoinError::Suite)
 }
 
-fn store_genesis(ledger: &Ledger, genesis: Block) -> Result<(), LedgerError> {
+pub(crate) fn store_genesis(ledger: &Ledger, genesis: Block) -> Result<(), LedgerError> {
     let suite = block::suite_of(&genesis);
     let transactions = block::transactions(&genesis);
     let ids: Vec<String> = transactions

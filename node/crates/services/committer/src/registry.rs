@@ -28,15 +28,15 @@ use weft_types::ChannelId;
 use weft_validation::OnForeignRule;
 use weft_validation::Progress;
 
-use crate::channel::{Channel, Fork, Snapshots};
-use crate::commit::{ConfigListener, Pipeline, Pool};
+use crate::channel::{Channel, Fork, Snapshots, former_height};
+use crate::commit::{ConfigListener, ONLY_WEFT, Pipeline, Pool};
 use crate::error::{JoinError, OpenError};
 use crate::joins::SnapshotJoin;
 use crate::lacking;
 use crate::metrics::{CommitMetrics, field};
-use crate::origin::{Origin, check_genesis, newest_config};
-use crate::private::LateBound;
+use crate::origin::{Origin, check_genesis, misjudged_block, newest_config};
 use crate::private::members::Members;
+use crate::private::{LateBound, kept};
 use crate::receive::{BlockReceiver, BlockSource, ReceiverParts};
 
 /// Time for readers of a channel to release it.
@@ -239,6 +239,9 @@ impl Channels {
     }
 
     fn begin_join(&self, channel: ChannelId) -> Result<Run, JoinError> {
+        if self.deps.stores.is_paused(&channel) {
+            return Err(JoinError::Paused { channel });
+        }
         self.change(|states| states.join(&channel)).map_err(|refused| match refused {
             JoinRefused::Exists => JoinError::AlreadyJoined { channel },
             JoinRefused::Stopping => JoinError::ShuttingDown { channel },
@@ -393,6 +396,8 @@ impl Channels {
             }
             ledger.blocks().use_archive(self.deps.stores.archive());
             let bundle = newest_config(&ledger)?;
+            kept::take_before_base(&ledger, &bundle)
+                .map_err(|source| OpenError::Kept { channel: id.clone(), source })?;
             self.start(ledger.with_query_limits(self.deps.query_limits), bundle)
         });
         (created.into(), started)
@@ -412,7 +417,15 @@ impl Channels {
             .map_err(|source| OpenError::Store { channel: id.clone(), source })?;
         let snapshots = Snapshots::new(Arc::clone(&ledger), deps.snapshot_dir.as_deref());
         snapshots.resume().map_err(|source| OpenError::Store { channel: id.clone(), source })?;
-        let channel = Channel::new(ledger, bundle, Arc::clone(&snapshots), deps.max_waiters);
+        let former_height = former_height(&**ledger.kv())
+            .map_err(|source| OpenError::Store { channel: id.clone(), source })?;
+        let on_foreign = match self.default_rules_on.iter().any(|name| name == id.as_str()) {
+            true => OnForeignRule::ApplyDefault,
+            false => OnForeignRule::Refuse,
+        };
+        let doubt = (on_foreign == OnForeignRule::Refuse).then(|| doubt(&ledger)).flatten();
+        let channel = Channel::new(ledger, bundle, Arc::clone(&snapshots), deps.max_waiters)
+            .with_past(former_height, doubt);
         channel.set_fork(fork);
         let channel = Arc::new(channel);
         lacking::begin_search(&channel, deps.metrics.as_ref());
@@ -427,10 +440,7 @@ impl Channels {
             pool: deps.pool.clone(),
             metrics: deps.metrics.clone(),
             history: deps.history,
-            on_foreign: match self.default_rules_on.iter().any(|name| name == id.as_str()) {
-                true => OnForeignRule::ApplyDefault,
-                false => OnForeignRule::Refuse,
-            },
+            on_foreign,
             listener: roots,
             members: Members {
                 identity: deps.identity.clone(),
@@ -500,6 +510,17 @@ impl std::fmt::Debug for Channels {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_list().entries(self.list()).finish()
     }
+}
+
+/// Reports a ledger in which an earlier release has guessed at Fabric's rules.
+fn doubt(ledger: &Ledger) -> Option<String> {
+    let (block, rule) = misjudged_block(ledger.blocks())?;
+    let reason = format!(
+        "this ledger may differ from Fabric's, because an earlier release validated block {block} \
+         although {rule}. {ONLY_WEFT}"
+    );
+    tracing::error!({ field::CHANNEL } = %ledger.channel_id(), "{reason}");
+    Some(reason)
 }
 
 /// Waits for readers, which release a ledger as soon as its channel has stopped.

@@ -20,6 +20,7 @@
 #![allow(clippy::expect_used, clippy::panic, clippy::unwrap_used)]
 
 pub mod agreement;
+pub mod block_file;
 pub mod board;
 pub mod clock;
 pub mod definition;

@@ -77,6 +77,15 @@ impl DefinitionError {
 }
 
 impl Parameters {
+    /// The plugins for endorsement and validation, as far as they are not the default ones.
+    pub fn custom_plugins(&self) -> impl Iterator<Item = &str> {
+        let endorsement = Some(self.endorsement_plugin.as_str())
+            .filter(|plugin| !["", super::names::ENDORSEMENT_PLUGIN].contains(plugin));
+        let validation = Some(self.validation_plugin.as_str())
+            .filter(|plugin| !super::names::is_default_validation(plugin));
+        endorsement.into_iter().chain(validation)
+    }
+
     fn endorsement_info(&self) -> ChaincodeEndorsementInfo {
         ChaincodeEndorsementInfo {
             version: self.version.clone(),

@@ -12,4 +12,5 @@ pub mod state;
 pub use definition::{Definition, DefinitionError, Parameters, definition, definitions, sequence};
 pub use names::{
     ENDORSEMENT_PLUGIN, IMPLICIT_COLLECTION, NAMESPACE, VALIDATION_PLUGIN, implicit_collection,
+    is_default_validation,
 };

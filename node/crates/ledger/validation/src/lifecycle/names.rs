@@ -15,3 +15,9 @@ pub const VALIDATION_PLUGIN: &str = "vscc";
 pub fn implicit_collection(msp_id: &str) -> String {
     format!("{IMPLICIT_COLLECTION}{msp_id}")
 }
+
+/// Whether a definition with this validation plugin has the default rules.
+#[must_use]
+pub fn is_default_validation(plugin: &str) -> bool {
+    plugin.is_empty() || plugin == VALIDATION_PLUGIN
+}

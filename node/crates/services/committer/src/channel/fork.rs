@@ -8,7 +8,7 @@ use weft_ledger::kv::{Batch, Durability, KvError, Record, Value};
 use weft_types::BlockNumber;
 
 /// Earlier releases ignore it.
-const FORK: Record<Fork> = Record::new(CHAIN, "fork");
+pub(super) const FORK: Record<Fork> = Record::new(CHAIN, "fork");
 
 /// The orderers have signed other blocks than this peer has. Its state may not be the channel's, and
 /// its blocks may be the last copy of committed transactions.

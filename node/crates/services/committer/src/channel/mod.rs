@@ -5,6 +5,7 @@
 mod fork;
 mod published;
 mod recent;
+mod rewound;
 mod snapshots;
 mod waiters;
 
@@ -26,6 +27,8 @@ use weft_types::{BlockNumber, ChannelId, ValidationCode};
 pub use fork::Fork;
 pub use published::PublishedBlock;
 use recent::RecentBlocks;
+pub(crate) use rewound::former_height;
+pub use rewound::{Inheritance, Rewound};
 pub use snapshots::{RequestError, Snapshots};
 pub use waiters::CommitStatus;
 use waiters::Waiters;
@@ -43,6 +46,8 @@ pub struct Channel {
     source: watch::Sender<SourceStatus>,
     fault: watch::Sender<Option<Arc<Fault>>>,
     fork: ArcSwapOption<Fork>,
+    former_height: BlockNumber,
+    doubt: Option<String>,
     writes_private: Mutex<()>,
     memberships: Mutex<Memberships>,
     went_missing: Mutex<Instant>,
@@ -142,11 +147,32 @@ impl Channel {
             source: watch::Sender::new(SourceStatus::default()),
             fault: watch::Sender::new(None),
             fork: ArcSwapOption::empty(),
+            former_height: 0,
+            doubt: None,
             writes_private: Mutex::new(()),
             memberships: Mutex::default(),
             went_missing: Mutex::new(Instant::now()),
             listener: OnceLock::new(),
         }
+    }
+
+    /// The same channel, with what its ledger shows of its past.
+    pub(crate) fn with_past(self, former_height: BlockNumber, doubt: Option<String>) -> Self {
+        Self { former_height, doubt, ..self }
+    }
+
+    /// The heights, while the ledger is shorter than before a rollback.
+    #[must_use]
+    pub fn rewound(&self) -> Option<Rewound> {
+        let height = self.height();
+        let former_height = self.former_height;
+        (height < former_height).then_some(Rewound { height, former_height })
+    }
+
+    /// The reason for which the ledger may differ from the ledgers of Fabric's peers, if there is one.
+    #[must_use]
+    pub fn doubt(&self) -> Option<&str> {
+        self.doubt.as_deref()
     }
 
     /// The channel's name.

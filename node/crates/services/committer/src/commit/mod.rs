@@ -29,6 +29,8 @@
 //!
 //! Dropping the sender of the first stage ends all four, after they have written what they hold.
 //! They also end when no block has come for a while, so an idle channel has no thread.
+//!
+//! [`Replayer`] commits a chain again outside of a peer.
 
 mod in_flight;
 mod pipeline;
@@ -36,9 +38,11 @@ mod pool;
 mod prepare;
 mod publisher;
 mod reads;
+mod replay;
 mod stage;
 mod writer;
 
-pub(crate) use pipeline::Pipeline;
+pub(crate) use pipeline::{ONLY_WEFT, Pipeline};
 pub use pool::{Pool, PoolError};
+pub use replay::{ReplayError, ReplayOptions, Replayer};
 pub(crate) use stage::{ConfigListener, Received};

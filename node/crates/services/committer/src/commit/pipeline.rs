@@ -35,7 +35,7 @@ const BETWEEN: usize = 8;
 /// Time without a block after which the threads end.
 const IDLE: Duration = Duration::from_secs(5);
 /// The way past a foreign rule on a channel without Fabric's peers.
-const ONLY_WEFT: &str =
+pub(crate) const ONLY_WEFT: &str =
     "If all peers of the channel are Weft's, list it in validation.defaultRulesOn on each instead";
 
 /// The parts that the stages share.
@@ -171,7 +171,7 @@ fn verify(mut blocks: mpsc::Receiver<Received>, pool: &Pool, next: &SyncSender<V
 }
 
 /// Checks transactions, each under the configuration of its block.
-fn check(transactions: &[(&VerifiedBlock, &Bytes)]) -> Vec<Checked> {
+pub(super) fn check(transactions: &[(&VerifiedBlock, &Bytes)]) -> Vec<Checked> {
     transactions
         .chunk_by(|(one, _), (next, _)| one.bundle.sequence() == next.bundle.sequence())
         .flat_map(|run| {

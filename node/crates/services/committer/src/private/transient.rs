@@ -42,6 +42,9 @@ const MAX_VERSIONS: usize = 8;
 /// Records of one transaction that are kept for each sending organization.
 const MAX_RECORDS: usize = 256;
 
+/// Begins the keys of [kept](super::kept) records: the length of their id, and its first byte.
+pub(super) const KEPT: [u8; 3] = [0, 9, 0xff];
+
 /// A collection that a transaction writes to.
 #[derive(Debug, Clone, Copy)]
 pub struct TxCollection<'a> {
@@ -121,7 +124,7 @@ fn put(
 }
 
 /// One collection's writes as the store keeps them.
-fn values(of: TxCollection<'_>, writes: &Bytes) -> TxPvtReadWriteSet {
+pub(super) fn values(of: TxCollection<'_>, writes: &Bytes) -> TxPvtReadWriteSet {
     let collection = CollectionPvtReadWriteSet {
         collection_name: of.collection.to_owned(),
         rwset: writes.clone(),
@@ -232,13 +235,25 @@ pub(crate) fn drop_old(
         return Ok(());
     }
     let kv = ledger.kv().as_ref();
-    for record in Entries::new(kv, TRANSIENT, KeyRange::all(), Direction::Forward, CHUNK) {
+    let read = |range| Entries::new(kv, TRANSIENT, range, Direction::Forward, CHUNK);
+    for record in all_but_later(number).into_iter().flat_map(read) {
         let (key, _) = record?;
         if height_of(&key).is_none_or(|height| height.saturating_add(RETENTION) <= number) {
             batch.delete(TRANSIENT, key);
         }
     }
     Ok(())
+}
+
+/// Begins the keys of a block's kept records.
+pub(super) fn kept_prefix(block: BlockNumber) -> Vec<u8> {
+    [&KEPT[..], &block.to_be_bytes()].concat()
+}
+
+/// All keys but those of the kept records of later blocks, which can be millions.
+fn all_but_later(block: BlockNumber) -> [KeyRange; 2] {
+    let before = KeyRange::new(Bytes::new(), kept_prefix(block.saturating_add(1)));
+    [before, KeyRange { start: KeyRange::prefix(KEPT.to_vec()).end, end: None }]
 }
 
 /// The height at endorsement in a key; `None` where the key is malformed.

@@ -5,7 +5,8 @@
 //! read-write set. A peer stores the writes of collections that it is a member of, by the definition
 //! before the block. It records the others as missing too, since it can become a member later (see
 //! [`crate::reconcile`]). Nothing is recorded for other organizations' implicit collections, whose
-//! members never change, nor for collections that are not defined.
+//! members never change, nor for collections that are not defined. What the peer has [`kept`] counts
+//! without a membership.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use weft_crypto::Suite;
 use weft_ledger::kv::column::{EXPIRY, TRANSIENT};
 use weft_ledger::kv::{Batch, KvError};
 use weft_ledger::private::{PrivateBatch, PrivateError, WritesKey, WritesProof, ending_with};
-use weft_ledger::state::OverlayState;
+use weft_ledger::state::{OverlayState, StateReader};
 use weft_ledger::{Ledger, UpdateBatch, Version};
 use weft_protos::kvrwset::KvrwSet;
 use weft_types::{BlockNumber, ValidationCode};
@@ -24,6 +25,7 @@ use weft_validation::transaction::{Checked, Endorsed, Outcome};
 use weft_validation::{Collection, PrivatePlan, has_private_writes};
 
 use super::exchange::{Found, Wanted, WritesId};
+use super::kept::{self, KeptRecord, Kind};
 use super::transient::{drop_old, records};
 
 /// The private writes of a block's transactions, as far as this peer has them.
@@ -31,6 +33,8 @@ use super::transient::{drop_old, records};
 pub(crate) struct BlockValues {
     writes: Vec<CollectionWrites>,
     purges: Vec<Purge>,
+    /// Kept records of single values.
+    singles: Vec<Single>,
     /// Deletions from the transient store.
     done: Batch,
 }
@@ -49,6 +53,14 @@ struct CollectionWrites {
 struct Writes {
     bytes: Bytes,
     set: KvrwSet,
+}
+
+/// Values without their transaction's other writes.
+#[derive(Debug)]
+struct Single {
+    namespace: String,
+    collection: String,
+    writes: Writes,
 }
 
 #[derive(Debug)]
@@ -105,6 +117,11 @@ impl BlockValues {
             }
             values.look_up(ledger, &transaction.tx_id, first)?;
         }
+        if !plan.collections.is_empty() {
+            for record in kept::of_block(ledger, number) {
+                values.take_kept(ledger.suite(), record?, transactions);
+            }
+        }
         drop_old(ledger, number, &mut values.done)?;
         Ok(values)
     }
@@ -155,7 +172,7 @@ impl BlockValues {
         updates: &Arc<UpdateBatch>,
         plan: &PrivatePlan,
     ) -> Result<(Batch, Counts), PrivateError> {
-        let Self { writes, purges, done: mut batch } = self;
+        let Self { writes, purges, singles, done: mut batch } = self;
         for key in plan.schedule.iter() {
             batch.put(EXPIRY.raw(), key.clone(), Bytes::new());
         }
@@ -183,11 +200,15 @@ impl BlockValues {
                 Some(Writes { bytes, set }) => {
                     private.writes(key, bytes, set, collection.block_to_live)?;
                 }
+                None if !is_member && id.collection.starts_with(IMPLICIT_COLLECTION) => {}
                 None => {
                     private.missing(key, collection.block_to_live);
                     counts.missing += u64::from(is_member);
                 }
             }
+        }
+        for single in singles {
+            single.add_to(&mut private, &hashes, plan)?;
         }
         private.end(&ending)?;
         counts.expired = private.ended() as u64;
@@ -218,9 +239,6 @@ impl BlockValues {
                 let key = (namespace, name);
                 let Some(collection) = plan.collections.get(&key) else { continue };
                 let is_member = held.contains(&key);
-                if !is_member && key.1.starts_with(IMPLICIT_COLLECTION) {
-                    continue;
-                }
                 let (namespace, name) = key;
                 let tx_id = tx_id.to_owned();
                 self.writes.push(CollectionWrites {
@@ -231,6 +249,27 @@ impl BlockValues {
                     endorsers: endorsed.endorsers.iter().map(|e| e.serialized().clone()).collect(),
                     found: None,
                 });
+            }
+        }
+    }
+
+    /// Takes a kept record, unless the block has another transaction in its place by now.
+    fn take_kept(&mut self, suite: Suite, record: KeptRecord, transactions: &[Checked]) {
+        self.done.delete(TRANSIENT, record.key.clone());
+        if record.kind == Kind::Value {
+            let KeptRecord { namespace, collection, encoded, set, .. } = record;
+            let writes = Writes { bytes: encoded, set };
+            return self.singles.push(Single { namespace, collection, writes });
+        }
+        let Some(written) = record.hashes_in(transactions) else { return };
+        let first = self.writes.partition_point(|writes| writes.id.index < record.place);
+        let of_transaction = self.writes.iter_mut().skip(first);
+        for writes in of_transaction.take_while(|writes| writes.id.index == record.place) {
+            let WritesId { namespace, collection, .. } = &writes.id;
+            if (namespace, collection) == (&record.namespace, &record.collection) {
+                let bytes = record.encoded.clone();
+                let set = record.proof(suite, written).read(namespace, collection, bytes.clone());
+                writes.found = writes.found.take().or(set.ok().map(|set| Writes { bytes, set }));
             }
         }
     }
@@ -247,6 +286,28 @@ impl BlockValues {
                 let _ = record.parts(&namespace, &name).any(|bytes| wanted.accept(bytes));
             }
             self.done.delete(TRANSIENT, record.key);
+        }
+        Ok(())
+    }
+}
+
+impl Single {
+    /// Adds the values that the state has after the block. Another one would displace the right one.
+    fn add_to(
+        self,
+        private: &mut PrivateBatch<'_>,
+        hashes: &dyn StateReader,
+        plan: &PrivatePlan,
+    ) -> Result<(), PrivateError> {
+        let name = (self.namespace, self.collection);
+        let Some(collection) = plan.collections.get(&name) else { return Ok(()) };
+        let suite = hashes.suite();
+        for write in self.writes.set.writes {
+            let hash = hashes.get_hash(&name.0, &name.1, &suite.hash(write.key.as_bytes()));
+            let hash = hash.map_err(PrivateError::State)?;
+            if hash.is_some_and(|hash| suite.hash(&write.value) == hash.value[..]) {
+                private.values(&name.0, &name.1, vec![write], collection.block_to_live);
+            }
         }
         Ok(())
     }

@@ -10,7 +10,9 @@ use weft_types::MspId;
 use weft_validation::lifecycle::collections;
 use weft_validation::lifecycle::layout::{self, LayoutError, NAMESPACES, SEQUENCE};
 use weft_validation::lifecycle::state::{AccessError, Public};
-use weft_validation::lifecycle::{Definition, ENDORSEMENT_PLUGIN, Parameters, VALIDATION_PLUGIN};
+use weft_validation::lifecycle::{
+    Definition, ENDORSEMENT_PLUGIN, Parameters, VALIDATION_PLUGIN, is_default_validation,
+};
 
 use super::args::{check_name, check_version};
 use super::error::FunctionError;
@@ -68,7 +70,7 @@ impl<'a> ChannelCall<'a> {
         collections::check(&proposed.parameters.collections, current, msps)
             .map_err(FunctionError::Collections)?;
         let parameter = &proposed.parameters.validation_parameter;
-        if !parameter.is_empty() && is_default(&proposed.parameters.validation_plugin) {
+        if !parameter.is_empty() && is_default_validation(&proposed.parameters.validation_plugin) {
             ApplicationPolicy::decode(parameter.clone()).map_err(FunctionError::Policy)?;
         }
         Ok(())
@@ -95,8 +97,4 @@ impl<'a> ChannelCall<'a> {
         }
         Ok(ApplicationPolicy::ChannelReference(DEFAULT_ENDORSEMENT.to_owned()).encode())
     }
-}
-
-fn is_default(plugin: &str) -> bool {
-    plugin.is_empty() || plugin == VALIDATION_PLUGIN
 }

@@ -18,8 +18,7 @@ use weft_validation::lifecycle::layout::{
 };
 use weft_validation::lifecycle::state::{AccessError, ReadHashes, SnapshotHashes};
 use weft_validation::lifecycle::{
-    Definition, DefinitionError, ENDORSEMENT_PLUGIN, NAMESPACE, VALIDATION_PLUGIN, definition,
-    implicit_collection,
+    Definition, DefinitionError, NAMESPACE, definition, implicit_collection,
 };
 
 /// The parts of a chaincode's definition and approval that an endorser needs.
@@ -204,14 +203,9 @@ impl Sources {
         if self.default_rules_on.iter().any(|name| name == channel.as_str()) {
             return Ok(());
         }
-        let plugins = [
-            (&current.parameters.endorsement_plugin, ENDORSEMENT_PLUGIN),
-            (&current.parameters.validation_plugin, VALIDATION_PLUGIN),
-        ];
-        match plugins.into_iter().find(|(plugin, default)| !plugin.is_empty() && plugin != default)
-        {
-            Some((plugin, _)) => {
-                Err(SourcesError::Plugin { name: current.name.clone(), plugin: plugin.clone() })
+        match current.parameters.custom_plugins().next() {
+            Some(plugin) => {
+                Err(SourcesError::Plugin { name: current.name.clone(), plugin: plugin.to_owned() })
             }
             None => Ok(()),
         }

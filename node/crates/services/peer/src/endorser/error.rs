@@ -134,6 +134,9 @@ pub enum RunError {
     /// The channel has forked, so this peer's state may not be the channel's.
     #[error("failed to endorse: {0}")]
     Forked(#[source] Arc<Fork>),
+    /// The ledger is shorter than before a rollback.
+    #[error("failed to endorse: {0}")]
+    Rewound(#[source] weft_committer::Rewound),
     /// The chaincode gave no response.
     #[error("error in simulation: {0}")]
     Simulation(#[source] ChaincodeError),

@@ -236,6 +236,10 @@ impl Host for ProposalHost<'_> {
         if let Some(fork) = channel.fork() {
             return Err(HostError::new(format!("failed to read channel {}: {fork}", channel.id())));
         }
+        if let Some(rewound) = channel.rewound() {
+            let id = channel.id();
+            return Err(HostError::new(format!("failed to read channel {id}: {rewound}")));
+        }
         let ledger = Arc::clone(channel.ledger());
         let state = LedgerState::new(ledger, tx_id, self.parts.keeps_history);
         let state = state.noting_lacks(Arc::clone(&self.admitted.has_lacked));

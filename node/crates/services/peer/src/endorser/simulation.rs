@@ -47,10 +47,11 @@ impl EndorserParts {
         memory: &ResultMemory<'_>,
     ) -> Result<Run, RunError> {
         // Queries of blocks and of the config stay possible: this peer may have their last copy.
-        if let Some(fork) = admitted.channel.as_ref().and_then(|channel| channel.fork())
+        if let Some(channel) = &admitted.channel
             && syscc::simulates(&admitted.proposal.chaincode)
         {
-            return Err(RunError::Forked(fork));
+            channel.fork().map_or(Ok(()), |fork| Err(RunError::Forked(fork)))?;
+            channel.rewound().map_or(Ok(()), |rewound| Err(RunError::Rewound(rewound)))?;
         }
         if syscc::is_system(&admitted.proposal.chaincode) {
             // Boxed, or its size would be allocated and copied for every proposal.

@@ -11,7 +11,7 @@ use weft_runtime::Runtime;
 const CHANNELS: &str = "channels";
 const CHAINCODE: &str = "chaincode";
 
-/// Reports failed and forked channels as parts that do not serve. They must not make the peer unhealthy:
+/// Reports failed, forked, rewound and doubtful channels as parts that do not serve. They must not make the peer unhealthy:
 /// a restart would interrupt the other channels, and a failed channel is reopened without it. Unreachable
 /// orderers are no failure of the peer either.
 pub(super) fn register(health: &Health, channels: &Arc<Channels>) {
@@ -20,7 +20,13 @@ pub(super) fn register(health: &Health, channels: &Arc<Channels>) {
         let Some(channels) = channels.upgrade() else { return Vec::new() };
         let mut reasons: BTreeMap<String, String> = channels.failures().into_iter().collect();
         for channel in channels.list() {
-            reasons.extend(channel.fork().map(|fork| (channel.id().to_string(), fork.to_string())));
+            let reason = (channel.fork().map(|fork| fork.to_string()))
+                .or_else(|| channel.rewound().map(|rewound| rewound.to_string()));
+            let id = || channel.id().to_string();
+            reasons.extend(reason.map(|reason| (id(), reason)));
+            if let Some(doubt) = channel.doubt() {
+                reasons.entry(id()).or_insert_with(|| doubt.to_owned());
+            }
         }
         reasons.into_iter().collect()
     });
