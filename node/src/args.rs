@@ -40,6 +40,11 @@ pub struct Loaded<T> {
 }
 
 impl NodeArgs {
+    /// The arguments of a node that has this settings file, or Fabric's.
+    pub fn with_config(config: Option<PathBuf>) -> Self {
+        Self { config, print_config: false }
+    }
+
     /// The settings file: the one named, or else Fabric's.
     pub fn file<T: FromFabric>(&self) -> PathBuf {
         let search = search::<T>();
@@ -96,6 +101,11 @@ impl<T: Settings> Loaded<T> {
     /// The settings, unless they are only to be printed.
     pub fn to_run(&self) -> Option<&T> {
         (!self.print).then_some(&self.settings)
+    }
+
+    /// The settings, for a command that runs no node.
+    pub fn into_settings(self) -> T {
+        self.settings
     }
 
     /// What Fabric's node would do otherwise; `None` for Weft's own settings.

@@ -111,7 +111,8 @@ fn write_block(store: &ChainStore, number: u64, output: &mut impl Write) -> anyh
     Ok(output.write_all(&block.encode_length_delimited_to_vec())?)
 }
 
-fn read_block(input: &mut impl BufRead) -> anyhow::Result<Option<Block>> {
+/// The next block of a stream; `None` at its end.
+pub fn read_block(input: &mut impl BufRead) -> anyhow::Result<Option<Block>> {
     let mut prefix = Vec::new();
     for byte in Read::by_ref(input).bytes().take(LENGTH_BYTES) {
         let byte = byte?;

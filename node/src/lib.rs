@@ -9,6 +9,7 @@ mod args;
 mod backup;
 mod ca;
 mod chain;
+mod channel;
 mod contract;
 mod encryption;
 mod findings;
@@ -17,6 +18,7 @@ mod memory;
 mod orderer;
 mod peer;
 mod pruning;
+mod scratch;
 mod setup;
 mod shutdown;
 mod signer;
@@ -49,12 +51,18 @@ enum Command {
     Ca(NodeArgs),
     /// Keep keys, and sign with them for nodes and users on other machines.
     Signer(NodeArgs),
+    /// Unjoin, roll back, rebuild, pause or resume a channel of a peer that does not run.
+    #[command(subcommand)]
+    Channel(channel::ChannelCommand),
     /// The steps of a pod that builds and runs a source package. The operator calls them.
     #[command(subcommand, hide = true)]
     Contract(contract::Step),
     /// Read or continue a chain of an orderer that does not run. `weft up` calls it.
     #[command(hide = true)]
     Chain(chain::ChainArgs),
+    /// Validate a peer's blocks again in a ledger of their own. `weft migrate check` calls it.
+    #[command(hide = true)]
+    Scratch(scratch::ScratchArgs),
 }
 
 /// Runs `weft-node` with the arguments of this process.
@@ -85,6 +93,8 @@ fn start(command: Command) -> anyhow::Result<()> {
             Command::Signer(args) => signer::run(args).await,
             Command::Contract(step) => contract::run(step).await,
             Command::Chain(args) => chain::run(args).await,
+            Command::Channel(command) => channel::run(command).await,
+            Command::Scratch(args) => scratch::run(args).await,
         }
     })
 }

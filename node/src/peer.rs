@@ -9,6 +9,7 @@ use weft_ops::health::Health;
 use weft_ops::{metrics, open_files};
 use weft_peer::peer::{Peer, PeerOptions, contract_tls, package_store};
 use weft_settings::PeerSettings;
+use weft_types::ChannelId;
 
 use crate::args::NodeArgs;
 use crate::backup::Port;
@@ -18,7 +19,7 @@ use crate::pruning::{OtherNodes, Pruning, Worker};
 use crate::setup::{self, OperationsPort, Starting};
 use crate::shutdown::Signals;
 use crate::sizing::Resources;
-use crate::stores::{self, RocksStores};
+use crate::stores::{self, DataLock, RocksStores};
 
 /// Runs a peer until it is asked to end.
 pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
@@ -30,6 +31,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let Some((mut settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     settings.chaincode.source.hidden_paths.push(args.file::<PeerSettings>());
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
+    let _lock = DataLock::of_peer(&settings.data_dir)?;
     setup::tighten(&settings.data_dir);
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let build = setup::build_info("peer");
@@ -55,6 +57,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let pruning = Pruning::load(&settings.storage, &settings.external_address)?;
     let options = stores::options(&settings.storage, resources);
     let stores = RocksStores::new(&settings.data_dir, PEER_COLUMNS, options).pruned(&pruning);
+    stores.settle()?;
     let packages = package_store(&settings, &identity).context("failed to open the packages")?;
     stores.shelf().packages.get_or_init(|| packages);
     let own = (&tls, Vec::new());
@@ -64,6 +67,9 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     }
     let stores = stores.encrypted(Encryption::load(&settings.encryption)?)?;
     let existing = stores.list().context("failed to list the ledgers")?;
+    let (paused, existing): (Vec<_>, Vec<_>) =
+        existing.into_iter().partition(|channel| stores.is_paused(channel));
+    show_paused(paused, &health);
     open_files::warn_if_short(&settings.limits, &settings.storage, existing.len());
     let contract_tls = contract_tls(&settings)
         .context("failed to load the authorities of contracts' certificates")?;
@@ -103,4 +109,15 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         port.end().await;
     }
     Ok(())
+}
+
+/// A paused channel is in no list of the peer, so only this keeps it from being forgotten.
+fn show_paused(paused: Vec<ChannelId>, health: &Health) {
+    const REASON: &str = "the channel is paused; `weft-node channel resume` ends that";
+    for channel in &paused {
+        tracing::warn!(%channel, "{REASON}");
+    }
+    health.register_parts("paused", move || {
+        paused.iter().map(|channel| (channel.to_string(), REASON.to_owned())).collect()
+    });
 }

@@ -2,6 +2,8 @@
 //! the channel's name below the data directory. A folder with the file [`UNFINISHED`] is of a
 //! join that has not come to its end.
 
+mod aside;
+
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,6 +11,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use weft_channels::{Created, Opened, Removal, Stores};
+use weft_committer::private::kept;
 use weft_files::durable::sync_directory;
 use weft_ledger::archive::Archive;
 use weft_ledger::kv::column::ORDERER_COLUMNS;
@@ -17,18 +20,23 @@ use weft_ledger_rocks::{BlockCache, RocksKv, RocksOptions};
 use weft_settings::Storage;
 use weft_types::ChannelId;
 
-use crate::backup::{Content, Shelf, UNFINISHED, is_store};
+use crate::backup::{Content, PAUSED, Shelf, UNFINISHED, is_store};
 use crate::encryption::{Encryption, Unusable};
 use crate::pruning::Pruning;
 use crate::sizing::Resources;
 
+pub use aside::DataLock;
+
 /// The directory of the stores, in the data directory.
 pub const CHANNELS: &str = "channels";
+
+/// Begins the name of a store that is being deleted.
+const REMOVED: &str = "REMOVED-";
 
 /// The stores below one folder.
 pub struct RocksStores {
     shelf: Arc<Shelf>,
-    encryption: Encryption,
+    encryption: Arc<Encryption>,
 }
 
 /// The options of stores that share a cache.
@@ -66,7 +74,7 @@ impl RocksStores {
     pub fn new(data_dir: &Path, columns: &'static [Column], options: RocksOptions) -> RocksStores {
         let content = if columns == ORDERER_COLUMNS { Content::Blocks } else { Content::Entries };
         let shelf = Shelf::new(data_dir.join(CHANNELS), columns, options, content);
-        RocksStores { shelf, encryption: Encryption::default() }
+        RocksStores { shelf, encryption: Arc::default() }
     }
 
     /// The same stores with a node's limits and archive.
@@ -104,7 +112,7 @@ impl RocksStores {
         }
         match first_misfit {
             Some(error) if !fits_one => Err(error),
-            _ => Ok(RocksStores { encryption, ..self }),
+            _ => Ok(RocksStores { encryption: Arc::new(encryption), ..self }),
         }
     }
 
@@ -121,6 +129,25 @@ impl RocksStores {
         }
         channels.sort();
         Ok(channels)
+    }
+
+    /// Deletes a store, which must be closed.
+    pub fn delete(&self, channel: &ChannelId) -> Result<(), KvError> {
+        let path = self.path(channel);
+        // Renamed first: a crash in the middle of deleting must not leave half a ledger under
+        // the channel's name.
+        let doomed = self.doomed(channel);
+        let _ = fs::remove_dir_all(&doomed);
+        match fs::rename(&path, &doomed) {
+            Ok(()) => fs::remove_dir_all(&doomed).map_err(|error| self.failed(&doomed, error)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            Err(error) => Err(self.failed(&path, error)),
+        }
+    }
+
+    /// Where a store is while it is deleted. Upper case is in no channel's name.
+    fn doomed(&self, channel: &ChannelId) -> PathBuf {
+        self.shelf.folder.join(format!("{REMOVED}{channel}"))
     }
 
     fn path(&self, channel: &ChannelId) -> PathBuf {
@@ -141,6 +168,7 @@ impl Stores for RocksStores {
         if has_files(&path) {
             self.encryption.check(&path).map_err(|error| self.failed(&path, error.into()))?;
         }
+        let unjoined = self.open_unjoined(channel)?;
         let mark = |folder: &Path| {
             fs::write(folder.join(UNFINISHED), [])?;
             self.encryption.begin(folder).map_err(io::Error::other)
@@ -150,6 +178,9 @@ impl Stores for RocksStores {
         self.shelf.opened(channel.as_str(), &store);
         let store = self.encryption.apply(&path, store);
         let store = store.map_err(|error| self.failed(&path, io::Error::other(error)))?;
+        if let Some(unjoined) = unjoined {
+            kept::carry(&*unjoined, &*store)?;
+        }
         Ok(match path.join(UNFINISHED).exists() {
             true => Opened::Created(store, Created::new(channel.clone())),
             false => Opened::Found(store),
@@ -163,7 +194,10 @@ impl Stores for RocksStores {
             Err(error) => Err(error),
             Ok(()) => sync_directory(&path).and_then(|()| sync_directory(&self.shelf.folder)),
         };
-        kept.map_err(|error| KvError::Write { source: Arc::new(error) })
+        kept.map_err(|error| KvError::Write { source: Arc::new(error) })?;
+        // The ledger has its records now. What stays is deleted at the next start.
+        let _ = self.unjoined().delete(created.channel());
+        Ok(())
     }
 
     /// Folders that are not named like a channel are left alone.
@@ -171,22 +205,16 @@ impl Stores for RocksStores {
         self.list_folders()
     }
 
+    fn is_paused(&self, channel: &ChannelId) -> bool {
+        self.path(channel).join(PAUSED).exists()
+    }
+
     fn archive(&self) -> Option<Arc<Archive>> {
         self.shelf.pruning.get()?.archive.clone()
     }
 
     fn remove(&self, removal: &Removal) -> Result<(), KvError> {
-        let channel = removal.channel();
-        let path = self.path(channel);
-        // Renamed first: a crash in the middle of deleting must not leave half a ledger under
-        // the channel's name. Upper case is in no channel's name.
-        let doomed = self.shelf.folder.join(format!("REMOVED-{channel}"));
-        let _ = fs::remove_dir_all(&doomed);
-        match fs::rename(&path, &doomed) {
-            Ok(()) => fs::remove_dir_all(&doomed).map_err(|error| self.failed(&doomed, error)),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            Err(error) => Err(self.failed(&path, error)),
-        }
+        self.delete(removal.channel())
     }
 }
 

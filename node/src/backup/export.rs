@@ -2,13 +2,14 @@
 
 use std::{fs, io};
 
-use anyhow::Context;
+use anyhow::{Context, bail};
 use weft_ledger::kv::column::DERIVED_COLUMNS;
 use weft_ledger::kv::{Column, Direction, Entries, KeyRange, Kv, KvRead};
+use weft_ledger_rocks::RocksKv;
 use weft_protos::backup::record::Kind;
 use weft_protos::backup::{self, End, Entry, Store};
 
-use super::shelf::{Shelf, UNFINISHED, is_store};
+use super::shelf::{PAUSED, Shelf, UNFINISHED, is_store};
 use crate::encryption::HEADER;
 
 /// Most entries of a record.
@@ -20,9 +21,17 @@ const BYTES: usize = 512 * 1024;
 /// Hands a copy to `send`, record by record. It blocks.
 pub fn export(shelf: &Shelf, send: &impl Fn(Kind) -> anyhow::Result<()>) -> anyhow::Result<()> {
     for name in names(shelf).context("failed to list the stores")? {
-        let store = shelf.store(&name).with_context(|| format!("{name} is not open"))?;
+        let directory = shelf.folder.join(&name);
+        let store = match shelf.store(&name) {
+            Some(store) => store,
+            None if directory.join(PAUSED).exists() => {
+                RocksKv::open(&directory, shelf.columns, shelf.options.clone())
+                    .with_context(|| format!("failed to open the paused channel {name}"))?
+            }
+            None => bail!("{name} is not open"),
+        };
         let snapshot = store.snapshot();
-        let data_key = match fs::read(shelf.folder.join(&name).join(HEADER)) {
+        let data_key = match fs::read(directory.join(HEADER)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             read => read.with_context(|| format!("failed to read the data key of {name}"))?,
         };

@@ -26,7 +26,7 @@ use weft_rpc::tls::ReloadingTls;
 use weft_runtime::package::PackageStore;
 use weft_settings::{ClientAuth, Limits};
 
-pub use shelf::{Content, Shelf, UNFINISHED, is_store};
+pub use shelf::{Content, PAUSED, Shelf, UNFINISHED, is_store};
 
 use crate::shutdown::Signals;
 

@@ -14,6 +14,9 @@ use crate::pruning::Pruning;
 /// The mark of a store that a join has created and not kept yet.
 pub const UNFINISHED: &str = "UNFINISHED";
 
+/// The mark of a store that its peer leaves closed. Earlier releases ignore it.
+pub const PAUSED: &str = "PAUSED";
+
 /// What a copy of the stores consists of.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Content {
