@@ -20,6 +20,7 @@ use crate::invoke::{CallArgs, InvokeArgs};
 use crate::key::KeyCommand;
 use crate::lab::LabCommand;
 use crate::ledger::LedgerCommand;
+use crate::migrate::MigrateCommand;
 use crate::network::{DiffArgs, DownArgs, UpArgs, ValidateArgs};
 use crate::offline::OfflineCommand;
 use crate::peer::JoinArgs;
@@ -186,6 +187,9 @@ pub enum Command {
     /// Verify a chain from its genesis block.
     #[command(subcommand)]
     Ledger(LedgerCommand),
+    /// Check a network of Fabric against Weft, and write the manifest of one company's part.
+    #[command(subcommand)]
+    Migrate(MigrateCommand),
     /// Print what an SDK needs to use the network.
     ConnectionProfile(ProfileArgs),
     /// Deploy a contract's source to a cluster, or define a chaincode by hand.

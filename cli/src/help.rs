@@ -3,7 +3,7 @@
 use clap::Command;
 
 /// The headings, each with its commands in the order in which a user needs them.
-const GROUPS: [(&str, &[&str]); 10] = [
+const GROUPS: [(&str, &[&str]); 11] = [
     ("Start a project", &["init", "validate", "schema"]),
     ("Run a network on this machine", &["up", "down", "bench"]),
     ("Call contracts", &["invoke", "query", "wallet", "connection-profile"]),
@@ -24,6 +24,7 @@ const GROUPS: [(&str, &[&str]); 10] = [
     ),
     ("Manage channels and chaincodes", &["channel", "approve", "chaincode", "genesis", "snapshot"]),
     ("Share a channel with other companies", &["member", "proposal"]),
+    ("Move from Fabric", &["migrate"]),
     ("Manage identities and keys", &["identity", "key", "ca", "rollover"]),
     (
         "Operate a network in a cluster",

@@ -35,6 +35,7 @@ pub mod ledger;
 mod local;
 mod logs;
 pub mod manpages;
+pub mod migrate;
 pub mod network;
 pub mod offline;
 mod peer;
@@ -156,6 +157,7 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Proof(command) => proof::run(command, reach).await,
         Command::Ledger(command) => ledger::run(command, output, reach).await,
         Command::Snapshot(command) => snapshot::run(command, output, reach).await,
+        Command::Migrate(command) => migrate::run(command, output).await,
         Command::VerifyProof(args) => proof::verify(args, output),
         Command::Genesis(args) => genesis::genesis(args),
         Command::Channel(ChannelCommand::Join(args)) => peer::join(args).await,

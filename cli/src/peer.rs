@@ -83,7 +83,7 @@ fn variable(name: &str) -> Result<String, String> {
 }
 
 /// The peer and the user of the variables that Fabric's `peer` command reads.
-fn connect() -> Result<(Connection, Arc<weft_msp::SigningIdentity>), CommandError> {
+pub(super) fn connect() -> Result<(Connection, Arc<weft_msp::SigningIdentity>), CommandError> {
     let base = variable("FABRIC_CFG_PATH").unwrap_or_default();
     let path = |name| variable(name).map(|value| Path::new(&base).join(value));
     let signer = weft_msp_folder::load_signing_identity(

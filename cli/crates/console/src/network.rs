@@ -97,6 +97,24 @@ impl Network {
     }
 }
 
+impl Profile {
+    /// A connection to a node, and the identity that these credentials have in the profile's
+    /// organization. The node is not dialled yet.
+    ///
+    /// # Errors
+    /// When a key or a certificate cannot be used.
+    pub fn connect(
+        &self,
+        node: &Node,
+        credentials: &Credentials,
+    ) -> Result<(Connection, Arc<SigningIdentity>), ConsoleError> {
+        let actor =
+            Actor::open(self, credentials).map_err(ConsoleError::step("use the identity"))?;
+        let step = ConsoleError::step(format!("connect to {}", node.name));
+        Ok((actor.connect(node).map_err(step)?, actor.signer))
+    }
+}
+
 impl Actor {
     fn open(profile: &Profile, credentials: &Credentials) -> Result<Self, Cause> {
         let signer = Arc::new(signer(MspId::new(&profile.msp_id)?, credentials)?);

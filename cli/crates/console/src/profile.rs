@@ -79,6 +79,14 @@ impl Credentials {
         })
     }
 
+    /// The same identity with a TLS certificate and its key, for nodes that demand one.
+    ///
+    /// # Errors
+    /// When the certificate cannot be read.
+    pub fn with_tls(self, certificate: &Path, key: &Path) -> Result<Self, ConsoleError> {
+        Ok(Self { tls: Some((files::text(certificate)?, key.to_owned())), ..self })
+    }
+
     pub(crate) fn of_files(identity: &Identity) -> Result<Self, ConsoleError> {
         let tls = identity.tls.as_ref().map(|tls| Ok((files::text(&tls.cert)?, tls.key.clone())));
         Ok(Self {

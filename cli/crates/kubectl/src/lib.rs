@@ -93,6 +93,7 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         },
         Command::Key(command) => weft_cli::key::run(command),
         Command::Lab(command) => weft_cli::lab::run(command, output),
+        Command::Migrate(command) => weft_cli::migrate::run(command, output).await,
         Command::Proof(command) => weft_cli::proof::run(command, reach).await,
         Command::Ledger(command) => weft_cli::ledger::run(command, output, reach).await,
         Command::Snapshot(command) => weft_cli::snapshot::run(command, output, reach).await,

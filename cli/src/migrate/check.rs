@@ -1,0 +1,252 @@
+//! `weft migrate check`: reads a node, compares its ledgers, and writes the report.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use futures::future::join_all;
+use indicatif::MultiProgress;
+use tokio::sync::watch;
+use weft_base::report;
+use weft_client::Peer;
+use weft_ops::yaml_file;
+use weft_settings::fabric::FromFabric;
+use weft_settings::{OrdererSettings, PeerSettings};
+use weft_types::ChannelId;
+
+use super::PeerArgs;
+use super::compare::{Comparison, Start};
+use super::findings::{Finding, Findings, Severity, parse_variables, sentence};
+use super::metrics::Metrics;
+use super::report::{ChannelReport, PackageReport, Report, Verdict};
+use super::source::Source;
+use crate::answer::{CommandError, Output, put, save};
+use crate::network::Signals;
+
+/// The directory of the scratch ledgers, below `--out`.
+const SCRATCH: &str = "scratch";
+
+/// Arguments of `migrate check`.
+#[derive(Debug, Args)]
+pub struct CheckArgs {
+    #[command(flatten)]
+    peer: PeerArgs,
+    /// Read a stopped node's files instead: a peer's peer.fileSystemPath, or an orderer's
+    /// FileLedger.Location.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["profile", "follow"])]
+    data: Option<PathBuf>,
+    /// Check only this channel; can be repeated.
+    #[arg(long, value_name = "ID")]
+    channel: Vec<String>,
+    /// Begin the snapshot's channel with it, instead of block 0; can be repeated.
+    #[arg(long, value_name = "DIR")]
+    snapshot: Vec<PathBuf>,
+    /// A peer's core.yaml.
+    #[arg(long, value_name = "FILE")]
+    peer_settings: Option<PathBuf>,
+    /// An orderer's orderer.yaml.
+    #[arg(long, value_name = "FILE")]
+    orderer_settings: Option<PathBuf>,
+    /// The nodes' variables, one NAME=VALUE a line, as `env` prints them.
+    #[arg(long, value_name = "FILE")]
+    env: Option<PathBuf>,
+    /// The directory for report.txt, report.json and, while it runs, a copy of the ledgers.
+    #[arg(long, value_name = "DIR", default_value = "weft-migration")]
+    out: PathBuf,
+    /// Go on comparing new blocks until Ctrl-C.
+    #[arg(long)]
+    follow: bool,
+    /// Serve Prometheus's metrics at this address, also after a difference.
+    #[arg(long, value_name = "HOST:PORT", requires = "follow")]
+    metrics: Option<String>,
+}
+
+pub(super) async fn run(args: CheckArgs, output: Output) -> Result<(), CommandError> {
+    let source = match &args.data {
+        Some(directory) => Source::of_files(directory)?,
+        None => args.peer.connect().map(|(to, signer)| Source::Running(Peer::new(to, signer)))?,
+    };
+    let env = args.env.as_deref().map(read).transpose()?;
+    let env = parse_variables(&env.unwrap_or_default());
+    let mut findings = Vec::new();
+    let settings = check_settings(&args, &env, &mut findings)?;
+    let channels = choose_channels(&source, &args.channel).await?;
+    let starts = Start::of_snapshots(&args.snapshot, &channels)?;
+    let _lock = lock(&args.out)?;
+    let packages = check_packages(&source, &env, &mut findings).await;
+    let channels = compare_all(&args, &source, channels, &starts, &mut findings).await?;
+
+    let report = Report::new(source.name(), channels, packages, settings, findings);
+    let json = Output::Json.structured(&report)?.unwrap_or_default();
+    let text = report.to_string();
+    save(&args.out.join("report.json"), json.as_bytes(), true)?;
+    save(
+        &args.out.join("report.txt"),
+        weft_ops::escape::Lines(&text).to_string().as_bytes(),
+        true,
+    )?;
+    // Gone only if no comparison is to be continued.
+    let _ = std::fs::remove_dir(args.out.join(SCRATCH));
+    put(&output.structured(&report)?.unwrap_or(text))?;
+    eprintln!("\nreport.txt and report.json are in {}", args.out.display());
+    match report.verdict {
+        Verdict::Passed => Ok(()),
+        Verdict::Blocked => Err("the check has found blockers".into()),
+        Verdict::Incomplete => Err("the check is incomplete".into()),
+    }
+}
+
+/// Two checks in one directory would delete each other's ledgers.
+fn lock(out: &Path) -> Result<std::fs::File, CommandError> {
+    crate::answer::create_shared_directory(out)?;
+    let directory = std::fs::File::open(out)?;
+    if let Err(std::fs::TryLockError::WouldBlock) = directory.try_lock() {
+        return Err(
+            format!("another check uses {}; choose another with --out", out.display()).into()
+        );
+    }
+    Ok(directory)
+}
+
+fn read(path: &Path) -> Result<String, CommandError> {
+    Ok(yaml_file::read(path)
+        .map_err(|error| format!("failed to read {}: {error}", path.display()))?)
+}
+
+async fn choose_channels(
+    source: &Source,
+    named: &[String],
+) -> Result<Vec<ChannelId>, CommandError> {
+    let mut channels =
+        named.iter().map(|name| ChannelId::new(name)).collect::<Result<Vec<_>, _>>()?;
+    channels.sort();
+    channels.dedup();
+    if channels.is_empty() {
+        channels = source.channels().await?;
+    }
+    match channels.is_empty() {
+        true => Err(format!("{} has no channel", source.name()).into()),
+        false => Ok(channels),
+    }
+}
+
+/// Returns the names of what was read.
+fn check_settings(
+    args: &CheckArgs,
+    env: &[(String, String)],
+    findings: &mut Vec<Finding>,
+) -> Result<Vec<String>, CommandError> {
+    let peer = check_file::<PeerSettings>(args.peer_settings.as_deref(), "peer", env, findings)?;
+    let orderer = args.orderer_settings.as_deref();
+    let orderer = check_file::<OrdererSettings>(orderer, "orderer", env, findings)?;
+    Ok(peer.into_iter().chain(orderer).collect())
+}
+
+fn check_file<T: FromFabric>(
+    file: Option<&Path>,
+    node: &str,
+    env: &[(String, String)],
+    findings: &mut Vec<Finding>,
+) -> Result<Option<String>, CommandError> {
+    let mut found = Findings::about(format!("the {node}'s settings"));
+    let name = match file {
+        Some(file) => {
+            found.add_settings::<T>(&read(file)?, env);
+            Some(file.display().to_string())
+        }
+        None => {
+            let remedy = format!("Pass its file as --{node}-settings, and its variables as --env.");
+            found.add(Severity::NotChecked, "No file was given.", &remedy);
+            None
+        }
+    };
+    findings.extend(found.all);
+    Ok(name)
+}
+
+async fn check_packages(
+    source: &Source,
+    env: &[(String, String)],
+    findings: &mut Vec<Finding>,
+) -> Vec<PackageReport> {
+    let unread = |subject: &str, error: CommandError| {
+        let mut found = Findings::about(subject);
+        let remedy =
+            "Ask as an administrator of the peer's organization, or read the peer's files.";
+        found.add(Severity::NotChecked, sentence(&report(&*error)), remedy);
+        found.all
+    };
+    let names = source.packages().await.unwrap_or_else(|error| {
+        findings.extend(unread("packages", error));
+        Vec::new()
+    });
+    let mut packages = Vec::new();
+    for name in names {
+        let subject = format!("package {name}");
+        let mut found = Findings::about(&subject);
+        let kind = match source.package(&name).await {
+            Ok(bytes) => found.add_package(&bytes, env),
+            Err(error) => {
+                findings.extend(unread(&subject, error));
+                None
+            }
+        };
+        findings.extend(found.all);
+        packages.push(PackageReport { name, kind });
+    }
+    packages
+}
+
+/// One channel after the other, which bounds the memory; all at once if they are followed.
+async fn compare_all(
+    args: &CheckArgs,
+    source: &Source,
+    channels: Vec<ChannelId>,
+    starts: &BTreeMap<ChannelId, Start>,
+    findings: &mut Vec<Finding>,
+) -> Result<Vec<ChannelReport>, CommandError> {
+    let metrics = Metrics::new()?;
+    if let Some(address) = &args.metrics {
+        metrics.serve(address).await?;
+    }
+    let mut interrupted = watch_signals()?;
+    let bars = MultiProgress::new();
+    let comparisons = channels.iter().map(|channel| Comparison {
+        source,
+        channel,
+        start: starts.get(channel),
+        directory: args.out.join(SCRATCH).join(channel.as_str()),
+        follows: args.follow,
+        metrics: metrics.of(channel),
+        bars: &bars,
+        interrupted: interrupted.clone(),
+    });
+    let mut results = Vec::new();
+    if args.follow {
+        results = join_all(comparisons.map(Comparison::run)).await;
+    } else {
+        for comparison in comparisons {
+            results.push(comparison.run().await);
+        }
+    }
+    if args.metrics.is_some() && !*interrupted.borrow() {
+        eprintln!("nothing is left to compare; the metrics are served until Ctrl-C");
+        let _ = interrupted.wait_for(|asked| *asked).await;
+    }
+    let (reports, found): (Vec<_>, Vec<_>) = results.into_iter().unzip();
+    findings.extend(found.into_iter().flatten());
+    Ok(reports)
+}
+
+/// Becomes true at the first signal. A second one ends the program at once.
+fn watch_signals() -> Result<watch::Receiver<bool>, CommandError> {
+    let mut signals = Signals::new()?;
+    let (interrupt, interrupted) = watch::channel(false);
+    tokio::spawn(async move {
+        signals.asked_to_end().await;
+        interrupt.send_replace(true);
+        signals.asked_to_end().await;
+        std::process::exit(1);
+    });
+    Ok(interrupted)
+}

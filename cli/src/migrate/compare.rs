@@ -1,0 +1,246 @@
+//! Compares one channel: feeds a node's blocks to a scratch ledger.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::pin::pin;
+
+use indicatif::{MultiProgress, ProgressBar, ProgressFinish, ProgressStyle};
+use tokio::sync::watch;
+use weft_base::report;
+use weft_snapshot::{Metadata, Snapshot};
+use weft_types::{BlockNumber, ChannelId, block};
+use weft_validation::comparison::{Compared, Tally};
+
+use super::findings::{Finding, Findings, Severity, sentence};
+use super::metrics::ChannelMetrics;
+use super::report::ChannelReport;
+use super::scratch::{Input, Scratch};
+use super::source::{Chain, Source};
+use crate::answer::CommandError;
+
+const RESUME: &str = "Run the same command again; it resumes.";
+
+/// A snapshot with which a comparison begins.
+pub(super) struct Start {
+    directory: PathBuf,
+    metadata: Metadata,
+}
+
+/// The comparison of a channel.
+pub(super) struct Comparison<'a> {
+    pub source: &'a Source,
+    pub channel: &'a ChannelId,
+    pub start: Option<&'a Start>,
+    /// For the scratch ledger.
+    pub directory: PathBuf,
+    pub follows: bool,
+    pub metrics: ChannelMetrics,
+    pub bars: &'a MultiProgress,
+    pub interrupted: watch::Receiver<bool>,
+}
+
+impl Start {
+    /// The snapshots in these directories, which must each be of another of the channels.
+    pub(super) fn of_snapshots(
+        directories: &[PathBuf],
+        channels: &[ChannelId],
+    ) -> Result<BTreeMap<ChannelId, Self>, CommandError> {
+        let mut starts = BTreeMap::new();
+        for directory in directories {
+            let failed = |reason| format!("the snapshot {}: {reason}", directory.display());
+            let snapshot =
+                Snapshot::open(directory.clone()).map_err(|error| failed(report(&error)))?;
+            let metadata = snapshot.metadata().clone();
+            let channel = metadata.channel.clone();
+            if !channels.contains(&channel) {
+                return Err(failed(format!("its channel {channel} is not checked")).into());
+            }
+            let start = Self { directory: directory.clone(), metadata };
+            if starts.insert(channel.clone(), start).is_some() {
+                return Err(failed(format!("{channel} has another one")).into());
+            }
+        }
+        Ok(starts)
+    }
+}
+
+impl Comparison<'_> {
+    /// What could not be read or compared is among the findings.
+    pub(super) async fn run(self) -> (ChannelReport, Vec<Finding>) {
+        let mut findings = Findings::about(format!("channel {}", self.channel));
+        let mut result = ChannelReport {
+            channel: self.channel.to_string(),
+            snapshot: self.start.map(|start| start.metadata.hash.to_string()),
+            ..ChannelReport::default()
+        };
+        if let Err(error) = self.check(&mut result, &mut findings).await {
+            let problem = sentence(&report(&*error));
+            self.tell(&problem);
+            findings.add(Severity::NotChecked, problem, &format!("Remove the cause. {RESUME}"));
+        }
+        self.metrics.connected.set(0);
+        (result, findings.all)
+    }
+
+    async fn check(
+        &self,
+        result: &mut ChannelReport,
+        findings: &mut Findings,
+    ) -> Result<(), CommandError> {
+        let chain = self.source.chain(self.channel).await?;
+        result.height = chain.blocks().end;
+        match chain.config().await {
+            Ok(config) => findings.add_config(self.channel, config),
+            Err(error) => {
+                let problem = format!("Its newest config cannot be read: {}.", report(&*error));
+                findings.add(Severity::NotChecked, problem, "Check a running peer.");
+            }
+        }
+        if !self.can_compare(&chain, findings) {
+            return Ok(());
+        }
+        let scratch = Scratch::open(self.directory.clone(), &self.origin(&chain).await?)?;
+        let fed = self.compare(&chain, &scratch, result).await?;
+        result.is_complete = result.stop.is_none() && result.equal.height >= result.height;
+        if let Some(stop) = &result.stop {
+            self.metrics.differences.set(1);
+            self.tell(&stop.to_string());
+            findings.add_stop(stop);
+        } else if result.is_complete {
+            result.chaincodes.iter().for_each(|chaincode| findings.add_chaincode(chaincode));
+        } else {
+            fed?;
+            findings.add(Severity::NotChecked, "The comparison was interrupted.", RESUME);
+            return Ok(());
+        }
+        // A check that has ended must read the node's blocks again, because they may have changed.
+        if self.follows && result.stop.is_none() { Ok(()) } else { scratch.delete() }
+    }
+
+    fn can_compare(&self, chain: &Chain, findings: &mut Findings) -> bool {
+        let blocks = chain.blocks();
+        let first = self.first_block();
+        if let Chain::Files(files) = chain
+            && files.torn_bytes > 0
+        {
+            let problem =
+                format!("The last {} bytes of its files are no whole block.", files.torn_bytes);
+            let remedy =
+                "A node that was killed leaves that. Otherwise compare the height with another's.";
+            findings.add(Severity::NotChecked, problem, remedy);
+        }
+        let (problem, remedy) = if matches!(self.source, Source::OrdererFiles(_)) {
+            ("An orderer's blocks have no validation codes.".to_owned(), "Check a peer too.")
+        } else if first < blocks.start {
+            let problem = format!("The peer's first block is {}.", blocks.start);
+            (problem, "Pass a snapshot that reaches up to it as --snapshot, or check another peer.")
+        } else if first >= blocks.end && !(self.follows && first == blocks.end) {
+            let problem = format!("The peer has no block {first}.");
+            (problem, "Pass an earlier snapshot, or check a peer that has more blocks.")
+        } else {
+            return true;
+        };
+        findings.add(Severity::NotChecked, problem, remedy);
+        false
+    }
+
+    fn first_block(&self) -> BlockNumber {
+        self.start.map_or(0, |start| start.metadata.last_block.saturating_add(1))
+    }
+
+    /// All that the results in a scratch ledger depend on.
+    async fn origin(&self, chain: &Chain) -> Result<String, CommandError> {
+        let beginning = match self.start {
+            Some(start) => start.metadata.hash,
+            None => {
+                let genesis =
+                    chain.read_from(0, false, self.metrics.connected.clone())?.next().await?;
+                block::header_hash(block::suite_of(&genesis), block::header(&genesis)?)
+            }
+        };
+        Ok(format!("{}\n{}\n{beginning}\n", weft_ops::version::text(), self.source.name()))
+    }
+
+    /// The inner error is the source's, after which the results so far still count.
+    async fn compare(
+        &self,
+        chain: &Chain,
+        scratch: &Scratch,
+        result: &mut ChannelReport,
+    ) -> Result<Result<(), CommandError>, CommandError> {
+        let snapshot = self.start.map(|start| start.directory.as_path());
+        let starting = scratch.start(self.channel, snapshot);
+        let (input, results, earlier) =
+            crate::patiently("preparing a scratch ledger", starting).await?;
+        if earlier.height > result.height {
+            scratch.delete()?;
+            let height = earlier.height;
+            return Err(
+                format!("the peer had {height} blocks at an earlier check, and has fewer").into()
+            );
+        }
+        result.resumed_at = Some(earlier.height).filter(|_| earlier.blocks() > 0);
+        let bar = self.bar(earlier.height, result.height);
+        let show = |tally: &Tally| {
+            self.metrics.height.set(i64::try_from(tally.height).unwrap_or(i64::MAX));
+            bar.update(|state| {
+                state.set_len(state.len().unwrap_or(0).max(tally.height));
+                state.set_pos(tally.height);
+            });
+        };
+        show(&earlier);
+        let mut finishing = pin!(results.finish(show));
+        let (fed, compared) = tokio::select! {
+            fed = self.feed(chain, earlier.height, input) => (fed, finishing.await?),
+            compared = &mut finishing => (Ok(()), compared?),
+        };
+        let Compared { equal, stop, chaincodes } = compared;
+        result.equal = equal;
+        result.stop = stop;
+        result.chaincodes = chaincodes;
+        Ok(fed)
+    }
+
+    async fn feed(
+        &self,
+        chain: &Chain,
+        from: BlockNumber,
+        mut input: Input,
+    ) -> Result<(), CommandError> {
+        let end = if self.follows { BlockNumber::MAX } else { chain.blocks().end };
+        let mut blocks = chain.read_from(from, self.follows, self.metrics.connected.clone())?;
+        let mut interrupted = self.interrupted.clone();
+        for _ in from..end {
+            let block = tokio::select! {
+                biased;
+                _ = interrupted.wait_for(|asked| *asked) => break,
+                block = blocks.next() => block?,
+            };
+            if !input.send(&block).await {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// It is drawn only on a terminal.
+    fn bar(&self, from: BlockNumber, height: BlockNumber) -> ProgressBar {
+        let style =
+            ProgressStyle::with_template("{msg} {wide_bar} block {pos} of {len}, {eta} left");
+        let bar = ProgressBar::hidden()
+            .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
+            .with_message(self.channel.to_string())
+            .with_position(from)
+            .with_finish(ProgressFinish::AndClear);
+        bar.set_length(height);
+        bar.reset_eta();
+        self.bars.add(bar)
+    }
+
+    /// A check that follows has its report only at the end.
+    fn tell(&self, text: &str) {
+        if self.follows {
+            self.bars.suspend(|| eprintln!("{}: {text}", self.channel));
+        }
+    }
+}
