@@ -398,9 +398,9 @@ spec:
             - name: WEFT_GO_IMAGE
               value: "golang:1.26"
             - name: WEFT_NODEJS_IMAGE
-              value: "node:22"
+              value: "node:24"
             - name: WEFT_JAVA_IMAGE
-              value: "maven:3-eclipse-temurin-17"
+              value: "maven:3-eclipse-temurin-21"
             - name: WEFT_LISTEN
               value: 0.0.0.0:8080
             - name: WEFT_LEADER_ELECT

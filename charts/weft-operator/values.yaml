@@ -18,8 +18,8 @@ nodeImage:
   digest: ""
 toolchainImages:
   go: golang:1.26
-  node: node:22
-  java: maven:3-eclipse-temurin-17
+  node: node:24
+  java: maven:3-eclipse-temurin-21
 imagePullSecrets: []
 
 crds:

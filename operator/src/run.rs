@@ -50,10 +50,10 @@ pub struct RunArgs {
     #[arg(long, env = "WEFT_GO_IMAGE", default_value = "golang:1.26")]
     pub go_image: String,
     /// Image in which source packages for Node.js are built and run.
-    #[arg(long, env = "WEFT_NODEJS_IMAGE", default_value = "node:22")]
+    #[arg(long, env = "WEFT_NODEJS_IMAGE", default_value = "node:24")]
     pub nodejs_image: String,
     /// Image in which source packages in Java are built and run.
-    #[arg(long, env = "WEFT_JAVA_IMAGE", default_value = "maven:3-eclipse-temurin-17")]
+    #[arg(long, env = "WEFT_JAVA_IMAGE", default_value = "maven:3-eclipse-temurin-21")]
     pub java_image: String,
     /// Folder of the backups whose destination is a volume.
     #[arg(long, env = "WEFT_BACKUP_DIR")]
@@ -344,6 +344,7 @@ async fn in_scope(
         events: shared.events.clone(),
         metrics: metrics.clone(),
         connections: shared.connections.clone(),
+        enrollments: Default::default(),
         node_image: shared.node_image.clone(),
         console_image: shared.console_image.clone(),
         toolchains: shared.toolchains.clone(),

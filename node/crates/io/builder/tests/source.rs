@@ -38,6 +38,35 @@ fn go_is_built_once_and_its_compiler_is_quoted() {
 }
 
 #[test]
+fn a_newer_go_is_fetched_if_the_module_needs_it() {
+    // The machine's Go may be too old to know toolchains.
+    let go = r#"#!/bin/sh
+[ "$GOTOOLCHAIN" = auto ] && echo "go: download go1.99.0: not available" && exit 1
+echo "go: go.mod requires go >= 1.99 (running go 1.26.0; GOTOOLCHAIN=$GOTOOLCHAIN)"
+exit 1
+"#;
+    let newer = package("golang", &[("src/go.mod", "module asset\n\ngo 1.99\n")]);
+    for (setting, expected) in [("local", "download go1.99.0"), ("path", "requires go >= 1.99")]
+    {
+        let mut peer = Peer::new();
+        write(&peer.path("go/bin/go"), go);
+        peer.set_variable("PATH", peer.path("go/bin").to_str().unwrap());
+        peer.set_variable("GOTOOLCHAIN", setting);
+        let refusal = peer.refusal(&newer);
+        assert!(refusal.contains(expected), "{refusal}");
+    }
+}
+
+#[test]
+fn a_gradle_project_without_a_wrapper_is_told_to_get_one() {
+    let mut peer = Peer::new();
+    write(&peer.path("jdk/bin/java"), "#!/bin/sh\n");
+    peer.set_variable("PATH", peer.path("jdk/bin").to_str().unwrap());
+    let refusal = peer.refusal(&package("java", &[("src/build.gradle", "")]));
+    assert!(refusal.contains("Run `gradle wrapper`"), "{refusal}");
+}
+
+#[test]
 fn a_build_has_limits_of_time_and_output() {
     if !has_program("npm") {
         return;

@@ -8,6 +8,11 @@ use crate::error::BuildError;
 use crate::files::{entries, has_extension, is_executable, is_real_file};
 use crate::start::{GO_PROGRAM, Start};
 
+/// How Go ends its refusal of a module that needs a newer Go. Go's images set that variable, and
+/// Fabric fetches the newer Go all the same. With `auto` from the start, a mere `toolchain` line
+/// would cause a download too.
+const NEEDS_NEWER_GO: &str = "; GOTOOLCHAIN=local)";
+
 /// `path` is the import path of the main package.
 pub(super) fn build(job: &Job<'_>, path: &str) -> Result<Start, BuildError> {
     let workspace = job.workspace;
@@ -29,7 +34,12 @@ pub(super) fn build(job: &Job<'_>, path: &str) -> Result<Start, BuildError> {
     } else {
         command.env("GO111MODULE", "off").env("GOPATH", &workspace.source);
     }
-    job.run(command.arg(target))?;
+    match job.run(command.arg(target)) {
+        Err(BuildError::Failed { lines, .. }) if lines.contains(NEEDS_NEWER_GO) => {
+            job.run(command.env("GOTOOLCHAIN", "auto"))?;
+        }
+        built => built?,
+    }
     if !is_executable(&program) {
         return Err(unusable("the package's path does not name a Go package `main`"));
     }

@@ -15,13 +15,17 @@ const NO_LIBRARY: &str = "no jar has ContractRouter of Fabric's library, which o
     adds by itself. Pack fabric-chaincode-shim and its dependencies with the contract: declare it as \
     `implementation` instead of `compileOnly` in Gradle, and without the scope `provided` in Maven";
 
+const NO_GRADLE: &str = "the project has no Gradle wrapper, and `gradle` is not on the PATH. Run \
+    `gradle wrapper` in the project, and pack gradlew and gradle/wrapper with it";
+
 pub(super) fn build(job: &Job<'_>) -> Result<Start, BuildError> {
     job.toolchain.find("java")?;
     let source = &job.workspace.source;
     for dir in [source.clone(), source.join("src")] {
         if dir.join("build.gradle").is_file() || dir.join("build.gradle.kts").is_file() {
             let gradle = wrapper(&dir, "gradlew", "gradle/wrapper/gradle-wrapper.jar")?;
-            let gradle = gradle.map_or_else(|| job.toolchain.find("gradle"), Ok)?;
+            let installed = || job.toolchain.find("gradle").map_err(|_| unusable(NO_GRADLE));
+            let gradle = gradle.map_or_else(installed, Ok)?;
             let arguments = ["shadowJar", "-x", "test", "--no-daemon", "--console=plain"];
             job.run(command(job, &gradle, &dir).args(arguments))?;
             return take_fat_jar(job, &dir.join("build/libs"))?
