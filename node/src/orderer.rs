@@ -44,6 +44,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let tls = setup::tls(&settings.tls)?;
     if let Some(mut findings) = findings {
         findings.drop_unusable_certificates(&mut settings, &tls);
+        findings.drop_unusable_listener(&mut settings);
         findings.show(&health);
     }
     show_expiry(&registry, folder.msp(), &tls)?;

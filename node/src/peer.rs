@@ -27,7 +27,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     if let Some(settings) = loaded.to_run() {
         crate::allocator::tune(&settings.limits, &args.file::<PeerSettings>());
     }
-    let findings = loaded.findings();
+    let mut findings = loaded.findings();
     let Some((mut settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     settings.chaincode.source.hidden_paths.push(args.file::<PeerSettings>());
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
@@ -42,12 +42,14 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     settings.validation.readers = resources.block_readers(settings.validation.readers);
     resources.apply(&settings.limits, &settings.storage, Some(settings.validation.readers))?;
     let health = Health::new();
-    if let Some(findings) = findings {
-        findings.show(&health);
-    }
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
+    findings.iter_mut().for_each(|findings| findings.drop_unusable_roots(&mut settings.tls));
     let tls = setup::tls(&settings.tls)?;
+    if let Some(mut findings) = findings {
+        findings.drop_unusable_client_certificate(&mut settings, &tls);
+        findings.show(&health);
+    }
     show_expiry(&registry, folder.msp(), &tls)?;
     let (identity, local_msp) = (folder.msp().identity().clone(), folder.msp().msps().clone());
     let starting = Starting::tell(&health);

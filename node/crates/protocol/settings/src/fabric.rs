@@ -16,7 +16,9 @@ use std::collections::BTreeMap;
 use serde_yaml::{Mapping, Value};
 use weft_yaml::{Document, YamlError, scalar};
 
-use crate::{ExternalBuilder, KnownPeer, Problem, Settings, SettingsError, override_names};
+use crate::{
+    AddressOverride, ExternalBuilder, KnownPeer, Problem, Settings, SettingsError, override_names,
+};
 
 pub use keys::{Handling, Keys};
 
@@ -29,7 +31,7 @@ pub trait FromFabric: Settings {
     /// Whether an empty variable clears the file's value. Otherwise it counts as not set.
     const EMPTY_OVERRIDES: bool;
     /// Every key of the file in Fabric 2.5 and 3.1.
-    const KEYS: &[Keys];
+    const KEYS: &[Keys] = &[];
 
     /// Takes the values that have a meaning here.
     fn take(values: &mut Values);
@@ -137,6 +139,7 @@ pub struct Values {
     /// A setting that no variable of Weft stands for.
     known_peers: Vec<KnownPeer>,
     external_builders: Vec<ExternalBuilder>,
+    address_overrides: Vec<AddressOverride>,
     problems: Vec<Problem>,
     findings: Vec<Problem>,
 }
@@ -202,6 +205,20 @@ impl Values {
         }
     }
 
+    fn take_key_pair(
+        &mut self,
+        [cert, key]: [String; 2],
+        [cert_path, key_path]: [&'static str; 2],
+    ) {
+        let is_whole = self.left.contains_key(&cert) && self.left.contains_key(&key);
+        for (name, path) in [(cert, cert_path), (key, key_path)] {
+            if !is_whole && self.left.remove(&name).is_some() {
+                self.report(&name, "a certificate and its key go together");
+            }
+            self.map(&name, path, |file| file);
+        }
+    }
+
     fn report(&mut self, name: &str, reason: &str) {
         self.findings.push(Problem { path: name.to_owned(), reason: reason.to_owned() });
     }
@@ -235,6 +252,9 @@ impl Values {
         let mut lists = BTreeMap::new();
         if !self.known_peers.is_empty() {
             lists.insert("knownPeers", serde_yaml::to_value(&self.known_peers)?);
+        }
+        if !self.address_overrides.is_empty() {
+            lists.insert("addressOverrides", serde_yaml::to_value(&self.address_overrides)?);
         }
         if !self.external_builders.is_empty() {
             let chaincode = BTreeMap::from([("externalBuilders", &self.external_builders)]);

@@ -44,7 +44,7 @@ pub use error::{Problem, SettingsError};
 pub use load::{Settings, ignored_overrides, override_names};
 pub use orderer::{
     Batching, Cluster, Kafka, KafkaSasl, KafkaTls, KeyPair, Mining, OrdererLimits, OrdererSettings,
-    Participation, RaftOverrides, Replication, SaslMechanism,
+    Participation, RaftOverrides, Recovery, Replication, SaslMechanism,
 };
 pub use peer::{
     Chaincode, DeliverClient, DeliverMode, Discovery, Encryption, EncryptionScope, Gateway,

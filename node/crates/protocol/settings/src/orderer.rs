@@ -49,6 +49,8 @@ pub struct OrdererSettings {
     pub limits: Limits,
     /// Limits of an orderer's own services.
     pub orderer_limits: OrdererLimits,
+    /// Exceptions for a network whose certificates have expired.
+    pub recovery: Recovery,
     /// Logging.
     pub logging: Logging,
 }
@@ -73,6 +75,7 @@ impl Default for OrdererSettings {
             address_overrides: Vec::new(),
             limits: Limits::default(),
             orderer_limits: OrdererLimits::default(),
+            recovery: Recovery::default(),
             logging: Logging::default(),
         }
     }
@@ -84,7 +87,7 @@ impl Default for OrdererSettings {
 pub struct Participation {
     /// `host:port` of the HTTPS listener; empty turns it off. Default `127.0.0.1:7053`.
     pub listen: String,
-    /// The listener's certificate. Default: that of `tls`.
+    /// The listener's certificate. Default: the one in `tls`.
     pub tls: KeyPair,
     /// Whether clients must present a certificate. Default `required`. `optional` is
     /// refused by validation: the API has no other authentication.
@@ -127,7 +130,7 @@ impl KeyPair {
 }
 
 impl OrdererSettings {
-    /// The certificates beside that of `tls`, each with the path of its setting.
+    /// The certificates beside the one in `tls`, each with the path of its setting.
     pub fn key_pairs_mut(&mut self) -> [(&'static str, &mut KeyPair); 3] {
         [
             ("participation.tls", &mut self.participation.tls),
@@ -144,10 +147,10 @@ pub struct Cluster {
     /// `host:port` of a second gRPC listener, for channels that name another port for the consenter
     /// than for clients. It requires client certificates. Default none.
     pub listen: String,
-    /// That listener's certificate. Default: that of `tls`.
+    /// That listener's certificate. Default: the one in `tls`.
     pub server_tls: KeyPair,
     /// The certificate with which this orderer calls others, by which Raft channels know it.
-    /// Default: that of `cluster.serverTls`.
+    /// Default: the one in `cluster.serverTls`.
     pub client_tls: KeyPair,
     /// Time for a connection to be made. Default 5 s.
     #[serde(with = "crate::duration")]
@@ -208,6 +211,25 @@ impl Default for Replication {
             buffer_bytes: 20 * 1024 * 1024,
         }
     }
+}
+
+/// Exceptions for a network whose certificates have expired. Set them on all orderers, and remove them
+/// once the certificates are replaced; `/healthz` shows them until then.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Recovery {
+    /// Whether expired identities may send envelopes, sign config updates and read blocks. Default
+    /// false.
+    pub accept_expired_identities: bool,
+    /// An expired TLS certificate of a client or an orderer counts if it was valid this long ago.
+    /// Default 0s.
+    #[serde(with = "crate::duration")]
+    #[schemars(with = "String")]
+    pub tls_time_shift: Duration,
+    /// The same for the clients of the participation API. Default 0s.
+    #[serde(with = "crate::duration")]
+    #[schemars(with = "String")]
+    pub admin_tls_time_shift: Duration,
 }
 
 /// How blocks are cut. Their sizes and the timeout come from the channel's configuration.
@@ -317,6 +339,9 @@ pub struct OrdererLimits {
     /// Envelopes of one Broadcast stream in progress; further ones are not read from the
     /// connection. Default 256.
     pub broadcast_in_flight: usize,
+    /// Envelopes a second that Broadcast takes, in equal shares for the identities that send. A faster
+    /// sender waits. Default 0: no limit.
+    pub broadcast_rate: u32,
     /// Queue of envelopes to be ordered, for each channel. When it is full, senders get
     /// SERVICE_UNAVAILABLE. Default 10000.
     pub queue_length: usize,
@@ -329,6 +354,7 @@ impl Default for OrdererLimits {
         Self {
             broadcast_streams: 3125,
             broadcast_in_flight: 256,
+            broadcast_rate: 0,
             queue_length: 10_000,
             queue_bytes: 256 * 1024 * 1024,
         }

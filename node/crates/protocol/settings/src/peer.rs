@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::addresses::AddressOverride;
 use crate::builders::{ExternalBuilder, SourcePackages};
+use crate::orderer::KeyPair;
 use crate::shared::{Backup, Limits, Logging, Msp, Operations, Storage, Tls};
 
 /// Settings of a peer.
@@ -23,6 +24,8 @@ pub struct PeerSettings {
     pub external_address: String,
     /// TLS of the listeners and of connections to orderers and other peers.
     pub tls: Tls,
+    /// The certificate with which this peer calls other nodes. Default: the one in `tls`.
+    pub client_tls: KeyPair,
     /// The operations port.
     pub operations: Operations,
     /// Directory of the ledgers and of installed chaincode packages. Required.
@@ -68,6 +71,7 @@ impl Default for PeerSettings {
             listen: "0.0.0.0:7051".to_owned(),
             external_address: String::new(),
             tls: Tls::default(),
+            client_tls: KeyPair::default(),
             operations: Operations::default(),
             data_dir: PathBuf::new(),
             chaincode: Chaincode::default(),

@@ -87,6 +87,7 @@ impl Settings for PeerSettings {
         check.backup(&self.backup);
         check.logging(&self.logging);
         check.overrides(&self.address_overrides);
+        check.key_pair("clientTls", &self.client_tls);
         check.chaincode(self);
         check.threads("validation.readers", self.validation.readers);
         if self.encryption.scope != EncryptionScope::None {
@@ -137,6 +138,7 @@ impl Settings for PeerSettings {
         resolve(base, self.chaincode.external_builders.iter_mut().map(|builder| &mut builder.path));
         resolve(base, [&mut self.encryption.key_file, &mut self.ledger.snapshot_dir]);
         resolve_tls(base, &mut self.tls, &mut self.operations);
+        resolve(base, [&mut self.client_tls.cert, &mut self.client_tls.key]);
     }
 }
 

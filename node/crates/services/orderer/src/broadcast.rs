@@ -219,6 +219,11 @@ impl BroadcastService {
                     let holder = call.map_or(Ok(signer.clone()), |call| call.own(&signer))?;
                     *slot = Some(self.slots.enter(&holder)?);
                 }
+                let throttle = &self.registrar.context().budgets.throttle;
+                let delay = throttle.delay(&checked.creator, record.submitted);
+                if !delay.is_zero() {
+                    tokio::time::sleep(delay).await;
+                }
                 let claim = channel.claim(&checked);
                 match room_for(claim, bytes, call).await {
                     Some(room) => channel.submit(checked, room),

@@ -15,6 +15,8 @@ use weft_rpc::budget::{Holder, ReceivedParts};
 use weft_settings::OrdererSettings;
 use weft_types::ChannelId;
 
+use crate::throttle::Throttle;
+
 /// Messages of clients and other orderers while they arrive.
 pub(crate) const RECEIVED: ReceivedParts = ReceivedParts {
     organizations: PROCESS.part(12).yielding(),
@@ -91,6 +93,7 @@ pub struct Budgets {
     readers: tokio::sync::Mutex<()>,
     /// Each running channel has a clone.
     logs: Arc<Size>,
+    pub(crate) throttle: Throttle,
 }
 
 /// A running channel's part of the memory for logs.
@@ -111,6 +114,7 @@ impl Budgets {
             reads: Shares::sized(READS),
             readers: tokio::sync::Mutex::default(),
             logs: Arc::new(logs),
+            throttle: Throttle::new(settings.orderer_limits.broadcast_rate),
         }
     }
 

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use tokio::sync::watch;
-use weft_ordering::msgprocessor::Processor;
 use weft_protos::common::Block;
 use weft_rpc::deliver::{BoxError, DataType, DeliverChannel, DeliverSource, SeekRequest};
 use weft_types::{BlockNumber, ChannelId, Timestamp};
@@ -49,6 +48,6 @@ impl DeliverChannel for Reader {
     ) -> Result<Option<Timestamp>, BoxError> {
         let bundle = self.0.bundle();
         bundle.check_key(request.creator())?;
-        Processor::new(&bundle, now).reader(&request.envelope).map_err(Into::into)
+        self.0.processor(&bundle, now).reader(&request.envelope).map_err(Into::into)
     }
 }

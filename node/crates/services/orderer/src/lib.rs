@@ -32,8 +32,10 @@ pub mod metrics;
 pub mod node;
 pub mod participation;
 pub mod reconfigure;
+mod recovery;
 pub mod registrar;
 pub mod replication;
 mod routing;
+mod throttle;
 
 pub use node::{Orderer, OrdererHandle, OrdererParts, StartError};

@@ -38,9 +38,9 @@ use crate::cluster::signed::NodeService;
 use crate::context::Context;
 use crate::later::LaterOrderers;
 use crate::metrics::Metrics;
-use crate::participation;
 use crate::registrar::Registrar;
 use crate::routing::{self, RoutingService};
+use crate::{participation, recovery};
 
 /// Connections kept to other orderers.
 const CONNECTIONS: usize = 256;
@@ -130,6 +130,7 @@ impl Orderer {
             DeliverMetrics::register(&parts.registry).map_err(StartError::Metrics)?;
         let grpc_metrics = GrpcMetrics::register(&parts.registry).map_err(StartError::Metrics)?;
         let settings = &parts.settings;
+        recovery::apply(&settings.recovery, &parts.tls, &parts.admin_roots, &parts.health);
         let Certificates { participation, cluster_server, cluster_client, watches } =
             Certificates::load(&parts.tls, settings)
                 .map_err(|error| StartError::Certificate(Box::new(error)))?;

@@ -359,7 +359,7 @@ impl Registrar {
         let height = slot.channel.as_ref().map_or(slot.height, |one| one.store().height());
         Some(ChannelInfo {
             name: name.to_owned(),
-            relation: status.as_ref().map_or(slot.relation, |status| status.relation).as_str(),
+            relation: slot.channel.as_ref().map_or(slot.relation, |one| one.relation()).as_str(),
             status: match state {
                 _ if failure.is_some() => "failed",
                 State::Leaving => "inactive",

@@ -13,5 +13,6 @@ mod companies;
 mod fabric;
 mod failover;
 mod forward;
+mod recovery;
 mod services;
 mod signed;

@@ -19,6 +19,9 @@ use weft_msp::policy::{PolicyError, SignedData};
 use weft_msp::{DeserializeError, MAX_SERIALIZED_IDENTITY, Msp, Rules, ValidAt};
 use weft_protos::common::{ConfigEnvelope, Envelope, HeaderType, Status};
 use weft_protos::ext::{DecodeError, decode};
+use weft_protos::orderer::ConsensusType;
+use weft_protos::smartbft;
+use weft_settings::Recovery;
 use weft_types::transaction::unchecked_endorsements;
 use weft_types::{
     ChannelId, EnvelopeError, MspId, Nonce, ParsedEnvelope, SignError, Signer, SuiteError,
@@ -120,6 +123,11 @@ pub enum Rejection {
     /// No config update could follow this one.
     #[error(transparent)]
     NoRoom(update::NoRoom),
+    /// A migration to BFT leaves a limit of its batches at zero.
+    #[error(
+        "failed to migrate to BFT: RequestBatchMaxCount and RequestBatchMaxBytes must be above zero"
+    )]
+    NoBatchLimits,
     /// The creator's certificate has expired.
     #[error("broadcast client identity expired at {at}")]
     Expired {
@@ -213,13 +221,22 @@ pub struct Processor<'a> {
     bundle: &'a Bundle,
     now: Timestamp,
     at: ValidAt,
+    /// Whether the envelopes come from clients, for whom there are more rules.
+    is_for_clients: bool,
 }
 
 impl<'a> Processor<'a> {
     /// A processor under `bundle` at `now`.
     #[must_use]
     pub fn new(bundle: &'a Bundle, now: Timestamp) -> Self {
-        Self { bundle, now, at: now.into() }
+        Self { bundle, now, at: now.into(), is_for_clients: true }
+    }
+
+    /// The same processor with an orderer's exceptions for expired identities.
+    #[must_use]
+    pub fn recovering(self, recovery: &Recovery) -> Self {
+        let at = if recovery.accept_expired_identities { ValidAt::Issuance } else { self.at };
+        Self { at, ..self }
     }
 
     /// The same processor for the envelopes of another consenter, which may be in its block already:
@@ -227,7 +244,7 @@ impl<'a> Processor<'a> {
     /// their clocks show.
     #[must_use]
     pub fn of_consenters(self) -> Self {
-        Self { at: ValidAt::Issuance, ..self }
+        Self { at: ValidAt::Issuance, is_for_clients: false, ..self }
     }
 
     /// Validates an envelope that is ordered unchanged.
@@ -249,7 +266,7 @@ impl<'a> Processor<'a> {
 
     /// Only for clients. Under [`Rules::V0`] peers count no such endorsement and Fabric's do.
     fn check_endorsers(&self, envelope: &ParsedEnvelope) -> Result<(), Rejection> {
-        if self.at == ValidAt::Issuance || envelope.payload.data.len() <= MAX_SERIALIZED_IDENTITY {
+        if !self.is_for_clients || envelope.payload.data.len() <= MAX_SERIALIZED_IDENTITY {
             return Ok(());
         }
         let endorsements = unchecked_endorsements(&envelope.payload).unwrap_or_default();
@@ -263,7 +280,7 @@ impl<'a> Processor<'a> {
 
     /// Only for clients: an organization must not lock itself out by renewing its CA.
     fn check_cas(&self, next: &Bundle) -> Result<(), Rejection> {
-        if self.at == ValidAt::Issuance || next.msps().rules() == Rules::V0 {
+        if !self.is_for_clients || next.msps().rules() == Rules::V0 {
             return Ok(());
         }
         let before = self.bundle.msps();
@@ -278,6 +295,26 @@ impl<'a> Processor<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Only for clients. Fabric's orderers take the channel's limits too, but refuse the migration.
+    fn check_migration(&self, next: &Bundle) -> Result<(), Rejection> {
+        let options = || -> Option<smartbft::Options> {
+            let group =
+                next.config().channel_group.as_ref()?.groups.get(weft_config::keys::ORDERER)?;
+            let value = group.values.get(weft_config::keys::CONSENSUS_TYPE)?.value.clone();
+            let kind: ConsensusType = decode("consensus type", value).ok()?;
+            decode("BFT options", kind.metadata).ok()
+        };
+        let is_migration = self.orderer()?.consensus.raft().is_some()
+            && next.orderer().is_some_and(|after| after.consensus.bft().is_some());
+        let lacks_limit = |options: smartbft::Options| {
+            options.request_batch_max_count == 0 || options.request_batch_max_bytes == 0
+        };
+        match self.is_for_clients && is_migration && options().is_some_and(lacks_limit) {
+            true => Err(Rejection::NoBatchLimits),
+            false => Ok(()),
+        }
     }
 
     /// Validates a config update and applies it: the filters, the update's own rules, the filters
@@ -312,6 +349,7 @@ impl<'a> Processor<'a> {
         self.filter(&parsed)?;
         self.check_consenters(&proposed.next)?;
         self.check_cas(&proposed.next)?;
+        self.check_migration(&proposed.next)?;
         Ok(Configured { envelope: config, next: proposed.next })
     }
 
@@ -364,7 +402,8 @@ impl<'a> Processor<'a> {
             if maintenance { ORDERER_READERS } else { weft_config::keys::CHANNEL_READERS_PATH };
         self.evaluate(path, envelope)?;
         let creator = self.bundle.msps().deserialize_identity(envelope.header().creator());
-        Ok(creator.ok().map(|creator| creator.expires_at()))
+        let expiry = creator.ok().map(|creator| creator.expires_at());
+        Ok(expiry.filter(|_| self.at != ValidAt::Issuance))
     }
 
     fn orderer(&self) -> Result<&'a OrdererConfig, Rejection> {
@@ -388,7 +427,7 @@ impl<'a> Processor<'a> {
             return Err(Rejection::OtherChannel { found, expected });
         }
         // Only for clients: Fabric's orderers take any id, and their blocks must not be refused.
-        if self.at != ValidAt::Issuance {
+        if self.is_for_clients {
             self.bundle.check_suite(envelope.header())?;
         }
         let path = match in_maintenance(orderer) {

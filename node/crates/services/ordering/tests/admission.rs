@@ -9,6 +9,7 @@ use weft_msp::{NodeRole, SigningIdentity};
 use weft_ordering::blockcutter::{BlockCutter, fits_block};
 use weft_ordering::msgprocessor::{Class, Processor, Rejection, classify};
 use weft_protos::common::{Config, Envelope, HeaderType, Status};
+use weft_settings::Recovery;
 use weft_testkit::agreement::{Padded, select_rules};
 use weft_testkit::clock::{EXPIRED, NOW};
 use weft_testkit::network::Network;
@@ -245,6 +246,17 @@ fn a_certificate_counts_as_of_now() {
     let before = EXPIRED.not_after;
     assert!(Processor::new(&bundle, before).normal(&transaction(&short)).is_ok());
     assert!(Processor::new(&bundle, NOW).normal(&transaction(&short)).is_err());
+}
+
+#[test]
+fn a_recovery_admits_expired_members_and_nobody_else() {
+    let network = Network::new(1, 1);
+    let bundle = network.bundle("supply");
+    let recovery = Recovery { accept_expired_identities: true, ..Recovery::default() };
+    let processor = Processor::new(&bundle, NOW).recovering(&recovery);
+    let expired = |org: &Org| transaction(&org.identity_valid("old", NodeRole::Client, EXPIRED));
+    processor.normal(&expired(network.org(1))).unwrap();
+    processor.normal(&expired(&Org::new("Org1MSP"))).unwrap_err();
 }
 
 #[test]

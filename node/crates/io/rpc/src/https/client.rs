@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use http::header::{CONTENT_TYPE, HOST};
-use http::{Method, Request, StatusCode, Uri};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
+use http::{HeaderValue, Method, Request, StatusCode, Uri};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -148,6 +148,7 @@ pub struct Client {
     connector: Connector,
     options: ClientOptions,
     server_name: Option<String>,
+    authorization: Option<HeaderValue>,
     idle: Option<Arc<Mutex<Vec<Open>>>>,
 }
 
@@ -168,7 +169,13 @@ impl Client {
             keepalive_interval: Duration::ZERO,
             keepalive_timeout: Duration::ZERO,
         };
-        Self { connector: Connector::new(tls, connect), options, server_name: None, idle: None }
+        Self {
+            connector: Connector::new(tls, connect),
+            options,
+            server_name: None,
+            authorization: None,
+            idle: None,
+        }
     }
 
     /// Sends a GET on the connection of a request just before it. Clones share the connections.
@@ -182,6 +189,14 @@ impl Client {
     #[must_use]
     pub fn with_server_name(mut self, name: impl Into<String>) -> Self {
         self.server_name = Some(name.into());
+        self
+    }
+
+    /// Sends this `Authorization` with each request. One that no header can hold is left out.
+    #[must_use]
+    pub fn with_authorization(mut self, value: &str) -> Self {
+        self.authorization = HeaderValue::from_str(value).ok();
+        self.authorization.iter_mut().for_each(|value| value.set_sensitive(true));
         self
     }
 
@@ -214,6 +229,19 @@ impl Client {
         self.send(Method::PUT, url, Some(("application/json".to_owned(), body))).await
     }
 
+    /// POST with a JSON body.
+    ///
+    /// # Errors
+    /// [`ClientError`] when there is no response; a status of failure is a response.
+    pub async fn post_json(
+        &self,
+        url: &str,
+        body: &serde_json::Value,
+    ) -> Result<Response, ClientError> {
+        let body = Bytes::from(body.to_string());
+        self.send(Method::POST, url, Some(("application/json".to_owned(), body))).await
+    }
+
     /// POST of a multipart form.
     ///
     /// # Errors
@@ -244,6 +272,9 @@ impl Client {
         let here = || url.to_owned();
         let (endpoint, host, target) = self.locate(url)?;
         let mut request = Request::builder().method(method).uri(target).header(HOST, host);
+        if let Some(value) = &self.authorization {
+            request = request.header(AUTHORIZATION, value);
+        }
         let content = body.map(|(content_type, content)| {
             request = std::mem::take(&mut request).header(CONTENT_TYPE, content_type);
             content

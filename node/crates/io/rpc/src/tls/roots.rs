@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
@@ -43,6 +45,7 @@ struct Shared {
     sources: Mutex<Sources>,
     verifiers: ArcSwap<Verifiers>,
     version: watch::Sender<u64>,
+    time_shift_seconds: AtomicU64,
 }
 
 #[derive(Default, Clone)]
@@ -118,6 +121,7 @@ impl RootSet {
                 sources: Mutex::default(),
                 verifiers: ArcSwap::default(),
                 version: watch::Sender::new(0),
+                time_shift_seconds: AtomicU64::new(0),
             }),
         }
     }
@@ -173,6 +177,24 @@ impl RootSet {
         if sources.revoked.get(source).map_or(&[][..], Vec::as_slice) != lists {
             sources.revoked.insert(source.to_owned(), lists);
             self.rebuild(&sources);
+        }
+    }
+
+    /// Has an expired certificate count if it was valid this long ago.
+    pub fn set_time_shift(&self, shift: Duration) {
+        self.shared.time_shift_seconds.store(shift.as_secs(), Ordering::Relaxed);
+    }
+
+    /// The time at which the chain of `leaf` has to be valid. A renewed one did not exist earlier.
+    pub(crate) fn time_for(&self, leaf: &CertificateDer<'_>, now: UnixTime) -> UnixTime {
+        let shift = self.shared.time_shift_seconds.load(Ordering::Relaxed);
+        let has_ended =
+            |leaf: Certificate| leaf.not_after().seconds() < now.as_secs().cast_signed();
+        match shift > 0 && Certificate::from_der(leaf).is_ok_and(has_ended) {
+            true => {
+                UnixTime::since_unix_epoch(Duration::from_secs(now.as_secs().saturating_sub(shift)))
+            }
+            false => now,
         }
     }
 
@@ -233,6 +255,7 @@ impl RootSet {
     /// CA are ignored.
     pub(crate) fn ca_of(&self, chain: &[CertificateDer<'static>], now: UnixTime) -> Option<Digest> {
         let (leaf, intermediates) = chain.split_first()?;
+        let now = self.time_for(leaf, now);
         let anchors = self.verifiers().of(leaf).ok()?.anchors.clone();
         let algorithms = Profile::of(leaf).provider().signature_verification_algorithms.all;
         let leaf = EndEntityCert::try_from(leaf).ok()?;
@@ -257,7 +280,11 @@ impl RootSet {
     ) -> Result<(), rustls::Error> {
         let (leaf, intermediates) = chain.split_first().ok_or(CertificateError::UnknownIssuer)?;
         let verifiers = self.verifiers();
-        verifiers.of(leaf)?.client.verify_client_cert(leaf, intermediates, now)?;
+        verifiers.of(leaf)?.client.verify_client_cert(
+            leaf,
+            intermediates,
+            self.time_for(leaf, now),
+        )?;
         verifiers.check_revoked(leaf, intermediates)
     }
 

@@ -65,7 +65,7 @@ impl ClientCertVerifier for ClientVerifier {
         }
         let verifier = self.roots.verifiers().of(end_entity)?.client.clone();
         self.roots.verifiers().check_revoked(end_entity, intermediates)?;
-        verifier.verify_client_cert(end_entity, intermediates, now)
+        verifier.verify_client_cert(end_entity, intermediates, self.roots.time_for(end_entity, now))
     }
 
     fn verify_tls12_signature(
@@ -102,6 +102,7 @@ impl ServerCertVerifier for ServerVerifier {
     ) -> Result<ServerCertVerified, Error> {
         let verifier = self.roots.verifiers().of(end_entity)?.server.clone();
         self.of_node.verifiers().check_revoked(end_entity, intermediates)?;
+        let now = self.of_node.time_for(end_entity, now);
         verifier.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
     }
 

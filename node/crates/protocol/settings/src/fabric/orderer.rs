@@ -1,6 +1,9 @@
 //! `orderer.yaml` and `ORDERER_*`.
 
+use std::time::Duration;
+
 use weft_base::address::{join, unbracket};
+use weft_base::duration;
 use weft_yaml::scalar;
 
 use super::{FromFabric, Keys, Values, dialable, orderer_keys, spelling};
@@ -33,6 +36,12 @@ impl FromFabric for OrdererSettings {
         values.require("ORDERER_GENERAL_BOOTSTRAPMETHOD", "none", "there is no system channel");
         values.take_cluster(&host);
         values.take_admin();
+        values.take_recovery();
+        values.map_leniently(
+            "ORDERER_GENERAL_THROTTLING_RATE",
+            "ordererLimits.broadcastRate",
+            |rate| u32::try_from(scalar::integer(rate)?).ok().map(|rate| rate.to_string()),
+        );
         values.list("ORDERER_GENERAL_TLS_ROOTCAS", "tls.rootCas");
         values.list("ORDERER_ADMIN_TLS_CLIENTROOTCAS", "participation.rootCas");
         values.list("ORDERER_OPERATIONS_TLS_CLIENTROOTCAS", "operations.tls.clientRootCas");
@@ -69,15 +78,15 @@ impl Values {
             Some(if is_second { join(unbracket(&host), port) } else { String::new() })
         });
         let server = ["cluster.serverTls.cert", "cluster.serverTls.key"];
-        self.take_key_pair(&format!("{CLUSTER}_SERVER"), server);
+        self.take_key_pair(pair(&format!("{CLUSTER}_SERVER")), server);
         let client = ["cluster.clientTls.cert", "cluster.clientTls.key"];
-        self.take_key_pair(&format!("{CLUSTER}_CLIENT"), client);
+        self.take_key_pair(pair(&format!("{CLUSTER}_CLIENT")), client);
     }
 
     fn take_admin(&mut self) {
         if scalar::boolean(&self.or("ORDERER_ADMIN_TLS_ENABLED", "false")) == Some(true) {
             let paths = ["participation.tls.cert", "participation.tls.key"];
-            self.take_key_pair("ORDERER_ADMIN_TLS_", paths);
+            self.take_key_pair(pair("ORDERER_ADMIN_TLS_"), paths);
         }
         self.map_leniently(
             "ORDERER_CHANNELPARTICIPATION_MAXREQUESTBODYSIZE",
@@ -86,15 +95,31 @@ impl Values {
         );
     }
 
-    fn take_key_pair(&mut self, prefix: &str, [cert_path, key_path]: [&'static str; 2]) {
-        let cert = format!("{prefix}CERTIFICATE");
-        let key = format!("{prefix}PRIVATEKEY");
-        let is_whole = self.left.contains_key(&cert) && self.left.contains_key(&key);
-        for (name, path) in [(cert, cert_path), (key, key_path)] {
-            if !is_whole && self.left.remove(&name).is_some() {
-                self.report(&name, "a certificate and its key go together");
-            }
-            self.map(&name, path, |file| file);
+    fn take_recovery(&mut self) {
+        const GENERAL: &str = "ORDERER_GENERAL";
+        self.map_leniently(
+            &format!("{GENERAL}_AUTHENTICATION_NOEXPIRATIONCHECKS"),
+            "recovery.acceptExpiredIdentities",
+            |flag| scalar::boolean(flag).map(|flag| flag.to_string()),
+        );
+        // Both listeners share their roots, so the longer shift counts for both.
+        let mut longest = Duration::ZERO;
+        for section in ["TLS", "CLUSTER"] {
+            let name = format!("{GENERAL}_{section}_TLSHANDSHAKETIMESHIFT");
+            self.map_leniently(&name, "recovery.tlsTimeShift", |shift| {
+                longest = longest.max(spelling::time(shift)?);
+                Some(duration::format(longest))
+            });
         }
+        self.map_leniently(
+            "ORDERER_ADMIN_TLS_TLSHANDSHAKETIMESHIFT",
+            "recovery.adminTlsTimeShift",
+            |shift| spelling::time(shift).map(duration::format),
+        );
     }
+}
+
+/// The names of a certificate and its key.
+fn pair(prefix: &str) -> [String; 2] {
+    [format!("{prefix}CERTIFICATE"), format!("{prefix}PRIVATEKEY")]
 }

@@ -15,8 +15,8 @@ pub(super) const KEYS: &[Keys] = &[
     Keys::new(
         "General",
         "Authentication.NoExpirationChecks",
-        Reported(&["false"]),
-        "expired identities are refused all the same: replace them at an orderer of Fabric",
+        Honoured,
+        "`recovery.acceptExpiredIdentities`",
     ),
     Keys::new("General", "BootstrapMethod", Refused("none"), "there is no system channel"),
     Keys::new(
@@ -35,16 +35,21 @@ pub(super) const KEYS: &[Keys] = &[
     Keys::new(
         "General",
         "Throttling.Rate",
-        Reported(&["0"]),
-        "clients are not limited by rate; `ordererLimits` bounds their queues",
+        Honoured,
+        "`ordererLimits.broadcastRate`, by signer and also without client certificates",
     ),
-    Keys::new("General", "Throttling.InactivityTimeout", Harmless, "unused without a rate"),
+    Keys::new(
+        "General",
+        "Throttling.InactivityTimeout",
+        Harmless,
+        "a sender's share ends after 5 s",
+    ),
     Keys::new("General", "Profile.Enabled Profile.Address", Harmless, "Go's profiler"),
     Keys::new(
         "General",
         "TLS.TLSHandshakeTimeShift Cluster.TLSHandshakeTimeShift",
-        Reported(&["0"]),
-        "expired TLS certificates are refused all the same: renew them with the same key",
+        Honoured,
+        "`recovery.tlsTimeShift`, the longer of the two",
     ),
     Keys::new("General.TLS", "Enabled", Refused("true"), "nodes always use TLS"),
     Keys::new(
@@ -129,12 +134,7 @@ pub(super) const KEYS: &[Keys] = &[
         Harmless,
         "administrators always show a certificate",
     ),
-    Keys::new(
-        "Admin",
-        "TLS.TLSHandshakeTimeShift",
-        Reported(&["0"]),
-        "expired TLS certificates are refused all the same: issue the administrator a new one",
-    ),
+    Keys::new("Admin", "TLS.TLSHandshakeTimeShift", Honoured, "`recovery.adminTlsTimeShift`"),
     Keys::new(
         "ChannelParticipation",
         "MaxRequestBodySize",

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use weft_yaml::{Document, scalar};
 
 use super::{FromFabric, Keys, Values, dialable, peer_keys, spelling};
-use crate::{KnownPeer, PeerSettings, Problem, builders};
+use crate::{AddressOverride, KnownPeer, PeerSettings, Problem, builders};
 
 /// Fabric's own filters and decorators, whose work a peer always does.
 const BUILT_IN_HANDLERS: [&str; 4] =
     ["DefaultAuth", "ExpirationCheck", "TimeWindowCheck", "DefaultDecorator"];
 
-/// A filter or decorator: its `name` or its `library`.
-type Handler = BTreeMap<String, Option<String>>;
+/// An entry of a list, such as a filter with its `name` or its `library`.
+type Entry = BTreeMap<String, Option<String>>;
 
 impl FromFabric for PeerSettings {
     const FILE: &str = "core";
@@ -71,16 +71,18 @@ impl FromFabric for PeerSettings {
         );
         values.fit_into_messages();
         values.take_private_data();
-        values.drop_same_client_certificate();
+        let client = ["CERT", "KEY"].map(|part| format!("CORE_PEER_TLS_CLIENT{part}_FILE"));
+        values.take_key_pair(client, ["clientTls.cert", "clientTls.key"]);
         values.drop_built_in_handlers();
         values.take_bootstrap();
         values.take_external_builders();
-        // The clients' CAs may be those of other organizations, which must not vouch for contracts.
+        // The clients' CAs may belong to other organizations, which must not vouch for contracts.
         values.set(
             "CORE_PEER_TLS_ROOTCERT_FILE",
             "chaincode.clientRootCas",
             values.value("tls.rootCas"),
         );
+        values.take_address_overrides();
     }
 }
 
@@ -150,11 +152,28 @@ impl Values {
         }
     }
 
-    fn drop_same_client_certificate(&mut self) {
-        for (name, path) in [("CLIENTCERT", "tls.cert"), ("CLIENTKEY", "tls.key")] {
-            let name = format!("CORE_PEER_TLS_{name}_FILE");
-            if self.left.get(&name) == Some(&self.value(path)) {
-                self.left.remove(&name);
+    /// The new address of an orderer is the name in its certificate.
+    fn take_address_overrides(&mut self) {
+        const NAME: &str = "CORE_PEER_DELIVERYCLIENT_ADDRESSOVERRIDES";
+        let Some(text) = self.left.remove(NAME) else { return };
+        let Ok(entries) = Document::only(&text).and_then(|list| list.read::<Vec<Entry>>()) else {
+            return self.report(NAME, "it is no list of `from`, `to` and `caCertsFile`");
+        };
+        for entry in entries {
+            let field = |name: &str| {
+                let found = entry.iter().find(|(key, _)| key.eq_ignore_ascii_case(name));
+                found?.1.clone().filter(|value| !value.is_empty())
+            };
+            let Some((from, to)) = field("from").zip(field("to")) else {
+                self.report(NAME, "an entry lacks `from` or `to`");
+                continue;
+            };
+            self.address_overrides.push(AddressOverride { from, to, moved: true });
+            if let Some(file) =
+                field("caCertsFile").filter(|_| self.taken.contains_key("tls.rootCas"))
+            {
+                let all = format!("{},{file}", self.value("tls.rootCas"));
+                self.set(NAME, "tls.rootCas", all);
             }
         }
     }
@@ -169,7 +188,7 @@ impl Values {
 }
 
 fn are_built_in(list: &str) -> bool {
-    let handlers = Document::only(list).and_then(|list| list.read::<Vec<Handler>>());
+    let handlers = Document::only(list).and_then(|list| list.read::<Vec<Entry>>());
     handlers.is_ok_and(|handlers| {
         handlers.iter().flatten().all(|(field, value)| match value.as_deref() {
             None | Some("") => true,

@@ -119,13 +119,7 @@ pub(super) const KEYS: &[Keys] = &[
         Honoured,
         "`tls`",
     ),
-    Keys::new(
-        "peer.tls",
-        "clientCert.file clientKey.file",
-        Reported(&[]),
-        "the peer shows `peer.tls.cert.file` as a client too: unset it, and check that the \
-         certificate allows that use",
-    ),
+    Keys::new("peer.tls", "clientCert.file clientKey.file", Honoured, "`clientTls`"),
     Keys::new(
         "peer.BCCSP",
         "Default",
@@ -148,9 +142,8 @@ pub(super) const KEYS: &[Keys] = &[
     Keys::new(
         "peer.deliveryclient",
         "addressOverrides",
-        Reported(&[]),
-        "the peer dials the addresses in the channel's config: use Weft's settings, with \
-         `addressOverrides`",
+        Honoured,
+        "`addressOverrides`; each `caCertsFile` joins `tls.rootCas`",
     ),
     Keys::new(
         "peer.deliveryclient",

@@ -63,7 +63,7 @@ pub(super) fn bytes(text: &str) -> Option<u32> {
 }
 
 /// A number without a unit counts nanoseconds.
-fn time(text: &str) -> Option<Duration> {
+pub(super) fn time(text: &str) -> Option<Duration> {
     duration::parse(text).or_else(|_| duration::parse(&format!("{text}ns"))).ok()
 }
 

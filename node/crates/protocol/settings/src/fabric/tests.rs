@@ -195,7 +195,8 @@ fn a_setting_that_would_change_fabrics_node_is_a_finding() {
         CORE,
         &[
             ("PEER_ADDRESSAUTODETECT", "0", "true"),
-            ("PEER_TLS_CLIENTCERT_FILE", "c", "other"),
+            ("PEER_TLS_CLIENTCERT_FILE", "", "without-a-key"),
+            ("PEER_DELIVERYCLIENT_ADDRESSOVERRIDES", "[{from: 'a:1', to: 'b:1'}]", "[{to: b}]"),
             ("PEER_HANDLERS_VALIDATORS_VSCC_NAME", "DefaultValidation", "Own"),
             ("PEER_HANDLERS_ENDORSERS_OWN_LIBRARY", "", "/own.so"),
             ("PEER_HANDLERS_AUTHFILTERS", "[{name: DefaultAuth, library: }]", "[{library: a.so}]"),
@@ -207,9 +208,9 @@ fn a_setting_that_would_change_fabrics_node_is_a_finding() {
     check_findings::<OrdererSettings>(
         ORDERER,
         &[
-            ("GENERAL_AUTHENTICATION_NOEXPIRATIONCHECKS", "false", "T"),
-            ("GENERAL_CLUSTER_TLSHANDSHAKETIMESHIFT", "0s", "10h"),
-            ("GENERAL_THROTTLING_RATE", "0", "500"),
+            ("GENERAL_AUTHENTICATION_NOEXPIRATIONCHECKS", "T", "perhaps"),
+            ("GENERAL_CLUSTER_TLSHANDSHAKETIMESHIFT", "10h", "long"),
+            ("GENERAL_THROTTLING_RATE", "500", "-1"),
             ("GENERAL_CLUSTER_LISTENPORT", "7443", "70000"),
             ("GENERAL_CLUSTER_CLIENTCERTIFICATE", "", "without-a-key"),
         ],
@@ -250,10 +251,35 @@ fn the_table_says_what_is_taken() {
         assert_eq!(Vec::from_iter(asked), [""; 0], "not in the table");
     }
     check::<OrdererSettings>(&[]);
-    check::<PeerSettings>(&[
-        "CORE_PEER_ADDRESS",
-        "CORE_PEER_ADDRESSAUTODETECT",
-        "CORE_PEER_TLS_CLIENTCERT_FILE",
-        "CORE_PEER_TLS_CLIENTKEY_FILE",
-    ]);
+    check::<PeerSettings>(&["CORE_PEER_ADDRESS", "CORE_PEER_ADDRESSAUTODETECT"]);
+}
+
+#[test]
+fn the_ways_out_of_expired_certificates_and_the_rate_are_taken() {
+    let set = [
+        ("ORDERER_GENERAL_AUTHENTICATION_NOEXPIRATIONCHECKS", "true"),
+        ("ORDERER_GENERAL_TLS_TLSHANDSHAKETIMESHIFT", "90m"),
+        ("ORDERER_GENERAL_CLUSTER_TLSHANDSHAKETIMESHIFT", "1h"),
+        ("ORDERER_ADMIN_TLS_TLSHANDSHAKETIMESHIFT", "5s"),
+        ("ORDERER_GENERAL_THROTTLING_RATE", "500"),
+    ];
+    let (settings, _) = with::<OrdererSettings>(ORDERER, &set).unwrap();
+    let recovery = settings.recovery;
+    assert!(recovery.accept_expired_identities);
+    assert_eq!(
+        (recovery.tls_time_shift.as_secs(), recovery.admin_tls_time_shift.as_secs()),
+        (5400, 5)
+    );
+    assert_eq!(settings.orderer_limits.broadcast_rate, 500);
+}
+
+#[test]
+fn the_ca_of_an_overridden_orderer_vouches_for_no_contract() {
+    let overrides = "- {from: 'old:7050', to: 'new:443', cacertsfile: /new.pem}";
+    let set = [("CORE_PEER_DELIVERYCLIENT_ADDRESSOVERRIDES", overrides)];
+    let (settings, _) = with::<PeerSettings>(CORE, &set).unwrap();
+    let way = crate::AddressOverride::way(&settings.address_overrides, "old", 7050).unwrap();
+    assert_eq!((way.address.as_str(), way.server_name.as_str()), ("new:443", "new"));
+    assert_eq!(settings.tls.root_cas[1], std::path::Path::new("/new.pem"));
+    assert_eq!(settings.chaincode.client_root_cas, settings.tls.root_cas[..1]);
 }

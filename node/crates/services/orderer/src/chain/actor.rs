@@ -354,7 +354,9 @@ impl Actor {
         let signer = self.channel.context.identity.current();
         let configured = msgprocessor::parse(envelope).and_then(|parsed| {
             let nonce = nonce().map_err(Rejection::Sign)?;
-            Processor::new(&bundle, clock::now()).reprocess_config(&parsed, &*signer, nonce)
+            Processor::new(&bundle, clock::now())
+                .recovering(&self.channel.context.settings.recovery)
+                .reprocess_config(&parsed, &*signer, nonce)
         });
         let refused = |rejection: Rejection| (rejection.status(), rejection.to_string());
         let configured = configured.map_err(refused)?;

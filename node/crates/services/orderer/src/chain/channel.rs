@@ -102,10 +102,17 @@ impl Channel {
 
     /// Whether this orderer only copies the channel's blocks, so that its config may be long outdated.
     pub(crate) fn only_follows(&self) -> bool {
-        let ChannelStatus { relation, onboarding, .. } = self.status();
-        // A consenter also counts as a follower while its engine starts.
-        let by_config = || Relation::of(&self.bundle(), &self.published.context.node_identity());
-        onboarding || (relation == Relation::Follower && by_config() == Relation::Follower)
+        self.status().onboarding || self.relation() == Relation::Follower
+    }
+
+    /// This orderer's role. In its status a consenter counts as a follower while its engine starts.
+    pub(crate) fn relation(&self) -> Relation {
+        match self.status() {
+            ChannelStatus { relation: Relation::Follower, onboarding: false, .. } => {
+                Relation::of(&self.bundle(), &self.published.context.node_identity())
+            }
+            status => status.relation,
+        }
     }
 
     /// The engine's role and term, as the metrics show them.

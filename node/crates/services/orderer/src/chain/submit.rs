@@ -5,13 +5,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use prost::Message as _;
+use weft_config::Bundle;
 use weft_ordering::capacity::Capacity;
 use weft_ordering::msgprocessor::{self, Class, Processor, Rejection};
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, HeaderType, Status};
 use weft_rpc::budget::Holder;
 use weft_rpc::clock::now;
-use weft_types::ParsedEnvelope;
+use weft_types::{ParsedEnvelope, Timestamp};
 
 use super::channel::Channel;
 use super::partition;
@@ -32,13 +33,18 @@ pub struct Checked {
 }
 
 impl Channel {
+    /// Validates the envelopes of clients.
+    pub(crate) fn processor<'a>(&self, bundle: &'a Bundle, now: Timestamp) -> Processor<'a> {
+        Processor::new(bundle, now).recovering(&self.published.context.settings.recovery)
+    }
+
     /// Validates a client's envelope under the present configuration.
     ///
     /// # Errors
     /// [`Rejection`].
     pub fn check(&self, envelope: ParsedEnvelope, class: Class) -> Result<Checked, Rejection> {
         let bundle = self.bundle();
-        let processor = Processor::new(&bundle, now());
+        let processor = self.processor(&bundle, now());
         let (sequence, creator) = (bundle.sequence(), envelope.header().creator().clone());
         let context = &self.published.context;
         let capacity = Capacity::of(&bundle, &context.settings);

@@ -124,7 +124,8 @@ impl Core {
     fn order_normal(&mut self, submit: Submit) {
         let Some(bundle) = &self.bundle else { return };
         if submit.sequence < bundle.sequence() {
-            let processor = Processor::new(bundle, self.now.wall);
+            let processor =
+                Processor::new(bundle, self.now.wall).recovering(&self.settings.recovery);
             let checked =
                 msgprocessor::parse(&submit.envelope).and_then(|parsed| processor.normal(&parsed));
             if let Err(rejection) = checked {
@@ -170,7 +171,7 @@ impl Core {
 
     /// Validates envelopes that were accepted before.
     pub(super) fn processor<'a>(&self, bundle: &'a Bundle) -> Processor<'a> {
-        let processor = Processor::new(bundle, self.now.wall);
+        let processor = Processor::new(bundle, self.now.wall).recovering(&self.settings.recovery);
         if self.pool.is_some() { processor.of_consenters() } else { processor }
     }
 

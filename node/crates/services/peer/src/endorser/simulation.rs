@@ -50,8 +50,8 @@ impl EndorserParts {
         if let Some(channel) = &admitted.channel
             && syscc::simulates(&admitted.proposal.chaincode)
         {
-            channel.fork().map_or(Ok(()), |fork| Err(RunError::Forked(fork)))?;
-            channel.rewound().map_or(Ok(()), |rewound| Err(RunError::Rewound(rewound)))?;
+            let forked = channel.fork().map(RunError::Forked);
+            forked.or_else(|| channel.rewound().map(RunError::Rewound)).map_or(Ok(()), Err)?;
         }
         if syscc::is_system(&admitted.proposal.chaincode) {
             // Boxed, or its size would be allocated and copied for every proposal.

@@ -69,13 +69,12 @@ impl Gossip {
         let defined = defined
             .into_iter()
             .map(|(name, sequence)| InstalledChaincode { name, version: sequence.to_string() });
-        // Every peer has the lifecycle; Fabric's peers announce it in this form.
+        // Every peer has the lifecycle; Fabric's peers announce it last, and in this form.
         let lifecycle = InstalledChaincode {
             name: NAMESPACE.to_owned(),
             version: LIFECYCLE_VERSION.to_owned(),
         };
-        let all: BTreeSet<_> = defined.chain([lifecycle]).collect();
-        all.into_iter().collect()
+        defined.collect::<BTreeSet<_>>().into_iter().chain([lifecycle]).collect()
     }
 
     fn publish(

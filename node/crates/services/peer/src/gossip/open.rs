@@ -108,7 +108,8 @@ impl Gossip {
         address: &PeerAddress,
         purpose: Purpose,
     ) -> Result<(Opened, Connection), OpenError> {
-        let shows = self.0.deps.tls.as_ref().and_then(ReloadingTls::identity);
+        let own = || self.0.deps.tls.as_ref().and_then(ReloadingTls::identity);
+        let shows = self.0.deps.connector.tls().identity().or_else(own);
         let endpoint = self.endpoint(address, shows.clone());
         let connection = self.0.deps.connector.connection(&endpoint).await;
         let connection = connection.map_err(OpenError::Connect)?;

@@ -10,6 +10,9 @@ use crate::gossip::GossipError;
 /// A step of the start failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
+    /// The certificate of `clientTls` cannot be used.
+    #[error("failed to load the certificate of clientTls")]
+    ClientCertificate(#[source] Box<weft_rpc::tls::TlsError>),
     /// A listener could not be bound.
     #[error("failed to listen for {what}")]
     Listen {

@@ -68,15 +68,20 @@ impl Peer {
     pub async fn start(options: PeerOptions) -> Result<Self, StartError> {
         let stop = CancellationToken::new();
         let watch = options.settings.tls.reload_interval;
+        let pair = &options.settings.client_tls;
+        let client_tls = options.tls.with_certificate(pair);
+        let client_tls =
+            client_tls.map_err(|error| StartError::ClientCertificate(Box::new(error)))?;
+        let watched = [&options.tls, &options.contract_tls].into_iter();
         let watched =
-            [&options.tls, &options.contract_tls].into_iter().filter(|_| !watch.is_zero());
+            watched.chain(pair.is_set().then_some(&client_tls)).filter(|_| !watch.is_zero());
         let watch = watched.map(|tls| tls.watch(watch)).collect();
         // Bound first, so that an address in use is reported before stores are opened.
         let listeners = parts::bind(&options).await?;
         let existing = options.existing.clone();
         let health = options.health.clone();
         let is_developing = options.settings.chaincode.development;
-        let parts = Parts::new(options, stop.clone())?;
+        let parts = Parts::new(options, client_tls, stop.clone())?;
         parts.channels().open_existing(existing).await;
         health::register(&health, parts.channels());
         health::register_contracts(&health, parts.runtime(), is_developing);

@@ -201,6 +201,8 @@ struct Common<'a> {
     acl: Acl,
     identity: CurrentIdentity,
     tls: ReloadingTls,
+    /// The certificate for calls to other nodes, with the same roots.
+    client_tls: ReloadingTls,
     registry: &'a Registry,
     stop: &'a CancellationToken,
     /// The exchange of private data. Late-bound, as gossip needs the channels that use it.
@@ -209,7 +211,11 @@ struct Common<'a> {
 }
 
 impl Parts {
-    pub(super) fn new(options: PeerOptions, stop: CancellationToken) -> Result<Self, StartError> {
+    pub(super) fn new(
+        options: PeerOptions,
+        client_tls: ReloadingTls,
+        stop: CancellationToken,
+    ) -> Result<Self, StartError> {
         let launcher = Launcher::open(&options.settings, options.contract_tls.client_roots())
             .map_err(StartError::Builds)?;
         let PeerOptions { settings, identity, local_msp, tls, stores, registry, .. } = options;
@@ -237,12 +243,13 @@ impl Parts {
             acl: Acl::new(local_msp.clone(), msp_id),
             identity,
             tls,
+            client_tls,
             registry: &registry,
             stop: &stop,
             exchange: LateBound::new(),
             scheduler: scheduler.transpose().map_err(StartError::Metrics)?,
         };
-        let block_source = blocks::source(&settings, &common.tls, &common.identity);
+        let block_source = blocks::source(&settings, &common.client_tls, &common.identity);
         let channels = common.channels(stores, Arc::clone(&block_source))?;
         let deliver = common.deliver(&channels)?;
         let installed = Installed::new(
@@ -482,8 +489,8 @@ impl Common<'_> {
     fn pool(&self) -> ChannelPool {
         let settings = self.settings;
         let connecting = ConnectOptions::new(settings.gateway.dial_timeout, &settings.limits);
-        let connector =
-            Connector::new(self.tls.clone(), connecting).overriding(&settings.address_overrides);
+        let connector = Connector::new(self.client_tls.clone(), connecting)
+            .overriding(&settings.address_overrides);
         ChannelPool::new(connector, settings.peer_limits.outgoing_connections)
     }
 

@@ -1,0 +1,71 @@
+//! Limits the rate of clients' envelopes, in equal shares for those who send. It reads no clock.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+
+/// A sender may use this much of its share at once.
+const BURST: Duration = Duration::from_secs(1);
+/// A sender keeps its share for this long after its last envelope.
+const IDLE: Duration = Duration::from_secs(5);
+
+/// The senders of one orderer.
+#[derive(Debug)]
+pub(crate) struct Throttle {
+    /// Envelopes a second; 0 for no limit.
+    rate: u32,
+    senders: Mutex<Senders>,
+}
+
+#[derive(Debug, Default)]
+struct Senders {
+    /// The time up to which each has used its share.
+    used_until: HashMap<Bytes, Instant>,
+    swept: Option<Instant>,
+}
+
+impl Throttle {
+    pub(crate) fn new(rate: u32) -> Self {
+        Self { rate, senders: Mutex::default() }
+    }
+
+    /// Counts an envelope of a sender, and returns how long it has to wait.
+    pub(crate) fn delay(&self, sender: &[u8], now: Instant) -> Duration {
+        if self.rate == 0 {
+            return Duration::ZERO;
+        }
+        let mut senders = self.senders.lock();
+        if senders.swept.is_none_or(|swept| now >= swept + BURST) {
+            senders.used_until.retain(|_, until| *until + IDLE > now);
+            senders.swept = Some(now);
+        }
+        let earlier = senders.used_until.remove_entry(sender);
+        // A copy, because the sender's bytes would keep its whole envelope.
+        let (sender, until) = earlier.unwrap_or_else(|| (Bytes::copy_from_slice(sender), now));
+        let shares = senders.used_until.len() as u64 + 1;
+        let until = until.max(now) + Duration::from_secs(shares) / self.rate;
+        senders.used_until.insert(sender, until);
+        until.saturating_duration_since(now + BURST)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn senders_share_the_rate_until_one_is_idle() {
+        let throttle = Throttle::new(100);
+        let start = Instant::now();
+        let last_of =
+            |count, sender: &[u8], now| (0..count).map(|_| throttle.delay(sender, now)).last();
+        assert_eq!(last_of(100, b"a", start), Some(Duration::ZERO));
+        assert_eq!(last_of(100, b"a", start), Some(Duration::from_secs(1)));
+        assert_eq!(last_of(50, b"b", start), Some(Duration::ZERO));
+        assert_eq!(last_of(50, b"b", start), Some(Duration::from_secs(1)));
+        assert_eq!(last_of(100, b"b", start + 2 * IDLE), Some(Duration::ZERO));
+        assert_eq!(Throttle::new(0).delay(b"a", start), Duration::ZERO);
+    }
+}
