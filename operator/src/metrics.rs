@@ -11,7 +11,8 @@ use prometheus::{
 };
 use series::{Gauge, Series};
 pub use series::{ObjectKey, Watched};
-use weft_model::pki::{CaChain, RootUse};
+use weft_crypto::Certificate;
+use weft_model::pki::RootUse;
 use weft_objects::group::GroupSpec;
 use weft_types::Timestamp;
 
@@ -302,10 +303,12 @@ impl Metrics {
     }
 
     /// The certificates of a CA, of its root, and of the first to expire between the two.
-    pub fn ca(&self, group: &GroupSpec, use_: RootUse, chain: &CaChain) {
-        let between = chain.below_root().skip(1).min_by_key(|above| above.not_after());
-        let root = chain.iter().skip(1).last();
-        let places = [("", Some(chain.certificate())), ("-intermediate", between), ("-root", root)];
+    pub fn ca(&self, group: &GroupSpec, use_: RootUse, chain: &[&Certificate]) {
+        let mut chain = chain.iter();
+        let issuing = chain.next();
+        let root = chain.next_back();
+        let between = chain.min_by_key(|above| above.not_after());
+        let places = [("", issuing), ("-intermediate", between), ("-root", root)];
         let all = places.into_iter().filter_map(|(place, certificate)| {
             let certificate = certificate?;
             let ends = certificate.not_after();

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kube::{Resource, ResourceExt};
 use tokio::sync::Semaphore;
 use weft_converge::Connections;
+use weft_converge::enrollment::Enrollments;
 use weft_objects::packages::Toolchains;
 use weft_rpc::clock;
 use weft_types::Timestamp;
@@ -29,6 +30,8 @@ pub struct Context {
     pub metrics: Metrics,
     /// Connections to nodes.
     pub connections: Connections,
+    /// The recent enrollments at CAs that others run.
+    pub enrollments: Enrollments,
     /// Image of nodes whose spec names none.
     pub node_image: String,
     /// Image of consoles whose spec names none.

@@ -73,7 +73,9 @@ pub fn of(error: &ReconcileError) -> Finding {
         GroupError::Ca(error) if error.is_waiting() => {
             Finding::no(kind::CERTIFICATES, "Waiting", text)
         }
-        GroupError::Ca(_) => Finding::no(kind::CERTIFICATES, "CaUnusable", text),
+        GroupError::Ca(_) | GroupError::Bundle { .. } => {
+            Finding::no(kind::CERTIFICATES, "CaUnusable", text)
+        }
         GroupError::Identity(_) | GroupError::Random(_) => {
             Finding::no(kind::CERTIFICATES, "NotIssued", text)
         }

@@ -10,6 +10,7 @@ use weft_objects::conditions::{Finding, kind};
 use super::context::Context;
 use super::endpoints;
 use super::group::apply::Applied;
+use super::group::cas::Keys;
 use super::group::objects::Objects;
 use super::group::{GroupError, rollover};
 use super::snapshot::Snapshot;
@@ -24,7 +25,8 @@ pub async fn advance(
     objects: &Objects<Applied>,
 ) -> Result<Option<Finding>, GroupError> {
     let Objects { spec, cas, .. } = objects;
-    let (None, Some(record), Some(network)) = (&cas.held_up, &cas.rollover, &snapshot.network)
+    let (None, Some(record), Some(network), Keys::Here(pair, _)) =
+        (&cas.held_up, &cas.rollover, &snapshot.network, &cas.keys)
     else {
         return Ok(cas.held_up.clone());
     };
@@ -41,8 +43,8 @@ pub async fn advance(
             )));
         }
     };
-    let issuing = RootUse::ALL.map(|use_| cas.pair.ca(use_).certificate());
-    let goal = Goal { phase, msp_id: &spec.msp_id, msp: cas.pair.parts(), issuing };
+    let issuing = RootUse::ALL.map(|use_| pair.ca(use_).certificate());
+    let goal = Goal { phase, msp_id: &spec.msp_id, msp: pair.parts(), issuing };
     let reached = match &cas.server {
         // Its users renew nowhere else, and cannot once their CA is gone.
         Some(server) if phase == Phase::Reissuing && server.reason == "Starting" => {

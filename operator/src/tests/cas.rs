@@ -20,7 +20,7 @@ use super::operator::{NAMESPACE, Operator, apply_manifest};
 use super::refusals::{message, settled};
 use super::runs::{SMALL, bring_about, check_made_once, condition};
 
-const PEER: &str = "org1-peer-0-identity";
+pub(super) const PEER: &str = "org1-peer-0-identity";
 const RECORD: &str = "org1-rollover";
 /// The identity CAs that each phase trusts; the first one issues.
 const PHASES: [(&str, &[&str]); 4] = [
@@ -36,16 +36,16 @@ async fn running() -> ApiServer {
     server
 }
 
-async fn set_ca(server: &ApiServer, ca: Value) {
+pub(super) async fn set_ca(server: &ApiServer, ca: Value) {
     server.edit("Organization", NAMESPACE, "org1", |org| org["spec"]["ca"] = ca);
     settled(server).await;
 }
 
-fn secret(server: &ApiServer, name: &str) -> Option<Value> {
+pub(super) fn secret(server: &ApiServer, name: &str) -> Option<Value> {
     server.object("Secret", NAMESPACE, name)
 }
 
-fn read(server: &ApiServer, name: &str, key: &str) -> String {
+pub(super) fn read(server: &ApiServer, name: &str, key: &str) -> String {
     let bytes = STANDARD.decode(secret(server, name).unwrap()["data"][key].as_str().unwrap());
     String::from_utf8(bytes.unwrap()).unwrap()
 }
@@ -59,11 +59,11 @@ async fn write(server: &ApiServer, name: &str, key: &str, text: &str) {
     settled(server).await;
 }
 
-fn certificate(server: &ApiServer, name: &str, key: &str) -> Certificate {
+pub(super) fn certificate(server: &ApiServer, name: &str, key: &str) -> Certificate {
     Certificate::from_pem(&read(server, name, key)).unwrap()
 }
 
-fn published(server: &ApiServer, key: &str) -> String {
+pub(super) fn published(server: &ApiServer, key: &str) -> String {
     let map = server.object("ConfigMap", NAMESPACE, "org1-msp").unwrap();
     map["data"][key].as_str().unwrap_or_default().to_owned()
 }
@@ -74,7 +74,7 @@ fn peer_is_from(server: &ApiServer, ca: &str) -> bool {
 }
 
 #[track_caller]
-fn says(server: &ApiServer, of: &str, reason: &str, words: &str) {
+pub(super) fn says(server: &ApiServer, of: &str, reason: &str, words: &str) {
     let text = message(server, "Organization", "org1", of);
     assert_eq!(condition(server, "Organization", "org1", of).1, reason, "{text}");
     assert!(text.contains(words), "{text}");

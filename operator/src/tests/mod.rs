@@ -10,6 +10,7 @@ mod controllers;
 mod data;
 mod deprecated;
 mod encryption;
+mod external_cas;
 mod kafka;
 mod kept;
 mod lifecycle;

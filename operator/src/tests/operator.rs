@@ -55,6 +55,7 @@ pub fn context(server: &ApiServer, registry: &Registry) -> (Context, Requests, w
         events: Events::new(client, Some("operator-0".to_owned())),
         metrics,
         connections: Connections::default(),
+        enrollments: Default::default(),
         node_image: "weft-node:0.1.0".to_owned(),
         console_image: "weft-operator:0.1.0".to_owned(),
         toolchains: Toolchains {

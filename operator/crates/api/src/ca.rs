@@ -3,8 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::patterns::{AFFILIATION, DURATION, HOST, OBJECT_NAME, SERIAL};
-use crate::shared::SecretRef;
+use crate::patterns::{AFFILIATION, DURATION, HOST, OBJECT_NAME, SERIAL, URL};
+use crate::shared::{ConfigMapRef, SecretRef};
 
 /// Where an organization's two CAs (identities and TLS) come from, each by itself: one may be the
 /// user's own and the other one managed.
@@ -34,6 +34,61 @@ pub struct CaSpec {
     /// Runs a server with the REST API of Fabric CA, at which applications register and enroll users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server: Option<CaServerSpec>,
+    /// Set where the keys of both CAs stay outside the cluster. It excludes the other fields.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external: Option<ExternalCaSpec>,
+}
+
+/// CAs that others run. A node or user takes a certificate from the Secret `HOLDER-signing` or
+/// `HOLDER-tls` if there is one, and otherwise enrolls.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
+pub struct ExternalCaSpec {
+    /// ConfigMap with the MSP, in the form of a partner's bundle. A channel that has the MSP takes only
+    /// new revocations from it.
+    pub bundle_ref: ConfigMapRef,
+    /// The Fabric CA at which nodes and users enroll, and enroll again before a certificate expires.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub enrollment: Option<EnrollmentSpec>,
+}
+
+/// Enrollment at a Fabric CA.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
+pub struct EnrollmentSpec {
+    /// Secret whose values are `ID:SECRET` of registered identities. A key is a holder, such as
+    /// `org1-peer-0` or `org1-user-alice`; or `peer` or `orderer` for all other nodes; or `admin` for
+    /// the user as whom the operator acts.
+    pub secret_ref: SecretRef,
+    /// The CA of signing certificates.
+    pub identity: FabricCa,
+    /// The CA of TLS certificates; the same one when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<FabricCa>,
+    /// The CAs of the servers' own TLS certificates, in PEM; the bundle's CAs when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 65536))]
+    pub server_roots: Option<String>,
+}
+
+/// A CA of a Fabric CA server.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+#[schemars(deny_unknown_fields)]
+pub struct FabricCa {
+    /// The server, such as `https://ca.org1.example.com:7054`.
+    #[schemars(regex(pattern = URL), length(max = 300))]
+    pub url: String,
+    /// The CA's name; the server's default CA when absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 253))]
+    pub name: Option<String>,
+    /// The signing profile; the default one for signing certificates, and `tls` for TLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 253))]
+    pub profile: Option<String>,
 }
 
 /// The CA above the managed ones.

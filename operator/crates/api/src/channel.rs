@@ -65,6 +65,11 @@ pub struct ChannelSpec {
     /// Set where another owner has founded the channel.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invitation: Option<InvitationSpec>,
+    /// Whether the channel is older than this manifest. It then keeps the settings that the manifest
+    /// omits, and all parts of its MSPs. A channel whose first orderers were others counts as adopted
+    /// anyway, unless it has an invitation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub adopted: bool,
     /// What this owner signs for other owners without being asked; nothing when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "StandingConsent")]

@@ -74,6 +74,9 @@ pub struct ManifestRecord {
     /// Whether the channel has ever had another owner.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
+    /// Whether the channel is older than the manifest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub adopted: bool,
     /// The shared settings, by name.
     #[serde(default)]
     pub items: BTreeMap<String, RecordedItem>,

@@ -41,7 +41,9 @@ mod stored;
 mod update;
 
 pub use access::{Address, GatewayOptions, ServiceOptions, ServiceType};
-pub use ca::{CaServerSpec, CaSpec, IssuerRef, RolloverSpec};
+pub use ca::{
+    CaServerSpec, CaSpec, EnrollmentSpec, ExternalCaSpec, FabricCa, IssuerRef, RolloverSpec,
+};
 pub use chaincode::{ChaincodeSpec, CollectionSpec, IndexSpec};
 pub use channel::{ChannelSpec, PolicyOverrides};
 pub use console::{

@@ -112,6 +112,11 @@ pub struct PeersSpec {
     /// Where the peers take blocks from; each from the orderers when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block_source: Option<BlockSource>,
+    /// Addresses `host:port` of the organization's peers that run elsewhere. Each stays an anchor peer
+    /// of the channels that have it, beside the peers here.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 50), inner(regex(pattern = HOST_PORT)))]
+    pub kept_anchor_peers: Vec<String>,
 }
 
 impl Default for PeersSpec {
@@ -122,6 +127,7 @@ impl Default for PeersSpec {
             encryption: None,
             join: None,
             block_source: None,
+            kept_anchor_peers: Vec::new(),
         }
     }
 }

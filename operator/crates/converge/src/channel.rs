@@ -79,7 +79,13 @@ pub async fn converge_with(
     input: &ChannelInput<'_>,
     collected: &[SignedUpdate],
 ) -> Result<ChannelOutcome, LedgerError> {
-    let mut run = Run { collected, ..Run::start(access, *input).await? };
+    let first = config_block::bundle_from_block(input.genesis);
+    let is_adopted = input.record.is_some_and(|record| record.adopted)
+        || first.is_ok_and(|first| input.desired.has_other_founder(&first));
+    let adopted = is_adopted.then(|| input.desired.adopted());
+    let desired = adopted.as_ref().unwrap_or(input.desired);
+    let mut run =
+        Run { collected, ..Run::start(access, ChannelInput { desired, ..*input }).await? };
     Box::pin(run.send_msps_first()).await;
     // Other owners' silent peers are found while their silent orderers are waited for.
     let nodes = [input.orderers, input.peers].concat();

@@ -33,6 +33,7 @@ pub mod chaincode;
 pub mod channel;
 pub mod copies;
 mod endorsers;
+pub mod enrollment;
 mod error;
 pub mod holdings;
 pub mod indexes;

@@ -15,13 +15,14 @@ use weft_config::genesis::{
     PolicyRuleError,
 };
 use weft_config::update::{NoRoom, check_room};
-use weft_config::{BatchSize, Bundle, ConfigError, Endpoint, OrdererConfig, keys};
+use weft_config::{ApplicationOrg, BatchSize, Bundle, ConfigError, Endpoint, OrdererConfig, keys};
 use weft_protos::common::{Config, Policy};
 use weft_protos::msp::FabricMspConfig;
 use weft_types::{ChannelId, MspId, Timestamp};
 
 use crate::network::{Batch, crypto_of};
 
+mod adoption;
 mod consenters;
 mod desired;
 mod revocations;
@@ -31,6 +32,7 @@ pub mod succession;
 
 pub use consenters::{consenters, is_expelled};
 pub use desired::{DesiredChannel, DesiredOrderer};
+pub use revocations::read as read_revocation_list;
 
 pub use crate::member::DesiredMember;
 
@@ -169,7 +171,11 @@ impl DesiredChannel {
         let member = self.members.get(&found.msp_id).map(|member| &member.msp);
         let wanted =
             member.or((found.msp_id == self.orderer_msp_id).then_some(&self.orderer_msp))?;
-        Some(revocations::keeping(wanted, &found.msp)).filter(|next| *next != found.msp)
+        let next = match adoption::kept_msp(&self.sharing, found, wanted) {
+            Some(kept) => revocations::adding(kept, wanted),
+            None => revocations::keeping(wanted, &found.msp),
+        };
+        Some(next).filter(|next| *next != found.msp)
     }
 }
 
@@ -367,6 +373,7 @@ fn member_edits(bundle: &Bundle, desired: &DesiredChannel) -> Vec<Edit> {
         if desired.next_msp(&org.org).is_some() {
             edits.push(Edit::Msp(msp_id.clone()));
         }
+        let member = adoption::with_kept_anchors(&desired.sharing, member, org);
         if !member.has_anchor_peers(&org.anchor_peers) {
             edits.push(Edit::AnchorPeers(msp_id.clone()));
         }
@@ -469,9 +476,10 @@ fn apply_one(
             }
             None => Ok(()),
         },
-        Edit::AnchorPeers(id) => match (group_of(before, id), desired.members.get(id)) {
-            (Some(name), Some(member)) => {
-                edit::set_anchor_peers(config, name, &member.anchor_peers)
+        Edit::AnchorPeers(id) => match (member_of(before, id), desired.members.get(id)) {
+            (Some(found), Some(member)) => {
+                let member = adoption::with_kept_anchors(&desired.sharing, member, found);
+                edit::set_anchor_peers(config, &found.org.name, &member.anchor_peers)
             }
             _ => Ok(()),
         },
@@ -498,7 +506,11 @@ fn apply_one(
 
 /// The name of a member's group, which need not be its MSP id.
 fn group_of<'a>(bundle: &'a Bundle, msp_id: &MspId) -> Option<&'a str> {
-    bundle.application()?.org_of(msp_id).map(|org| org.org.name.as_str())
+    member_of(bundle, msp_id).map(|org| org.org.name.as_str())
+}
+
+fn member_of<'a>(bundle: &'a Bundle, msp_id: &MspId) -> Option<&'a ApplicationOrg> {
+    bundle.application()?.org_of(msp_id)
 }
 
 fn policy_of<'a>(config: &'a Config, name: &str) -> Option<&'a Policy> {

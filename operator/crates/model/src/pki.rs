@@ -26,6 +26,7 @@ use weft_types::{MspId, Timestamp};
 use crate::network::{Certificates, NodeKind, crypto_of, suite_of};
 
 mod chain;
+pub mod external;
 mod revocation;
 pub mod rollover;
 
@@ -224,7 +225,8 @@ impl Leaf {
         stated == self.attributes
     }
 
-    fn alternative_names(&self) -> Vec<SubjectAltName> {
+    /// Its hosts and URIs.
+    pub fn alternative_names(&self) -> Vec<SubjectAltName> {
         let hosts = self.hosts.iter().map(|host| SubjectAltName::host(host));
         hosts.chain(self.uris.iter().cloned().map(SubjectAltName::Uri)).collect()
     }
@@ -283,6 +285,8 @@ pub enum Reason {
     IssuerRenewed,
     /// It is revoked; its key is replaced as well.
     Revoked,
+    /// Those who renew it have put another one into its Secret.
+    Replaced,
 }
 
 impl fmt::Display for Reason {
@@ -293,6 +297,7 @@ impl fmt::Display for Reason {
             Reason::NotValidYet => "it was not valid yet",
             Reason::OtherIssuer => "another CA had signed it",
             Reason::Revoked => "it was revoked",
+            Reason::Replaced => "its Secret had another one",
             Reason::Hosts => "it did not name every host or package",
             Reason::Subject => "it stated another name or role",
             Reason::Attributes => "it stated other attributes",

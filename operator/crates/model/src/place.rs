@@ -88,6 +88,7 @@ fn needs_cluster(manifest: &Manifest) -> Vec<Problem> {
             ("identitySecretRef", "ca", ca.identity_secret_ref.is_some()),
             ("tlsSecretRef", "tlsca", ca.tls_secret_ref.is_some()),
             ("issuerRef", "ca", ca.issuer_ref.is_some()),
+            ("external", "ca", ca.external.is_some()),
         ] {
             if is_set {
                 let instead = format!(

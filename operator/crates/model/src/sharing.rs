@@ -5,6 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use bytes::Bytes;
+use weft_api::CaSpec;
 use weft_config::Endpoint;
 use weft_crypto::{Certificate, sha256};
 use weft_protos::msp::FabricMspConfig;
@@ -27,6 +28,33 @@ pub struct Sharing {
     pub decisions: Vec<Decision>,
     /// The names used to report what to change in a manifest that lags.
     pub names: ObjectNames,
+    /// What stays of a channel that others have set up.
+    pub adoption: Adoption,
+}
+
+/// The parts of a config that a manifest leaves as they are.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Adoption {
+    /// Whether the channel is older than the manifest.
+    pub is_adopted: bool,
+    /// The own organizations whose CAs others run.
+    pub external_cas: BTreeSet<MspId>,
+    /// The own organizations that replace all their CAs, or have done so.
+    pub rolled_over: BTreeSet<MspId>,
+    /// The anchor peers of own members that stay where a config has them.
+    pub kept_anchor_peers: BTreeMap<MspId, Vec<String>>,
+}
+
+impl Adoption {
+    /// Notes where the CAs of an own organization come from.
+    pub(crate) fn add(&mut self, msp_id: &MspId, ca: &CaSpec) {
+        if ca.external.is_some() {
+            self.external_cas.insert(msp_id.clone());
+        }
+        if ca.rollover.as_ref().is_some_and(|rollover| rollover.generation > 0) {
+            self.rolled_over.insert(msp_id.clone());
+        }
+    }
 }
 
 /// The names of the objects around a channel.

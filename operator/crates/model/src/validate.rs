@@ -290,6 +290,11 @@ impl Checker {
         }
         let snapshot_join = self.snapshot_join(&object, &spec.peers);
         self.console(&object, spec, &users);
+        let with_attributes = spec.users.iter().position(|user| !user.attributes.is_empty());
+        if let Some(index) = with_attributes.filter(|_| spec.ca.external.is_some()) {
+            let message = "others run the CAs, so they set attributes: leave them out";
+            self.problem(&object, format!("spec.users[{index}].attributes"), message);
+        }
         Some(Organization {
             snapshot_join,
             block_source: spec.peers.block_source.unwrap_or_default(),

@@ -14,6 +14,7 @@
 //! | organization | console: connection profile, pending updates (ConfigMaps), access to the orderers (NetworkPolicy) | `NAME-console-profile`, `NAME-console-updates`, `NAME-console-orderers` |
 //! | group | MSP without keys (ConfigMap) | `NAME-msp` |
 //! | group | identity of a user (Secret) | `NAME-user-USER` |
+//! | node, user | certificates that others provide (Secrets of the user's) | `HOLDER-signing`, `HOLDER-tls` |
 //! | group | certificate of a contract that registers (Secret) | `NAME-contract-CHAINCODE` |
 //! | group | certificate of a package that runs in pods (Secret) | `NAME-package-HASH` |
 //! | node | Service, StatefulSet, settings (ConfigMap), volume (claim) | `NODE` |
@@ -255,6 +256,8 @@ pub mod key {
     pub const CONFIG: &str = "config.yaml";
     /// Identity Secret and MSP ConfigMap: revocation lists; absent while nothing is revoked.
     pub const CRLS: &str = "crls.pem";
+    /// Identity Secret and MSP ConfigMap: listed administrators; only with CAs that others run.
+    pub const ADMIN_CERTS: &str = "admincerts.pem";
     /// Request Secret: the signing request of a CA.
     pub const CA_REQUEST: &str = "tls.csr";
     /// CA Secret: the root, where [`CA_CERT`] ends below it, as cert-manager writes it.
@@ -432,6 +435,14 @@ pub fn without_dots(name: &str) -> String {
 /// The Secret with a node's identity.
 pub fn node_identity(node: &str) -> String {
     format!("{node}-identity")
+}
+
+/// The user's Secret with a certificate and its key, for a holder whose CAs others run.
+pub fn given_certificate(holder: &str, root: RootUse) -> String {
+    match root {
+        RootUse::Identity => format!("{holder}-signing"),
+        RootUse::Tls => format!("{holder}-tls"),
+    }
 }
 
 /// The Service by which callers from outside reach one node.

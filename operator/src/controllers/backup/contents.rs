@@ -71,9 +71,18 @@ impl Contents {
         }
         let bundles =
             organizations.iter().filter_map(|one| one.spec.external.as_ref()?.bundle_ref.as_ref());
-        for bundle in
-            bundles.chain(object.spec.ordering.external.as_ref().map(|one| &one.bundle_ref))
-        {
+        let cas = organizations.iter().map(|one| &one.spec.ca).chain([&object.spec.ordering.ca]);
+        let external_cas: Vec<_> = cas.filter_map(|ca| ca.external.as_ref()).collect();
+        let enrollments = external_cas.iter().filter_map(|cas| cas.enrollment.as_ref());
+        for logins in enrollments.map(|one| one.secret_ref.name.clone()).collect::<BTreeSet<_>>() {
+            let secret = context.applier.get::<Secret>(namespace, &logins).await?;
+            // One of the operator's may have the keys of another network.
+            let is_users = |one: &Secret| !one.labels().contains_key(label::NETWORK);
+            secrets.extend(secret.filter(is_users).map(Into::into));
+        }
+        let ordering = object.spec.ordering.external.as_ref().map(|one| &one.bundle_ref);
+        let own = external_cas.iter().map(|cas| &cas.bundle_ref);
+        for bundle in Vec::from_iter(bundles.chain(ordering).chain(own)) {
             maps.extend(
                 context.applier.get::<ConfigMap>(namespace, &bundle.name).await?.map(Into::into),
             );

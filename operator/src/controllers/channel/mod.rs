@@ -174,7 +174,7 @@ async fn converge(
 }
 
 /// With the policy `Delete` the orderers delete the ledger, and the genesis block is deleted. Peers
-/// keep their ledgers until their volumes are deleted: Fabric's peers cannot leave a channel. An
+/// keep their ledgers until their volumes are deleted: only a stopped peer can leave a channel. An
 /// orderer that does not answer is not waited for.
 async fn delete(
     context: &Context,

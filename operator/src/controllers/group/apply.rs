@@ -17,6 +17,7 @@ use weft_objects::names::{annotation, label};
 use weft_objects::resources::labels;
 use weft_objects::topology::Node;
 
+use super::cas::Keys;
 use super::error::{GroupError, pass};
 use super::identities::{self, Identities};
 use super::objects::Objects;
@@ -109,7 +110,9 @@ pub async fn apply(
     }
     let nodes = roll_out(context, &spec, &nodes, &blocked, state, refusals).await?;
     context.metrics.wanted(&spec);
-    pass(refusals, server::apply(context, &spec, &cas.pair, &cas.secrets).await)?;
+    if let Keys::Here(pair, secrets) = &cas.keys {
+        pass(refusals, server::apply(context, &spec, pair, secrets).await)?;
+    }
     refusals.pass(pods::replace_stuck(context, &spec.namespace, &spec.group.ca_server()).await)?;
     let routes = routes::apply(context, &spec, &planned.routes).await;
     let refused = report::refusals(all_refusals)?;

@@ -10,15 +10,17 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt;
 use weft_crypto::Crl;
-use weft_model::pki::RootUse;
 use weft_model::pki::rollover::{CaRef, Phase, Rollover};
+use weft_model::pki::{RootUse, fingerprint};
 use weft_model::text::report;
+use weft_msp::folder::FolderParts;
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::group::{GroupSpec, Recorded};
 use weft_objects::identity::ca::decide;
-use weft_objects::identity::{Ca, CaError, CaPair, Decision, Held, Origin, bundle};
+use weft_objects::identity::external::ExternalError;
+use weft_objects::identity::{Ca, CaError, CaPair, Decision, ExternalCas, Held, Origin, bundle};
 use weft_objects::names::{annotation, component, key};
-use weft_objects::resources::labels;
+use weft_objects::resources::{hash, labels};
 use weft_types::Timestamp;
 
 use super::error::GroupError;
@@ -32,9 +34,7 @@ use crate::events::Note;
 #[derive(Debug)]
 pub struct Cas {
     /// The CAs.
-    pub pair: CaPair,
-    /// Their Secrets.
-    pub secrets: [String; 2],
+    pub keys: Keys,
     /// Their fingerprints, for the status.
     pub recorded: Recorded,
     /// The last roll-over.
@@ -45,6 +45,25 @@ pub struct Cas {
     pub server: Option<Finding>,
     /// What was done, for Events.
     pub notes: Vec<Note>,
+}
+
+/// Where the keys of a group's CAs are.
+#[derive(Debug)]
+pub enum Keys {
+    /// In these two Secrets.
+    Here(Box<CaPair>, [String; 2]),
+    /// With others.
+    Elsewhere(Box<ExternalCas>),
+}
+
+impl Cas {
+    /// The certificates and lists of the MSP.
+    pub fn parts(&self) -> &FolderParts {
+        match &self.keys {
+            Keys::Here(pair, _) => pair.parts(),
+            Keys::Elsewhere(cas) => cas.msp().parts(),
+        }
+    }
 }
 
 /// Reads the CAs, makes those that were never made, begins a roll-over that is due, and publishes the
@@ -60,6 +79,9 @@ pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupErr
     // The API server refuses the change, but not a new object in place of a deleted one.
     if let Some(was) = bundle.get(key::MSP_ID).filter(|was| *was != spec.msp_id.as_str()) {
         return Err(GroupError::MspId { was: was.clone(), wanted: spec.msp_id.clone() });
+    }
+    if let Some(external) = &spec.ca.external {
+        return read_external(context, spec, &external.bundle_ref.name, &published).await;
     }
     let (secrets, now) = (Secrets { context, spec }, context.now());
     let mut reader =
@@ -101,7 +123,43 @@ pub async fn ensure(context: &Context, spec: &GroupSpec) -> Result<Cas, GroupErr
     let pair = pair.revoking(&lists, &spec.ca.revoked, now)?;
     keep_lists(secrets, &pair.parts().revocation_lists).await?;
     let secrets = issuing.map(|source| source.secret);
-    let cas = Cas { pair, secrets, recorded, rollover, held_up, server, notes: reader.notes };
+    for use_ in RootUse::ALL {
+        context.metrics.ca(spec, use_, &Vec::from_iter(pair.ca(use_).chain().iter()));
+    }
+    let keys = Keys::Here(Box::new(pair), secrets);
+    let cas = Cas { keys, recorded, rollover, held_up, server, notes: reader.notes };
+    publish(context, spec, &cas).await?;
+    Ok(cas)
+}
+
+/// Publishes the user's bundle `name`. It is not watched: a change is noticed with the next regular
+/// reconcile.
+async fn read_external(
+    context: &Context,
+    spec: &GroupSpec,
+    name: &str,
+    published: &ConfigMap,
+) -> Result<Cas, GroupError> {
+    let failed = |source| GroupError::Bundle { name: name.to_owned(), source };
+    let given = context.applier.get::<ConfigMap>(&spec.namespace, name).await?;
+    let given = given.and_then(|map| map.data).ok_or_else(|| failed(ExternalError::Missing))?;
+    let cas = ExternalCas::read(&given, &spec.msp_id, spec.certificates).map_err(failed)?;
+    let earlier = published.data.clone().unwrap_or_default();
+    let record = |use_, status: &Option<String>, annotation| {
+        let recorded = status.as_ref().or(published.annotations().get(annotation));
+        let ca =
+            cas.to_record(use_, recorded.map(String::as_str), &bundle::published(&earlier, use_));
+        let ca = ca.map_err(failed)?;
+        context.metrics.ca(spec, use_, &[ca]);
+        Ok::<_, GroupError>(Some(fingerprint(ca)))
+    };
+    let recorded = Recorded {
+        identity: record(RootUse::Identity, &spec.recorded.identity, annotation::CA_FINGERPRINT)?,
+        tls: record(RootUse::Tls, &spec.recorded.tls, annotation::TLS_CA_FINGERPRINT)?,
+    };
+    let keys = Keys::Elsewhere(Box::new(cas));
+    let cas =
+        Cas { keys, recorded, rollover: None, held_up: None, server: None, notes: Vec::new() };
     publish(context, spec, &cas).await?;
     Ok(cas)
 }
@@ -275,16 +333,22 @@ impl Reader<'_> {
 }
 
 async fn publish(context: &Context, spec: &GroupSpec, cas: &Cas) -> Result<(), GroupError> {
-    for use_ in RootUse::ALL {
-        context.metrics.ca(spec, use_, cas.pair.ca(use_).chain());
-    }
+    let secrets = match &cas.keys {
+        Keys::Here(_, secrets) => Some(secrets.join(",")),
+        Keys::Elsewhere(_) => None,
+    };
+    let data = bundle::of_parts(&spec.msp_id, cas.parts());
+    // The user may take a part out of a bundle.
+    let keys =
+        secrets.is_none().then(|| hash::short(data.keys().cloned().collect::<String>().as_bytes()));
     let annotations = [
-        (annotation::CA_FINGERPRINT, cas.pair.identity().fingerprint()),
-        (annotation::TLS_CA_FINGERPRINT, cas.pair.tls().fingerprint()),
-        (annotation::CA_SECRETS, cas.secrets.join(",")),
+        (annotation::CA_FINGERPRINT, cas.recorded.identity.clone()),
+        (annotation::TLS_CA_FINGERPRINT, cas.recorded.tls.clone()),
+        (annotation::CA_SECRETS, secrets),
+        (annotation::KEYS_HASH, keys),
+        (annotation::ROLLOVER, cas.rollover.as_ref().map(rollover::json)),
     ];
-    let record = cas.rollover.as_ref().map(|last| (annotation::ROLLOVER, rollover::json(last)));
-    let annotations = annotations.into_iter().chain(record);
+    let annotations = annotations.into_iter().filter_map(|(name, value)| Some((name, value?)));
     let map = ConfigMap {
         metadata: ObjectMeta {
             name: Some(spec.group.msp()),
@@ -294,7 +358,7 @@ async fn publish(context: &Context, spec: &GroupSpec, cas: &Cas) -> Result<(), G
             owner_references: Some(vec![spec.owner.clone()]),
             ..ObjectMeta::default()
         },
-        data: Some(bundle::bundle(&cas.pair)),
+        data: Some(data),
         ..ConfigMap::default()
     };
     Ok(context.write(&map).await?)

@@ -1,6 +1,7 @@
 //! Errors of a group's objects.
 
 use weft_objects::group::NodeError;
+use weft_objects::identity::external::ExternalError;
 use weft_objects::identity::{CaError, IdentityError};
 use weft_types::MspId;
 
@@ -21,6 +22,15 @@ pub enum GroupError {
         was: String,
         /// The one in the spec.
         wanted: MspId,
+    },
+    /// The bundle of CAs that others run cannot be used.
+    #[error("failed to use the ConfigMap {name} of ca.external.bundleRef")]
+    Bundle {
+        /// Name of the ConfigMap.
+        name: String,
+        /// What is wrong.
+        #[source]
+        source: ExternalError,
     },
     /// A certificate cannot be issued.
     #[error(transparent)]

@@ -7,14 +7,15 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use weft_crypto::LeafUsage;
-use weft_model::{pki, text};
+use weft_model::{Certificates, pki, text};
 use weft_objects::group::{GroupSpec, Identity, Renewal};
-use weft_objects::identity::{CaPair, Ensured, Hold, Issued, SecretData};
+use weft_objects::identity::{Ensured, Hold, Issued, SecretData};
 use weft_objects::names::key;
 use weft_types::Timestamp;
 
-use super::cas::Cas;
+use super::cas::{Cas, Keys};
 use super::error::GroupError;
+use super::external::Sources;
 use crate::apply::{Created, Refusals, Replaced};
 use crate::controllers::context::Context;
 use crate::controllers::stores::find;
@@ -48,7 +49,8 @@ pub async fn issue(
     context.metrics.keep_certificates(spec, wanted.iter().map(|identity| identity.name.clone()));
     let mut found = Identities::default();
     let mut renewal = spec.renewal;
-    let issuer = Issuer { context, spec, cas: &cas.pair };
+    let mut issuer =
+        Issuer { context, spec, keys: &cas.keys, sources: Sources::new(context, spec) };
     for identity in wanted {
         let hold = match renewal {
             Renewal::ByTurn { free: false } if identity.is_node => Hold::Tls,
@@ -76,32 +78,48 @@ pub async fn issue(
 struct Issuer<'a> {
     context: &'a Context,
     spec: &'a GroupSpec,
-    cas: &'a CaPair,
+    keys: &'a Keys,
+    sources: Sources<'a>,
 }
 
 impl Issuer<'_> {
     /// Returns whether a TLS certificate took the place of another one.
     async fn ensure(
-        &self,
+        &mut self,
         identity: &Identity,
         hold: Hold,
         found: &mut Identities,
     ) -> Result<bool, GroupError> {
-        let Issuer { context, spec, cas } = *self;
+        let Issuer { context, spec, keys, .. } = *self;
         let seen = find(&context.stores.secrets, &spec.namespace, &identity.name);
         let data = seen.as_deref().and_then(|secret| secret.data.as_ref());
-        let hold = relax(hold, data, cas, context.now());
-        let issue = |data: Option<&SecretData>| {
-            let ensured = identity.wanted.ensure(cas, data, hold, context.now());
-            ensured.map_err(GroupError::Identity)
+        let hold = relax(hold, data, &spec.certificates, context.now());
+        // The cache may lag behind what was issued a moment ago.
+        let read_live = || context.applier.get::<Secret>(&spec.namespace, &identity.name);
+        let ensured = match keys {
+            Keys::Here(cas, _) => {
+                let issue = |data: Option<&SecretData>| {
+                    identity.wanted.ensure(cas, data, hold, context.now())
+                };
+                let mut ensured = issue(data)?;
+                if ensured.data.is_some() {
+                    let live = read_live().await?;
+                    ensured = issue(live.as_ref().and_then(|secret| secret.data.as_ref()))?;
+                    self.write(identity, live, &mut ensured).await?;
+                }
+                ensured
+            }
+            Keys::Elsewhere(cas) => {
+                let live = read_live().await?;
+                let current =
+                    live.as_ref().and_then(|secret| secret.data.clone()).unwrap_or_default();
+                let (ensured, problem) = self.sources.ensure(cas, identity, &current, hold).await?;
+                found.failed.extend(problem.map(|problem| (identity.name.clone(), problem)));
+                let Some(mut ensured) = ensured else { return Ok(false) };
+                self.write(identity, live, &mut ensured).await?;
+                ensured
+            }
         };
-        let mut ensured = issue(data)?;
-        if ensured.data.is_some() {
-            // The cache may lag behind what was issued a moment ago.
-            let live = context.applier.get::<Secret>(&spec.namespace, &identity.name).await?;
-            ensured = issue(live.as_ref().and_then(|secret| secret.data.as_ref()))?;
-            self.write(identity, live, &mut ensured).await?;
-        }
         let renewed = ensured
             .issued
             .iter()
@@ -151,7 +169,7 @@ impl Issuer<'_> {
             _ => Note::normal("CertificateRenewed", one.to_string()),
         };
         found.notes.extend(ensured.issued.iter().map(note));
-        let life = self.cas.certificates().duration;
+        let life = self.spec.certificates.duration;
         let expiries = ensured.expires.into_iter().map(|(use_, ends)| {
             let which = match use_ {
                 LeafUsage::Identity => "signing",
@@ -167,11 +185,16 @@ impl Issuer<'_> {
 /// A certificate that is about to expire no longer waits for its turn: in the last third of the
 /// renewal period a valid certificate matters more than order. Neither does one wait
 /// that is not valid yet.
-fn relax(hold: Hold, data: Option<&SecretData>, cas: &CaPair, now: Timestamp) -> Hold {
+fn relax(
+    hold: Hold,
+    data: Option<&SecretData>,
+    certificates: &Certificates,
+    now: Timestamp,
+) -> Hold {
     let pem = data.and_then(|data| data.get(key::TLS_CERT));
     let pem = pem.and_then(|value| std::str::from_utf8(&value.0).ok());
     let ends = pem.and_then(|pem| weft_crypto::Certificate::from_pem(pem).ok());
-    let last: Duration = cas.certificates().renew_before / 3;
+    let last: Duration = certificates.renew_before / 3;
     match ends {
         Some(certificate) if now.saturating_add(last) >= certificate.not_after() => Hold::Nothing,
         Some(certificate) if now < certificate.not_before() => Hold::Nothing,

@@ -18,6 +18,7 @@ mod archives;
 pub mod cas;
 mod error;
 pub mod existing;
+mod external;
 pub mod identities;
 pub mod objects;
 pub mod rollover;

@@ -19,7 +19,7 @@ pub struct Objects<S> {
 impl Objects<Planned> {
     /// Builds all objects of a group. `node_image` is that of nodes whose spec names none.
     pub fn plan(spec: GroupSpec, cas: Cas, existing: &Existing, node_image: &str) -> Self {
-        let stage = group::plan(&spec, &cas.pair, existing, node_image);
+        let stage = group::plan(&spec, cas.parts(), existing, node_image);
         Objects { spec, cas, stage }
     }
 }

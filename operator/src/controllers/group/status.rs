@@ -55,7 +55,7 @@ pub fn progress(objects: &Objects<Applied>) -> Option<Finding> {
 
 /// When each CA of the MSP expires, by its subject. Of two with one subject, the later counts.
 pub fn ca_expiries(objects: &Objects<Applied>) -> BTreeMap<String, String> {
-    let mut cas: Vec<_> = objects.cas.pair.parts().cas().collect();
+    let mut cas: Vec<_> = objects.cas.parts().cas().collect();
     cas.sort_by_key(|ca| ca.not_after());
     cas.into_iter().map(|ca| (ca.subject_text().to_owned(), rfc3339(ca.not_after()))).collect()
 }

@@ -172,7 +172,7 @@ fn profile(
     snapshot: &Snapshot,
     Objects { spec, cas, .. }: &Objects<Applied>,
 ) -> ConfigMap {
-    let own_cas = bundle::published(&bundle::bundle(&cas.pair), RootUse::Tls);
+    let own_cas = bundle::published(&bundle::of_parts(&spec.msp_id, cas.parts()), RootUse::Tls);
     let ordering = Group::Ordering(spec.network.clone());
     let ordering = find(&context.stores.config_maps, &spec.namespace, &ordering.msp());
     let ordering = ordering.as_ref().and_then(|map| map.data.as_ref());

@@ -35,7 +35,18 @@ pub(super) fn keeping(wanted: &FabricMspConfig, on_ledger: &FabricMspConfig) -> 
     kept
 }
 
-fn read(bytes: &Bytes) -> Option<Crl> {
+/// The MSP of the ledger, with the revocations of the `wanted` one.
+pub(super) fn adding(on_ledger: FabricMspConfig, wanted: &FabricMspConfig) -> FabricMspConfig {
+    if keeping(&on_ledger, wanted) == on_ledger {
+        return on_ledger;
+    }
+    // A list that the new ones cover goes, or every revocation would add one.
+    let revocation_list = wanted.revocation_list.clone();
+    keeping(&FabricMspConfig { revocation_list, ..on_ledger.clone() }, &on_ledger)
+}
+
+/// A list of a config, in either encoding.
+pub fn read(bytes: &Bytes) -> Option<Crl> {
     let pem = std::str::from_utf8(bytes).ok().and_then(|text| Crl::from_pem(text).ok());
     pem.or_else(|| Crl::from_der_with_any_extension(bytes).ok())
 }

@@ -202,6 +202,31 @@ impl InvitationFile {
         InvitationFile::read(&Signed::write(KIND, &content, &[admin])?)
     }
 
+    /// What a member that moves its own nodes needs of a channel. It is no file, and has no signature.
+    pub fn of_member(bundle: &Bundle, genesis_hash: String, member: &MspId, terms: Terms) -> Self {
+        let others =
+            |ids: Vec<&MspId>| ids.into_iter().filter(|id| *id != member).cloned().collect();
+        let members = bundle.application().into_iter().flat_map(|group| group.orgs.values());
+        let members = members.filter(|found| !found.org.is_idemix).map(|found| &found.org.msp_id);
+        InvitationFile {
+            channel: bundle.channel_id().clone(),
+            location: InvitationSpec {
+                genesis_hash,
+                orderers: orderers(bundle),
+                tls_roots: tls_roots(bundle),
+            },
+            inviter: member.clone(),
+            identity_crypto: terms.crypto,
+            tls_crypto: terms.crypto,
+            members: others(members.collect()),
+            taken: others(bundle.organizations().into_iter().map(|org| &org.msp_id).collect()),
+            terms,
+            expires: Timestamp::from_seconds(0),
+            fingerprint: String::new(),
+            text: String::new(),
+        }
+    }
+
     /// Reads the invitation in a text, and verifies its signature. It may have expired.
     ///
     /// # Errors

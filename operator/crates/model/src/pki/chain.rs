@@ -161,7 +161,7 @@ pub enum CaFault {
 }
 
 /// What the TLS library says, in words.
-fn in_words(reason: &webpki::Error) -> String {
+pub(super) fn in_words(reason: &webpki::Error) -> String {
     match reason {
         webpki::Error::NameConstraintViolation => {
             "the name constraints of a CA forbid one of these names".to_owned()
@@ -276,7 +276,7 @@ impl CaChain {
                 return Err(CaFault::KeyIdentifier { subject: subject(lower) });
             }
         }
-        self.verify_tls(certificate, now).map_err(|reason| {
+        verify_tls(certificate, [self.root()], self.below_root(), now).map_err(|reason| {
             let names = certificate.sans().iter().filter_map(|name| match name {
                 SubjectAltName::Dns(name) => Some(name.clone()),
                 SubjectAltName::Ip(address) => Some(address.to_string()),
@@ -302,26 +302,6 @@ impl CaChain {
             Ok(()) => self.check_tls(next, now),
             Err(_) => Ok(()),
         }
-    }
-
-    fn verify_tls(&self, certificate: &Certificate, now: Timestamp) -> Result<(), webpki::Error> {
-        let der = |one: &Certificate| CertificateDer::from(one.der().to_vec());
-        let (root, certificate) = (der(self.root()), der(certificate));
-        let below: Vec<_> = self.below_root().map(der).collect();
-        let anchors = [anchor_from_trusted_cert(&root)?];
-        let algorithms = match weft_gm_tls::has_sm2_key(&certificate) {
-            true => weft_gm_tls::ALGORITHMS.all,
-            false => ALL_VERIFICATION_ALGS,
-        };
-        let certificate = EndEntityCert::try_from(&certificate)?;
-        let now = Duration::from_secs(u64::try_from(now.seconds()).unwrap_or_default());
-        let now = UnixTime::since_unix_epoch(now);
-        for usage in [KeyUsage::server_auth(), KeyUsage::client_auth()] {
-            certificate
-                .verify_for_usage(algorithms, &anchors, &below, now, usage, None, None)
-                .map(drop)?;
-        }
-        Ok(())
     }
 
     /// Each certificate with the one above it; a root is above itself.
@@ -365,6 +345,33 @@ impl CaChain {
         }
         Ok(())
     }
+}
+
+/// Verifies a TLS certificate for servers and for clients.
+pub(super) fn verify_tls<'a>(
+    certificate: &Certificate,
+    roots: impl IntoIterator<Item = &'a Certificate>,
+    intermediates: impl IntoIterator<Item = &'a Certificate>,
+    now: Timestamp,
+) -> Result<(), webpki::Error> {
+    let der = |one: &Certificate| CertificateDer::from(one.der().to_vec());
+    let certificate = der(certificate);
+    let roots: Vec<_> = roots.into_iter().map(der).collect();
+    let below: Vec<_> = intermediates.into_iter().map(der).collect();
+    let anchors = roots.iter().map(anchor_from_trusted_cert).collect::<Result<Vec<_>, _>>()?;
+    let algorithms = match weft_gm_tls::has_sm2_key(&certificate) {
+        true => weft_gm_tls::ALGORITHMS.all,
+        false => ALL_VERIFICATION_ALGS,
+    };
+    let certificate = EndEntityCert::try_from(&certificate)?;
+    let now = Duration::from_secs(u64::try_from(now.seconds()).unwrap_or_default());
+    let now = UnixTime::since_unix_epoch(now);
+    for usage in [KeyUsage::server_auth(), KeyUsage::client_auth()] {
+        certificate
+            .verify_for_usage(algorithms, &anchors, &below, now, usage, None, None)
+            .map(drop)?;
+    }
+    Ok(())
 }
 
 fn subject(certificate: &Certificate) -> String {

@@ -1,7 +1,8 @@
 //! Collects the problems of a manifest.
 
-use weft_api::{CaSpec, CryptoSuite};
+use weft_api::{CaSpec, CryptoSuite, ExternalCaSpec};
 use weft_base::report;
+use weft_crypto::Certificate;
 
 use crate::problem::{ObjectId, Problem, Remedy};
 
@@ -62,6 +63,33 @@ impl Checker {
                 "must be set, unless the kind is Manual",
             );
         }
+        if let Some(external) = &spec.external {
+            self.external_ca(object, &format!("{field}.external"), external);
+            if *spec != (CaSpec { external: spec.external.clone(), ..CaSpec::default() }) {
+                let message = "others run these CAs, so they revoke and roll over: leave out the other fields of ca";
+                self.problem(object, format!("{field}.external"), message);
+            }
+            if crypto == CryptoSuite::Gm {
+                self.problem(object, format!("{field}.external"), "needs a network of P256");
+            }
+        }
         spec.clone()
+    }
+
+    fn external_ca(&mut self, object: &ObjectId, field: &str, spec: &ExternalCaSpec) {
+        let Some(enrollment) = &spec.enrollment else { return };
+        for (name, ca) in
+            [("identity", Some(&enrollment.identity)), ("tls", enrollment.tls.as_ref())]
+        {
+            if ca.is_some_and(|ca| !ca.url.starts_with("https://")) {
+                let message = "must begin with https://, because an enrollment sends a secret";
+                self.problem(object, format!("{field}.enrollment.{name}.url"), message);
+            }
+        }
+        let roots = enrollment.server_roots.as_deref().map(Certificate::all_from_pem);
+        if roots.is_some_and(|roots| roots.unwrap_or_default().is_empty()) {
+            let field = format!("{field}.enrollment.serverRoots");
+            self.problem(object, field, "must have a certificate in PEM");
+        }
     }
 }

@@ -64,12 +64,21 @@ impl Checker {
             names: ObjectNames { network: network.name.clone(), ..ObjectNames::default() },
             ..Sharing::default()
         };
+        sharing.adoption.is_adopted = spec.adopted;
+        if let Ok(msp_id) = MspId::new(&ordering.msp_id) {
+            sharing.adoption.add(&msp_id, &ordering.ca);
+        }
         for organization in organizations {
             // An invalid id is the organization's own problem.
             let Ok(msp_id) = MspId::new(&organization.spec.msp_id) else { continue };
             let is_member = spec.organizations.contains(&organization.name);
             if is_member && organization.spec.external.is_some() {
                 sharing.partners.insert(msp_id.clone());
+            }
+            sharing.adoption.add(&msp_id, &organization.spec.ca);
+            let kept = &organization.spec.peers.kept_anchor_peers;
+            if !kept.is_empty() {
+                sharing.adoption.kept_anchor_peers.insert(msp_id.clone(), kept.clone());
             }
             sharing.names.organizations.insert(msp_id, organization.name.clone());
         }

@@ -13,6 +13,7 @@ use weft_model::addresses::{self, AddressTaken};
 use weft_model::node_settings::NodeSettingsError;
 use weft_model::pki::{self, Leaf};
 use weft_model::storage::{LostAccess, access_given_up, lost_access};
+use weft_msp::folder::FolderParts;
 use weft_package::PackageId;
 use weft_types::Timestamp;
 
@@ -114,6 +115,8 @@ pub struct NodeObjects {
 pub struct Identity {
     /// Name of the Secret.
     pub name: String,
+    /// The name by which the user gives it certificates or an enrollment.
+    pub holder: String,
     /// Its labels.
     pub labels: Labels,
     /// What it should hold.
@@ -135,6 +138,14 @@ pub enum Wanted {
 }
 
 impl Wanted {
+    /// Its certificates.
+    pub fn leaves(&self) -> &[Leaf] {
+        match self {
+            Self::Identity(leaves) => leaves,
+            Self::Contract(leaf, _) => std::slice::from_ref(leaf),
+        }
+    }
+
     /// Issues what is missing in a Secret, or due.
     ///
     /// # Errors
@@ -154,7 +165,7 @@ impl Wanted {
 }
 
 /// Builds all objects of a group. `node_image` is that of nodes whose spec names none.
-pub fn plan(spec: &GroupSpec, cas: &CaPair, existing: &Existing, node_image: &str) -> Planned {
+pub fn plan(spec: &GroupSpec, msp: &FolderParts, existing: &Existing, node_image: &str) -> Planned {
     let (group, owner) = (spec.node_group(), &spec.owner);
     let shared = [group::headless(&group, owner), group::client_service(&group, owner)];
     let single = spec.nodes.iter().filter_map(|node| build::access(node, owner));
@@ -165,7 +176,7 @@ pub fn plan(spec: &GroupSpec, cas: &CaPair, existing: &Existing, node_image: &st
         policy: network_policy::policy(&group, owner),
         budget: group::disruption_budget(&group, spec.evictable, owner),
         nodes: check_addresses(spec).and(check_archives(spec, existing)).and_then(|()| {
-            spec.nodes.iter().map(|one| node(one, spec, cas, existing, node_image)).collect()
+            spec.nodes.iter().map(|one| node(one, spec, msp, existing, node_image)).collect()
         }),
     }
 }
@@ -198,6 +209,7 @@ fn identities(spec: &GroupSpec) -> Vec<Identity> {
     let (group, network) = (&spec.group, &spec.network);
     let users = spec.users.iter().map(|user| Identity {
         name: group.user(&user.name),
+        holder: group.user(&user.name),
         labels: labels::for_user(group, network, &user.name),
         wanted: Wanted::Identity(pki::leaves_of(user, &group.name())),
         is_node: false,
@@ -205,6 +217,7 @@ fn identities(spec: &GroupSpec) -> Vec<Identity> {
     });
     let nodes = spec.nodes.iter().map(|node| Identity {
         name: node.identity(),
+        holder: node.name.clone(),
         labels: labels::for_node(node),
         wanted: Wanted::Identity(node.leaves()),
         is_node: true,
@@ -216,6 +229,7 @@ fn identities(spec: &GroupSpec) -> Vec<Identity> {
         let leaf = pki::contract_leaf(&one.chaincode, &package, &group.name());
         Some(Identity {
             name: group.contract(&one.chaincode),
+            holder: group.contract(&one.chaincode),
             labels: labels::for_contract(group, network, &one.channel, &one.chaincode),
             wanted: Wanted::Contract(leaf, package),
             is_node: false,
@@ -227,6 +241,7 @@ fn identities(spec: &GroupSpec) -> Vec<Identity> {
         let leaf = pki::contract_leaf("package", id, &group.name());
         Identity {
             name: group.package(id),
+            holder: group.package(id),
             labels: labels::for_part(group, network, component::CONTRACT),
             wanted: Wanted::Contract(leaf, id.clone()),
             is_node: false,
@@ -239,7 +254,7 @@ fn identities(spec: &GroupSpec) -> Vec<Identity> {
 fn node(
     node: &Node,
     spec: &GroupSpec,
-    cas: &CaPair,
+    msp: &FolderParts,
     existing: &Existing,
     node_image: &str,
 ) -> Result<NodeObjects, NodeError> {
@@ -252,9 +267,10 @@ fn node(
         image: node_image.to_owned(),
         settings_hash: build::settings_hash(&settings),
         hibernated: spec.hibernated,
-        intermediates: !cas.parts().intermediates.is_empty(),
-        tls_intermediates: !cas.parts().tls_intermediates.is_empty(),
-        revocation_lists: !cas.parts().revocation_lists.is_empty(),
+        intermediates: !msp.intermediates.is_empty(),
+        tls_intermediates: !msp.tls_intermediates.is_empty(),
+        revocation_lists: !msp.revocation_lists.is_empty(),
+        admins: spec.ca.external.is_some(),
         restarted_at: existing.sets.get(&node.name).and_then(|set| restarted_at(set)),
         secret_versions: node.credentials.versions(&existing.secrets).map_err(NodeError::Secret)?,
     };

@@ -16,9 +16,13 @@ use crate::names::key;
 /// so that a crafted list could cost much more than a usual one, which has two.
 const MAX_CERTIFICATES: usize = 5;
 
+/// The most administrators that a bundle may list.
+const MAX_ADMINS: usize = 100;
+
 /// What a bundle may hold.
-const KEYS: [&str; 7] = [
+const KEYS: [&str; 8] = [
     key::MSP_ID,
+    key::ADMIN_CERTS,
     key::CA_CERTS,
     key::INTERMEDIATE_CERTS,
     key::TLS_CA_CERTS,
@@ -64,7 +68,8 @@ pub enum BundleError {
     },
     /// A list is too long.
     #[error(
-        "failed to read {key} of the bundle: {count} certificates are more than {MAX_CERTIFICATES}"
+        "failed to read {key} of the bundle: {count} certificates are more than {}",
+        limit(key)
     )]
     TooMany {
         /// The key of the data.
@@ -98,10 +103,28 @@ pub fn msp_config(cas: &CaPair) -> FabricMspConfig {
 
 /// The data of the ConfigMap with a group's MSP.
 pub fn bundle(cas: &CaPair) -> BTreeMap<String, String> {
-    let mut data: BTreeMap<String, String> =
-        cas.public_parts().into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
-    data.insert(key::MSP_ID.to_owned(), cas.msp_id().to_string());
-    data
+    of_parts(cas.msp_id(), cas.parts())
+}
+
+/// The same of any MSP.
+pub fn of_parts(msp_id: &MspId, parts: &FolderParts) -> BTreeMap<String, String> {
+    let id = (key::MSP_ID, msp_id.to_string());
+    public_parts(parts).chain([id]).map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+/// The parts of an MSP by key, each list in one text; what is empty is absent.
+pub(super) fn public_parts(parts: &FolderParts) -> impl Iterator<Item = (&'static str, String)> {
+    let text = |list: &[Certificate]| list.iter().map(Certificate::pem).collect::<String>();
+    let all = [
+        (key::CA_CERTS, text(&parts.roots)),
+        (key::INTERMEDIATE_CERTS, text(&parts.intermediates)),
+        (key::ADMIN_CERTS, text(&parts.admins)),
+        (key::TLS_CA_CERTS, text(&parts.tls_roots)),
+        (key::TLS_INTERMEDIATE_CERTS, text(&parts.tls_intermediates)),
+        (key::CRLS, parts.revocation_lists.iter().map(Crl::pem).collect()),
+        (key::CONFIG, parts.config_text().unwrap_or_default()),
+    ];
+    all.into_iter().filter(|(_, value)| !value.is_empty())
 }
 
 /// The certificates of a published bundle that a CA of that use may have had: roots and
@@ -131,6 +154,7 @@ pub fn parse(data: &BTreeMap<String, String>) -> Result<(MspId, FabricMspConfig)
         intermediates: certificates(data, key::INTERMEDIATE_CERTS)?,
         tls_roots: required(data, key::TLS_CA_CERTS)?,
         tls_intermediates: certificates(data, key::TLS_INTERMEDIATE_CERTS)?,
+        admins: certificates(data, key::ADMIN_CERTS)?,
         revocation_lists: revocation_lists(data)?,
         node_ous: config.node_ous,
         recognized_units: config.recognized_units,
@@ -196,8 +220,12 @@ fn certificates(
     let Some(text) = data.get(key) else { return Ok(Vec::new()) };
     let found = Certificate::all_from_pem(text)
         .map_err(|source| BundleError::Certificate { key, source })?;
-    if found.len() > MAX_CERTIFICATES {
+    if found.len() > limit(key) {
         return Err(BundleError::TooMany { key, count: found.len() });
     }
     Ok(found)
+}
+
+fn limit(key: &str) -> usize {
+    if key == key::ADMIN_CERTS { MAX_ADMINS } else { MAX_CERTIFICATES }
 }

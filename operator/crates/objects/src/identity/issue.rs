@@ -1,20 +1,14 @@
 //! The identities that the CAs of a group issue.
 
-use std::collections::BTreeMap;
-use std::fmt;
-
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use k8s_openapi::ByteString;
 use weft_crypto::{Certificate, LeafUsage, PrivateKey};
-use weft_model::pki::{self, Fresh, IssueError, Leaf, Reason, Replaced};
+use weft_model::pki::{self, Fresh, IssueError, Leaf, Reason};
 use weft_package::PackageId;
 use weft_types::Timestamp;
 
-use super::error::{IdentityError, word};
+use super::error::IdentityError;
 use super::pair::CaPair;
+use super::stored::{self, Ensured, Half, Issued, names, read_certificate};
 use super::{SecretData, text};
-use crate::names::key;
 
 /// Which renewals have to wait. A missing certificate is always issued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,57 +17,6 @@ pub enum Hold {
     Nothing,
     /// That of the TLS certificate: channels pin those of orderers, which change one at a time.
     Tls,
-}
-
-/// A certificate that was issued.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Issued {
-    /// Node or user: the certificate's common name.
-    pub subject: String,
-    /// Which of its certificates.
-    pub which: LeafUsage,
-    /// Why.
-    pub reason: Reason,
-}
-
-impl fmt::Display for Issued {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "issued the {} certificate of {}: {}",
-            word(self.which),
-            self.subject,
-            self.reason
-        )
-    }
-}
-
-/// What an identity Secret should hold, and when the next renewal is due. `Debug` does not show
-/// keys.
-pub struct Ensured {
-    /// All data of the Secret; `None` when nothing changes.
-    pub data: Option<SecretData>,
-    /// What was issued: identity first.
-    pub issued: Vec<Issued>,
-    /// Why the TLS certificate would have been renewed, had it not been held back.
-    pub held: Option<Reason>,
-    /// When each of its certificates expires: identity first.
-    pub expires: Vec<(LeafUsage, Timestamp)>,
-    /// When the next renewal is due, one that is held back left out; `None` when all certificates
-    /// expire with their CAs.
-    pub renew_at: Option<Timestamp>,
-}
-
-impl fmt::Debug for Ensured {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Ensured")
-            .field("data", &self.data.as_ref().map(BTreeMap::keys))
-            .field("issued", &self.issued)
-            .field("held", &self.held)
-            .field("expires", &self.expires)
-            .field("renew_at", &self.renew_at)
-            .finish()
-    }
 }
 
 impl CaPair {
@@ -99,30 +42,8 @@ impl CaPair {
         let encryption = pki::encryption_leaf(leaves, self.certificates());
         let encryption =
             encryption.map(|leaf| self.half(&leaf, current, false, now)).transpose()?;
-        let all = || [&identity, &tls].into_iter().chain(&encryption);
-        let issued: Vec<Issued> = all().filter_map(|half| half.issued.clone()).collect();
-        let mut data = self.data(all());
-        // One that waits for its turn may be of the CA before a roll-over, and needs that one's chain.
-        if let Some(chain) = tls.held.and(current.get(key::TLS_CERT)) {
-            data.insert(key::TLS_CERT.to_owned(), chain.clone());
-        }
-        // Without its key, what was encrypted for the holder is lost.
-        for name in
-            [key::ENCRYPTION_CERT, key::ENCRYPTION_KEY].iter().filter(|_| encryption.is_none())
-        {
-            data.extend(current.get(*name).map(|kept| ((*name).to_owned(), kept.clone())));
-        }
-        let replaced = replaced(current, issued.iter(), now).text();
-        if !replaced.is_empty() {
-            data.insert(Replaced::FILE.to_owned(), ByteString(replaced.into_bytes()));
-        }
-        Ok(Ensured {
-            data: differs(current, &data).then_some(data),
-            expires: all().map(|half| (half.usage, half.certificate.not_after())).collect(),
-            renew_at: all().filter_map(|half| half.renew_at).min(),
-            held: tls.held,
-            issued,
-        })
+        let all = [identity, tls].into_iter().chain(encryption).collect();
+        Ok(stored::identity(self.parts(), all, current, now))
     }
 
     /// What the Secret of a contract that registers with the group's peers should hold: a TLS
@@ -141,14 +62,7 @@ impl CaPair {
         let empty = SecretData::new();
         let current = current.unwrap_or(&empty);
         let tls = self.half(leaf, current, false, now)?;
-        let data = self.contract_data(&tls, package);
-        Ok(Ensured {
-            data: differs(current, &data).then_some(data),
-            expires: vec![(LeafUsage::Tls, tls.certificate.not_after())],
-            renew_at: tls.renew_at,
-            held: None,
-            issued: tls.issued.into_iter().collect(),
-        })
+        Ok(stored::contract(self.parts(), tls, package, current))
     }
 
     /// One of the certificates and its key.
@@ -170,14 +84,29 @@ impl CaPair {
             _ => (pki::due(leaf, found.as_ref(), issuer, now, self.certificates()), key),
         };
         let stored = current.get(key_name).map(|pem| pem.0.clone()).unwrap_or_default();
+        let sent = self.sent(usage);
         match (reason, found) {
             (None, Some(certificate)) => {
                 let renew_at = pki::renew_at(&certificate, issuer, self.certificates());
-                Ok(Half { usage, certificate, key: stored, issued: None, held: None, renew_at })
+                Ok(Half {
+                    usage,
+                    certificate,
+                    sent,
+                    key: stored,
+                    issued: None,
+                    held: None,
+                    renew_at,
+                })
             }
-            (held, Some(certificate)) if hold => {
-                Ok(Half { usage, certificate, key: stored, issued: None, held, renew_at: None })
-            }
+            (held, Some(certificate)) if hold => Ok(Half {
+                usage,
+                certificate,
+                sent,
+                key: stored,
+                issued: None,
+                held,
+                renew_at: None,
+            }),
             (reason, found) => {
                 let next = self.issue(leaf, key, stored, reason.unwrap_or(Reason::Missing), now)?;
                 if let Some(current) = found.filter(|_| usage == LeafUsage::Tls) {
@@ -222,85 +151,26 @@ impl CaPair {
         };
         let renew_at = pki::renew_at(&certificate, ca.certificate(), self.certificates());
         let issued = Some(Issued { subject, which, reason });
-        Ok(Half { usage: which, certificate, key, issued, held: None, renew_at })
+        Ok(Half {
+            usage: which,
+            certificate,
+            sent: self.sent(which),
+            key,
+            issued,
+            held: None,
+            renew_at,
+        })
     }
 
-    fn data<'a>(&self, all: impl Iterator<Item = &'a Half>) -> SecretData {
-        let mut data: SecretData = self
-            .public_parts()
-            .into_iter()
-            .map(|(name, value)| (name.to_owned(), ByteString(value.into_bytes())))
-            .collect();
-        for half in all {
-            let (cert_name, key_name) = names(half.usage);
-            let pem = match half.usage {
-                LeafUsage::Tls => self.tls_chain(half),
-                _ => half.certificate.pem().into_bytes(),
-            };
-            data.insert(cert_name.to_owned(), ByteString(pem));
-            data.insert(key_name.to_owned(), ByteString(half.key.clone()));
-        }
-        data
+    /// The certificates between a TLS certificate and its root, PEM.
+    fn sent(&self, usage: LeafUsage) -> String {
+        let sent = self.tls().chain().below_root().filter(|_| usage == LeafUsage::Tls);
+        sent.map(Certificate::pem).collect()
     }
-
-    fn contract_data(&self, tls: &Half, package: &PackageId) -> SecretData {
-        let roots: String = self.parts().tls_roots.iter().map(Certificate::pem).collect();
-        let chain = self.tls_chain(tls);
-        let data = [
-            (key::CONTRACT_ROOTS, roots.into_bytes()),
-            (key::TLS_CERT_BASE64, STANDARD.encode(&chain).into_bytes()),
-            (key::TLS_KEY_BASE64, STANDARD.encode(&tls.key).into_bytes()),
-            (key::TLS_CERT, chain),
-            (key::TLS_KEY, tls.key.clone()),
-            (key::PACKAGE_ID, package.to_string().into_bytes()),
-        ];
-        data.into_iter().map(|(name, value)| (name.to_owned(), ByteString(value))).collect()
-    }
-
-    /// A TLS certificate as it is shown on connections, PEM: with those between it and the root.
-    fn tls_chain(&self, tls: &Half) -> Vec<u8> {
-        let sent: String = self.tls().chain().below_root().map(Certificate::pem).collect();
-        (tls.certificate.pem() + &sent).into_bytes()
-    }
-}
-
-/// One certificate and its key, as it is stored. Not shown: it holds the key.
-struct Half {
-    usage: LeafUsage,
-    certificate: Certificate,
-    key: Vec<u8>,
-    issued: Option<Issued>,
-    held: Option<Reason>,
-    renew_at: Option<Timestamp>,
-}
-
-/// Where certificate and key of a use are kept.
-fn names(which: LeafUsage) -> (&'static str, &'static str) {
-    match which {
-        LeafUsage::Identity => (key::SIGN_CERT, key::SIGN_KEY),
-        LeafUsage::Tls => (key::TLS_CERT, key::TLS_KEY),
-        LeafUsage::Encryption => (key::ENCRYPTION_CERT, key::ENCRYPTION_KEY),
-    }
-}
-
-fn read_certificate(current: &SecretData, which: LeafUsage) -> Option<Certificate> {
-    Certificate::from_pem(text(current, names(which).0)?).ok()
-}
-
-fn replaced<'a>(
-    current: &SecretData,
-    by: impl Iterator<Item = &'a Issued>,
-    now: Timestamp,
-) -> Replaced {
-    let mut replaced = Replaced::read(text(current, Replaced::FILE));
-    for old in by.filter_map(|new| read_certificate(current, new.which)) {
-        replaced.add(&old, now);
-    }
-    replaced
 }
 
 /// `None` when there is none.
-fn read_key(
+pub(super) fn read_key(
     leaf: &Leaf,
     key: &'static str,
     current: &SecretData,
@@ -316,13 +186,4 @@ fn read_key(
         key,
         source,
     })
-}
-
-/// Whether a value that the operator writes differs in the Secret, or should not be there. Values
-/// that others added do not count.
-fn differs(current: &SecretData, wanted: &SecretData) -> bool {
-    wanted.iter().any(|(name, value)| current.get(name) != Some(value))
-        || [key::INTERMEDIATE_CERTS, key::TLS_INTERMEDIATE_CERTS, key::CRLS]
-            .iter()
-            .any(|name| current.contains_key(*name) && !wanted.contains_key(*name))
 }

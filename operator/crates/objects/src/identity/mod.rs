@@ -1,7 +1,8 @@
 //! What goes into the Secrets and ConfigMaps of CAs, nodes and users. Pure.
 //!
 //! [`ca`] reads, checks and makes the two CAs of a group; [`issue`] issues what its nodes and users
-//! need; [`bundle`] is its MSP without keys, for others to trust.
+//! need; [`bundle`] is its MSP without keys, for others to trust. [`external`] takes the place of the
+//! first two where others run the CAs.
 //!
 //! For each group: check both CA Secrets ([`ca::decide`]), create missing ones, record the
 //! fingerprints, combine both CAs ([`CaPair::new`]), publish the bundle ([`bundle::bundle`]), then
@@ -18,8 +19,10 @@
 pub mod bundle;
 pub mod ca;
 mod error;
+pub mod external;
 pub mod issue;
 mod pair;
+mod stored;
 
 #[cfg(test)]
 mod tests;
@@ -32,8 +35,10 @@ use weft_crypto::Suite;
 pub use bundle::BundleError;
 pub use ca::{Ca, CaError, Decision, Held, Made, Origin};
 pub use error::IdentityError;
-pub use issue::{Ensured, Hold, Issued};
+pub use external::ExternalCas;
+pub use issue::Hold;
 pub use pair::CaPair;
+pub use stored::{Ensured, Issued};
 
 use crate::names::key;
 
@@ -41,7 +46,8 @@ use crate::names::key;
 pub type SecretData = BTreeMap<String, ByteString>;
 
 /// The public parts of an identity Secret, in the order of their keys.
-const PUBLIC_KEYS: [&str; 8] = [
+const PUBLIC_KEYS: [&str; 9] = [
+    key::ADMIN_CERTS,
     key::CA_CERTS,
     key::SIGN_CERT,
     key::CONFIG,

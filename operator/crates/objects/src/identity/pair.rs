@@ -1,8 +1,6 @@
 //! The two CAs of a group together, and the MSP that they make up.
 
-use std::collections::BTreeMap;
-
-use weft_crypto::{Certificate, Crl};
+use weft_crypto::Crl;
 use weft_model::Certificates;
 use weft_model::pki::{self, RootUse, rollover};
 use weft_msp::folder::{FolderParts, NodeOus};
@@ -11,7 +9,6 @@ use weft_types::{MspId, Timestamp};
 
 use super::ca::Ca;
 use super::error::IdentityError;
-use crate::names::key;
 
 /// The two CAs of a group, which make up an MSP.
 #[derive(Clone, Debug)]
@@ -117,21 +114,6 @@ impl CaPair {
             RootUse::Identity => &self.identity,
             RootUse::Tls => &self.tls,
         }
-    }
-
-    /// The parts of a group's MSP by key, each list in one text; what is empty is absent.
-    pub(super) fn public_parts(&self) -> BTreeMap<&'static str, String> {
-        let parts = &self.parts;
-        let text = |list: &[Certificate]| list.iter().map(Certificate::pem).collect::<String>();
-        let all = [
-            (key::CA_CERTS, text(&parts.roots)),
-            (key::INTERMEDIATE_CERTS, text(&parts.intermediates)),
-            (key::TLS_CA_CERTS, text(&parts.tls_roots)),
-            (key::TLS_INTERMEDIATE_CERTS, text(&parts.tls_intermediates)),
-            (key::CRLS, parts.revocation_lists.iter().map(Crl::pem).collect()),
-            (key::CONFIG, parts.config_text().unwrap_or_default()),
-        ];
-        all.into_iter().filter(|(_, value)| !value.is_empty()).collect()
     }
 }
 

@@ -55,6 +55,8 @@ pub struct RunOptions {
     pub tls_intermediates: bool,
     /// Whether its identity Secret holds revocation lists ([`key::CRLS`]).
     pub revocation_lists: bool,
+    /// Whether its identity Secret lists administrators ([`key::ADMIN_CERTS`]).
+    pub admins: bool,
     /// Value of [`annotation::RESTARTED_AT`]: a new one restarts the node.
     pub restarted_at: Option<String>,
     /// Value of [`annotation::SECRET_VERSIONS`]: a new one restarts the node.
@@ -337,6 +339,7 @@ pub(super) fn mounted((name, path, source): (&str, &str, Volume)) -> (Volume, Vo
 /// does the kubelet put renewed certificates into the running pod.
 fn identity(options: &RunOptions) -> Vec<KeyToPath> {
     let optional = [
+        (options.admins, key::ADMIN_CERTS, "msp/admincerts/admin.pem"),
         (options.revocation_lists, key::CRLS, "msp/crls/crl.pem"),
         (options.intermediates, key::INTERMEDIATE_CERTS, "msp/intermediatecerts/ca.pem"),
         (options.tls_intermediates, key::TLS_INTERMEDIATE_CERTS, "msp/tlsintermediatecerts/ca.pem"),

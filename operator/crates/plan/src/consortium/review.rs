@@ -54,6 +54,8 @@ impl Review {
         last: Option<&ManifestRecord>,
         now: Timestamp,
     ) -> Result<Review, PlanError> {
+        let adopted = last.is_some_and(|last| last.adopted).then(|| desired.adopted());
+        let desired = adopted.as_ref().unwrap_or(desired);
         let known = admins.iter().filter(|admin| is_known(bundle, admin));
         let own: BTreeSet<MspId> = known.map(|admin| admin.msp_id().clone()).collect();
         let was_shared = match last {
@@ -62,6 +64,7 @@ impl Review {
         };
         let record = ManifestRecord {
             shared: was_shared || has_other_owner(bundle, desired, &own),
+            adopted: desired.sharing.adoption.is_adopted,
             items: BTreeMap::new(),
             rejections: record::rejections(&desired.sharing.decisions),
         };
@@ -117,6 +120,9 @@ impl Review {
         last: Option<&ManifestRecord>,
         (setting, values, mut item): (Setting, Values, RecordedItem),
     ) {
+        if self.record.adopted && !self.is_shared() && setting.may_be_omitted(desired) {
+            return self.add_omitted(setting, &values, item);
+        }
         let name = setting.name();
         let is_direct = match setting {
             // A manifest that decides everything would add a removed member again.
@@ -151,6 +157,20 @@ impl Review {
         }
         if item != RecordedItem::default() {
             self.record.items.insert(name, item);
+        }
+    }
+
+    /// An adopted channel keeps its value until the manifest is edited from that one to another.
+    fn add_omitted(&mut self, setting: Setting, values: &Values, item: RecordedItem) {
+        let is_kept = item.pending.is_none();
+        if item != RecordedItem::default() {
+            self.record.items.insert(setting.name(), item);
+        }
+        if is_kept {
+            self.direct.retain(|edit| !setting.is_changed_by(edit));
+        }
+        if is_kept && values.wanted != values.ledger {
+            self.behind.push(setting);
         }
     }
 }
@@ -189,10 +209,11 @@ fn earlier(
         );
         return recorded.unwrap_or(if is_recent { values.edited() } else { values.unedited() });
     }
+    let is_own_genesis = desired.sharing.is_founder() && !desired.sharing.adoption.is_adopted;
     match last {
         Some(_) => recorded.unwrap_or_default(),
         // The first config has no way back.
-        None if bundle.sequence() == 0 && desired.sharing.is_founder() => values.edited(),
+        None if bundle.sequence() == 0 && is_own_genesis => values.edited(),
         None => values.unedited(),
     }
 }

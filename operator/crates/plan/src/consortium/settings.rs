@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use prost::Message as _;
 use weft_config::{AnchorPeer, Bundle, Consensus, Endpoint, keys};
 use weft_model::Batch;
-use weft_model::channel_config::{ChannelConfigError, DesiredChannel, seats, shared};
+use weft_model::channel_config::{ChannelConfigError, DesiredChannel, Edit, seats, shared};
 use weft_model::sharing::Decision;
 use weft_protos::common::ConfigGroup;
 use weft_types::MspId;
@@ -57,6 +57,39 @@ impl Setting {
             Setting::Seats => "seats".to_owned(),
             Setting::Stake(endpoint) => format!("stake/{endpoint}"),
             Setting::Decision { name, .. } => format!("decision/{name}"),
+        }
+    }
+
+    /// Whether the manifest's value may be a default. That is unknown of the single options of a batch
+    /// and of consensus.
+    pub(super) fn may_be_omitted(&self, desired: &DesiredChannel) -> bool {
+        let policies = &desired.policies;
+        match self {
+            Setting::Member(msp_id) => {
+                !desired.members.contains_key(msp_id) && !desired.sharing.partners.contains(msp_id)
+            }
+            Setting::Policy(keys::ENDORSEMENT) => policies.endorsement.is_none(),
+            Setting::Policy(keys::LIFECYCLE_ENDORSEMENT) => {
+                policies.lifecycle_endorsement.is_none()
+            }
+            Setting::Policy(keys::ADMINS) => policies.admins.is_none(),
+            Setting::Acl(resource) => !desired.acls.contains_key(resource),
+            Setting::Batch => true,
+            // Its edit also sets the stakes.
+            Setting::Consensus => shared::wanted_options(desired).stake().is_none(),
+            _ => false,
+        }
+    }
+
+    /// Whether an edit resets a setting that [may be omitted](Self::may_be_omitted).
+    pub(super) fn is_changed_by(&self, edit: &Edit) -> bool {
+        match (self, edit) {
+            (Setting::Member(own), Edit::RemoveMember(other)) => own == other,
+            (Setting::Policy(own), Edit::Policy(other)) => own == other,
+            (Setting::Acl(own), Edit::Acl(other)) => own == other,
+            (Setting::Batch, Edit::BatchSize | Edit::BatchTimeout)
+            | (Setting::Consensus, Edit::Timing) => true,
+            _ => false,
         }
     }
 

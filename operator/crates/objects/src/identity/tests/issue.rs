@@ -3,8 +3,8 @@ use weft_model::pki::Reason;
 use weft_msp::{Msp, SigningIdentity};
 use weft_types::Signer;
 
-use super::super::issue::{Ensured, Hold, Issued};
 use super::super::{Decision, IdentityError, bundle, ca, hash};
+use super::super::{Ensured, Hold, Issued};
 use super::*;
 
 fn ensure(cas: &CaPair, current: Option<&SecretData>, now: Timestamp) -> Ensured {

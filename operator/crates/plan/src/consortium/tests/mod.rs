@@ -1,5 +1,6 @@
 //! Owners of one channel, with real keys, configs and signatures, and without nodes.
 
+mod adoption;
 mod attacks;
 mod facts;
 mod owner;
