@@ -24,7 +24,7 @@ use crate::migrate::MigrateCommand;
 use crate::network::{DiffArgs, DownArgs, UpArgs, ValidateArgs};
 use crate::offline::OfflineCommand;
 use crate::peer::JoinArgs;
-pub use crate::peer::{ChaincodeCommand, DeployArgs};
+pub use crate::peer::{ChaincodeCommand, DeployArgs, InstallArgs};
 use crate::profile::ProfileArgs;
 use crate::proof::{ProofCommand, VerifyArgs};
 use crate::snapshot::SnapshotCommand;

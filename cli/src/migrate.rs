@@ -1,10 +1,13 @@
 //! `weft migrate`: what a company needs before it moves from Fabric. No command changes the network.
 
 mod block_files;
+mod cas;
 mod check;
 mod compare;
 mod findings;
+mod manifest;
 mod metrics;
+mod part;
 mod report;
 mod scratch;
 mod source;
@@ -26,6 +29,9 @@ pub enum MigrateCommand {
     /// Validate a peer's ledgers with Weft's rules, compare the results, and name what blocks a move.
     /// Exits with 1 unless the check has passed.
     Check(Box<check::CheckArgs>),
+    /// Write the manifest and Secrets that run your organization's peers in a cluster, and list what
+    /// applying them changes.
+    Manifest(Box<manifest::ManifestArgs>),
 }
 
 /// A running peer, and who asks it.
@@ -56,6 +62,7 @@ struct PeerArgs {
 pub async fn run(command: MigrateCommand, output: Output) -> Result<(), CommandError> {
     match command {
         MigrateCommand::Check(args) => check::run(*args, output).await,
+        MigrateCommand::Manifest(args) => manifest::run(*args, output).await,
     }
 }
 

@@ -43,6 +43,23 @@ pub enum ChaincodeCommand {
     },
     /// Build and run a contract's source in a cluster, and wait until it is committed.
     Deploy(DeployArgs),
+    /// Install package files on all peers of an organization in a cluster. It changes no channel: a
+    /// package runs where the organization has approved it.
+    Install(InstallArgs),
+}
+
+/// Arguments of `chaincode install`.
+#[derive(Debug, Args)]
+pub struct InstallArgs {
+    /// The package files.
+    #[arg(value_name = "FILE", required = true)]
+    pub files: Vec<PathBuf>,
+    /// The organization; the first one that runs here when absent.
+    #[arg(long)]
+    pub org: Option<String>,
+    /// How long to wait for its peers, in seconds.
+    #[arg(long, value_name = "SECONDS", default_value_t = 300)]
+    pub timeout: u64,
 }
 
 /// Arguments of `chaincode deploy`.
@@ -148,9 +165,12 @@ pub(super) async fn list(output: Output) -> Result<(), CommandError> {
 
 /// Defines a chaincode without a package, under the channel's endorsement policy.
 pub(super) async fn chaincode(command: ChaincodeCommand) -> Result<(), CommandError> {
+    let verb = if matches!(command, ChaincodeCommand::Install(_)) { "install" } else { "deploy" };
     let ChaincodeCommand::Define { name, version, channel } = command else {
-        let text = "chaincode deploy is for a cluster: call it as `kubectl weft`; on this machine, \
-                    set spec.source of a Chaincode and run `weft up`";
+        let text = format!(
+            "chaincode {verb} is for a cluster: call it as `kubectl weft`; on this machine, set \
+             spec.source of a Chaincode and run `weft up`"
+        );
         return Err(text.into());
     };
     let reached = reach(&Wanted { channel, ..Wanted::default() }).await?;

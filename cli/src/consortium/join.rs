@@ -266,7 +266,7 @@ fn own_directory(args: &JoinArgs) -> Result<Option<PathBuf>, CommandError> {
 }
 
 /// Checks a manifest as `weft validate` does.
-pub(super) fn validate(text: &str, path: &Path, place: Place) -> Result<Manifest, CommandError> {
+pub(crate) fn validate(text: &str, path: &Path, place: Place) -> Result<Manifest, CommandError> {
     let mut reading = Reading::default();
     reading.add(text.as_bytes())?;
     let mut problems = weft_model::check(&reading).err().map(|found| found.0).unwrap_or_default();

@@ -21,27 +21,27 @@ const NAME_LENGTH: usize = 36;
 
 /// What the newcomer brings.
 #[derive(Clone, Copy)]
-pub(super) struct Wishes<'a> {
+pub(crate) struct Wishes<'a> {
     /// Its own objects.
-    pub(super) objects: &'a [Raw],
+    pub(crate) objects: &'a [Raw],
     /// The directory that their paths are relative to, if that is not the new manifest's.
-    pub(super) directory: Option<&'a Path>,
+    pub(crate) directory: Option<&'a Path>,
     /// The name of its Organization.
-    pub(super) name: Option<&'a str>,
+    pub(crate) name: Option<&'a str>,
     /// The number of its orderers.
-    pub(super) orderers: Option<u32>,
-    pub(super) place: Place,
+    pub(crate) orderers: Option<u32>,
+    pub(crate) place: Place,
 }
 
 /// A manifest that is not validated yet.
-pub(super) struct Composed {
-    pub(super) text: String,
+pub(crate) struct Composed {
+    pub(crate) text: String,
     /// What its owner should know about it.
-    pub(super) notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
 }
 
 /// Writes the manifest.
-pub(super) fn compose(
+pub(crate) fn compose(
     invitation: &InvitationFile,
     wishes: Wishes<'_>,
 ) -> Result<Composed, CommandError> {
@@ -399,7 +399,8 @@ fn object_name(contract: &str) -> String {
     name.trim_end_matches('-').to_owned()
 }
 
-fn object(kind: &str, name: &str) -> Value {
+/// An object with an empty spec.
+pub(crate) fn object(kind: &str, name: &str) -> Value {
     json!({"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": {}})
 }
 
@@ -417,7 +418,7 @@ fn text<'a>(object: &'a Value, path: &str) -> Option<&'a str> {
 }
 
 /// Null removes the field.
-fn set(object: &mut Value, path: &str, value: Value) {
+pub(crate) fn set(object: &mut Value, path: &str, value: Value) {
     if !object.is_object() {
         *object = json!({});
     }

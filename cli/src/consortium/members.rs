@@ -104,7 +104,7 @@ async fn invite(
 }
 
 /// What an invitation says of a channel: its members and its terms. Also warnings about what it lacks.
-pub(super) fn terms(
+pub(crate) fn terms(
     bundle: &Bundle,
     definitions: &[Committed],
     is_ready_to_share: bool,

@@ -70,7 +70,7 @@ pub(super) async fn run(args: CheckArgs, output: Output) -> Result<(), CommandEr
     let env = parse_variables(&env.unwrap_or_default());
     let mut findings = Vec::new();
     let settings = check_settings(&args, &env, &mut findings)?;
-    let channels = choose_channels(&source, &args.channel).await?;
+    let channels = source.choose_channels(&args.channel).await?;
     let starts = Start::of_snapshots(&args.snapshot, &channels)?;
     let _lock = lock(&args.out)?;
     let packages = check_packages(&source, &env, &mut findings).await;
@@ -111,23 +111,6 @@ fn lock(out: &Path) -> Result<std::fs::File, CommandError> {
 fn read(path: &Path) -> Result<String, CommandError> {
     Ok(yaml_file::read(path)
         .map_err(|error| format!("failed to read {}: {error}", path.display()))?)
-}
-
-async fn choose_channels(
-    source: &Source,
-    named: &[String],
-) -> Result<Vec<ChannelId>, CommandError> {
-    let mut channels =
-        named.iter().map(|name| ChannelId::new(name)).collect::<Result<Vec<_>, _>>()?;
-    channels.sort();
-    channels.dedup();
-    if channels.is_empty() {
-        channels = source.channels().await?;
-    }
-    match channels.is_empty() {
-        true => Err(format!("{} has no channel", source.name()).into()),
-        false => Ok(channels),
-    }
 }
 
 /// Returns the names of what was read.

@@ -67,7 +67,7 @@ fn settings() {
     };
     check(with(""), &[]);
     check(with("CORE_PEER_TLS_ENABLED=false"), &[(Severity::Blocker, "from starting")]);
-    check(with("CORE_PEER_GATEWAY_ENABLED=false"), &[(Severity::Blocker, "not honoured")]);
+    check(with("CORE_PEER_LOCALMSPTYPE=idemix"), &[(Severity::Blocker, "not honoured")]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::fmt;
 
 use indicatif::HumanCount;
 use serde::Serialize;
-use weft_types::BlockNumber;
+use weft_types::{BlockNumber, Timestamp};
 use weft_validation::comparison::{DefinedChaincode, Stop, Tally};
 
 use super::findings::{Finding, Severity};
@@ -78,7 +78,7 @@ impl Report {
             (false, true) => Verdict::Passed,
             (false, false) => Verdict::Incomplete,
         };
-        let time = weft_rpc::clock::now().to_string();
+        let time = Timestamp::from_seconds(weft_rpc::clock::now().seconds()).to_string();
         let weft_version = weft_ops::version::text().to_owned();
         Self { verdict, time, weft_version, source, channels, packages, settings, findings }
     }

@@ -85,7 +85,25 @@ impl Source {
         }
     }
 
-    pub(super) async fn channels(&self) -> Result<Vec<ChannelId>, CommandError> {
+    /// The named channels, or all of the node's. There is at least one.
+    pub(super) async fn choose_channels(
+        &self,
+        named: &[String],
+    ) -> Result<Vec<ChannelId>, CommandError> {
+        let mut channels =
+            named.iter().map(|name| ChannelId::new(name)).collect::<Result<Vec<_>, _>>()?;
+        channels.sort();
+        channels.dedup();
+        if channels.is_empty() {
+            channels = self.channels().await?;
+        }
+        match channels.is_empty() {
+            true => Err(format!("{} has no channel", self.name()).into()),
+            false => Ok(channels),
+        }
+    }
+
+    async fn channels(&self) -> Result<Vec<ChannelId>, CommandError> {
         let names = match self {
             Self::Running(peer) => in_time(peer.channels()).await?,
             Self::PeerFiles(root) => file_names(&root.join(PEER_CHAINS))?,

@@ -1,6 +1,7 @@
 //! `kubectl weft chaincode deploy`: packs a directory, installs the package at a peer, and writes a
 //! Chaincode that names it. The operator does the rest, also when the command is interrupted.
 
+mod files;
 mod owners;
 
 use std::path::Path;
@@ -14,21 +15,20 @@ use weft_api::{API_VERSION, Chaincode};
 use weft_cli::args::DeployArgs;
 use weft_cli::call::Wanted;
 use weft_cli::{CommandError, Output, put};
-use weft_client::ClientError;
-use weft_model::text::report;
 use weft_objects::conditions::kind;
 use weft_objects::names::label;
 use weft_objects::packages::MAX_COPIED_BYTES;
 use weft_objects::resources::labels::{self, label_of};
-use weft_package::{Label, Package};
+use weft_package::Label;
 
 use super::context::{Context, MANAGER};
 use super::error::ClusterError;
 use super::follow::follow;
-use super::invoke::{reach_pod, ready_peer};
+use super::invoke::ready_peer;
 use super::objects::{Choice, Objects, contract};
 use super::pods;
-use super::secret::Identity;
+
+pub(crate) use files::install_files;
 
 /// Reasons that pass by themselves. The package that was missing has just been installed.
 const UNDER_WAY: [&str; 9] = [
@@ -166,15 +166,7 @@ async fn install(
     }
     let mut id = String::new();
     for (choice, pod) in targets {
-        let identity = Identity::read(context, &choice.organization, &choice.user).await?;
-        let reached = reach_pod(context, &choice, &identity, pod).await?;
-        id = Package::parse(reached.signer.key().suite(), bytes)?.id().to_string();
-        let peer = reached.peer();
-        let explained = |error: ClientError| (reached.explain)(report(&error));
-        if !peer.installed().await.map_err(explained)?.contains(&id) {
-            peer.install(bytes.clone()).await.map_err(explained)?;
-            eprintln!("installed {id} on {}", pods::node(pod).unwrap_or_default());
-        }
+        id = files::install_at(context, &choice, pod, bytes).await?;
     }
     Ok(id)
 }

@@ -105,6 +105,9 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
         Command::Chaincode(ChaincodeCommand::Deploy(args)) => {
             deploy::deploy(&open().await?, args, output).await
         }
+        Command::Chaincode(ChaincodeCommand::Install(args)) => {
+            deploy::install_files(&open().await?, args, output).await
+        }
         Command::Chaincode(_) => {
             Err(elsewhere("chaincode define", "a cluster has objects of the kind Chaincode"))
         }

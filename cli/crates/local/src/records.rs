@@ -139,7 +139,8 @@ pub(super) fn with_edits(
         }
     }
     let shared = last.shared || reviewed.shared;
-    ManifestRecord { shared, items, rejections: last.rejections.clone() }
+    let adopted = last.adopted || reviewed.adopted;
+    ManifestRecord { shared, adopted, items, rejections: last.rejections.clone() }
 }
 
 #[cfg(test)]
