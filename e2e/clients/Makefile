@@ -29,7 +29,7 @@ COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
 .PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed fabric-leaders idle-channels pruned-disk
-.PHONY: fabric-consortium fabric-console console-figures fabric-distance
+.PHONY: fabric-consortium fabric-console console-figures fabric-distance fabric-check
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -61,6 +61,9 @@ fabric-ca: node_modules/.installed ## run every command of fabric-ca-client agai
 
 fabric-peers: node_modules/.installed ## run peers of Fabric beside those of weft
 	@node fabric-peers.mjs
+
+fabric-check: node_modules/.installed ## run `weft migrate check` on ledgers that Fabric wrote
+	@node fabric-check.mjs
 
 fabric-migration: node_modules/.installed ## change a network of Fabric to weft and back, under load
 	@node fabric-migration.mjs

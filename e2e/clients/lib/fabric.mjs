@@ -5,7 +5,7 @@
 // FABRIC_HOME  folder with the layout of Fabric's release archive: bin/ and config/
 // KEEP         1 keeps ledgers, keys and logs
 
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -20,6 +20,8 @@ if (!process.env.FABRIC_HOME) {
 
 /** A program of Fabric. */
 export const program = (name) => path.resolve(process.env.FABRIC_HOME, 'bin', name);
+/** Whether Fabric's nodes are of version 3. Those of 2.5 know neither BFT nor the capability V3_0. */
+export const isVersion3 = () => !/Version: v?2\./.test(execFileSync(program('orderer'), ['version'], { encoding: 'utf8' }));
 /** Folder of Fabric's sample settings. */
 export const samples = path.resolve(process.env.FABRIC_HOME, 'config');
 /** Folder of all files of this run. */

@@ -3,7 +3,7 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { dir, mspId, program, work } from './fabric.mjs';
+import { dir, isVersion3, mspId, program, work } from './fabric.mjs';
 import { run } from './weft.mjs';
 
 const signed = (Rule) => ({ Type: 'Signature', Rule });
@@ -60,7 +60,7 @@ export async function genesis(channel, orderers, ordering, members = { org1: [] 
     const majority = implicit('MAJORITY Endorsement');
     const profile = {
         Policies: group,
-        Capabilities: { V3_0: true },
+        Capabilities: isVersion3() ? { V3_0: true } : { V2_0: true },
         Orderer: {
             BatchTimeout: '100ms',
             BatchSize: { MaxMessageCount: 500, AbsoluteMaxBytes: '10 MB', PreferredMaxBytes: '2 MB' },

@@ -9,5 +9,6 @@ mod commit;
 mod ending;
 mod lacking;
 mod later;
+mod rewound;
 mod snapshots;
 mod world;
