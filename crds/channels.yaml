@@ -55,6 +55,12 @@ spec:
                   Access control that differs from the defaults: resource (such as `peer/Propose`) to
                   policy (such as `/Channel/Application/Writers`).
                 type: object
+              adopted:
+                description: |-
+                  Whether the channel is older than this manifest. It then keeps the settings that the manifest
+                  omits, and all parts of its MSPs. A channel whose first orderers were others counts as adopted
+                  anyway, unless it has an invitation.
+                type: boolean
               batch:
                 description: When blocks are cut; the network's when absent.
                 nullable: true
@@ -434,6 +440,9 @@ spec:
                 description: What the spec said when it was last read. It tells an edit from a spec that lags.
                 nullable: true
                 properties:
+                  adopted:
+                    description: Whether the channel is older than the manifest.
+                    type: boolean
                   items:
                     additionalProperties:
                       description: One shared setting in a record.

@@ -50,6 +50,98 @@ spec:
                 default: {}
                 description: Where the organization's CAs come from.
                 properties:
+                  external:
+                    description: Set where the keys of both CAs stay outside the cluster. It excludes the other fields.
+                    nullable: true
+                    properties:
+                      bundleRef:
+                        description: |-
+                          ConfigMap with the MSP, in the form of a partner's bundle. A channel that has the MSP takes only
+                          new revocations from it.
+                        properties:
+                          name:
+                            description: Name of the ConfigMap.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      enrollment:
+                        description: The Fabric CA at which nodes and users enroll, and enroll again before a certificate expires.
+                        nullable: true
+                        properties:
+                          identity:
+                            description: The CA of signing certificates.
+                            properties:
+                              name:
+                                description: The CA's name; the server's default CA when absent.
+                                maxLength: 253
+                                nullable: true
+                                type: string
+                              profile:
+                                description: The signing profile; the default one for signing certificates, and `tls` for TLS.
+                                maxLength: 253
+                                nullable: true
+                                type: string
+                              url:
+                                description: The server, such as `https://ca.org1.example.com:7054`.
+                                maxLength: 300
+                                pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
+                                type: string
+                            required:
+                            - url
+                            type: object
+                          secretRef:
+                            description: |-
+                              Secret whose values are `ID:SECRET` of registered identities. A key is a holder, such as
+                              `org1-peer-0` or `org1-user-alice`; or `peer` or `orderer` for all other nodes; or `admin` for
+                              the user as whom the operator acts.
+                            properties:
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                                type: string
+                            required:
+                            - name
+                            type: object
+                          serverRoots:
+                            description: The CAs of the servers' own TLS certificates, in PEM; the bundle's CAs when absent.
+                            maxLength: 65536
+                            nullable: true
+                            type: string
+                          tls:
+                            description: The CA of TLS certificates; the same one when absent.
+                            nullable: true
+                            properties:
+                              name:
+                                description: The CA's name; the server's default CA when absent.
+                                maxLength: 253
+                                nullable: true
+                                type: string
+                              profile:
+                                description: The signing profile; the default one for signing certificates, and `tls` for TLS.
+                                maxLength: 253
+                                nullable: true
+                                type: string
+                              url:
+                                description: The server, such as `https://ca.org1.example.com:7054`.
+                                maxLength: 300
+                                pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
+                                type: string
+                            required:
+                            - url
+                            type: object
+                        required:
+                        - identity
+                        - secretRef
+                        type: object
+                    required:
+                    - bundleRef
+                    type: object
                   identitySecretRef:
                     description: |-
                       Secret with `tls.crt` and `tls.key` of the user's own CA for identities; a managed CA is
@@ -696,6 +788,15 @@ spec:
                     required:
                     - from
                     type: object
+                  keptAnchorPeers:
+                    description: |-
+                      Addresses `host:port` of the organization's peers that run elsewhere. Each stays an anchor peer
+                      of the channels that have it, beside the peers here.
+                    items:
+                      pattern: ^([A-Za-z0-9._-]+|\[[0-9a-fA-F:.]+\]):([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])$
+                      type: string
+                    maxItems: 50
+                    type: array
                   node:
                     default: {}
                     description: How the peers run; what is absent comes from the network's `node`.

@@ -135,6 +135,10 @@ fn check_file<T: FromFabric>(
     let name = match file {
         Some(file) => {
             found.add_settings::<T>(&read(file)?, env);
+            if env.is_empty() {
+                let problem = "No variables were given, and they may override the file.";
+                found.add(Severity::NotChecked, problem, "Pass them as --env.");
+            }
             Some(file.display().to_string())
         }
         None => {

@@ -641,6 +641,9 @@ spec:
                 description: What the spec said when it was last read. It tells an edit from a spec that lags.
                 nullable: true
                 properties:
+                  adopted:
+                    description: Whether the channel is older than the manifest.
+                    type: boolean
                   items:
                     additionalProperties:
                       description: One shared setting in a record.
