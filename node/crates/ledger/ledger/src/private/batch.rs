@@ -98,7 +98,8 @@ impl<'a> PrivateBatch<'a> {
         Self { is_earlier: true, ..Self::new(state, state) }
     }
 
-    /// Adds a purge of the key with this hash: its value, and all earlier writes of it.
+    /// Adds a purge of the key with this hash: its value, and all writes of it so far. The purge's
+    /// own write counts, because a key can be a secret too.
     pub fn purge(&mut self, namespace: &str, collection: &str, key_hash: Bytes, version: Version) {
         let name = (namespace.to_owned(), collection.to_owned());
         self.purges.entry(name).or_default().insert(key_hash, version);
@@ -117,6 +118,15 @@ impl<'a> PrivateBatch<'a> {
         block_to_live: u64,
     ) -> Result<(), PrivateError> {
         let purged = self.purged_of(key, &set)?;
+        let (namespace, collection) = (key.namespace, key.collection);
+        let name = |key: String| (namespace.to_owned(), collection.to_owned(), key);
+        if !self.is_earlier && !purged.is_empty() {
+            // Their names spare a search of the state. A later write takes their place.
+            let gone =
+                set.writes.iter().filter(|write| purged.contains(&self.key_hash(&write.key)));
+            let gone = Vec::from_iter(gone.map(|write| (name(write.key.clone()), None)));
+            self.values.extend(gone);
+        }
         let stored = match purged.is_empty() {
             true => bytes,
             false => {
@@ -124,8 +134,6 @@ impl<'a> PrivateBatch<'a> {
                 set.encode_to_vec().into()
             }
         };
-        let (namespace, collection) = (key.namespace, key.collection);
-        let name = |key: String| (namespace.to_owned(), collection.to_owned(), key);
         for write in set.writes {
             let value = (!is_delete(&write)).then_some(write.value);
             self.values.insert(name(write.key), value);
@@ -309,7 +317,7 @@ impl<'a> PrivateBatch<'a> {
         Ok(())
     }
 
-    /// The hashes of keys in these writes that a later transaction purged.
+    /// The hashes of keys in these writes that their own or a later transaction purged.
     fn purged_of(
         &self,
         key: WritesKey<'_>,
@@ -321,8 +329,8 @@ impl<'a> PrivateBatch<'a> {
         }
         let name = (key.namespace.to_owned(), key.collection.to_owned());
         let Some(now) = self.purges.get(&name) else { return Ok(BTreeSet::new()) };
-        let is_later = |hash: &Bytes| now.get(hash).is_some_and(|last| *last > key.version());
-        Ok(hashes.filter(is_later).collect())
+        let is_purged = |hash: &Bytes| now.get(hash).is_some_and(|last| *last >= key.version());
+        Ok(hashes.filter(is_purged).collect())
     }
 
     /// Removes the values of purged keys and records the purges.
@@ -411,7 +419,7 @@ impl<'a> PrivateBatch<'a> {
     }
 }
 
-/// The hashes of keys that the given transaction wrote and a later one purged.
+/// The hashes of keys that the given transaction wrote, and that it or a later one purged.
 ///
 /// # Errors
 /// Fails when the store cannot be read.
@@ -425,7 +433,7 @@ pub fn purged_since(
         let WritesKey { namespace, collection, .. } = key;
         let last = PURGED.get(store, HashKey { namespace, collection, key_hash: &hash });
         let last = last.map_err(PrivateError::Store)?;
-        if last.is_some_and(|last| last > key.version()) {
+        if last.is_some_and(|last| last >= key.version()) {
             purged.insert(hash);
         }
     }

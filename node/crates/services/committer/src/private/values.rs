@@ -230,7 +230,7 @@ impl BlockValues {
             for written in part.collections.iter().filter(|part| !part.private_hash.is_empty()) {
                 let (namespace, name) = (part.namespace.clone(), written.collection.clone());
                 let purges = written.hashed.hashed_writes.iter().filter(|write| write.is_purge);
-                self.purges.extend(purges.map(|write| Purge {
+                self.purges.extend(purges.clone().map(|write| Purge {
                     namespace: namespace.clone(),
                     collection: name.clone(),
                     key_hash: write.key_hash.clone(),
@@ -241,9 +241,12 @@ impl BlockValues {
                 let is_member = held.contains(&key);
                 let (namespace, name) = key;
                 let tx_id = tx_id.to_owned();
+                // A member that has committed the block has the writes without the purged keys.
+                let purged = purges.map(|write| write.key_hash.clone()).collect();
+                let hash = written.private_hash.clone();
                 self.writes.push(CollectionWrites {
                     id: WritesId { block, index, tx_id, namespace, collection: name },
-                    proof: WritesProof::new(suite, written.private_hash.clone()),
+                    proof: WritesProof::with_purged(suite, hash, &written.hashed, purged),
                     collection: collection.clone(),
                     is_member,
                     endorsers: endorsed.endorsers.iter().map(|e| e.serialized().clone()).collect(),

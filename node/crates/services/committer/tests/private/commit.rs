@@ -200,6 +200,14 @@ async fn a_purge_takes_a_key_from_state_and_kept_writes() {
     let kept = peer.writes(BOTH, 2, 0).unwrap();
     let only = world.tx(BOTH, &[("b", Some("1"))]).bytes;
     assert_eq!(kept, only, "nothing of the purged key is left");
+    assert_eq!(peer.writes(BOTH, 3, 0).unwrap(), "", "nor its name in the purge");
+
+    // A slower member pulls what this one has.
+    let second = world.purge(BOTH, "b");
+    world.script.answer(&second, bytes::Bytes::new());
+    world.order(&[second.envelope()]);
+    peer.reaches(5).await;
+    assert!(peer.value(BOTH, "b").is_none() && !peer.is_missing(BOTH, 4, 0));
     peer.channels.shutdown().await;
 }
 

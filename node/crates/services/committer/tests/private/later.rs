@@ -86,7 +86,7 @@ async fn the_rest_of_purged_writes_is_taken() {
     assert_eq!(peer.writes(BOTH, 2, 0), Some(rest));
     assert_eq!(peer.value(BOTH, "b"), Some(("1".into(), 2)));
     assert_eq!(peer.writes(BOTH, 2, 1), Some(bytes::Bytes::new()));
-    assert!(peer.is_missing(BOTH, 3, 0), "the purge itself is of its own hash");
+    assert_eq!(peer.writes(BOTH, 3, 0), Some(bytes::Bytes::new()));
     peer.channels.shutdown().await;
 }
 
