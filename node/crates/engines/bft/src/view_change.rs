@@ -98,11 +98,15 @@ impl BftEngine {
         }
     }
 
-    pub(super) fn recalled(&mut self, last: Decision) {
+    pub(super) fn recalled(&mut self, mut last: Decision) {
         if self.has_begun() {
             return;
         }
         let (sequence, next_view) = (self.applied.index, self.promises.view);
+        if sequence == 0 {
+            // After a migration the last block has Raft's metadata, which no receiver could read.
+            last.proposal.metadata.clear();
+        }
         let unsigned = if self.is_smart() {
             let (in_flight, adopted) = (self.promises.newest(sequence + 1), BTreeMap::new());
             Report { next_view, last, sequence, in_flight, adopted }.unsigned_whole(self.node)

@@ -157,3 +157,23 @@ async fn change(nodes: &[Node], network: &Network, change: impl Fn(&mut Config))
     let adopted = |node: &Node| node.channel().bundle().sequence() > sequence;
     eventually("it is in force", || nodes.iter().all(adopted)).await;
 }
+
+/// The last block is one of Raft then, which names no view and no sequence.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_leader_after_a_migration_can_be_replaced() {
+    let network = network(4);
+    let mut nodes = started(&network, &network.genesis("supply")).await;
+    let members: Vec<_> = (1..).zip(&network.orderers).map(|(id, n)| n.bft_consenter(id)).collect();
+    let set_state = |state| move |config: &mut Config| set_consensus_state(config, state).unwrap();
+    let to_bft = |config: &mut Config| {
+        set_consensus(config, &Consensus::Bft(bft_options()), &members).unwrap();
+    };
+    change(&nodes, &network, set_state(ConsensusState::Maintenance)).await;
+    change(&nodes, &network, to_bft).await;
+    eventually("the first consenter leads", || nodes[0].leads()).await;
+    nodes[0].stop().await;
+    change(&nodes[1..], &network, set_state(ConsensusState::Normal)).await;
+    for node in &mut nodes[1..] {
+        node.stop().await;
+    }
+}
