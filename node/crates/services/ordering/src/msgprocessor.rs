@@ -19,7 +19,6 @@ use weft_msp::policy::{PolicyError, SignedData};
 use weft_msp::{DeserializeError, MAX_SERIALIZED_IDENTITY, Msp, Rules, ValidAt};
 use weft_protos::common::{ConfigEnvelope, Envelope, HeaderType, Status};
 use weft_protos::ext::{DecodeError, decode};
-use weft_protos::orderer::ConsensusType;
 use weft_protos::smartbft;
 use weft_settings::Recovery;
 use weft_types::transaction::unchecked_endorsements;
@@ -128,6 +127,12 @@ pub enum Rejection {
         "failed to migrate to BFT: RequestBatchMaxCount and RequestBatchMaxBytes must be above zero"
     )]
     NoBatchLimits,
+    /// A migration to BFT leaves consenters that gateways cannot find.
+    #[error("failed to migrate to BFT: the endpoints of {msp_id} are missing")]
+    NoEndpoints {
+        /// Their organization.
+        msp_id: MspId,
+    },
     /// The creator's certificate has expired.
     #[error("broadcast client identity expired at {at}")]
     Expired {
@@ -297,24 +302,20 @@ impl<'a> Processor<'a> {
         Ok(())
     }
 
-    /// Only for clients. Fabric's orderers take the channel's limits too, but refuse the migration.
+    /// Only for clients: what Fabric's orderers demand of a migration from Raft to BFT.
     fn check_migration(&self, next: &Bundle) -> Result<(), Rejection> {
-        let options = || -> Option<smartbft::Options> {
-            let group =
-                next.config().channel_group.as_ref()?.groups.get(weft_config::keys::ORDERER)?;
-            let value = group.values.get(weft_config::keys::CONSENSUS_TYPE)?.value.clone();
-            let kind: ConsensusType = decode("consensus type", value).ok()?;
-            decode("BFT options", kind.metadata).ok()
-        };
-        let is_migration = self.orderer()?.consensus.raft().is_some()
-            && next.orderer().is_some_and(|after| after.consensus.bft().is_some());
-        let lacks_limit = |options: smartbft::Options| {
-            options.request_batch_max_count == 0 || options.request_batch_max_bytes == 0
-        };
-        match self.is_for_clients && is_migration && options().is_some_and(lacks_limit) {
-            true => Err(Rejection::NoBatchLimits),
-            false => Ok(()),
+        let is_from_raft = self.is_for_clients && self.orderer()?.consensus.raft().is_some();
+        let after = next.orderer().filter(|after| is_from_raft && after.consensus.bft().is_some());
+        let Some(after) = after else { return Ok(()) };
+        let options: smartbft::Options =
+            decode("BFT options", after.consensus_metadata.clone()).unwrap_or_default();
+        if options.request_batch_max_count == 0 || options.request_batch_max_bytes == 0 {
+            return Err(Rejection::NoBatchLimits);
         }
+        let has_endpoints =
+            |msp_id: &MspId| after.org_of(msp_id).is_some_and(|org| !org.endpoints.is_empty());
+        let unreachable = after.consenters.iter().find(|one| !has_endpoints(&one.msp_id));
+        unreachable.map_or(Ok(()), |one| Err(Rejection::NoEndpoints { msp_id: one.msp_id.clone() }))
     }
 
     /// Validates a config update and applies it: the filters, the update's own rules, the filters

@@ -4,11 +4,15 @@
 
 use bytes::Bytes;
 use proptest::prelude::*;
-use weft_config::{BatchSize, Bundle, ConsensusState, edit};
+use prost::Message as _;
+use weft_config::capabilities::Scope;
+use weft_config::{BatchSize, Bundle, Consensus, ConsensusState, edit};
 use weft_msp::{NodeRole, SigningIdentity};
 use weft_ordering::blockcutter::{BlockCutter, fits_block};
 use weft_ordering::msgprocessor::{Class, Processor, Rejection, classify};
 use weft_protos::common::{Config, Envelope, HeaderType, Status};
+use weft_protos::orderer::ConsensusType;
+use weft_protos::smartbft;
 use weft_settings::Recovery;
 use weft_testkit::agreement::{Padded, select_rules};
 use weft_testkit::clock::{EXPIRED, NOW};
@@ -343,6 +347,41 @@ fn maintenance_locks_members_out() {
     let update = parsed(tx::config_update(&bundle, &changed(&bundle, leave), &admins));
     let error = processor.config_update(&update, orderer, tx::nonce()).unwrap_err();
     assert_eq!(error.status(), Status::Forbidden);
+}
+
+#[test]
+fn a_migration_to_bft_needs_endpoints_and_limits_of_batches() {
+    let network = Network::new(1, 4);
+    let members: Vec<_> = (1..).zip(&network.orderers).map(|(id, n)| n.bft_consenter(id)).collect();
+    let migrate = |before: fn(&mut Config), max_count: Option<u64>| {
+        let normal = network.bundle("supply");
+        let config = changed(&normal, |config| {
+            edit::set_consensus_state(config, ConsensusState::Maintenance).unwrap();
+            before(config);
+        });
+        let bundle = Bundle::new(normal.channel_id().clone(), config).unwrap();
+        let update = by_admins(&network, &bundle, |config| {
+            edit::set_consensus(config, &Consensus::Bft(Default::default()), &members).unwrap();
+            let group = config.channel_group.as_mut().unwrap().groups.get_mut("Orderer").unwrap();
+            let value = &mut group.values.get_mut("ConsensusType").unwrap().value;
+            let mut kind = ConsensusType::decode(value.clone()).unwrap();
+            let mut options = smartbft::Options::decode(kind.metadata).unwrap();
+            options.request_batch_max_count = max_count.unwrap_or(options.request_batch_max_count);
+            kind.metadata = options.encode_to_vec().into();
+            *value = kind.encode_to_vec().into();
+        });
+        let orderer = &network.orderers[0].identity;
+        Processor::new(&bundle, NOW).config_update(&update, orderer, tx::nonce()).map(drop)
+    };
+    migrate(|_| {}, None).unwrap();
+    assert!(matches!(migrate(|_| {}, Some(0)), Err(Rejection::NoBatchLimits)));
+    let without_endpoints = |config: &mut Config| {
+        edit::set_capabilities(config, Scope::Channel, &["V2_0".to_owned()].into()).unwrap();
+        let group = config.channel_group.as_mut().unwrap().groups.get_mut("Orderer").unwrap();
+        group.groups.values_mut().for_each(|org| drop(org.values.remove("Endpoints")));
+    };
+    let refused = migrate(without_endpoints, None);
+    assert!(matches!(refused, Err(Rejection::NoEndpoints { .. })), "{refused:?}");
 }
 
 proptest! {
