@@ -79,6 +79,27 @@ impl Plan {
         matches!(after.step(), Step::Ask(peers) if !peers.is_empty())
     }
 
+    /// For each group whose peers have only failed so far, the next one. It counts as called.
+    ///
+    /// These cannot save an exhausted plan. But Fabric calls them, and without them the peers in an
+    /// error would depend on the order of the failures.
+    pub fn stand_ins(&mut self) -> Vec<PeerIndex> {
+        let mut chosen = Vec::new();
+        for group in self.groups.clone() {
+            let (untried, tried): (Vec<_>, Vec<_>) =
+                group.into_iter().partition(|peer| self.status(*peer) == PeerStatus::Untried);
+            let has_failed = |peer: &PeerIndex| self.status(*peer) == PeerStatus::Failed;
+            if let Some(next) = untried.first()
+                && !tried.is_empty()
+                && tried.iter().all(has_failed)
+            {
+                self.set(*next, PeerStatus::Asked);
+                chosen.push(*next);
+            }
+        }
+        chosen
+    }
+
     fn set(&mut self, peer: PeerIndex, status: PeerStatus) {
         if let Some(known) = self.peers.get_mut(peer) {
             *known = status;

@@ -220,3 +220,17 @@ fn fills(layout: &BTreeMap<usize, usize>, groups: &[BTreeSet<usize>], peers: &[u
     }
     place(&places, groups, peers)
 }
+
+#[test]
+fn an_exhausted_plan_goes_on_in_the_groups_that_have_only_failed() {
+    let mut plan = Plan::new(7, groups("A:0,1,2 B:3 C:4,5 D:6"), layouts("A B C"));
+    assert_eq!(plan.step(), Step::Ask(vec![0, 3, 4]));
+    plan.failed(3);
+    assert_eq!((plan.step(), plan.stand_ins()), (Step::Exhausted, vec![]));
+    plan.failed(0);
+    plan.endorsed(4);
+    assert_eq!(plan.stand_ins(), [1]);
+    assert_eq!(plan.stand_ins(), [0; 0]);
+    plan.endorsed(1);
+    assert_eq!((plan.step(), plan.stand_ins()), (Step::Exhausted, vec![]));
+}

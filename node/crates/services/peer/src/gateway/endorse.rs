@@ -281,17 +281,23 @@ impl Inner {
         let mut due: BTreeMap<usize, Instant> = BTreeMap::new();
         let own = proposal.turn.and(round.peers.iter().position(|peer| peer.is_self));
         let mut unasked: Vec<usize> = Vec::new();
+        let mut stand_ins: Vec<usize> = Vec::new();
         loop {
             match round.plan.step() {
                 Step::Done(chosen) => {
                     let responses = chosen.iter().filter_map(|peer| round.responses.remove(peer));
                     return Ok(responses.collect());
                 }
-                Step::Exhausted if asked.is_empty() && unasked.is_empty() => {
-                    return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
+                // Pending answers may add to the details, but a late stand-in is not worth the wait.
+                Step::Exhausted => {
+                    let next = round.plan.stand_ins();
+                    unasked.extend(&next);
+                    stand_ins.extend(next);
+                    let late = stand_ins.iter().filter(|peer| !due.contains_key(*peer));
+                    if unasked.is_empty() && asked.len() == late.count() {
+                        return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
+                    }
                 }
-                // Pending answers may add to the details.
-                Step::Exhausted => {}
                 Step::Ask(indices) => unasked.extend(indices),
             }
             // This peer's simulation says whether it is the call's turn, so it goes first.
@@ -320,6 +326,7 @@ impl Inner {
                 return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
             }
             due.remove(&index);
+            stand_ins.retain(|peer| *peer != index);
             let failed = match answer {
                 Ok(response) => {
                     let expected = expected.get_or_insert_with(|| response.payload.clone());
