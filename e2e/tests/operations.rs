@@ -262,8 +262,10 @@ async fn end_under_load(names: &[&str]) {
         let node = node_named(&network, name);
         let mut child = spawn(&node, &[]);
         eventually("the node is well", async || is_healthy(&network, &node).await).await;
-        load.progress(50).await.unwrap();
         let pid = i32::try_from(child.id().unwrap()).ok().and_then(Pid::from_raw).unwrap();
+        // It is ignored, as the exit code shows.
+        kill_process(pid, Signal::USR1).unwrap();
+        load.progress(50).await.unwrap();
         let asked = Instant::now();
         kill_process(pid, Signal::TERM).unwrap();
         let ended = timeout(limit, child.wait()).await;

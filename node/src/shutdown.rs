@@ -14,6 +14,8 @@ impl Signals {
     /// Begins to listen.
     pub fn listen() -> anyhow::Result<Self> {
         let of = |kind| signal(kind).context("failed to listen for signals");
+        // Fabric's nodes log their stacks at SIGUSR1, so runbooks send it. It must not end a node.
+        drop(of(SignalKind::user_defined1())?);
         Ok(Self {
             terminate: of(SignalKind::terminate())?,
             interrupt: of(SignalKind::interrupt())?,

@@ -46,8 +46,7 @@ echo "go: go.mod requires go >= 1.99 (running go 1.26.0; GOTOOLCHAIN=$GOTOOLCHAI
 exit 1
 "#;
     let newer = package("golang", &[("src/go.mod", "module asset\n\ngo 1.99\n")]);
-    for (setting, expected) in [("local", "download go1.99.0"), ("path", "requires go >= 1.99")]
-    {
+    for (setting, expected) in [("local", "download go1.99.0"), ("path", "requires go >= 1.99")] {
         let mut peer = Peer::new();
         write(&peer.path("go/bin/go"), go);
         peer.set_variable("PATH", peer.path("go/bin").to_str().unwrap());

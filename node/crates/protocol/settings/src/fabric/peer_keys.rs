@@ -83,7 +83,13 @@ pub(super) const KEYS: &[Keys] = &[
     ),
     Keys::new(
         "peer.gossip.state",
-        "enabled checkInterval responseTimeout batchSize blockBufferSize maxRetries channelSize",
+        "enabled",
+        Reported(&["false"]),
+        "a peer takes blocks from the orderers, or with `deliverClient.mode` from its leader",
+    ),
+    Keys::new(
+        "peer.gossip.state",
+        "checkInterval responseTimeout batchSize blockBufferSize maxRetries channelSize",
         Harmless,
         "they tune Fabric's transfer of blocks between peers",
     ),
