@@ -170,6 +170,14 @@ spec:
                 - Retain
                 - Delete
                 type: string
+              initialCapability:
+                description: |-
+                  The capability with which the channel is created; `V3_0` when absent. It does not change a
+                  channel that exists.
+                enum:
+                - V2_0
+                - V3_0
+                type: string
               invitation:
                 description: Set where another owner has founded the channel.
                 nullable: true

@@ -41,7 +41,7 @@ async fn provide(server: &ApiServer, company: &Org) -> Vec<String> {
     loop {
         let asked = message(server, "Organization", "org1", "CertificatesReady");
         let Some((_, rest)) = asked.split_once("create the Secret ") else { return provided };
-        let rest = rest.split(';').next().unwrap();
+        let rest = rest.split(" (and ").next().unwrap();
         let name = rest.split(' ').next().unwrap();
         assert!(!provided.iter().any(|earlier| earlier == name), "{asked}");
         if name.ends_with("-tls") {
@@ -74,8 +74,9 @@ async fn running(company: &Org, msp: &FabricMspConfig) -> ApiServer {
     apply_manifest(&server, SMALL);
     put_bundle(&server, msp);
     set_ca(&server, json!({"external": {"bundleRef": {"name": "own"}}})).await;
-    assert!(provide(&server, company).await.iter().any(|name| name == SIGNING));
+    let provided = provide(&server, company).await;
     says(&server, "CertificatesReady", "Issued", "");
+    assert!(provided.iter().any(|name| name == SIGNING), "{provided:?}");
     server
 }
 

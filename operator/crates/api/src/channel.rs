@@ -7,7 +7,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::consortium::{DecisionSpec, InvitationSpec, StandingConsent};
+use crate::consortium::{ChannelCapability, DecisionSpec, InvitationSpec, StandingConsent};
 use crate::rules::{fixed, keeps_crypto, numbers, set};
 use crate::shared::{BatchSpec, CryptoSuite, DeletionPolicy};
 #[cfg(feature = "kube")]
@@ -70,6 +70,11 @@ pub struct ChannelSpec {
     /// anyway, unless it has an invitation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub adopted: bool,
+    /// The capability with which the channel is created; `V3_0` when absent. It does not change a
+    /// channel that exists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ChannelCapability")]
+    pub initial_capability: Option<ChannelCapability>,
     /// What this owner signs for other owners without being asked; nothing when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "StandingConsent")]

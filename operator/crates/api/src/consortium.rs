@@ -24,6 +24,15 @@ pub struct InvitationSpec {
     pub tls_roots: String,
 }
 
+/// The capability that a channel demands of all its nodes.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChannelCapability {
+    /// Nodes of Fabric 2.5 can take part. It needs Raft or Solo, and allows no keys of Ed25519.
+    V2_0,
+    /// Nodes of Fabric must be of version 3.
+    V3_0,
+}
+
 /// What an owner signs without being asked.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StandingConsent {

@@ -51,8 +51,8 @@ pub use console::{
     ConsoleStorage, ConsoleToken, ConsoleWebhooks,
 };
 pub use consortium::{
-    DecisionSpec, InvitationSpec, ManifestRecord, PendingEdit, ProposalStatus, RecordedItem,
-    StandingConsent,
+    ChannelCapability, DecisionSpec, InvitationSpec, ManifestRecord, PendingEdit, ProposalStatus,
+    RecordedItem, StandingConsent,
 };
 pub use destination::{Destination, OciDestination, RestoreFrom, S3Destination, VolumeDestination};
 pub use engines::{KafkaOptions, KafkaSasl, KafkaTls, PaxosOptions, SaslMechanism, WorkOptions};

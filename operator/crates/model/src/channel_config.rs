@@ -122,7 +122,12 @@ impl DesiredChannel {
         for (name, rule) in self.policy_rules()? {
             application.policies.insert(name.to_owned(), rule);
         }
-        Ok(ChannelProfile::new(self.id.clone(), self.suite, created, orderer, Some(application)))
+        let mut profile =
+            ChannelProfile::new(self.id.clone(), self.suite, created, orderer, Some(application));
+        if self.sharing.admits_fabric_2 {
+            profile.capabilities = ["V2_0".to_owned()].into();
+        }
+        Ok(profile)
     }
 
     fn endpoints(&self) -> Vec<Endpoint> {

@@ -342,3 +342,21 @@ fn stakes_come_and_go_in_one_update() {
     let bundle = Bundle::new(rotating.id, config).unwrap();
     assert_eq!((bundle.orderer().unwrap().rotation().map(u64::from), steps), (Some(5), 1));
 }
+
+#[test]
+fn a_channel_for_fabric_2_has_its_capability_and_needs_its_consensus() {
+    let manifest = |consensus: &str| {
+        let text = include_str!("../../../../examples/basic.yaml")
+            .replace("consensus: Raft", &format!("consensus: {consensus}"))
+            .replace("  organizations:", "  initialCapability: V2_0\n  organizations:");
+        crate::validate(&crate::manifest::Manifest::parse(&text).unwrap())
+    };
+    let refusal = manifest("Paxos").unwrap_err().to_string();
+    assert!(refusal.contains("V2_0 needs the consensus Raft or Solo"), "{refusal}");
+
+    let sharing = manifest("Raft").unwrap().remove(0).channels.remove(0).sharing;
+    let desired = DesiredChannel { sharing, ..desired(&Network::new(2, 3)) };
+    let config = genesis::config(&desired.profile(clock::NOW).unwrap()).unwrap();
+    let bundle = Bundle::new(desired.id.clone(), config).unwrap();
+    assert!(bundle.capabilities().has("V2_0") && !bundle.capabilities().has("V3_0"));
+}

@@ -28,6 +28,8 @@ pub struct Sharing {
     pub decisions: Vec<Decision>,
     /// The names used to report what to change in a manifest that lags.
     pub names: ObjectNames,
+    /// Whether a new channel gets a capability that nodes of Fabric 2.5 know.
+    pub admits_fabric_2: bool,
     /// What stays of a channel that others have set up.
     pub adoption: Adoption,
 }

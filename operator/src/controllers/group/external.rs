@@ -28,6 +28,8 @@ pub(super) struct Sources<'a> {
     spec: &'a GroupSpec,
     /// The valid signing certificate of [`ADMIN`], whose turn is before the nodes'.
     operator: Option<Certificate>,
+    /// Why that user lacks a certificate.
+    operators_problem: Option<String>,
 }
 
 /// One certificate of a holder.
@@ -44,7 +46,7 @@ type Outcome = Result<Option<Obtained>, String>;
 
 impl<'a> Sources<'a> {
     pub(super) fn new(context: &'a Context, spec: &'a GroupSpec) -> Self {
-        Self { context, spec, operator: None }
+        Self { context, spec, operator: None, operators_problem: None }
     }
 
     /// What a holder's Secret should hold, unless a certificate is missing; and the first problem.
@@ -58,11 +60,9 @@ impl<'a> Sources<'a> {
         let holder = identity.holder.as_str();
         // A node's pod mounts the list of administrators, which cannot be empty.
         if identity.is_node && self.operator.is_none() && cas.msp().parts().admins.is_empty() {
-            let admin = self.spec.group.user(ADMIN);
-            return Ok((
-                None,
-                Some(format!("the node {holder} waits for the certificate of {admin}")),
-            ));
+            // The status has room for one problem, and that must be the cause.
+            let waits = format!("{holder} waits for the certificate of the user {ADMIN}");
+            return Ok((None, Some(self.operators_problem.clone().unwrap_or(waits))));
         }
         let mut obtained = Vec::new();
         let mut problem = None;
@@ -79,6 +79,9 @@ impl<'a> Sources<'a> {
                 Ok(new) => obtained.extend(new),
                 Err(why) => problem = problem.or(Some(format!("{holder}: {why}"))),
             }
+        }
+        if holder == self.spec.group.user(ADMIN) {
+            self.operators_problem.clone_from(&problem);
         }
         let material = Material { current, obtained: &obtained };
         let now = self.context.now();

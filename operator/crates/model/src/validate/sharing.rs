@@ -3,7 +3,8 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use weft_api::{
-    ChannelSpec, DecisionSpec, InvitationSpec, LedgerNetworkSpec, OrganizationSpec, StandingConsent,
+    ChannelCapability, ChannelSpec, ConsensusType, DecisionSpec, InvitationSpec, LedgerNetworkSpec,
+    OrganizationSpec, StandingConsent,
 };
 use weft_config::Endpoint;
 use weft_crypto::Certificate;
@@ -65,6 +66,12 @@ impl Checker {
             ..Sharing::default()
         };
         sharing.adoption.is_adopted = spec.adopted;
+        sharing.admits_fabric_2 = spec.initial_capability == Some(ChannelCapability::V2_0);
+        let is_of_fabric_2 =
+            matches!(ordering.consensus, ConsensusType::Raft | ConsensusType::Solo);
+        if sharing.admits_fabric_2 && !is_of_fabric_2 {
+            self.problem(object, "spec.initialCapability", "V2_0 needs the consensus Raft or Solo");
+        }
         if let Ok(msp_id) = MspId::new(&ordering.msp_id) {
             sharing.adoption.add(&msp_id, &ordering.ca);
         }
