@@ -63,7 +63,7 @@ fabric-peers: node_modules/.installed ## run peers of Fabric beside those of wef
 	@node fabric-peers.mjs
 
 fabric-check: node_modules/.installed ## run `weft migrate check` on ledgers that Fabric wrote
-	@node fabric-check.mjs
+	@node tests/migration/check.mjs
 
 fabric-migration: node_modules/.installed ## change a network of Fabric to weft and back, under load
 	@node fabric-migration.mjs

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { common } from '@hyperledger/fabric-protos';
 import { SIGNATURES, dataHash, headerHash, metadata } from './lib/blocks.mjs';
 import { Configuration } from './lib/configuration.mjs';
-import { PATIENCE, administer, program, scenario, via, work } from './lib/fabric.mjs';
+import { PATIENCE, administer, isVersion3, program, scenario, via, work } from './lib/fabric.mjs';
 import { genesis, raft } from './lib/genesis.mjs';
 import { commit, leads, query, unique, until } from './lib/network.mjs';
 import { Orderer } from './lib/nodes.mjs';
@@ -88,7 +88,10 @@ scenario("Fabric's tools for administrators", async (check) => {
         assert.deepEqual(Layouts.map((one) => Object.values(one.quantities_by_group)), [[1]]);
     });
 
-    await check('osnadmin: list, fetch, update', async () => {
+    // Fabric 2.5 has neither `fetch` and `update`, nor BFT.
+    const checkWith3 = (what, body) => isVersion3() && check(what, body);
+
+    await checkWith3('osnadmin: list, fetch, update', async () => {
         const { name, consensusRelation, status } = await first.osnadmin('list');
         assert.deepEqual([name, consensusRelation, status], [CHANNEL, 'consenter', 'active']);
         assert.deepEqual(hashOf(await fetchBlock(first, 'oldest')), hashOf(readBlock(block)));
@@ -114,7 +117,7 @@ scenario("Fabric's tools for administrators", async (check) => {
         await transact();
     });
 
-    await check('Raft becomes BFT, and no block is lost', async () => {
+    await checkWith3('Raft becomes BFT, and no block is lost', async () => {
         const before = await fetchBlock(first, 'newest');
         const consensus = async ({ address }) => (await configuration.read(address)).channel_group.groups.Orderer.values.ConsensusType.value;
         const allHave = (field, value) =>

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { cryptogen } from './lib/cryptogen.mjs';
-import { PATIENCE, dir, program, samples, scenario, start, tlsCa, via, work } from './lib/fabric.mjs';
+import { PATIENCE, dir, isVersion3, program, samples, scenario, start, tlsCa, via, work } from './lib/fabric.mjs';
 import { genesis, raft } from './lib/genesis.mjs';
 import { until } from './lib/network.mjs';
 import { Orderer, Peer } from './lib/nodes.mjs';
@@ -84,16 +84,18 @@ scenario("Fabric's configuration", async (check) => {
     await profiles('the profile of docs/learn/pki-by-hand.md', written, ['OneOrg']);
 
     const merged = read(checkout, 'node/fuzz/corpus/configtx/seed-profiles.yaml');
-    await profiles('anchors and merge keys', merged.replaceAll('tls.pem', tls(0)).replace('cert.pem', identity(0)), ['Solo', 'Raft', 'Bft']);
+    // Fabric 2.5 reads no file with a profile for BFT.
+    const profilesOf3 = (...all) => isVersion3() && profiles(...all);
+    await profilesOf3('anchors and merge keys', merged.replaceAll('tls.pem', tls(0)).replace('cert.pem', identity(0)), ['Solo', 'Raft', 'Bft']);
 
     let next = 0;
     const sample = read(samples, 'configtx.yaml')
         .replace(/path\/to\/\w+TLSCert(\d)/g, (_, index) => tls(index))
         .replaceAll('/path/to/identity', () => identity(next++))
         .replace(/OrdererOrg\d/g, 'SampleOrg');
-    await profiles("Fabric's sample", sample, ['SampleAppChannelEtcdRaft', 'SampleAppChannelSmartBft']);
+    await profiles("Fabric's sample", sample, ['SampleAppChannelEtcdRaft', ...(isVersion3() ? ['SampleAppChannelSmartBft'] : [])]);
     const rotating = sample.replace(/^( +)RequestPoolSize:/m, '$1LeaderRotation: 2\n$1DecisionsPerLeader: 3\n$&');
-    await profiles('leaders that rotate', rotating, ['SampleAppChannelSmartBft']);
+    await profilesOf3('leaders that rotate', rotating, ['SampleAppChannelSmartBft']);
 
     await check('the profile of examples/compose, with certificates of openssl', async () => {
         const folder = path.join(work, 'compose');
@@ -107,6 +109,7 @@ scenario("Fabric's configuration", async (check) => {
         startFromSample(orderer, 'ORDERER', {
             GENERAL_LISTENPORT: orderer.port,
             GENERAL_LOCALMSPID: 'OrdererMSP',
+            GENERAL_BOOTSTRAPMETHOD: 'none',
             GENERAL_LOCALMSPDIR: orderer.file('msp'),
             GENERAL_TLS_ENABLED: true,
             GENERAL_TLS_CERTIFICATE: orderer.file('tls/server.crt'),

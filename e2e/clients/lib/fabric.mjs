@@ -21,7 +21,8 @@ if (!process.env.FABRIC_HOME) {
 /** A program of Fabric. */
 export const program = (name) => path.resolve(process.env.FABRIC_HOME, 'bin', name);
 /** Whether Fabric's nodes are of version 3. Those of 2.5 know neither BFT nor the capability V3_0. */
-export const isVersion3 = () => !/Version: v?2\./.test(execFileSync(program('orderer'), ['version'], { encoding: 'utf8' }));
+export const isVersion3 = () =>
+    !fs.existsSync(program('orderer')) || !/Version: v?2\./.test(execFileSync(program('orderer'), ['version'], { encoding: 'utf8' }));
 /** Folder of Fabric's sample settings. */
 export const samples = path.resolve(process.env.FABRIC_HOME, 'config');
 /** Folder of all files of this run. */
@@ -55,8 +56,11 @@ export function administer(org, args, address) {
     return run(program('peer'), args, { env });
 }
 
-/** An object of a manifest. */
-export const object = (kind, name, spec) => ({ apiVersion: 'weft.dev/v1alpha1', kind, metadata: { name }, spec });
+/** An object of a manifest. A Channel gets a capability that Fabric's nodes know. */
+export function object(kind, name, spec) {
+    const capability = kind === 'Channel' && !isVersion3() ? { initialCapability: 'V2_0' } : {};
+    return { apiVersion: 'weft.dev/v1alpha1', kind, metadata: { name }, spec: { ...capability, ...spec } };
+}
 
 /** An Organization with one user. */
 export const organization = (name, networkRef, more) =>
