@@ -14,10 +14,10 @@ use weft_settings::fabric::FromFabric;
 use weft_settings::{OrdererSettings, PeerSettings};
 use weft_types::ChannelId;
 
-use super::PeerArgs;
 use super::compare::{Comparison, Start};
 use super::findings::{Finding, Findings, Severity, parse_variables, sentence};
 use super::metrics::Metrics;
+use super::peer_args::PeerArgs;
 use super::report::{ChannelReport, PackageReport, Report, Verdict};
 use super::source::Source;
 use crate::answer::{CommandError, Output, put, save};

@@ -23,9 +23,9 @@ use weft_protos::names::LIFECYCLE;
 use weft_types::ChannelId;
 use weft_types::block::config_block_hash;
 
-use super::PeerArgs;
 use super::cas::CaArgs;
 use super::part::{Channel, Part, Peers};
+use super::peer_args::PeerArgs;
 use super::source::{Source, in_time};
 use crate::answer::{CommandError, Output, create_shared_directory, put, save};
 use crate::consortium::validate;

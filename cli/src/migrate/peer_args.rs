@@ -1,0 +1,63 @@
+//! The arguments that name a running peer and a user.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::Args;
+use weft_client::Connection;
+use weft_console::{Credentials, Profile};
+use weft_msp::SigningIdentity;
+
+use crate::answer::CommandError;
+use crate::peer;
+
+/// A running peer, and who asks it.
+#[derive(Debug, Args)]
+pub(super) struct PeerArgs {
+    /// A connection profile. When absent, Fabric's variables (CORE_PEER_ADDRESS, …) name peer and user.
+    #[arg(long, value_name = "FILE")]
+    profile: Option<PathBuf>,
+    /// The MSP directory of the user who asks, if the profile has no identity. Only an administrator may
+    /// read packages.
+    #[arg(long, value_name = "DIR", requires = "profile")]
+    msp: Option<PathBuf>,
+    /// The peer's name in the profile; the organization's first one when absent.
+    #[arg(long, value_name = "NAME", requires = "profile")]
+    peer: Option<String>,
+    /// The user's TLS certificate, for a peer that demands one.
+    #[arg(long, value_name = "FILE", requires_all = ["profile", "tls_key"])]
+    tls_cert: Option<PathBuf>,
+    /// The key of that certificate.
+    #[arg(long, value_name = "FILE", requires = "tls_cert")]
+    tls_key: Option<PathBuf>,
+}
+
+impl PeerArgs {
+    pub(super) fn connect(&self) -> Result<(Connection, Arc<SigningIdentity>), CommandError> {
+        let Some(path) = &self.profile else {
+            return match std::env::var_os(peer::MSP_PATH) {
+                Some(_) => peer::connect(),
+                None => {
+                    Err("name the network with --profile FILE, or with Fabric's variables".into())
+                }
+            };
+        };
+        let profile = Profile::read(path)?;
+        let named = self.msp.as_deref().map(Credentials::of_msp).transpose()?;
+        let mut credentials = (named.or_else(|| profile.identity.clone())).ok_or(
+            "the connection profile has no identity: name a user's MSP directory with --msp",
+        )?;
+        if let Some((certificate, key)) = self.tls_cert.as_ref().zip(self.tls_key.as_ref()) {
+            credentials = credentials.with_tls(certificate, key)?;
+        }
+        let chosen = profile.peers.iter().find(|node| match &self.peer {
+            Some(name) => node.name == *name,
+            None => node.msp_id == profile.msp_id,
+        });
+        let node = chosen.ok_or_else(|| {
+            let names: Vec<&str> = profile.peers.iter().map(|node| node.name.as_str()).collect();
+            format!("choose one of the profile's peers with --peer: {}", names.join(", "))
+        })?;
+        Ok(profile.connect(node, &credentials)?)
+    }
+}
