@@ -7,7 +7,7 @@
 //!
 //! A key has the form of the store's other keys. Its transaction id is the byte 0xFF, which no text has,
 //! and the block (u64). Its height is the block. After the digest come the transaction's index in the
-//! block (u32) and the [`Kind`] (u8).
+//! block (u32) and the kind of record (u8).
 
 use std::collections::BTreeSet;
 
