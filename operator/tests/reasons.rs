@@ -19,9 +19,10 @@ const SOURCES: [&str; 9] = [
     "crates/plan/src/joining.rs",
 ];
 
-/// Words in CamelCase that are no reasons: kinds, words of conditions, functions of peers, and
-/// Kubernetes' own.
-const OTHER_WORDS: [&str; 18] = [
+/// Words in CamelCase that are no reasons: kinds, words of conditions, functions of peers, a
+/// field of a Fabric CA's answer, and Kubernetes' own.
+const OTHER_WORDS: [&str; 19] = [
+    "Cert",
     "Chaincode",
     "Channel",
     "Connections",
