@@ -37,8 +37,8 @@ async fn a_node_enrolls_and_a_wrong_secret_locks_nobody_out() {
             .await
     };
 
-    let strangers = [org::authority("other").certificate().clone()];
-    assert!(matches!(enroll("right", &strangers).await, Err(EnrollError::Unreachable(_))));
+    let other_roots = [org::authority("other").certificate().clone()];
+    assert!(matches!(enroll("right", &other_roots).await, Err(EnrollError::Unreachable(_))));
     assert!(matches!(enroll("wrong", &roots).await, Err(EnrollError::Unauthorized(_))));
     for _ in 0..20 {
         assert!(matches!(enroll("wrong", &roots).await, Err(EnrollError::Earlier(_))));

@@ -126,7 +126,7 @@ impl Rewind {
     }
 
     fn read_blocks(&self, old: &BlockStore, queue: SyncSender<Block>) -> anyhow::Result<()> {
-        let mut told = Instant::now();
+        let mut reported_at = Instant::now();
         for number in 0..self.new_height {
             let block = old
                 .block(number)
@@ -136,9 +136,9 @@ impl Rewind {
             {
                 break;
             }
-            if told.elapsed() >= PROGRESS_INTERVAL {
+            if reported_at.elapsed() >= PROGRESS_INTERVAL {
                 eprintln!("{}: block {number} of {}", self.channel, self.new_height);
-                told = Instant::now();
+                reported_at = Instant::now();
             }
         }
         Ok(())

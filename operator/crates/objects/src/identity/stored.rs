@@ -102,7 +102,7 @@ pub(super) fn identity(
     }
     for half in &all {
         let (cert_name, key_name) = names(half.usage);
-        // One that waits for its turn may be of the CA before a roll-over, and needs that one's chain.
+        // One that waits for its turn may be of the CA before a rollover, and needs that one's chain.
         let kept = half.held.and(current.get(cert_name)).cloned();
         data.insert(cert_name.to_owned(), kept.unwrap_or_else(|| ByteString(half.chain())));
         data.insert(key_name.to_owned(), ByteString(half.key.clone()));
