@@ -1,5 +1,6 @@
 //! `weft-node channel` on a peer that has the only copy of a private value.
 
+use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
@@ -120,6 +121,23 @@ async fn a_peer_answers_from_no_state_that_it_had_left() {
     let refusal = scene.ask("Get", &["k"]).await.unwrap_err().to_string();
     assert!(refusal.contains("was rolled back"), "{refusal}");
     assert!(scene.health().await.contains("was rolled back"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_snapshot_of_blocks_that_are_lost_for_good_is_offered() {
+    let mut scene = Scene::new().await;
+    scene.start().await;
+    scene.has_all().await;
+    let created = scene.network.weft(&["snapshot", "create", "-o", "json"]).unwrap();
+    let created: serde_json::Value = serde_json::from_slice(&created.stdout).unwrap();
+    let offered = created["directory"].as_str().unwrap();
+    scene.stop().await;
+    assert!(!scene.run("rollback -c supply -b 1 --dry-run").contains("snapshots"));
+
+    let plan = scene.run("rollback -c supply -b 1 --serve-at-once --yes");
+    assert!(plan.contains("abandoned/supply: the snapshots of the blocks "), "{plan}");
+    assert!(!Path::new(offered).exists());
+    assert!(Path::new(&offered.replace("/completed/", "/abandoned/")).is_dir());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,6 +3,7 @@
 //! Each command is planned for all its channels first, and the plans say what would be lost. Nothing
 //! changes before they are confirmed.
 
+mod abandoned;
 mod rewind;
 mod site;
 mod unjoin;

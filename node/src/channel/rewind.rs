@@ -19,6 +19,7 @@ use weft_protos::common::Block;
 use weft_types::{BlockNumber, ChannelId};
 use weft_validation::OnForeignRule;
 
+use super::abandoned::Abandoned;
 use super::site::Site;
 
 /// Blocks that wait for their checks.
@@ -33,6 +34,7 @@ pub struct Rewind {
     new_height: BlockNumber,
     private_values: u64,
     inheritance: Inheritance,
+    abandoned: Option<Abandoned>,
 }
 
 impl Rewind {
@@ -64,7 +66,12 @@ impl Rewind {
             inheritance.former_height = 0;
         }
         let private_values = kept::count_values(&**blocks.kv())?;
-        Ok(Self { channel, old_height, new_height, private_values, inheritance })
+        // Otherwise the same blocks come again, and their snapshots stay true.
+        let abandoned = match inheritance.leaves_fork || serves_at_once {
+            true => Abandoned::plan(site, &channel, new_height)?,
+            false => None,
+        };
+        Ok(Self { channel, old_height, new_height, private_values, inheritance, abandoned })
     }
 
     /// Builds the new ledger, and puts it in the old one's place.
@@ -88,6 +95,7 @@ impl Rewind {
         let created = created.context("an earlier attempt has left a ledger")?;
         kept::carry(&**old.kv(), &*store).context("failed to keep the private data")?;
         self.commit_again(site, &old, Arc::clone(&store))?;
+        self.abandoned.iter().try_for_each(Abandoned::carry_out)?;
         store.write(self.inheritance.into_batch(), Durability::Synced)?;
         Ok(rebuilding.keep(&created)?)
     }
@@ -155,7 +163,7 @@ fn open_blocks(site: &Site, channel: &ChannelId) -> anyhow::Result<BlockStore> {
 
 impl fmt::Display for Rewind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { channel, old_height, new_height, private_values, inheritance } = self;
+        let Self { channel, old_height, new_height, private_values, inheritance, abandoned } = self;
         let last = new_height.saturating_sub(1);
         if new_height < old_height {
             writeln!(f, "{channel}: roll back to block {last}")?;
@@ -172,6 +180,7 @@ impl fmt::Display for Rewind {
             "  lost: the indexes of rich queries; the peer builds its packages' indexes again"
         )?;
         write!(f, "  kept: the private data (current values: {private_values})")?;
+        abandoned.iter().try_for_each(|abandoned| write!(f, "{abandoned}"))?;
         if inheritance.former_height > *new_height {
             let block = inheritance.former_height.saturating_sub(1);
             write!(f, "\n  the peer runs no contract on the channel until it has block {block}")?;

@@ -4,10 +4,12 @@ use std::fmt;
 
 use anyhow::Context;
 use weft_channels::Stores as _;
+use weft_committer::Inheritance;
 use weft_committer::private::kept;
 use weft_ledger::kv::column::TIP;
 use weft_types::{BlockNumber, ChannelId};
 
+use super::abandoned::Abandoned;
 use super::site::Site;
 
 /// The plan of an unjoin.
@@ -16,11 +18,13 @@ pub struct Unjoin {
     deletes_private_data: bool,
     /// `None` if the ledger cannot be read, or only the private data of an earlier unjoin is left.
     contents: Option<Contents>,
+    abandoned: Option<Abandoned>,
 }
 
 struct Contents {
     height: BlockNumber,
     private_values: u64,
+    has_forked: bool,
 }
 
 impl Unjoin {
@@ -41,7 +45,12 @@ impl Unjoin {
                 return Err(error.context(format!("failed to read the private data ({way})")));
             }
         };
-        Ok(Self { channel, deletes_private_data, contents })
+        // The branches may have parted before the first block that is known to differ.
+        let abandoned = match &contents {
+            Some(contents) if contents.has_forked => Abandoned::plan(site, &channel, 0)?,
+            _ => None,
+        };
+        Ok(Self { channel, deletes_private_data, contents, abandoned })
     }
 
     /// The private data is on disk in its own store before the ledger goes.
@@ -57,6 +66,7 @@ impl Unjoin {
             created.iter().try_for_each(|created| unjoined.keep(created))?;
             unjoined.sync_names()?;
         }
+        self.abandoned.iter().try_for_each(Abandoned::carry_out)?;
         site.stores.delete(channel)?;
         println!("unjoined {channel}");
         Ok(())
@@ -67,14 +77,15 @@ impl Contents {
     fn read(site: &Site, channel: &ChannelId) -> anyhow::Result<Self> {
         let store = site.store(channel)?;
         let height = TIP.get(&*store)?.unwrap_or_default().height;
-        Ok(Self { height, private_values: kept::count_values(&*store)? })
+        let has_forked = Inheritance::of(&*store, 0)?.leaves_fork;
+        Ok(Self { height, private_values: kept::count_values(&*store)?, has_forked })
     }
 }
 
 impl fmt::Display for Unjoin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}: unjoin", self.channel)?;
-        let Some(Contents { height, private_values }) = self.contents else {
+        let Some(Contents { height, private_values, .. }) = self.contents else {
             return write!(f, "  lost: all that the peer has of it, with its private data");
         };
         let last = height.saturating_sub(1);
@@ -83,6 +94,7 @@ impl fmt::Display for Unjoin {
         match self.deletes_private_data {
             true => write!(f, "  lost: {private}; this may be its only copy"),
             false => write!(f, "  kept: {private}, for the next join"),
-        }
+        }?;
+        self.abandoned.iter().try_for_each(|abandoned| write!(f, "{abandoned}"))
     }
 }

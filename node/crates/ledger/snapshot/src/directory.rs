@@ -1,5 +1,6 @@
 //! The snapshots of one channel on a peer's disk: `completed/CHANNEL/BLOCK`, as at Fabric. Those that
-//! are being written or deleted are in `temp/CHANNEL`.
+//! are being written or deleted are in `temp/CHANNEL`, and those of a branch that the peer has left in
+//! `abandoned/CHANNEL`.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -22,6 +23,7 @@ use crate::read::Snapshot;
 pub struct Directory {
     completed: PathBuf,
     temporary: PathBuf,
+    abandoned: PathBuf,
 }
 
 /// A snapshot on disk.
@@ -58,6 +60,7 @@ impl Directory {
         Self {
             completed: root.join("completed").join(channel.as_str()),
             temporary: root.join("temp").join(channel.as_str()),
+            abandoned: root.join("abandoned").join(channel.as_str()),
         }
     }
 
@@ -122,6 +125,29 @@ impl Directory {
         remove(&doomed)?;
         fs::rename(&path, &doomed).map_err(SnapshotError::io("delete", &path))?;
         remove(&doomed)
+    }
+
+    /// Where [`abandon`](Self::abandon) moves snapshots.
+    #[must_use]
+    pub fn abandoned(&self) -> &Path {
+        &self.abandoned
+    }
+
+    /// Moves a snapshot to where no peer is offered it. It may be the last copy of its branch.
+    ///
+    /// # Errors
+    /// Fails when there is none of this block.
+    pub fn abandon(&self, block: BlockNumber) -> Result<(), SnapshotError> {
+        let path = self.path(block);
+        let mut target = self.abandoned.join(block.to_string());
+        // An earlier branch may have had the same block.
+        while target.exists() {
+            target.as_mut_os_string().push("+");
+        }
+        create(&self.abandoned)?;
+        fs::rename(&path, &target).map_err(SnapshotError::io("move", &path))?;
+        self.abandoned.ancestors().take(3).try_for_each(sync)?;
+        sync(&self.completed)
     }
 
     /// Up to `limit` bytes of a snapshot's file, from `offset` on; fewer only at its end.

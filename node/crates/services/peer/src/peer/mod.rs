@@ -33,7 +33,7 @@ pub use self::copies::OtherCopies;
 pub use self::error::StartError;
 pub use self::options::PeerOptions;
 use self::parts::Parts;
-pub use self::parts::package_store;
+pub use self::parts::{package_store, snapshot_dir};
 
 /// The TLS settings for contracts that register. Their certificates are verified against the CAs of
 /// `chaincode.clientRootCas`, or else against those of clients, and the revocation lists of `tls.crls`;

@@ -129,8 +129,10 @@ fn contract_auth(settings: &PeerSettings) -> ClientAuth {
     if settings.chaincode.allows_anonymous() { ClientAuth::Optional } else { ClientAuth::Required }
 }
 
-/// A peer that encrypts its state does not put it beside the ledger in plain.
-fn snapshot_dir(settings: &PeerSettings) -> Option<PathBuf> {
+/// The directory of a peer's snapshots. One that encrypts its state does not put it beside the ledger
+/// in plain.
+#[must_use]
+pub fn snapshot_dir(settings: &PeerSettings) -> Option<PathBuf> {
     let is_plain = settings.encryption.scope != EncryptionScope::All;
     let named =
         Some(settings.ledger.snapshot_dir.clone()).filter(|path| !path.as_os_str().is_empty());
