@@ -90,6 +90,10 @@ impl Settings for PeerSettings {
         check.key_pair("clientTls", &self.client_tls);
         check.chaincode(self);
         check.threads("validation.readers", self.validation.readers);
+        for entry in self.validation.default_rules_on.iter().filter(|entry| !names_channel(entry)) {
+            check
+                .problem("validation.defaultRulesOn", format!("must list channels, not {entry:?}"));
+        }
         if self.encryption.scope != EncryptionScope::None {
             check.set("encryption.keyFile", &self.encryption.key_file);
         } else if !self.encryption.key_file.as_os_str().is_empty() {
@@ -563,6 +567,11 @@ impl Check {
 fn names_chaincode(entry: &str) -> bool {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     entry.split('.').all(|part| !part.is_empty() && part.chars().all(is_allowed))
+}
+
+fn names_channel(entry: &str) -> bool {
+    let is_allowed = |c: char| matches!(c, 'a'..='z' | '0'..='9' | '.' | '-');
+    entry.starts_with(|c: char| c.is_ascii_lowercase()) && entry.chars().all(is_allowed)
 }
 
 fn valid_host(host: &str) -> bool {

@@ -128,6 +128,10 @@ fn errors_name_the_field() {
         "gateway.hotKeyExclusions: must list chaincodes as NAME or CHANNEL.NAME, not \"[pay\"",
     );
     check(
+        peer("validation: { defaultRulesOn: [supply, '*'] }", &[]).unwrap_err(),
+        "validation.defaultRulesOn: must list channels, not \"*\"",
+    );
+    check(
         peer("", &[("WEFT_LIMITS_MAX_CONNECTIONS", "many")]).unwrap_err(),
         "failed to apply WEFT_LIMITS_MAX_CONNECTIONS to limits.maxConnections",
     );

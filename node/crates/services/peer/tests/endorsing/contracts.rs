@@ -12,7 +12,7 @@ use weft_types::ValidationCode;
 use weft_types::proposal::ProposalSpec;
 
 use crate::layout::rwset;
-use crate::serving::start_with;
+use crate::serving::{start_under, start_with};
 use crate::world::{Draft, TestPeer, World, propose, spec};
 
 pub fn contract() -> Functions {
@@ -252,4 +252,19 @@ async fn a_chaincode_with_a_custom_plugin_is_not_endorsed() {
     let response = one.call(world.client(1), "asset", &[b"Put", b"key", b"value"]).await;
     assert_eq!(response.status, 500);
     assert!(response.message.contains("names the plugin \"own\""), "{}", response.message);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_custom_plugin_is_ignored_where_the_default_rules_are_on() {
+    let world = World::new().await;
+    let one = world.peer_with_default_rules(1).await;
+    let two = world.peer_with_default_rules(2).await;
+    let peers = [&one, &two];
+    let custom = Draft { validation_plugin: "own".to_owned(), ..Draft::new("asset") };
+    start_under("AND('Org1MSP.peer', 'Org2MSP.peer')", &world, &peers, custom, contract()).await;
+    let client = world.client(1);
+    let put = || propose(client, "asset", &[b"Put", b"key", b"value"]);
+    assert_eq!(world.transact(client, &put(), &peers, &peers).await, ValidationCode::Valid);
+    let code = world.transact(client, &put(), &[&one], &peers).await;
+    assert_eq!(code, ValidationCode::EndorsementPolicyFailure);
 }

@@ -98,10 +98,16 @@ impl World {
     }
 
     fn lone_peer_on(&self, org: usize, stores: MemoryStores) -> TestPeer {
-        self.lone_peer_with(org, stores, false)
+        self.lone_peer_with(org, stores, false, Vec::new())
     }
 
-    fn lone_peer_with(&self, org: usize, stores: MemoryStores, development: bool) -> TestPeer {
+    fn lone_peer_with(
+        &self,
+        org: usize,
+        stores: MemoryStores,
+        development: bool,
+        default_rules_on: Vec<String>,
+    ) -> TestPeer {
         let dir = tempfile::tempdir().unwrap();
         let packages =
             PackageStore::open(dir.path().join("packages"), weft_testkit::suite()).unwrap();
@@ -126,7 +132,7 @@ impl World {
             shared: Default::default(),
         };
         let exchange = LateBound::new();
-        let channels = Channels::new(ChannelDeps {
+        let deps = ChannelDeps {
             stores: Arc::new(stores),
             pool: Pool::new(1).unwrap(),
             identity: msp.identity().clone(),
@@ -140,9 +146,11 @@ impl World {
             exchange: exchange.clone(),
             pull_timeout: Duration::from_secs(5),
             snapshot_dir: None,
-        });
+        };
+        let channels = Channels::with_default_rules_on(deps, default_rules_on.clone());
         let acl = Acl::new(msp.msps().clone(), of.msp_id.clone());
         let sources = Sources::new(packages.list().unwrap(), of.msp_id.clone());
+        let sources = sources.with_default_rules_on(default_rules_on);
         let sources = Arc::new(sources.in_development(development));
         let runtime = RuntimeConfig {
             execute_timeout: Duration::from_secs(5),
@@ -195,7 +203,16 @@ impl World {
     /// A peer in development mode that has joined the channel.
     #[allow(dead_code, reason = "not every test that shares this file develops")]
     pub async fn developing_peer(&self, org: usize) -> TestPeer {
-        let peer = self.lone_peer_with(org, MemoryStores::default(), true);
+        let peer = self.lone_peer_with(org, MemoryStores::default(), true, Vec::new());
+        peer.channels.join(self.genesis()).await.unwrap();
+        peer
+    }
+
+    /// A peer that has joined the channel, and applies the default rules to all of it.
+    #[allow(dead_code, reason = "not every test that shares this file has plugins")]
+    pub async fn peer_with_default_rules(&self, org: usize) -> TestPeer {
+        let channels = vec![CHANNEL.to_owned()];
+        let peer = self.lone_peer_with(org, MemoryStores::default(), false, channels);
         peer.channels.join(self.genesis()).await.unwrap();
         peer
     }
