@@ -41,7 +41,9 @@ fn the_node_offers_its_function_to_a_prebuilt_library_only() {
 
 #[test]
 fn it_agrees_with_the_library_with_and_without_the_instruction() {
-    let Some(library) = prebuilt() else { return };
+    let Some(library) = prebuilt() else {
+        return weft_skip::unavailable("RocksDB is compiled with the node");
+    };
     if !weft_skip::has_program("qemu-x86_64") {
         return;
     }

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use weft_config::Endpoint;
+use weft_client::{ConnectionSpec, Participation};
+use weft_config::consensus::Consensus;
+use weft_config::{Endpoint, genesis};
 use weft_settings::KeyPair;
 use weft_testkit::free_port;
 use weft_testkit::network::{Network, OrdererNode};
@@ -52,4 +54,51 @@ async fn consenters_agree_at_their_own_ports_and_a_late_one_catches_up() {
     for node in &mut nodes {
         node.stop().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn consenters_call_with_the_client_certificates_of_their_channel() {
+    let dir = tempfile::tempdir().unwrap();
+    let network = network(2);
+    let mut profile = network.profile("supply");
+    let Consensus::Raft(raft) = &mut profile.orderer.consensus else { panic!("not Raft") };
+    let mut nodes = Vec::new();
+    for (orderer, listed) in network.orderers.iter().zip(&mut raft.consenters) {
+        let caller = network.orderer_org.tls(&format!("{}-caller", orderer.name), &[]);
+        listed.client_tls_cert = caller.cert_pem();
+        let mut node = Node::new(&network, orderer);
+        let mut settings = node.settings();
+        settings.cluster.client_tls = written(dir.path(), &orderer.name, &caller);
+        node.start_with(&network, settings).await;
+        nodes.push(node);
+    }
+    let genesis = genesis::block(&profile).unwrap();
+    for node in &nodes {
+        node.admin(&network).join(&genesis).await.unwrap();
+    }
+    leader(&nodes).await;
+    let client = &network.org(1).client;
+    broadcast(&nodes[0].client(client), &transaction(client, "one")).await;
+    eventually("both have it", || nodes.iter().all(|node| transactions(node).len() == 1)).await;
+    for node in &mut nodes {
+        node.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn administrators_are_shown_the_certificate_of_their_port() {
+    let dir = tempfile::tempdir().unwrap();
+    let network = network(1);
+    let mut node = Node::new(&network, &network.orderers[0]);
+    let mut settings = node.settings();
+    let shown = network.orderer_org.tls("for-admins", &["admin.example.com"]);
+    settings.participation.tls = written(dir.path(), "admin", &shown);
+    node.start_with(&network, settings).await;
+    let spec = ConnectionSpec {
+        address: node.participation.clone().unwrap(),
+        server_name: Some("admin.example.com".to_owned()),
+        ..node.spec(Some(tls_identity(&network.orderer_org.tls("admin", &[]))))
+    };
+    assert_eq!(Participation::new(&spec).unwrap().channels().await.unwrap(), [""; 0]);
+    node.stop().await;
 }
