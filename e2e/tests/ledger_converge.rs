@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod chaincodes;
+mod rivals;
 mod whole_channel;
 
 use std::collections::BTreeMap;
@@ -11,7 +12,7 @@ use std::time::{Duration, SystemTime};
 use bytes::Bytes;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, sleep};
-use weft_api::PolicyOverrides;
+use weft_api::{ManifestRecord, PolicyOverrides};
 use weft_config::genesis;
 use weft_config::{AnchorPeer, Endpoint};
 use weft_converge::channel::{self, ChannelInput, ChannelOutcome, ConfigState, Retained};
@@ -174,13 +175,21 @@ impl Case {
     }
 
     async fn once(&self) -> ChannelOutcome {
+        self.once_with(&self.desired, None).await
+    }
+
+    async fn once_with(
+        &self,
+        desired: &DesiredChannel,
+        record: Option<&ManifestRecord>,
+    ) -> ChannelOutcome {
         let (orderers, all) = (self.of(NodeKind::Orderer), self.of(NodeKind::Peer));
         let here = |node: &NodeRef| self.access.admin(&node.organization).is_some();
         let peers: Vec<NodeRef> = all.into_iter().filter(here).collect();
         let mut signers: Vec<String> = peers.iter().map(|node| node.organization.clone()).collect();
         signers.push(ORDERING.to_owned());
         let input = ChannelInput {
-            desired: &self.desired,
+            desired,
             genesis: &self.genesis,
             orderers: &orderers,
             peers: &peers,
@@ -189,7 +198,7 @@ impl Case {
             signers: &signers,
             known_height: self.known_height,
             never_created: self.known_height == 0,
-            record: None,
+            record,
             successor: None,
         };
         channel::converge(&self.access, &input).await.unwrap()

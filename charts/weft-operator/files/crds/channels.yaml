@@ -484,6 +484,28 @@ spec:
                     default: {}
                     description: The shared settings, by name.
                     type: object
+                  lastChange:
+                    description: The latest change that this owner has made without a proposal.
+                    nullable: true
+                    properties:
+                      count:
+                        description: How many times in a row it was made.
+                        format: int64
+                        maximum: 4294967295.0
+                        minimum: 0.0
+                        type: integer
+                      digest:
+                        description: A digest of the values that it writes.
+                        type: string
+                      since:
+                        description: The first of those times, in seconds since 1970.
+                        format: int64
+                        type: integer
+                    required:
+                    - count
+                    - digest
+                    - since
+                    type: object
                   rejections:
                     description: The ids that `reject` named.
                     items:

@@ -140,7 +140,7 @@ pub(super) fn with_edits(
     }
     let shared = last.shared || reviewed.shared;
     let adopted = last.adopted || reviewed.adopted;
-    ManifestRecord { shared, adopted, items, rejections: last.rejections.clone() }
+    ManifestRecord { shared, adopted, items, ..last.clone() }
 }
 
 #[cfg(test)]

@@ -20,7 +20,8 @@ pub const REFUSED_REMEDY: &str = "if it has left, `weft down` stops its nodes";
 const NOT_A_MEMBER: &str = "NotAMember";
 const NEEDS_SIGNATURES: &str = "NeedsSignatures";
 /// Reasons of waits that fail a run if they last.
-pub(super) const FAULTS_IF_LASTING: [&str; 2] = ["UpdateRefused", "ChannelFailed"];
+pub(super) const FAULTS_IF_LASTING: [&str; 3] =
+    ["UpdateRefused", "ConfigContested", "ChannelFailed"];
 /// Reasons for which a peer here will not serve without a person's help.
 const PEER_FAULTS: [&str; 2] = [FORKED, "ForeignLedger"];
 /// Reasons of refusals that end when other owners' orderers return.

@@ -92,6 +92,21 @@ pub struct ManifestRecord {
     /// The ids that `reject` named.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rejections: Vec<String>,
+    /// The latest change that this owner has made without a proposal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_change: Option<RecordedChange>,
+}
+
+/// A change of the config. It is made again only if somebody undoes it.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct RecordedChange {
+    /// A digest of the values that it writes.
+    pub digest: String,
+    /// How many times in a row it was made.
+    pub count: u32,
+    /// The first of those times, in seconds since 1970.
+    pub since: i64,
 }
 
 /// One shared setting in a record.

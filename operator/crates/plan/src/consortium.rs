@@ -11,6 +11,7 @@
 //! | [`record`] | whether a setting was edited or merely lags |
 //! | [`settings`] | the shared settings, as manifest and ledger have them |
 //! | [`review`] | which of them were edited, and the change that each edit asks for |
+//! | [`contest`] | an own change that somebody keeps undoing |
 //! | [`change`] | a change apart from its config, and when it is provably the same |
 //! | [`docket`] | the open proposals, read from the members' statements |
 //! | [`seating`] | an owner's next change of the consenters |
@@ -27,6 +28,7 @@
 
 pub mod change;
 pub mod consent;
+pub mod contest;
 pub mod definitions;
 pub mod docket;
 #[cfg(test)]

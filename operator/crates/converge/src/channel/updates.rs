@@ -8,11 +8,11 @@ use weft_model::channel_config::{self, Edit};
 use weft_model::text::report;
 use weft_msp::SigningIdentity;
 use weft_plan::consenters::{self, Standing};
-use weft_plan::consortium::Review;
 use weft_plan::consortium::review::is_known;
+use weft_plan::consortium::{Review, contest};
 use weft_plan::signatures::{NeedsSignatures, Signatories, Verdict};
 use weft_plan::{PlanError, Waiting};
-use weft_protos::common::{Config, Envelope, Status};
+use weft_protos::common::{Config, ConfigUpdate, Envelope, Status};
 use weft_rpc::clock::now;
 
 use super::newest::Current;
@@ -30,6 +30,16 @@ pub(super) enum Edited {
     Sent(Progress),
     Needs(NeedsSignatures),
     Withheld(Waiting),
+}
+
+fn contested(edits: &[Edit]) -> Waiting {
+    let minutes = contest::PERIOD.as_secs() / 60;
+    let message = format!(
+        "somebody keeps undoing the update to {}, such as a second deployment of this organization: \
+         remove that one; the next attempt is within {minutes} minutes",
+        list(edits)
+    );
+    Waiting::new("ConfigContested", message)
 }
 
 impl Run<'_> {
@@ -57,10 +67,29 @@ impl Run<'_> {
     }
 
     fn check_config(&self, bundle: &Bundle, next: &Config) -> Result<Verdict, LedgerError> {
-        let update = update::compute(self.id, bundle.config(), next).map_err(|error| {
-            PlanError::Update { channel: self.id.clone(), what: error.to_string() }
-        })?;
+        let update = self.update_to(bundle, next)?;
         Ok(Signatories { admins: self.admins(), now: now() }.check(bundle, &update)?)
+    }
+
+    fn update_to(&self, bundle: &Bundle, next: &Config) -> Result<ConfigUpdate, PlanError> {
+        update::compute(self.id, bundle.config(), next).map_err(|error| PlanError::Update {
+            channel: self.id.clone(),
+            what: error.to_string(),
+        })
+    }
+
+    /// Whether an edit would announce peers of which none runs, on a channel that others have set up.
+    /// A first attempt to move there may never get that far.
+    fn is_premature(&self, edit: &Edit) -> bool {
+        let Edit::AnchorPeers(msp_id) = edit else { return false };
+        let desired = self.input.desired;
+        let announces =
+            desired.members.get(msp_id).is_some_and(|member| !member.anchor_peers.is_empty());
+        let answers = |peer: &NodeRef| peer.msp_id == *msp_id && self.seen.answered(&peer.name);
+        desired.sharing.adoption.is_adopted
+            && announces
+            && desired.own_members().any(|own| own == msp_id)
+            && !self.input.peers.iter().any(answers)
     }
 
     /// Makes the edits that need no proposal. If that is refused, the MSPs change alone: a
@@ -68,11 +97,16 @@ impl Run<'_> {
     pub(super) async fn edit(
         &mut self,
         bundle: &Bundle,
-        wanted: Vec<Edit>,
+        mut wanted: Vec<Edit>,
         orderers: &[Standing],
     ) -> Result<Edited, LedgerError> {
         if wanted.is_empty() {
             return Ok(Edited::Nothing);
+        }
+        let premature: Vec<Edit> = wanted.extract_if(.., |edit| self.is_premature(edit)).collect();
+        if wanted.is_empty() {
+            let message = format!("to {}, one of the new peers has to answer", list(&premature));
+            return Ok(Edited::Withheld(Waiting::new("PeersNotReady", message)));
         }
         let message =
             format!("to {}, the orderers have to be consenters and take part", list(&wanted));
@@ -150,8 +184,24 @@ impl Run<'_> {
         edits: &[Edit],
         envelope: Envelope,
     ) -> Result<Edited, LedgerError> {
+        let next = channel_config::apply(bundle, self.input.desired, edits)?;
+        let writes = self.update_to(bundle, &next)?.write_set.unwrap_or_default();
+        let last = self.review.as_ref().and_then(|review| review.record.last_change.as_ref());
+        let round = contest::next_round(last, writes, now());
+        // A revocation is made again, however often it is undone.
+        let is_counted = !edits.iter().all(|edit| matches!(edit, Edit::Msp(_)));
+        if is_counted && round.is_none() {
+            return Ok(Edited::Withheld(contested(edits)));
+        }
         let why = format!("Changed the config of channel {}: {}", self.id, list(edits));
-        Ok(match self.send(bundle, envelope, why).await {
+        let progress = self.send(bundle, envelope, why).await;
+        if let Some(review) = &mut self.review
+            && is_counted
+            && matches!(progress, Progress::Changed)
+        {
+            review.record.last_change = round;
+        }
+        Ok(match progress {
             Progress::Settled(ConfigState::Waiting(refusal))
                 if refusal.reason == UPDATE_REFUSED =>
             {

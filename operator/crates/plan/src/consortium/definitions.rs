@@ -97,8 +97,8 @@ pub fn review(
     let was_next = earlier.pending.is_some_and(|edit| edit.version == values.version);
     let retracts = shared && was_next && item.pending.is_none();
     let items = BTreeMap::from([(DEFINITION.to_owned(), item)]);
-    let record =
-        ManifestRecord { shared, adopted: false, items, rejections: record::rejections(decisions) };
+    let rejections = record::rejections(decisions);
+    let record = ManifestRecord { shared, items, rejections, ..ManifestRecord::default() };
     Ok(Reviewed { record, course, retracts })
 }
 

@@ -67,6 +67,7 @@ impl Review {
             adopted: desired.sharing.adoption.is_adopted,
             items: BTreeMap::new(),
             rejections: record::rejections(&desired.sharing.decisions),
+            last_change: last.and_then(|last| last.last_change.clone()),
         };
         let mut review = Review {
             record,
