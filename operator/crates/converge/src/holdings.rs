@@ -43,14 +43,16 @@ pub async fn summaries(
     nodes: &[NodeRef],
     seen: &Observation,
     channel: &str,
+    is_adopted: bool,
 ) -> BTreeMap<String, String> {
+    let summary = if is_adopted { Holdings::cautious_summary } else { Holdings::summary };
     let mut asked = Vec::new();
     for node in nodes {
         if let Some(height) = served(seen, &node.name).remove(channel).flatten() {
             asked.push(async move {
                 let samples = recent_samples(access, node).await;
                 let holdings = Holdings::read(node.kind, channel, height, Some(&*samples));
-                Some((node.name.clone(), holdings.summary()?))
+                Some((node.name.clone(), summary(&holdings)?))
             });
         }
     }

@@ -98,6 +98,14 @@ impl Holdings {
         (!texts.is_empty()).then(|| texts.join(", "))
     }
 
+    /// The same, with the private values that it may lack. They matter where a peer that no manifest
+    /// knows may have the only copy, and somebody deletes it on this word.
+    pub fn cautious_summary(&self) -> Option<String> {
+        let unsure = self.private_writes.is_none().then(|| Lack::PrivateWrites(None).to_string());
+        let texts = Vec::from_iter(self.summary().into_iter().chain(unsure));
+        (!texts.is_empty()).then(|| texts.join(", "))
+    }
+
     /// What the ledger lacks, or may lack, of the blocks from `first_block` up to `height` and of
     /// their private data. The lack that takes longest to repair comes first.
     fn lacks(&self, first_block: u64, height: u64) -> Vec<Lack> {

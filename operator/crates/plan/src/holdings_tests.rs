@@ -202,4 +202,6 @@ fn a_peer_that_has_not_asked_for_all_its_missing_writes_is_no_whole_copy() {
     };
     assert_eq!([with(0), with(1)], [WHOLE, UNSURE]);
     assert_eq!(with(1).summary(), None);
+    assert_eq!(with(1).cautious_summary().unwrap(), "an unknown number of private values");
+    assert_eq!(with(0).cautious_summary(), None);
 }

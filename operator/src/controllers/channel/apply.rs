@@ -99,7 +99,9 @@ pub(super) async fn apply(
     all_refusals.pass(signatures::publish(context, object, &mut outcome.config, proposed).await)?;
     let nodes = [input.orderers, input.peers].concat();
     let channel = planned.desired.id.as_str();
-    let lacks = holdings::summaries(&found.access, &nodes, &outcome.observation, channel).await;
+    let is_adopted = outcome.record.as_ref().is_some_and(|record| record.adopted);
+    let seen = &outcome.observation;
+    let lacks = holdings::summaries(&found.access, &nodes, seen, channel, is_adopted).await;
     let certificates = found.orderers.iter();
     Ok(Ok(Applied {
         organizations,
