@@ -90,6 +90,13 @@ async fn a_check_follows_a_peer_and_resumes_after_a_kill() {
     assert_eq!(report["packages"].as_array().unwrap().len(), 1);
     assert_eq!(files_below(&directory.join("weft-migration")).len(), 2, "only the reports stay");
     assert_eq!(network.settled().await.unwrap().0, height, "the channel is unchanged");
+
+    let mut as_client = check(directory);
+    as_client.args(["--profile", "profile.json", "--msp"]);
+    as_client.arg(network.layout().user("org1", "user1").join("msp"));
+    let (has_passed, report) = outcome(&mut as_client, directory);
+    assert!(!has_passed && report["verdict"] == "incomplete", "{report:#}");
+    assert_eq!(report["findings"][0]["subject"], "packages");
 }
 
 #[tokio::test(flavor = "multi_thread")]

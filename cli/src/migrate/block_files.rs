@@ -258,7 +258,8 @@ mod tests {
 
     #[test]
     fn a_torn_end_is_counted_at_every_length() {
-        let (whole, last) = (file(0..2), file(2..3));
+        let whole = file(0..2);
+        let last = file(2..3);
         for length in 0..last.len() {
             let torn = &last[..length];
             for files in [

@@ -91,8 +91,8 @@ impl CaArgs {
             secrets.push(tls_secret(&name, user.certificate().pem(), user.key())?);
         } else {
             notes.push(
-                "unless the operator's identity is an administrator's, each change of a channel waits for \
-                 your signature as a ChannelUpdate"
+                "the operator acts as the identity `admin`, and the cluster has its key; if that is only a \
+                 client, each change of a channel waits for your signature as a ChannelUpdate"
                     .to_owned(),
             );
         }

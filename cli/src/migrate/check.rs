@@ -1,6 +1,7 @@
 //! `weft migrate check`: reads a node, compares its ledgers, and writes the report.
 
 use std::collections::BTreeMap;
+use std::fs::TryLockError;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -100,10 +101,16 @@ pub(super) async fn run(args: CheckArgs, output: Output) -> Result<(), CommandEr
 fn lock(out: &Path) -> Result<std::fs::File, CommandError> {
     crate::answer::create_shared_directory(out)?;
     let directory = std::fs::File::open(out)?;
-    if let Err(std::fs::TryLockError::WouldBlock) = directory.try_lock() {
-        return Err(
-            format!("another check uses {}; choose another with --out", out.display()).into()
-        );
+    let name = out.display();
+    match directory.try_lock() {
+        Ok(()) => {}
+        Err(TryLockError::WouldBlock) => {
+            return Err(format!("another check uses {name}; choose another with --out").into());
+        }
+        // Some network file systems lock no directory.
+        Err(TryLockError::Error(error)) => {
+            eprintln!("warning: failed to lock {name} ({error}); run no second check there");
+        }
     }
     Ok(directory)
 }
@@ -122,7 +129,10 @@ fn check_settings(
     let peer = check_file::<PeerSettings>(args.peer_settings.as_deref(), "peer", env, findings)?;
     let orderer = args.orderer_settings.as_deref();
     let orderer = check_file::<OrdererSettings>(orderer, "orderer", env, findings)?;
-    Ok(peer.into_iter().chain(orderer).collect())
+    let files = Vec::from_iter(peer.into_iter().chain(orderer));
+    let variables = args.env.iter().filter(|_| !files.is_empty());
+    let variables = Vec::from_iter(variables.map(|file| file.display().to_string()));
+    Ok([files, variables].concat())
 }
 
 fn check_file<T: FromFabric>(
@@ -142,7 +152,9 @@ fn check_file<T: FromFabric>(
             Some(file.display().to_string())
         }
         None => {
-            let remedy = format!("Pass its file as --{node}-settings, and its variables as --env.");
+            let remedy = format!(
+                "If your {node}s move, pass its file as --{node}-settings, and its variables as --env."
+            );
             found.add(Severity::NotChecked, "No file was given.", &remedy);
             None
         }
@@ -160,7 +172,7 @@ async fn check_packages(
         let mut found = Findings::about(subject);
         let remedy =
             "Ask as an administrator of the peer's organization, or read the peer's files.";
-        found.add(Severity::NotChecked, sentence(&report(&*error)), remedy);
+        found.add(Severity::Incomplete, sentence(&report(&*error)), remedy);
         found.all
     };
     let names = source.packages().await.unwrap_or_else(|error| {

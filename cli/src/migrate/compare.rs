@@ -76,7 +76,7 @@ impl Comparison<'_> {
         if let Err(error) = self.check(&mut result, &mut findings).await {
             let problem = sentence(&report(&*error));
             self.tell(&problem);
-            findings.add(Severity::NotChecked, problem, &format!("Remove the cause. {RESUME}"));
+            findings.add(Severity::Incomplete, problem, &format!("Remove the cause. {RESUME}"));
         }
         self.metrics.connected.set(0);
         (result, findings.all)
@@ -93,7 +93,7 @@ impl Comparison<'_> {
             Ok(config) => findings.add_config(self.channel, config),
             Err(error) => {
                 let problem = format!("Its newest config cannot be read: {}.", report(&*error));
-                findings.add(Severity::NotChecked, problem, "Check a running peer.");
+                findings.add(Severity::Incomplete, problem, "Check a running peer.");
             }
         }
         if !self.can_compare(&chain, findings) {
@@ -110,7 +110,7 @@ impl Comparison<'_> {
             result.chaincodes.iter().for_each(|chaincode| findings.add_chaincode(chaincode));
         } else {
             fed?;
-            findings.add(Severity::NotChecked, "The comparison was interrupted.", RESUME);
+            findings.add(Severity::Incomplete, "The comparison was interrupted.", RESUME);
             return Ok(());
         }
         // A check that has ended must read the node's blocks again, because they may have changed.
@@ -125,9 +125,9 @@ impl Comparison<'_> {
         {
             let problem =
                 format!("The last {} bytes of its files are no whole block.", files.torn_bytes);
-            let remedy =
-                "A node that was killed leaves that. Otherwise compare the height with another's.";
-            findings.add(Severity::NotChecked, problem, remedy);
+            let remedy = "Start the node once and stop it, which drops what a kill has left. If that does not \
+                 help, the files are damaged.";
+            findings.add(Severity::Incomplete, problem, remedy);
         }
         let (problem, remedy) = if matches!(self.source, Source::OrdererFiles(_)) {
             ("An orderer's blocks have no validation codes.".to_owned(), "Check a peer too.")
@@ -140,7 +140,7 @@ impl Comparison<'_> {
         } else {
             return true;
         };
-        findings.add(Severity::NotChecked, problem, remedy);
+        findings.add(Severity::Incomplete, problem, remedy);
         false
     }
 

@@ -21,7 +21,9 @@ const CONSORTIUMS: &str = "Consortiums";
 pub(super) enum Severity {
     /// The move must wait for the remedy.
     Blocker,
-    /// The check says nothing about this.
+    /// The check failed to read or compare this, so it cannot pass.
+    Incomplete,
+    /// The check was not given this, or does not cover it.
     NotChecked,
     /// The remedy is a step of the move.
     Advice,
@@ -89,9 +91,11 @@ impl Findings {
         }
         let marker = format!("/Channel/Application/{}", keys::VALIDATION_V1);
         if bundle.application().is_some() && bundle.policies().get(&marker).is_err() {
-            let problem = "It lacks the marker WeftValidationV1, so a member with unusual \
-                           certificates could make the two kinds of peers disagree.";
-            let remedy = "Have the members add a policy of that name to /Channel/Application.";
+            let problem = "It lacks the marker WeftValidationV1. A move works without it, but a member \
+                           whose CA issued unusual certificates could then make the two kinds of \
+                           peers disagree.";
+            let remedy = "Have the members add a policy of that name, with any rule, to \
+                          /Channel/Application: see docs/operate/mixed-networks.md.";
             self.add(Severity::Advice, problem, remedy);
         }
     }

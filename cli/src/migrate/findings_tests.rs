@@ -21,7 +21,8 @@ fn check(add: impl FnOnce(&mut Findings), expected: &[(Severity, &str)]) {
 fn configs() {
     let bundle = Network::new(2, 1).bundle("supply");
     let changed = |change: fn(&mut weft_protos::common::ConfigGroup)| {
-        let (channel, mut config) = (bundle.channel_id().clone(), bundle.config().clone());
+        let channel = bundle.channel_id().clone();
+        let mut config = bundle.config().clone();
         change(config.channel_group.as_mut().unwrap());
         move |findings: &mut Findings| findings.add_config(&channel, config)
     };

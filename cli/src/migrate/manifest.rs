@@ -12,9 +12,9 @@ use weft_base::report;
 use weft_client::Peer;
 use weft_config::Bundle;
 use weft_config::block::bundle_from_block;
-use weft_model::Place;
 use weft_model::manifest::to_document;
 use weft_model::pki::external::ExternalMsp;
+use weft_model::{Place, addresses};
 use weft_objects::names::Group;
 use weft_package::PackageId;
 use weft_plan::consortium::ledger_spec::organization_name;
@@ -101,7 +101,7 @@ pub(super) async fn run(args: ManifestArgs, output: Output) -> Result<(), Comman
 
     let mut written = Written {
         files: Vec::new(),
-        changes: changes(&part, &group, args.peers),
+        changes: changes(&part, &group, &args),
         notes: [part.notes(), cas.notes].concat(),
     };
     if args.address.is_none() {
@@ -121,6 +121,7 @@ pub(super) async fn run(args: ManifestArgs, output: Output) -> Result<(), Comman
     if has_packages {
         eprintln!("then: kubectl weft chaincode install {directory}/{PACKAGES}/* --org {name}");
     }
+    eprintln!("then: kubectl wait --for=condition=Ready weft --all --timeout=1h");
     Ok(())
 }
 
@@ -138,9 +139,14 @@ async fn read_channel(peer: &Peer, id: ChannelId) -> Result<Channel, CommandErro
     })
 }
 
-fn changes(part: &Part, group: &Group, peers: u32) -> Vec<String> {
-    let names: Vec<String> = (0..peers).map(|index| group.node(index)).collect();
-    let change = |channel| format!("channel {channel}: add the anchor peers {}", names.join(", "));
+fn changes(part: &Part, group: &Group, args: &ManifestArgs) -> Vec<String> {
+    let peer = |index: u32| match &args.address {
+        Some(template) => addresses::fill(template, &group.node(index), &index.to_string()),
+        None => group.node(index),
+    };
+    let peers = Vec::from_iter((0..args.peers).map(peer)).join(", ");
+    let change =
+        |channel| format!("channel {channel}: add the anchor peers {peers} to the present ones");
     part.channels().map(change).collect()
 }
 
@@ -167,7 +173,10 @@ impl Written {
     ) -> Result<bool, CommandError> {
         let asked = peer.call(None, LIFECYCLE, "QueryInstalledChaincodes", Bytes::new());
         let answer = in_time(asked).await.map_err(|error| {
-            format!("failed to list the packages ({}); ask as an administrator", report(&*error))
+            format!(
+                "failed to list the packages, which needs an administrator: {}",
+                report(&*error)
+            )
         })?;
         let mut installed = QueryInstalledChaincodesResult::decode(answer)?.installed_chaincodes;
         installed.retain(|package| {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
+use weft_base::report;
 use weft_client::Connection;
 use weft_console::{Credentials, Profile};
 use weft_msp::SigningIdentity;
@@ -43,7 +44,10 @@ impl PeerArgs {
             };
         };
         let profile = Profile::read(path)?;
-        let named = self.msp.as_deref().map(Credentials::of_msp).transpose()?;
+        let named = self.msp.as_deref().map(Credentials::of_msp).transpose();
+        let named = named.map_err(|error| {
+            format!("--msp takes the directory that has signcerts and keystore: {}", report(&error))
+        })?;
         let mut credentials = (named.or_else(|| profile.identity.clone())).ok_or(
             "the connection profile has no identity: name a user's MSP directory with --msp",
         )?;

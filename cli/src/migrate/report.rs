@@ -29,11 +29,11 @@ pub(super) struct Report {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Verdict {
-    /// Every chain was compared to its end, and there is no blocker.
+    /// All that was to be read is compared to its end, and there is no blocker.
     Passed,
     /// There is a difference or another blocker.
     Blocked,
-    /// There is no blocker so far, but a chain was not compared to its end.
+    /// There is no blocker so far, but something could not be read or compared.
     Incomplete,
 }
 
@@ -72,11 +72,12 @@ impl Report {
         mut findings: Vec<Finding>,
     ) -> Self {
         findings.sort_by_key(|finding| finding.severity);
-        let is_blocked = findings.iter().any(|finding| finding.severity == Severity::Blocker);
-        let verdict = match (is_blocked, channels.iter().all(|channel| channel.is_complete)) {
-            (true, _) => Verdict::Blocked,
-            (false, true) => Verdict::Passed,
-            (false, false) => Verdict::Incomplete,
+        let is_compared = channels.iter().all(|channel| channel.is_complete);
+        let verdict = match findings.first().map(|gravest| gravest.severity) {
+            Some(Severity::Blocker) => Verdict::Blocked,
+            Some(Severity::Incomplete) => Verdict::Incomplete,
+            _ if is_compared => Verdict::Passed,
+            _ => Verdict::Incomplete,
         };
         let time = Timestamp::from_seconds(weft_rpc::clock::now().seconds()).to_string();
         let weft_version = weft_ops::version::text().to_owned();
@@ -102,28 +103,34 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let has_gaps = self.findings.iter().any(|finding| finding.severity == Severity::NotChecked);
         let verdict = match self.verdict {
+            Verdict::Passed if has_gaps => {
+                "PASSED, except for what is listed as not checked. Weft's results equal the peer's."
+            }
             Verdict::Passed => {
-                "PASSED. Weft's results equal the peer's, and nothing checked blocks a move."
+                "PASSED. Weft's results equal the peer's, and nothing blocks a move."
             }
             Verdict::Blocked => "BLOCKED. Do not move before the blockers are removed.",
-            Verdict::Incomplete => "INCOMPLETE. Not every ledger was compared to its end.",
+            Verdict::Incomplete => "INCOMPLETE. Something could not be read or compared.",
         };
         writeln!(f, "Migration check: {verdict}\n")?;
         writeln!(f, "Read {} at {}, with Weft {}.", self.source, self.time, self.weft_version)?;
         self.write_findings(f, Severity::Blocker, "Blockers")?;
+        self.write_findings(f, Severity::Incomplete, "Could not be checked")?;
+        self.write_findings(f, Severity::NotChecked, "Not checked")?;
         self.channels.iter().try_for_each(|channel| write!(f, "\n{channel}"))?;
         if !self.packages.is_empty() {
-            writeln!(f, "\nPackages")?;
+            writeln!(f, "\nPackages that were read")?;
         }
         for PackageReport { name, kind } in &self.packages {
             writeln!(f, "  {name} ({})", kind.as_deref().unwrap_or("not read"))?;
         }
         if !self.settings.is_empty() {
-            writeln!(f, "\nSettings\n  {}", self.settings.join("\n  "))?;
+            writeln!(f, "\nSettings that were read\n  {}", self.settings.join("\n  "))?;
         }
-        self.write_findings(f, Severity::NotChecked, "Not checked")?;
-        self.write_findings(f, Severity::Advice, "Advice")
+        self.write_findings(f, Severity::Advice, "Advice")?;
+        writeln!(f, "\nThe check runs no contract, and compares private data by its hashes.")
     }
 }
 
@@ -147,7 +154,11 @@ impl fmt::Display for ChannelReport {
         if equal.blocks() == 0 {
             return row("equal blocks", &"none");
         }
-        row("equal blocks", &format_args!("{} to {}", equal.first_block, equal.height - 1))?;
+        let genesis = if equal.first_block == 1 { " (block 0 has no results)" } else { "" };
+        row(
+            "equal blocks",
+            &format_args!("{} to {}{genesis}", equal.first_block, equal.height - 1),
+        )?;
         if let Some(block) = self.resumed_at {
             row("resumed at block", &block)?;
         }
@@ -161,5 +172,33 @@ impl fmt::Display for ChannelReport {
         row("with key-level policies", &HumanCount(equal.key_policy_transactions))?;
         let names: Vec<&str> = self.chaincodes.iter().map(|one| one.name.as_str()).collect();
         row("chaincodes", &if names.is_empty() { "none".to_owned() } else { names.join(", ") })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::migrate::findings::Findings;
+
+    fn report(severities: &[Severity]) -> Report {
+        let mut findings = Findings::about("packages");
+        severities.iter().for_each(|severity| findings.add(*severity, "Problem.", "Remedy."));
+        let equal = ChannelReport { is_complete: true, ..ChannelReport::default() };
+        Report::new("a peer".to_owned(), vec![equal], Vec::new(), Vec::new(), findings.all)
+    }
+
+    #[test]
+    fn equal_ledgers_pass_only_if_all_else_was_read() {
+        use Severity::{Advice, Blocker, Incomplete, NotChecked};
+        for (severities, verdict, headline) in [
+            (&[Advice][..], Verdict::Passed, "PASSED. "),
+            (&[Advice, NotChecked], Verdict::Passed, "PASSED, except for "),
+            (&[NotChecked, Incomplete], Verdict::Incomplete, "INCOMPLETE. "),
+            (&[Incomplete, Blocker], Verdict::Blocked, "BLOCKED. "),
+        ] {
+            let report = report(severities);
+            assert_eq!(report.verdict, verdict);
+            assert!(report.to_string().starts_with(&format!("Migration check: {headline}")));
+        }
     }
 }

@@ -139,7 +139,8 @@ pub(crate) fn text_of(spec: &NodeSpec, name: &str, index: u32) -> Option<String>
     Some(fill(template, name, &index.to_string()))
 }
 
-fn fill(template: &str, name: &str, index: &str) -> String {
+/// A template of addresses, for one node.
+pub fn fill(template: &str, name: &str, index: &str) -> String {
     template.replace("{name}", name).replace("{index}", index)
 }
 

@@ -23,6 +23,8 @@ use super::super::pods;
 use super::super::secret::Identity;
 
 const POLL: Duration = Duration::from_secs(1);
+/// A longer wait for the peers is announced.
+const QUIET_WAIT: Duration = Duration::from_secs(10);
 
 /// Installs the files, and prints the ids of their packages.
 pub(crate) async fn install_files(
@@ -67,6 +69,7 @@ async fn all_peers(
     let name = choice.organization.name_any();
     let wanted = choice.organization.spec.peers.replicas as usize;
     let began = Instant::now();
+    let mut is_announced = false;
     loop {
         let mut ready = pods::ours(context).await?;
         ready.retain(|pod| pods::is_peer(pod) && pods::is_ready(pod));
@@ -74,12 +77,16 @@ async fn all_peers(
         if ready.len() >= wanted.max(1) {
             return Ok(ready);
         }
+        let count = ready.len();
+        let state = format!(
+            "{count} of {wanted} peers of {name} are ready; `kubectl weft status` says why"
+        );
         if began.elapsed() >= timeout {
-            let count = ready.len();
-            return Err(format!(
-                "{count} of {wanted} peers of {name} are ready; `kubectl weft status` says why"
-            )
-            .into());
+            return Err(state.into());
+        }
+        if !is_announced && began.elapsed() >= QUIET_WAIT {
+            eprintln!("waiting: {state}");
+            is_announced = true;
         }
         tokio::time::sleep(POLL).await;
     }
