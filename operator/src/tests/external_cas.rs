@@ -92,8 +92,8 @@ async fn nodes_take_the_certificates_of_secrets_and_follow_their_renewal() {
     assert_eq!(read(&server, PEER, key::ADMIN_CERTS), company.client.certificate().pem());
     assert_eq!(published(&server, key::ADMIN_CERTS), "");
 
-    let stranger = Org::new("Org1MSP").peer;
-    for (wrong, words) in [(&stranger, "the MSP refuses"), (&company.client, "the role peer")] {
+    let of_other_ca = Org::new("Org1MSP").peer;
+    for (wrong, words) in [(&of_other_ca, "the MSP refuses"), (&company.client, "the role peer")] {
         give(&server, SIGNING, wrong.certificate(), wrong.key());
         settled(&server).await;
         let said = message(&server, "Organization", "org1", "CertificatesReady");

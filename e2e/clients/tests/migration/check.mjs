@@ -156,8 +156,8 @@ scenario('weft migrate check on ledgers of Fabric', async (check) => {
 
     await check('forged transactions are ordered', async () => {
         const first = (directory) => {
-            const folder = peer.file(`msp/${directory}`);
-            return fs.readFileSync(path.join(folder, fs.readdirSync(folder)[0]));
+            const parent = peer.file(`msp/${directory}`);
+            return fs.readFileSync(path.join(parent, fs.readdirSync(parent)[0]));
         };
         const endorser = newIdentity('Org1MSP', first('signcerts'), first('keystore'));
         const client = network.identity('Org1MSP');

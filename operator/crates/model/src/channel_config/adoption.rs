@@ -84,7 +84,7 @@ fn add_missing(list: &mut Vec<Bytes>, wanted: &[Bytes]) -> Vec<Certificate> {
     missing
 }
 
-/// The member with those of the config's anchor peers that its manifest keeps.
+/// The member with the config's anchor peers that its manifest keeps.
 pub(super) fn with_kept_anchors(
     sharing: &Sharing,
     member: &DesiredMember,

@@ -118,7 +118,7 @@ impl<'a> PrivateBatch<'a> {
         block_to_live: u64,
     ) -> Result<(), PrivateError> {
         let purged = self.purged_of(key, &set)?;
-        let (namespace, collection) = (key.namespace, key.collection);
+        let WritesKey { namespace, collection, .. } = key;
         let name = |key: String| (namespace.to_owned(), collection.to_owned(), key);
         if !self.is_earlier && !purged.is_empty() {
             // Their names spare a search of the state. A later write takes their place.

@@ -250,7 +250,7 @@ pub(super) fn kept_prefix(block: BlockNumber) -> Vec<u8> {
     [&KEPT[..], &block.to_be_bytes()].concat()
 }
 
-/// All keys but those of the kept records of later blocks, which can be millions.
+/// All keys, except for the kept records of later blocks, which can be millions.
 fn all_but_later(block: BlockNumber) -> [KeyRange; 2] {
     let before = KeyRange::new(Bytes::new(), kept_prefix(block.saturating_add(1)));
     [before, KeyRange { start: KeyRange::prefix(KEPT.to_vec()).end, end: None }]

@@ -11,9 +11,9 @@ use weft_runtime::Runtime;
 const CHANNELS: &str = "channels";
 const CHAINCODE: &str = "chaincode";
 
-/// Reports failed, forked, rewound and doubtful channels as parts that do not serve. They must not make the peer unhealthy:
-/// a restart would interrupt the other channels, and a failed channel is reopened without it. Unreachable
-/// orderers are no failure of the peer either.
+/// Reports failed, forked, rewound and doubtful channels as parts that do not serve. They must not make
+/// the peer unhealthy: a restart would interrupt the other channels, and a failed channel is reopened
+/// without it. Unreachable orderers are no failure of the peer either.
 pub(super) fn register(health: &Health, channels: &Arc<Channels>) {
     let channels = Arc::downgrade(channels);
     health.register_parts(CHANNELS, move || {
