@@ -488,6 +488,10 @@ spec:
                     description: The latest change that this owner has made without a proposal.
                     nullable: true
                     properties:
+                      at:
+                        description: The latest of those times, in seconds since 1970.
+                        format: int64
+                        type: integer
                       count:
                         description: How many times in a row it was made.
                         format: int64
@@ -497,14 +501,10 @@ spec:
                       digest:
                         description: A digest of the values that it writes.
                         type: string
-                      since:
-                        description: The first of those times, in seconds since 1970.
-                        format: int64
-                        type: integer
                     required:
+                    - at
                     - count
                     - digest
-                    - since
                     type: object
                   rejections:
                     description: The ids that `reject` named.

@@ -105,8 +105,8 @@ pub struct RecordedChange {
     pub digest: String,
     /// How many times in a row it was made.
     pub count: u32,
-    /// The first of those times, in seconds since 1970.
-    pub since: i64,
+    /// The latest of those times, in seconds since 1970.
+    pub at: i64,
 }
 
 /// One shared setting in a record.

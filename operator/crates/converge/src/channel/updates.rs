@@ -33,7 +33,7 @@ pub(super) enum Edited {
 }
 
 fn contested(edits: &[Edit]) -> Waiting {
-    let minutes = contest::PERIOD.as_secs() / 60;
+    let minutes = contest::PAUSE.as_secs() / 60;
     let message = format!(
         "somebody keeps undoing the update to {}, such as a second deployment of this organization: \
          remove that one; the next attempt is within {minutes} minutes",

@@ -12,10 +12,12 @@ use weft_types::Timestamp;
 
 use super::record;
 
-/// How often one change is made within [`PERIOD`].
+/// How often one change is made in a row.
 const MAX_ROUNDS: u32 = 3;
-/// The time from a change's first round after which it counts as new.
-pub const PERIOD: Duration = Duration::from_secs(30 * 60);
+/// A change that has stood this long has won, so its next round is the first of a new contest.
+const SETTLED: Duration = Duration::from_secs(60);
+/// How long an owner gives way.
+pub const PAUSE: Duration = Duration::from_secs(30 * 60);
 
 /// The record after an update with this write set; `None` if the update must not be sent now.
 pub fn next_round(
@@ -25,14 +27,15 @@ pub fn next_round(
 ) -> Option<RecordedChange> {
     clear_versions(&mut writes);
     let digest = record::digest(&writes.encode_to_vec());
-    let is_recent = |last: &RecordedChange| {
-        now.since(Timestamp::from_seconds(last.since)).is_some_and(|age| age < PERIOD)
+    let same = last.filter(|last| last.digest == digest);
+    let rounds = same.map_or(0, |last| last.count);
+    let age = same.and_then(|last| now.since(Timestamp::from_seconds(last.at)));
+    let count = match age {
+        Some(age) if rounds >= MAX_ROUNDS && age < PAUSE => return None,
+        Some(age) if age < SETTLED => rounds + 1,
+        _ => 1,
     };
-    match last.filter(|last| last.digest == digest && is_recent(last)) {
-        Some(last) if last.count >= MAX_ROUNDS => None,
-        Some(last) => Some(RecordedChange { digest, count: last.count + 1, since: last.since }),
-        None => Some(RecordedChange { digest, count: 1, since: now.seconds() }),
-    }
+    Some(RecordedChange { digest, count, at: now.seconds() })
 }
 
 fn clear_versions(group: &mut ConfigGroup) {
@@ -49,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_change_is_made_three_times_in_a_period() {
+    fn one_change_is_made_three_times_in_quick_succession() {
         let mut last = None;
         let mut version = 0;
         let mut is_sent = |value: &'static str, seconds| {
@@ -61,7 +64,7 @@ mod tests {
             next.map(|next| last = Some(next)).is_some()
         };
         assert_eq!(["a", "b", "a", "b", "a", "b", "a"].map(|value| is_sent(value, 0)), [true; 7]);
-        let rounds = [1, 2, 3, 1799, 1800].map(|seconds| is_sent("a", seconds));
-        assert_eq!(rounds, [true, true, false, false, true]);
+        let rounds = [60, 61, 62, 63, 1861, 1862].map(|seconds| is_sent("a", seconds));
+        assert_eq!(rounds, [true, true, true, false, false, true]);
     }
 }
