@@ -1,5 +1,5 @@
 //! The snapshots of one channel on a peer's disk: `completed/CHANNEL/BLOCK`, as at Fabric. Those that
-//! are being written or deleted are in `temp/CHANNEL`, and those of a branch that the peer has left in
+//! are being written or deleted are in `temp/CHANNEL`, and the ones of a branch that the peer has left in
 //! `abandoned/CHANNEL`.
 
 use std::fs::{self, DirBuilder, File};
