@@ -21,6 +21,14 @@ const CHANNEL = 'fabric-bft';
 /** The consenters in the order of their ids, which is that of their lead. */
 const KINDS = ['fabric', 'weft', 'fabric', 'weft'];
 
+/** Milliseconds between two transactions. */
+const LOAD_INTERVAL = 50;
+/**
+ * The same while an orderer of Fabric returns. It votes only after a synchronization during which no block is decided,
+ * and one takes 100 ms on two cores.
+ */
+const RETURN_INTERVAL = 1000;
+
 const OPTIONS = {
     RequestBatchMaxInterval: '10ms',
     RequestForwardTimeout: '1s',
@@ -60,7 +68,7 @@ scenario('a BFT channel of orderers of weft and of Fabric', async (check) => {
     const block = await genesis(CHANNEL, orderers, bft(orderers, OPTIONS));
     await Promise.all(orderers.map((orderer) => orderer.join(block)));
     await joinPeer(network, block, orderers[0]);
-    const load = new Load([network.contract('asset')], 50);
+    const load = new Load([network.contract('asset')], LOAD_INTERVAL);
 
     /** Waits until the copies of blocks that an orderer has are signed by itself: it takes part. */
     const votes = async (orderer, id) => {
@@ -85,8 +93,10 @@ scenario('a BFT channel of orderers of weft and of Fabric', async (check) => {
         late.forEach((one) => one.kill('SIGCONT'));
         await load.goesOn(50);
         load.report(`${KINDS[index]}${index + 1} is killed, a ${role}`);
+        load.sendEvery(KINDS[index] === 'fabric' ? RETURN_INTERVAL : LOAD_INTERVAL);
         start(index);
         await votes(orderers[index], index + 1);
+        load.sendEvery(LOAD_INTERVAL);
         load.report(`${KINDS[index]}${index + 1} returns`);
     };
 

@@ -23,13 +23,19 @@ export class Load {
     /** A client for each of `contracts`; they take turns. Setting a client's `contract` moves it to another peer. */
     constructor(contracts, every = 100) {
         this.clients = contracts.map((contract) => ({ contract, count: 0 }));
-        const next = () => this.clients[this.#sent.length % this.clients.length];
-        this.#timer = setInterval(() => this.#sent.push(this.#submit(next()).catch((error) => error)), every);
+        this.sendEvery(every);
         // After a failure, retries would keep the process alive.
         after(() => {
             clearInterval(this.#timer);
             this.#ended = true;
         });
+    }
+
+    /** Sets the milliseconds between two transactions. */
+    sendEvery(interval) {
+        const next = () => this.clients[this.#sent.length % this.clients.length];
+        clearInterval(this.#timer);
+        this.#timer = setInterval(() => this.#sent.push(this.#submit(next()).catch((error) => error)), interval);
     }
 
     async #submit(client) {
