@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::{Args, Subcommand};
+use weft_builder::{Registries, build_unconfined_with};
 use weft_crypto::Suite;
 use weft_package::Package;
 
@@ -63,6 +64,9 @@ pub struct BuildArgs {
     /// The file that gets the error of a failed build.
     #[arg(long, value_name = "FILE")]
     message_file: PathBuf,
+    /// The directory with the settings and credentials of private registries.
+    #[arg(long, value_name = "DIR")]
+    registry_files: Option<PathBuf>,
 }
 
 /// Takes one step.
@@ -92,7 +96,7 @@ async fn unless_stopped(step: impl Future<Output = anyhow::Result<()>>) -> anyho
 }
 
 fn build_and_report(args: &BuildArgs) -> anyhow::Result<()> {
-    let built = build(&args.fetched.join(PACKAGE_FILE), &args.dir);
+    let built = build(&args.fetched.join(PACKAGE_FILE), &args.dir, args.registry_files.as_deref());
     if let Err(error) = &built {
         // The kubelet falls back to the end of the log, which has the error too.
         let _ = fs::write(&args.message_file, error.to_string());
@@ -100,13 +104,15 @@ fn build_and_report(args: &BuildArgs) -> anyhow::Result<()> {
     built
 }
 
-fn build(file: &Path, dir: &Path) -> anyhow::Result<()> {
+fn build(file: &Path, dir: &Path, registry_files: Option<&Path>) -> anyhow::Result<()> {
     let bytes = fs::read(file).with_context(|| format!("failed to read {}", file.display()))?;
     // The suite decides only the package's id, which `fetch` has checked.
     let package = Package::parse(Suite::P256Sha256, &bytes)?;
     drop(bytes);
     // The error's text already has its causes.
-    weft_builder::build_unconfined(&package, dir, BUILD_TIME)
+    registry_files
+        .map_or_else(|| Ok(Registries::default()), Registries::read)
+        .and_then(|registries| build_unconfined_with(&package, dir, BUILD_TIME, &registries))
         .map_err(|error| anyhow::anyhow!("{error}"))?;
     Ok(())
 }

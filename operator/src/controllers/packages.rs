@@ -174,6 +174,8 @@ impl Writer<'_> {
             node_image: self.context.node_image.clone(),
             chaincode: chaincode.map(str::to_owned),
             env: spec.map(|spec| spec.env.clone()).unwrap_or_default(),
+            registry_secret: spec
+                .and_then(|spec| Some(spec.registry_secret_ref.as_ref()?.name.clone())),
             resources: spec.and_then(|spec| spec.resources.clone()),
             pod: build::pod_options(own, self.snapshot.pod_options()).map_err(unbuildable)?,
             replicas: spec.map_or(1, |spec| spec.replicas),

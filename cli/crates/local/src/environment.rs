@@ -93,7 +93,8 @@ fn with_users(chaincode: &Chaincode, process: Process<'_>) -> Variables {
 
 /// `NAME=value` a line, as shells, debuggers, `node --env-file` and `docker run --env-file` read it;
 /// in quotes, which the last does not take, where a shell needs them.
-fn text(variables: &Variables) -> String {
+#[must_use]
+pub fn text(variables: &[(String, String)]) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_-./:,@%+=".contains(c);
     let line = |(name, value): &(String, String)| match value.chars().all(plain) {
         true => format!("{name}={value}\n"),
@@ -123,6 +124,7 @@ mod tests {
             working_dir: None,
             indexes: Vec::new(),
             drops_leftover_indexes: false,
+            prebuilt: false,
             replicas: 1,
             collections: Vec::new(),
         }

@@ -10,6 +10,7 @@ use crate::patterns::{
     CHAINCODE_NAME, CHAINCODE_VERSION, COLLECTION_NAME, DURATION, HOST_PORT, IMAGE, PACKAGE_ID,
 };
 use crate::pod::{PodOptions, Verbatim};
+use crate::references::SecretRef;
 use crate::rules::{by_name, fixed, numbers, quantities, rule, set, variables};
 #[cfg(feature = "kube")]
 use crate::status::ChaincodeStatus;
@@ -57,6 +58,8 @@ use crate::status::ChaincodeStatus;
 #[schemars(transform = rule("!(has(self.indexes) && size(self.indexes) > 0 && (has(self.source) || has(self.__package__)))", "a source package has its indexes in META-INF/statedb/couchdb: leave out indexes"))]
 #[schemars(transform = rule("!(has(self.env) && size(self.env) > 0 && has(self.source))", "peers start a contract from source with a clean environment: leave out env"))]
 #[schemars(transform = rule("!has(self.workingDir) || has(self.command)", "workingDir is for command: leave it out"))]
+#[schemars(transform = rule("!(has(self.prebuilt) && self.prebuilt) || has(self.source)", "prebuilt is for source: leave it out"))]
+#[schemars(transform = rule("!has(self.registrySecretRef) || has(self.__package__)", "registrySecretRef is for package: leave it out"))]
 pub struct ChaincodeSpec {
     /// Name of the Channel, in the same namespace.
     #[schemars(transform = fixed("a chaincode cannot move to another channel"))]
@@ -87,12 +90,21 @@ pub struct ChaincodeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 4096))]
     pub source: Option<String>,
+    /// Whether the compiled output in `source` is packed and run as it is: the JavaScript of a Node
+    /// project, or the jars of a Java project. When absent, the peers compile the source.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub prebuilt: bool,
     /// Id (`LABEL:HASH`) of a source or `k8s` package that is installed at a member's peer in a
     /// cluster. The operator copies it to the other peers, and runs it in a pod for each.
     /// `kubectl weft chaincode deploy` installs a directory and sets this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = PACKAGE_ID))]
     pub package: Option<String>,
+    /// A Secret with the settings and credentials of private registries, which only the build of
+    /// `package` gets. Its keys are any of `npmrc`, `npm-ca.pem`, `netrc`, `settings.xml`,
+    /// `settings-security.xml` and `env`. `weft up` uses your own files instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registry_secret_ref: Option<SecretRef>,
     /// How long `weft up` waits until the program of `command` listens, such as `5m` for one that
     /// is built first; or until a contract of `source` runs, after its build.
     #[serde(default = "default_startup_timeout")]
@@ -154,6 +166,12 @@ pub struct ChaincodeSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), transform = by_name)]
     pub collections: Vec<CollectionSpec>,
+    /// Fabric's file of collections, such as `collections_config.json`, relative to the manifest.
+    /// `weft up` reads it in the place of `collections`. For a cluster, use
+    /// `kubectl weft chaincode deploy --collections-config`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 4096))]
+    pub collections_config: Option<String>,
     /// Indexes for the contract's rich queries. They are part of its package, so a change installs
     /// a new package. A contract of `source` or `package` has its indexes in
     /// `META-INF/statedb/couchdb` instead.

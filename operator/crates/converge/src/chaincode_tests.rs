@@ -36,6 +36,7 @@ fn chaincode(version: &str) -> model::Chaincode {
         working_dir: None,
         indexes: Vec::new(),
         drops_leftover_indexes: false,
+        prebuilt: false,
         replicas: 1,
         collections: Vec::new(),
     }

@@ -211,6 +211,8 @@ pub struct Chaincode {
     pub package_suite: Suite,
     /// What runs it.
     pub program: Program,
+    /// Whether the compiled output in its source directory runs as it is.
+    pub prebuilt: bool,
     /// Directory in which a command runs, relative to the manifest.
     pub working_dir: Option<String>,
     /// Whether all organizations have one package, and with it one program if that is a service. One

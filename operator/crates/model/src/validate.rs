@@ -451,6 +451,7 @@ impl Checker {
             // An address is that of one program, and a package without one is the same for all.
             shared: spec.shared || !program::is_started_service(spec),
             program: program?,
+            prebuilt: spec.prebuilt,
             working_dir: spec.working_dir.clone(),
             startup_timeout: startup_timeout?,
             env,

@@ -199,6 +199,7 @@ mod tests {
             working_dir: None,
             indexes: Vec::new(),
             drops_leftover_indexes: false,
+            prebuilt: false,
             replicas: 1,
             collections: Vec::new(),
         }

@@ -150,13 +150,13 @@ fn moved(context: &Context, subject: &Subject<'_>) -> Option<Finding> {
 fn keys_of_ours(context: &Context, snapshot: &Snapshot, object: &Chaincode) -> Option<Finding> {
     let secrets = object.spec.env.iter().filter_map(|variable| {
         let reference = variable.value_from.as_ref()?.secret_key_ref.as_ref()?;
-        Some((variable.name.as_str(), reference.name.as_str()))
+        Some((format!("spec.env: {} is taken from", variable.name), &reference.name))
     });
-    secrets.into_iter().find_map(|(variable, secret)| {
+    let registries = object.spec.registry_secret_ref.iter();
+    let registries = registries.map(|one| ("spec.registrySecretRef: names".to_owned(), &one.name));
+    secrets.chain(registries).find_map(|(field, secret)| {
         find(&context.stores.secrets, &snapshot.namespace, secret)?;
-        let text = format!(
-            "spec.env: {variable} is taken from Secret {secret}, which contains keys of the network"
-        );
+        let text = format!("{field} Secret {secret}, which contains keys of the network");
         Some(report::invalid(text))
     })
 }

@@ -298,7 +298,9 @@ impl Builder {
             // Only now, so that the wait for the cache does not count.
             let steps = &self.start_steps();
             let toolchain = Toolchain { language, variables: &variables };
-            let job = Job { toolchain, workspace: &workspace, sandbox: sandbox.as_ref(), steps };
+            let sandbox = sandbox.as_ref();
+            let registries = &self.config.registries_of(id)?;
+            let job = Job { toolchain, workspace: &workspace, sandbox, steps, registries };
             toolchain::build(&job, package)
         })
     }

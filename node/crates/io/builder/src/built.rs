@@ -16,6 +16,7 @@ use weft_package::{IndexFile, Language, MAX_INDEX_FILE_BYTES, MAX_INDEX_FILES, P
 use crate::error::{BuildError, failed};
 use crate::files;
 use crate::process::Echo;
+use crate::registries::Registries;
 use crate::start::{GO_PROGRAM, JAVA_JAR, JAVA_MAIN_CLASS, NODE_SHIM, OUTPUT, Start};
 use crate::steps::Steps;
 use crate::toolchain::{self, Job, Toolchain, Variables, Workspace, own_variables};
@@ -51,6 +52,19 @@ pub fn build_unconfined(
     dir: &Path,
     timeout: Duration,
 ) -> Result<Built, BuildError> {
+    build_unconfined_with(package, dir, timeout, &Registries::default())
+}
+
+/// As [`build_unconfined`], with the settings and credentials of private registries.
+///
+/// # Errors
+/// As [`build_unconfined`].
+pub fn build_unconfined_with(
+    package: &Package,
+    dir: &Path,
+    timeout: Duration,
+    registries: &Registries,
+) -> Result<Built, BuildError> {
     let language = package.language().ok_or_else(|| BuildError::Kind(package.kind().to_owned()))?;
     if let Some(built) = Built::open(dir)? {
         return Ok(built);
@@ -61,7 +75,8 @@ pub fn build_unconfined(
     Built::create(dir, |work| {
         let workspace = Workspace::create(package, work, None)?;
         let toolchain = Toolchain { language, variables: &variables };
-        let job = Job { toolchain, workspace: &workspace, sandbox: None, steps: &steps };
+        let job =
+            Job { toolchain, workspace: &workspace, sandbox: None, steps: &steps, registries };
         toolchain::build(&job, package)
     })
 }
@@ -141,18 +156,24 @@ impl Built {
         let toolchain = Toolchain { language: self.language().ok_or_else(external)?, variables };
         let output = self.output();
         let mut command = Command::new(match self.start {
-            Start::Npm => toolchain.find("npm")?,
-            Start::NodeShim => toolchain.find("node")?,
+            Start::Npm | Start::NodeInside { shim: None, .. } => toolchain.find("npm")?,
+            Start::NodeShim | Start::NodeInside { .. } => toolchain.find("node")?,
             Start::JavaJar | Start::JavaClassPath => toolchain.find("java")?,
             Start::Go | Start::External(_) => output.join(GO_PROGRAM),
         });
         command.current_dir(&output).env("HOME", home).env("TMPDIR", home);
-        match self.start {
-            Start::Npm => {
+        if let Start::NodeInside { directory, .. } = &self.start {
+            command.current_dir(directory.below(&output));
+        }
+        match &self.start {
+            Start::Npm | Start::NodeInside { shim: None, .. } => {
                 command.env("npm_config_update_notifier", "false");
                 command.args(["start", "--", "--peer.address", peer_address])
             }
             Start::NodeShim => command.args([NODE_SHIM, "start", "--peer.address", peer_address]),
+            Start::NodeInside { shim: Some(shim), .. } => {
+                command.arg(shim.below(&output)).args(["start", "--peer.address", peer_address])
+            }
             Start::JavaJar | Start::JavaClassPath => {
                 command.args(self.java_arguments(home)).args(["--peerAddress", peer_address])
             }
@@ -183,7 +204,7 @@ impl Built {
     pub fn language(&self) -> Option<Language> {
         match self.start {
             Start::Go => Some(Language::Go),
-            Start::Npm | Start::NodeShim => Some(Language::Node),
+            Start::Npm | Start::NodeShim | Start::NodeInside { .. } => Some(Language::Node),
             Start::JavaJar | Start::JavaClassPath => Some(Language::Java),
             Start::External(_) => None,
         }

@@ -9,6 +9,7 @@ use weft_settings::{PeerSettings, SandboxMode, SourceMode, SourcePackages};
 
 use crate::error::BuildError;
 use crate::external::External;
+use crate::registries::Registries;
 use crate::sandbox::{self, Sandbox};
 use crate::toolchain::{Toolchain, Variables};
 
@@ -56,6 +57,7 @@ impl Config {
             &settings.storage.archive.s3.secret_access_key_file,
             &settings.logging.file.path,
             &source.trusted_cache,
+            &source.registry_files,
         ];
         let hidden = own.into_iter().chain(&source.hidden_paths);
         let hidden = hidden.filter_map(|path| std::path::absolute(path).ok()).collect();
@@ -75,6 +77,16 @@ impl Config {
     pub(crate) fn cache_of(&self, id: &PackageId) -> Option<PathBuf> {
         let cache = std::path::absolute(&self.source.trusted_cache).ok();
         cache.filter(|_| self.is_trusted(id))
+    }
+
+    /// The files for private registries that the package's build gets.
+    pub(crate) fn registries_of(&self, id: &PackageId) -> Result<Registries, BuildError> {
+        let dir = &self.source.registry_files;
+        if !dir.as_os_str().is_empty() {
+            return Registries::read(dir);
+        }
+        let shared = self.cache_of(id).map(|cache| Registries::shared(&cache, id.label()));
+        Ok(shared.transpose()?.flatten().unwrap_or_default())
     }
 
     /// The confinement of a process that gets the variables `propagated` and writes in `writable`.

@@ -11,6 +11,16 @@ use crate::error::{BuildError, failed};
 
 /// Unpacks a package's code into a new directory.
 pub(crate) fn unpack(package: &Package, dir: &Path) -> Result<(), BuildError> {
+    unpack_as(package, dir, false)
+}
+
+/// As [`unpack`], with every file executable, so that a build can run the project's scripts.
+/// Packages have no modes, because these differ between checkouts of the same source.
+pub(crate) fn unpack_executable(package: &Package, dir: &Path) -> Result<(), BuildError> {
+    unpack_as(package, dir, true)
+}
+
+fn unpack_as(package: &Package, dir: &Path, all_executable: bool) -> Result<(), BuildError> {
     create_dir(dir)?;
     let mut links = Vec::new();
     package.visit_code(|entry| {
@@ -18,7 +28,9 @@ pub(crate) fn unpack(package: &Package, dir: &Path) -> Result<(), BuildError> {
         create_dir(path.parent().unwrap_or(dir))?;
         match entry.kind {
             EntryKind::Directory => create_dir(&path),
-            EntryKind::File { executable, content } => write_from(&path, executable, content),
+            EntryKind::File { executable, content } => {
+                write_from(&path, executable || all_executable, content)
+            }
             EntryKind::Link { target } => {
                 links.push((path, target));
                 Ok(())

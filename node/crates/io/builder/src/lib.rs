@@ -11,6 +11,7 @@
 //! - Unpacking writes nothing outside of its directory, and the files that a build leaves are never
 //!   followed out of it.
 //! - No process outlives its [`Process`], or the program that started it.
+//! - The credentials of registries reach neither a package, nor a finished build, nor its output.
 //! - Only packages that the settings name as trusted share a cache.
 
 mod builder;
@@ -21,7 +22,9 @@ mod external;
 mod files;
 mod pack;
 mod process;
+mod recipe;
 mod registration;
+mod registries;
 mod replicas;
 mod sandbox;
 mod start;
@@ -29,9 +32,10 @@ mod steps;
 mod toolchain;
 
 pub use builder::{Builder, StoredBuild, log_file};
-pub use built::{Built, build_unconfined};
+pub use built::{Built, build_unconfined, build_unconfined_with};
 pub use error::BuildError;
 pub use pack::{Packed, detect_language, pack, source_files};
 pub use process::Process;
 pub use registration::Registration;
+pub use registries::Registries;
 pub use replicas::{ReplicaTable, Replicas, read_replicas, replicas_file};

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::recipe::Inner;
+
 /// The directory with the result of a build.
 pub(crate) const OUTPUT: &str = "output";
 /// In the output: the program of a Go contract.
@@ -20,6 +22,11 @@ pub(crate) enum Start {
     Go,
     Npm,
     NodeShim,
+    /// A Node project in a directory of the output: by the command line `shim`, or else by npm.
+    NodeInside {
+        directory: Inner,
+        shim: Option<Inner>,
+    },
     JavaJar,
     JavaClassPath,
     /// By the external builder of this name, or by someone else if it released an address.

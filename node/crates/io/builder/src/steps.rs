@@ -1,5 +1,6 @@
 //! Runs the commands of one build within its limits of time and output.
 
+use std::io::{self, Write as _};
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,6 +10,7 @@ use weft_package::output::build_errors;
 
 use crate::error::BuildError;
 use crate::process::{Echo, POLL_INTERVAL, Process};
+use crate::registries::Registries;
 use crate::sandbox::Sandbox;
 
 /// Most bytes that one command may print.
@@ -33,8 +35,20 @@ impl<'a> Steps<'a> {
         command: &Command,
         sandbox: Option<&Sandbox>,
     ) -> Result<(), BuildError> {
+        self.run_masked(command, sandbox, &Registries::default())
+    }
+
+    /// As [`run`](Self::run), for a command that can read the secrets of `registries`. Its output
+    /// is copied to standard error only at its end, and without them.
+    pub(crate) fn run_masked(
+        &self,
+        command: &Command,
+        sandbox: Option<&Sandbox>,
+        registries: &Registries,
+    ) -> Result<(), BuildError> {
         let name = name_of(command);
-        let mut process = Process::spawn(command, sandbox, self.echo.clone())?;
+        let echo = if registries.is_empty() { self.echo.clone() } else { Echo::Nowhere };
+        let mut process = Process::spawn(command, sandbox, echo)?;
         let status = loop {
             if process.output_bytes() > MAX_OUTPUT_BYTES {
                 return Err(BuildError::Output { command: name, limit: MAX_OUTPUT_BYTES });
@@ -44,7 +58,10 @@ impl<'a> Steps<'a> {
                 None => self.pause(&name)?,
             }
         };
-        let output = process.stop();
+        let output = registries.mask(process.stop());
+        if !registries.is_empty() && matches!(self.echo, Echo::Stderr) {
+            let _ = io::stderr().write_all(output.as_bytes());
+        }
         if status.success() {
             return Ok(());
         }

@@ -10,6 +10,8 @@ mod programs;
 use weft_package::{Language, Package};
 
 use crate::error::BuildError;
+use crate::files;
+use crate::recipe::Recipe;
 use crate::start::Start;
 
 pub(crate) use job::{Job, Workspace};
@@ -18,9 +20,13 @@ pub(crate) use programs::{Toolchain, Variables, own_variables};
 
 /// Fills the job's output directory, and returns how the result starts.
 pub(crate) fn build(job: &Job<'_>, package: &Package) -> Result<Start, BuildError> {
-    match job.toolchain.language {
-        Language::Go => go::build(job, package.path()),
-        Language::Node => node::build(job),
-        Language::Java => java::build(job),
-    }
+    let recipe = Recipe::read(&job.workspace.source)?;
+    job.registries.lay_out(job.toolchain.language, &job.registries_dir())?;
+    let built = match job.toolchain.language {
+        Language::Go => go::build(job, &recipe, package.path()),
+        Language::Node => node::build(job, &recipe),
+        Language::Java => java::build(job, &recipe),
+    };
+    let removed = files::remove_tree(&job.registries_dir());
+    built.and_then(|start| removed.map(|()| start))
 }

@@ -59,6 +59,10 @@ pub struct SourcePackages {
     /// A directory in which builds of trusted packages keep downloads and compiled dependencies.
     /// Every other build starts with an empty cache. Default none.
     pub trusted_cache: PathBuf,
+    /// A directory with the settings and credentials of private registries: any of `npmrc`,
+    /// `npm-ca.pem`, `netrc`, `settings.xml`, `settings-security.xml` and `env`. It is read for each
+    /// build. The scripts of every package's build can read them; contracts cannot. Default none.
+    pub registry_files: PathBuf,
 }
 
 impl Default for SourcePackages {
@@ -71,6 +75,7 @@ impl Default for SourcePackages {
             hidden_paths: Vec::new(),
             trusted_packages: PathBuf::new(),
             trusted_cache: PathBuf::new(),
+            registry_files: PathBuf::new(),
         }
     }
 }

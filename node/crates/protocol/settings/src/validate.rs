@@ -139,6 +139,7 @@ impl Settings for PeerSettings {
         let source = &mut self.chaincode.source;
         resolve(base, source.readable_paths.iter_mut().chain(&mut source.hidden_paths));
         resolve(base, [&mut source.trusted_packages, &mut source.trusted_cache]);
+        resolve(base, [&mut source.registry_files]);
         resolve(base, self.chaincode.external_builders.iter_mut().map(|builder| &mut builder.path));
         resolve(base, [&mut self.encryption.key_file, &mut self.ledger.snapshot_dir]);
         resolve_tls(base, &mut self.tls, &mut self.operations);

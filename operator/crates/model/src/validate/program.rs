@@ -51,6 +51,25 @@ impl Checker {
             "is for spec.command: leave it out",
         );
         refuse(
+            spec.prebuilt && spec.source.is_none(),
+            "spec.prebuilt",
+            "is for spec.source: leave it out; in a cluster, use `kubectl weft chaincode deploy \
+             --prebuilt`",
+        );
+        refuse(
+            spec.registry_secret_ref.is_some() && spec.package.is_none(),
+            "spec.registrySecretRef",
+            "is for spec.package in a cluster: leave it out; `weft up` uses your own ~/.npmrc, \
+             ~/.netrc and ~/.m2/settings.xml",
+        );
+        // `weft up` has replaced the field with the file's collections by now.
+        refuse(
+            spec.collections_config.is_some(),
+            "spec.collectionsConfig",
+            "a cluster cannot read a file of your machine: write spec.collections, or use \
+             `kubectl weft chaincode deploy --collections-config FILE`",
+        );
+        refuse(
             spec.shared && spec.register,
             "spec.shared",
             "a contract that registers has a process for each peer: leave it out",

@@ -49,6 +49,7 @@ struct Mount {
 }
 
 const CERTIFICATE: Mount = Mount { name: "certificate", path: "/etc/weft/contract" };
+const REGISTRIES: Mount = Mount { name: "registries", path: "/etc/weft/registries" };
 const FETCHED: Mount = Mount { name: "fetched", path: "/weft/fetched" };
 const BUILT: Mount = Mount { name: "built", path: "/weft/built" };
 const SCRATCH: Mount = Mount { name: "tmp", path: "/tmp" };
@@ -79,6 +80,8 @@ pub struct PackagePod {
     pub chaincode: Option<String>,
     /// The user's environment, for the build and the contract.
     pub env: Vec<EnvVar>,
+    /// The Secret with the files of private registries, for the build alone.
+    pub registry_secret: Option<String>,
     /// CPU and memory of each container, when the user gives any.
     pub resources: Option<ResourceRequirements>,
     /// Where it runs, and what it may use.
@@ -208,13 +211,7 @@ fn strategy(code: &Code) -> DeploymentStrategy {
 }
 
 fn common_pod(pod: &PackagePod, contract: Container) -> PodSpec {
-    let secret = SecretVolumeSource {
-        default_mode: Some(KEY_MODE),
-        secret_name: Some(pod.peer.group.package(&pod.id)),
-        ..SecretVolumeSource::default()
-    };
-    let name = CERTIFICATE.name.to_owned();
-    let certificate = Volume { name, secret: Some(secret), ..Volume::default() };
+    let certificate = CERTIFICATE.secret(pod.peer.group.package(&pod.id));
     PodSpec {
         automount_service_account_token: Some(false),
         containers: vec![contract],
@@ -236,7 +233,7 @@ fn source_pod(pod: &PackagePod, toolchain: &str) -> PodSpec {
         ..container(pod, FETCH, node_image)
     };
     let build_args = ["build", "--fetched", FETCHED.path, "--message-file", MESSAGE_FILE];
-    let build = Container {
+    let mut build = Container {
         command: Some(launch(&[&build_args, &["--dir", BUILT.path]])),
         env: (!pod.env.is_empty()).then(|| variables(Vec::new(), &pod.env)),
         volume_mounts: Some(vec![FETCHED.read_only(), BUILT.writable(), SCRATCH.writable()]),
@@ -254,6 +251,12 @@ fn source_pod(pod: &PackagePod, toolchain: &str) -> PodSpec {
     let mut spec = common_pod(pod, contract);
     let volumes = [FETCHED.empty_dir(None), BUILT.empty_dir(Some(BUILT_SIZE))];
     spec.volumes.get_or_insert_default().extend(volumes);
+    if let Some(secret) = &pod.registry_secret {
+        spec.volumes.get_or_insert_default().push(REGISTRIES.secret(secret.clone()));
+        build.volume_mounts.get_or_insert_default().push(REGISTRIES.read_only());
+        let arguments = words(&[&["--registry-files", REGISTRIES.path]]);
+        build.command.get_or_insert_default().extend(arguments);
+    }
     spec.init_containers = Some(vec![fetch, build]);
     // The pod's first process then reaps the orphans of a contract that was restarted.
     spec.share_process_namespace = Some(true);
@@ -305,6 +308,15 @@ fn words(parts: &[&[&str]]) -> Vec<String> {
 }
 
 impl Mount {
+    fn secret(self, name: String) -> Volume {
+        let source = SecretVolumeSource {
+            default_mode: Some(KEY_MODE),
+            secret_name: Some(name),
+            ..SecretVolumeSource::default()
+        };
+        Volume { name: self.name.to_owned(), secret: Some(source), ..Volume::default() }
+    }
+
     fn empty_dir(self, size: Option<&str>) -> Volume {
         let size_limit = size.map(|size| Quantity(size.to_owned()));
         let source = EmptyDirVolumeSource { size_limit, ..EmptyDirVolumeSource::default() };

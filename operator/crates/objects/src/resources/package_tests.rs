@@ -15,6 +15,7 @@ fn source() -> PackagePod {
         node_image: "weft-node:0.1.0".to_owned(),
         chaincode: None,
         env: Vec::new(),
+        registry_secret: None,
         resources: None,
         pod: None,
         replicas: 1,
@@ -52,6 +53,21 @@ fn the_build_has_no_certificate_and_cannot_change_the_program_that_gets_it() {
     assert_eq!(images, ["weft-node:0.1.0", "node:22"]);
     let mounts = steps[1].volume_mounts.clone().unwrap();
     assert_eq!(mounts, [FETCHED.read_only(), BUILT.writable(), SCRATCH.writable()]);
+}
+
+#[test]
+fn only_the_build_gets_the_secret_of_registries() {
+    let template = template(&PackagePod { registry_secret: Some("npm".to_owned()), ..source() });
+    assert_eq!(restricted::template_violations(&template), Vec::<String>::new());
+    let spec = template.spec.unwrap();
+    assert!(spec.volumes.unwrap().contains(&REGISTRIES.secret("npm".to_owned())));
+    let mut containers = [spec.init_containers.unwrap(), spec.containers].concat();
+    containers
+        .retain(|one| one.volume_mounts.iter().flatten().any(|at| at.name == REGISTRIES.name));
+    let [build] = &containers[..] else { panic!("{containers:?}") };
+    assert_eq!(build.name, BUILD);
+    let command = build.command.as_ref().unwrap().join(" ");
+    assert!(command.ends_with("--registry-files /etc/weft/registries"), "{command}");
 }
 
 #[test]

@@ -20,9 +20,11 @@ use crate::revision::{Revision, revision};
 /// The fields of a chaincode that make another program in a cluster.
 const PROGRAM_FIELDS: [&str; 4] = ["spec.version", "spec.image", "spec.package", "spec.shared"];
 /// The fields that name a chaincode's code.
-const CODE_FIELDS: [&str; 4] = ["spec.command", "spec.image", "spec.package", "spec.source"];
+const CODE_FIELDS: [&str; 5] =
+    ["spec.command", "spec.image", "spec.package", "spec.source", "spec.prebuilt"];
 /// The fields that make other pods of the same program.
-const POD_FIELDS: [&str; 4] = ["spec.env", "spec.resources", "spec.pod", "spec.indexes"];
+const POD_FIELDS: [&str; 5] =
+    ["spec.env", "spec.resources", "spec.pod", "spec.indexes", "spec.registrySecretRef"];
 
 /// The change of one network.
 pub(super) struct Steps<'a> {

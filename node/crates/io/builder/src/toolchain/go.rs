@@ -6,6 +6,8 @@ use std::path::Path;
 use super::job::{Job, unusable};
 use crate::error::BuildError;
 use crate::files::{entries, has_extension, is_executable, is_real_file};
+use crate::recipe::Recipe;
+use crate::registries::NETRC;
 use crate::start::{GO_PROGRAM, Start};
 
 /// How Go ends its refusal of a module that needs a newer Go. Go's images set that variable, and
@@ -14,9 +16,11 @@ use crate::start::{GO_PROGRAM, Start};
 const NEEDS_NEWER_GO: &str = "; GOTOOLCHAIN=local)";
 
 /// `path` is the import path of the main package.
-pub(super) fn build(job: &Job<'_>, path: &str) -> Result<Start, BuildError> {
+pub(super) fn build(job: &Job<'_>, recipe: &Recipe, path: &str) -> Result<Start, BuildError> {
     let workspace = job.workspace;
-    let sources = workspace.source.join("src");
+    let top = workspace.source.join("src");
+    let sources = recipe.directory.below(&top);
+    let work = recipe.workspace.as_ref().map(|dir| dir.below(&top));
     let path = main_package(&sources, path);
     let (dir, target) = match sources.join(&path) {
         _ if sources.join("go.mod").is_file() => (sources, path.as_str()),
@@ -27,9 +31,15 @@ pub(super) fn build(job: &Job<'_>, path: &str) -> Result<Start, BuildError> {
     let program = workspace.output.join(GO_PROGRAM);
     let mut command = job.command(&job.toolchain.find("go")?, &dir);
     command.args(["build", "-trimpath", "-buildvcs=false", "-o"]).arg(&program);
-    command.env("GOCACHE", workspace.home.join("go-build")).env("GOWORK", "off");
+    command.env("GOCACHE", workspace.home.join("go-build"));
+    command.env("GOWORK", work.as_ref().map_or_else(|| "off".into(), |dir| dir.join("go.work")));
+    if let Some(netrc) = job.registry_file(NETRC) {
+        // Git, which fetches the modules of `GOPRIVATE`, ignores the variable.
+        command.env("NETRC", netrc).env("HOME", job.registries_dir());
+    }
     if dir.join("go.mod").is_file() {
-        let modules = if dir.join("vendor").is_dir() { "-mod=vendor" } else { "-mod=readonly" };
+        let is_vendored = work.as_ref().unwrap_or(&dir).join("vendor").is_dir();
+        let modules = if is_vendored { "-mod=vendor" } else { "-mod=readonly" };
         command.args([modules, "-modcacherw"]).env("GOPATH", workspace.home.join("go"));
     } else {
         command.env("GO111MODULE", "off").env("GOPATH", &workspace.source);

@@ -1,14 +1,15 @@
 //! Builds a package of the type `java`.
 
-use std::fs::{self, File, Permissions};
+use std::fs::File;
 use std::io::Read as _;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::job::{Job, unusable};
 use crate::error::{BuildError, failed};
 use crate::files::{self, entries, has_extension, is_real_file};
+use crate::recipe::Recipe;
+use crate::registries::{MAVEN_SECURITY, MAVEN_SETTINGS};
 use crate::start::{JAVA_JAR, JAVA_MAIN_CLASS, Start};
 
 const NO_LIBRARY: &str = "no jar has ContractRouter of Fabric's library, which only Fabric's image \
@@ -18,25 +19,34 @@ const NO_LIBRARY: &str = "no jar has ContractRouter of Fabric's library, which o
 const NO_GRADLE: &str = "the project has no Gradle wrapper, and `gradle` is not on the PATH. Run \
     `gradle wrapper` in the project, and pack gradlew and gradle/wrapper with it";
 
-pub(super) fn build(job: &Job<'_>) -> Result<Start, BuildError> {
+pub(super) fn build(job: &Job<'_>, recipe: &Recipe) -> Result<Start, BuildError> {
     job.toolchain.find("java")?;
     let source = &job.workspace.source;
-    for dir in [source.clone(), source.join("src")] {
+    let top = source.join("src");
+    if recipe.prebuilt
+        && let Some(start) =
+            take_fat_jar(job, &recipe.results.clone().unwrap_or_default().below(&top))?
+    {
+        return Ok(start);
+    }
+    for dir in [source.clone(), recipe.directory.below(&top)] {
+        let results = |usual: &str| {
+            let own = recipe.results.as_ref().map(|own| own.below(&top));
+            own.filter(|_| !dir.join(usual).is_dir()).unwrap_or_else(|| dir.join(usual))
+        };
         if dir.join("build.gradle").is_file() || dir.join("build.gradle.kts").is_file() {
-            let gradle = wrapper(&dir, "gradlew", "gradle/wrapper/gradle-wrapper.jar")?;
+            let gradle = wrapper(&dir, "gradlew", "gradle/wrapper/gradle-wrapper.jar");
             let installed = || job.toolchain.find("gradle").map_err(|_| unusable(NO_GRADLE));
             let gradle = gradle.map_or_else(installed, Ok)?;
             let arguments = ["shadowJar", "-x", "test", "--no-daemon", "--console=plain"];
             job.run(command(job, &gradle, &dir).args(arguments))?;
-            return take_fat_jar(job, &dir.join("build/libs"))?
+            return take_fat_jar(job, &results("build").join("libs"))?
                 .ok_or_else(|| unusable("the build did not create build/libs/chaincode.jar"));
         }
         if dir.join("pom.xml").is_file() {
-            let maven = wrapper(&dir, "mvnw", ".mvn/wrapper/maven-wrapper.properties")?;
-            let maven = maven.map_or_else(|| job.toolchain.find("mvn"), Ok)?;
-            let arguments = ["package", "--batch-mode", "--quiet", "-Dmaven.test.skip=true"];
-            job.run(command(job, &maven, &dir).args(arguments))?;
-            return take_maven_result(job, &dir.join("target"));
+            let reactor = recipe.workspace.as_ref().map(|reactor| reactor.below(&top));
+            run_maven(job, &dir, reactor.as_deref().unwrap_or(&dir))?;
+            return take_maven_result(job, &results("target"));
         }
     }
     let jars = jars_among(files::files_below(source));
@@ -46,16 +56,31 @@ pub(super) fn build(job: &Job<'_>) -> Result<Start, BuildError> {
     take_class_path(job, jars)
 }
 
-/// The project's own script that downloads its build tool, if the script is complete.
-fn wrapper(dir: &Path, script: &str, needs: &str) -> Result<Option<PathBuf>, BuildError> {
-    let script = dir.join(script);
-    if !is_real_file(&script) || !dir.join(needs).is_file() {
-        return Ok(None);
+/// Builds the project in `module`, and the other modules of `reactor` that it needs.
+fn run_maven(job: &Job<'_>, module: &Path, reactor: &Path) -> Result<(), BuildError> {
+    let maven = wrapper(reactor, "mvnw", ".mvn/wrapper/maven-wrapper.properties");
+    let maven = maven.map_or_else(|| job.toolchain.find("mvn"), Ok)?;
+    let mut command = command(job, &maven, reactor);
+    command.args(["package", "--batch-mode", "--quiet", "-Dmaven.test.skip=true"]);
+    if let Some(inner) = module.strip_prefix(reactor).ok().filter(|_| module != reactor) {
+        command.args(["--also-make", "--projects"]).arg(inner);
     }
-    // Fabric's CLI packs no file as executable.
-    let executable = Permissions::from_mode(0o700);
-    fs::set_permissions(&script, executable).map_err(failed("change the mode of", &script))?;
-    Ok(Some(script))
+    if let Some(settings) = job.registry_file(MAVEN_SETTINGS) {
+        // The settings may name a local repository that the sandbox cannot write.
+        let repository = job.workspace.home.join(".m2/repository");
+        command.arg("--settings").arg(settings);
+        command.arg(format!("-Dmaven.repo.local={}", repository.display()));
+    }
+    if let Some(security) = job.registry_file(MAVEN_SECURITY) {
+        command.arg(format!("-Dsettings.security={}", security.display()));
+    }
+    job.run(&command)
+}
+
+/// The project's own script that downloads its build tool, if the script is complete.
+fn wrapper(dir: &Path, script: &str, needs: &str) -> Option<PathBuf> {
+    let script = dir.join(script);
+    (is_real_file(&script) && dir.join(needs).is_file()).then_some(script)
 }
 
 fn command(job: &Job<'_>, program: &Path, dir: &Path) -> Command {

@@ -8,6 +8,7 @@ use weft_package::Package;
 use super::programs::Toolchain;
 use crate::error::BuildError;
 use crate::files;
+use crate::registries::Registries;
 use crate::sandbox::Sandbox;
 use crate::start::OUTPUT;
 use crate::steps::Steps;
@@ -37,7 +38,7 @@ impl Workspace {
             temporary: work.join("tmp"),
         };
         workspace.directories().iter().try_for_each(|dir| files::create_dir(dir))?;
-        files::unpack(package, &workspace.source)?;
+        files::unpack_executable(package, &workspace.source)?;
         Ok(workspace)
     }
 
@@ -52,18 +53,28 @@ pub(crate) struct Job<'a> {
     pub(crate) workspace: &'a Workspace,
     pub(crate) sandbox: Option<&'a Sandbox>,
     pub(crate) steps: &'a Steps<'a>,
+    pub(crate) registries: &'a Registries,
 }
 
 impl Job<'_> {
     pub(super) fn command(&self, program: &Path, dir: &Path) -> Command {
         let mut command = Command::new(program);
-        command.current_dir(dir).envs(self.toolchain.variables);
+        command.current_dir(dir).envs(self.toolchain.variables).envs(self.registries.variables());
         command.env("HOME", &self.workspace.home).env("TMPDIR", &self.workspace.temporary);
         command
     }
 
     pub(super) fn run(&self, command: &Command) -> Result<(), BuildError> {
-        self.steps.run(command, self.sandbox)
+        self.steps.run_masked(command, self.sandbox, self.registries)
+    }
+
+    /// The directory with the build's copy of the registries' files.
+    pub(super) fn registries_dir(&self) -> PathBuf {
+        self.workspace.temporary.join("registries")
+    }
+
+    pub(super) fn registry_file(&self, name: &str) -> Option<PathBuf> {
+        self.registries.file(&self.registries_dir(), name)
     }
 }
 

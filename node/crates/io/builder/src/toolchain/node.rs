@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use serde::Deserialize;
 
 use super::job::{Job, unusable};
 use crate::error::{BuildError, failed};
 use crate::files;
+use crate::recipe::{Inner, NPM_LOCKS, NodeStep, PNPM_LOCK, Recipe};
+use crate::registries::{NPM_CA, NPMRC};
 use crate::start::{NODE_SHIM, Start};
 
 /// Largest `package.json`, bytes.
@@ -38,50 +41,168 @@ impl NodeProject {
         let main = self.main.as_deref().filter(|_| self.scripts.contains_key("build"));
         main.map(|main| main.trim_start_matches("./"))
     }
+
+    /// The build of a package whose recipe has no steps, and which `has` these files.
+    pub(crate) fn default_steps(&self, has: impl Fn(&str) -> bool) -> Vec<NodeStep> {
+        let mut steps = vec![NodeStep::Install {
+            directory: Inner::default(),
+            members: Vec::new(),
+            pnpm: None,
+        }];
+        // Fabric needs TypeScript compiled before it is packed; such a package could not start there.
+        if self.compiled_main().is_some_and(|main| !has(main) && !has(&format!("{main}.js"))) {
+            let script = Some("build".to_owned());
+            steps.push(NodeStep::Compile { directory: Inner::default(), script });
+        }
+        steps
+    }
 }
 
-pub(super) fn build(job: &Job<'_>) -> Result<Start, BuildError> {
+pub(super) fn build(job: &Job<'_>, recipe: &Recipe) -> Result<Start, BuildError> {
     let sources = job.workspace.source.join("src");
-    if !files::is_real_dir(&sources) || !sources.join("package.json").is_file() {
+    let contract = recipe.directory.below(&sources);
+    if !files::is_real_dir(&sources) || !contract.join("package.json").is_file() {
         return Err(unusable("the package has no src/package.json"));
     }
-    let project = NodeProject::read(&sources)?;
+    let project = NodeProject::read(&contract)?;
     job.toolchain.find("node")?;
-    let npm_program = job.toolchain.find("npm")?;
+    let mut tools = Tools { job, npm: job.toolchain.find("npm")?, pnpm: None };
 
-    let dir = &job.workspace.output;
+    let top = &job.workspace.output;
     for entry in files::entries(&sources) {
-        files::rename(&entry, &dir.join(entry.file_name().unwrap_or_default()))?;
+        files::rename(&entry, &top.join(entry.file_name().unwrap_or_default()))?;
     }
-    let npm = |arguments: &[&str]| {
-        let mut command = job.command(&npm_program, dir);
-        command.args(arguments).env("npm_config_cache", job.workspace.home.join("npm"));
-        for option in ["audit", "fund", "update_notifier", "progress"] {
-            command.env(format!("npm_config_{option}"), "false");
+    let steps = match recipe.steps.is_empty() {
+        true => project.default_steps(|name| top.join(name).exists()),
+        false => recipe.steps.clone(),
+    };
+    tools.run(&steps)?;
+    start_of(&project, top, &recipe.directory)
+}
+
+fn start_of(project: &NodeProject, top: &Path, directory: &Inner) -> Result<Start, BuildError> {
+    let dir = directory.below(top);
+    let inside = |shim| Start::NodeInside { directory: directory.clone(), shim };
+    if project.scripts.contains_key("start") || dir.join("server.js").exists() {
+        return Ok(if directory.is_top() { Start::Npm } else { inside(None) });
+    }
+    // A workspace has the dependencies of its members at its top.
+    let mut shims = dir.ancestors().map_while(|dir| Inner::between(top, &dir.join(NODE_SHIM)));
+    match shims.find(|shim| shim.below(top).exists()) {
+        Some(_) if directory.is_top() => Ok(Start::NodeShim),
+        Some(shim) => Ok(inside(Some(shim))),
+        None => {
+            Err(unusable("package.json has neither a start script nor the dependency fabric-shim"))
+        }
+    }
+}
+
+/// The package managers of one build.
+struct Tools<'a> {
+    job: &'a Job<'a>,
+    npm: PathBuf,
+    /// The directory of the program `pnpm`, once it is installed.
+    pnpm: Option<PathBuf>,
+}
+
+impl Tools<'_> {
+    fn run(&mut self, steps: &[NodeStep]) -> Result<(), BuildError> {
+        let top = &self.job.workspace.output;
+        let compiles = steps.iter().any(|step| matches!(step, NodeStep::Compile { .. }));
+        for step in steps {
+            match step {
+                NodeStep::Install { directory, members, pnpm: Some(version) } => {
+                    self.install_with_pnpm(version, &directory.below(top), members, compiles)?;
+                }
+                NodeStep::Install { directory, members, pnpm: None } => {
+                    let dir = directory.below(top);
+                    let is_locked = NPM_LOCKS.iter().any(|name| dir.join(name).exists());
+                    let install = if is_locked { "ci" } else { "install" };
+                    let tools = if compiles { "--include=dev" } else { "--omit=dev" };
+                    self.npm(&dir, &[install, tools], members)?;
+                }
+                NodeStep::Compile { directory, script: Some(script) } => {
+                    self.npm(&directory.below(top), &["run", script], &[])?;
+                }
+                NodeStep::Compile { directory, script: None } => {
+                    self.npm(&directory.below(top), &["exec", "--call", "tsc"], &[])?;
+                }
+            }
+        }
+        for step in steps.iter().rev().filter(|_| compiles) {
+            if let NodeStep::Install { directory, members, pnpm: None } = step {
+                // The `prepare` script of a linked package would run again, without its tools.
+                let arguments = ["prune", "--omit=dev", "--ignore-scripts"];
+                self.npm(&directory.below(top), &arguments, members)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn npm(&self, dir: &Path, arguments: &[&str], members: &[Inner]) -> Result<(), BuildError> {
+        let mut command = self.command(&self.npm, dir);
+        command.args(arguments);
+        for member in members {
+            command.arg(format!("--workspace=./{}", member.path().display()));
+        }
+        if !members.is_empty() {
+            command.arg("--include-workspace-root");
         }
         // npm 6, which contracts on old shims need, ignores `--omit`. Later versions set this too.
         if arguments.contains(&"--omit=dev") {
             command.env("NODE_ENV", "production");
         }
-        job.run(&command)
-    };
-    let has = |name: &str| dir.join(name).exists();
-    let is_locked = has("package-lock.json") || has("npm-shrinkwrap.json");
-    let install = if is_locked { "ci" } else { "install" };
-    // Fabric needs TypeScript compiled before it is packed; such a package could not start there.
-    if project.compiled_main().is_some_and(|main| !has(main) && !has(&format!("{main}.js"))) {
-        npm(&[install, "--include=dev"])?;
-        npm(&["run", "build"])?;
-        npm(&["prune", "--omit=dev"])?;
-    } else {
-        npm(&[install, "--omit=dev"])?;
+        self.job.run(&command)
     }
 
-    if project.scripts.contains_key("start") || has("server.js") {
-        Ok(Start::Npm)
-    } else if has(NODE_SHIM) {
-        Ok(Start::NodeShim)
-    } else {
-        Err(unusable("package.json has neither a start script nor the dependency fabric-shim"))
+    /// Fetches pnpm from the registry, so that all peers use the version that the project needs.
+    fn install_with_pnpm(
+        &mut self,
+        version: &str,
+        dir: &Path,
+        members: &[Inner],
+        compiles: bool,
+    ) -> Result<(), BuildError> {
+        let home = self.job.workspace.temporary.join("pnpm");
+        files::create_dir(&home)?;
+        let wanted = format!("pnpm@{version}");
+        self.npm(&home, &["install", "--prefix=.", "--no-save", &wanted], &[])?;
+        let programs = self.pnpm.insert(home.join("node_modules/.bin"));
+        let program = programs.join("pnpm");
+        let mut command = self.command(&program, dir);
+        command.args(["install", "--reporter=append-only", &format!("--prod={}", !compiles)]);
+        command.arg(format!("--frozen-lockfile={}", dir.join(PNPM_LOCK).exists()));
+        command.arg("--store-dir").arg(self.job.workspace.home.join("pnpm"));
+        // A hard link would let the contract change the store, which other builds may share.
+        command.arg("--package-import-method=copy");
+        // The contract starts by `node`, which cannot run pnpm's shell script around a program.
+        command.arg("--config.prefer-symlinked-executables=true");
+        for member in members {
+            command.arg(format!("--filter=./{}", member.path().display()));
+        }
+        if !members.is_empty() {
+            command.arg("--filter=.");
+        }
+        self.job.run(&command)
+    }
+
+    fn command(&self, program: &Path, dir: &Path) -> Command {
+        let job = self.job;
+        let mut command = job.command(program, dir);
+        command.env("npm_config_cache", job.workspace.home.join("npm"));
+        for option in ["audit", "fund", "update_notifier", "progress"] {
+            command.env(format!("npm_config_{option}"), "false");
+        }
+        for (name, option) in [(NPMRC, "userconfig"), (NPM_CA, "cafile")] {
+            if let Some(file) = job.registry_file(name) {
+                let variable = format!("npm_config_{option}");
+                command.env_remove(variable.to_uppercase()).env(variable, file);
+            }
+        }
+        if let Some(programs) = &self.pnpm {
+            let others = job.toolchain.variables.get("PATH").map_or("", String::as_str);
+            command.env("PATH", format!("{}:{others}", programs.display()));
+        }
+        command
     }
 }
