@@ -60,7 +60,8 @@ enum Command {
     /// Read or continue a chain of an orderer that does not run. `weft up` calls it.
     #[command(hide = true)]
     Chain(chain::ChainArgs),
-    /// Validate a peer's blocks again in a ledger of their own. `weft migrate check` calls it.
+    /// Validate a peer's blocks again in a ledger of their own. `weft migrate check` and `weft replay`
+    /// call it.
     #[command(hide = true)]
     Scratch(scratch::ScratchArgs),
 }

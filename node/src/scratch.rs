@@ -1,9 +1,17 @@
 //! `weft-node scratch`: validates a peer's blocks again, in a ledger that belongs to no node.
 //!
 //! Blocks come on standard input as for `weft-node chain`. Each line of standard output is a
-//! [`Message`] in JSON. The ledger has its [`Tally`], so a later run continues both.
+//! [`Message`] in JSON. The ledger has its [`Tally`], so a later run continues both. With a [`Plan`],
+//! contracts run the transactions of each block again before it is committed.
+
+mod contracts;
+mod diagnosis;
+mod execution;
+mod host;
+mod replay;
 
 use std::io::{self, Write as _};
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -14,16 +22,21 @@ use bytes::Bytes;
 use clap::Args;
 use weft_base::report;
 use weft_committer::{Pool, ReplayOptions, Replayer};
+use weft_ledger::Ledger;
 use weft_ledger::kv::column::{CHAIN, PEER_COLUMNS, TIP};
 use weft_ledger::kv::{Batch, Record};
+use weft_ledger::simulator::QueryLimits;
 use weft_ledger_rocks::RocksKv;
 use weft_protos::common::Block;
+use weft_query::Dialect;
+use weft_replay::Plan;
 use weft_settings::Storage;
 use weft_snapshot::Snapshot;
 use weft_types::ChannelId;
 use weft_validation::OnForeignRule;
 use weft_validation::comparison::{Compared, DefinedChaincode, Message, Tally};
 
+use self::replay::Replay;
 use crate::chain::read_block;
 use crate::sizing::Resources;
 use crate::stores;
@@ -45,6 +58,9 @@ pub struct ScratchArgs {
     /// The snapshot with which a new ledger begins.
     #[arg(long, value_name = "DIR")]
     snapshot: Option<PathBuf>,
+    /// The plan of a replay, as JSON.
+    #[arg(long, value_name = "FILE")]
+    replay: Option<PathBuf>,
 }
 
 /// Compares until the input ends or a block differs.
@@ -56,19 +72,29 @@ fn compare(args: &ScratchArgs) -> anyhow::Result<()> {
     let channel = ChannelId::new(&args.channel)?;
     let store = open(args, &channel)?;
     let stored = TALLY.get(&*store)?.map(|json| serde_json::from_slice(&json)).transpose()?;
+    let plan = args.replay.as_deref().map(read_plan).transpose()?;
     let options = ReplayOptions {
         pool: Pool::new(0)?,
         on_foreign: OnForeignRule::Refuse,
-        history: false,
+        history: plan.is_some(),
         msp_id: None,
     };
-    let replayer = Replayer::open(store, channel, options)?;
+    let imitates_couchdb = plan.as_ref().is_some_and(|plan| plan.imitates_couchdb);
+    let dialect = if imitates_couchdb { Dialect::CouchDb } else { Dialect::Weft };
+    let limits = QueryLimits { dialect, ..QueryLimits::default() };
+    let replayer = Replayer::new(Ledger::open(store, channel)?.with_query_limits(limits), options);
     let mut tally = stored.unwrap_or_else(|| Tally::at(replayer.ledger().height()));
+    let mut replay = plan.map(|plan| Replay::start(plan, replayer.ledger())).transpose()?;
     tell(&Message::Progress(tally.clone()))?;
 
     let (queue, blocks) = sync_channel(QUEUED_BLOCKS);
     let reading = thread::spawn(move || read_blocks(&queue));
+    let mut is_done = false;
     let stop = replayer.run(blocks, |block| {
+        is_done = replay.as_mut().is_some_and(|replay| replay.run(block).is_break());
+        if is_done {
+            return ControlFlow::Break(());
+        }
         // The genesis block is not counted.
         tally.height = block.number;
         tally.add(block);
@@ -76,14 +102,20 @@ fn compare(args: &ScratchArgs) -> anyhow::Result<()> {
         let _ = tell(&Message::Progress(tally.clone()));
         let mut batch = Batch::new();
         batch.put_record(TALLY, serde_json::to_vec(&tally).unwrap_or_default());
-        batch
+        ControlFlow::Continue(batch)
     })?;
-    if stop.is_none() {
+    if stop.is_none() && !is_done {
         reading.join().map_err(|_| anyhow!("an internal error in the reader of blocks"))??;
     }
+    replay.map(Replay::finish).transpose()?;
     tally.height = replayer.ledger().height();
     let chaincodes = DefinedChaincode::all(&replayer.ledger().state())?;
     Ok(tell(&Message::End(Compared { equal: tally, stop, chaincodes }))?)
+}
+
+fn read_plan(file: &Path) -> anyhow::Result<Plan> {
+    let json = std::fs::read(file).with_context(|| format!("failed to read {}", file.display()))?;
+    serde_json::from_slice(&json).context("weft is not of this version of weft-node")
 }
 
 fn open(args: &ScratchArgs, channel: &ChannelId) -> anyhow::Result<Arc<RocksKv>> {

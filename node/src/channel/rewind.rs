@@ -4,6 +4,7 @@
 //! it, and it stays as it is until the new one is complete.
 
 use std::fmt;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread;
@@ -121,7 +122,8 @@ impl Rewind {
         let replayer = Replayer::open(store, self.channel.clone(), options)?;
         let (queue, blocks) = sync_channel(QUEUED_BLOCKS);
         let (read, committed) = thread::scope(|scope| {
-            let committing = scope.spawn(|| replayer.run(blocks, |_| Batch::new()));
+            let committing =
+                scope.spawn(|| replayer.run(blocks, |_| ControlFlow::Continue(Batch::new())));
             (self.read_blocks(old, queue), committing.join())
         });
         if let Some(stop) = committed.map_err(|_| anyhow!("an internal error in a commit"))?? {

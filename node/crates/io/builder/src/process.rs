@@ -72,6 +72,15 @@ pub struct Process {
 }
 
 impl Process {
+    /// Starts `command` without a sandbox, with exactly the environment that is set on it. If
+    /// `shows_output`, its output is copied to standard error.
+    ///
+    /// # Errors
+    /// Fails when the system refuses a process.
+    pub fn start(command: &Command, shows_output: bool) -> Result<Self, BuildError> {
+        Self::spawn(command, None, if shows_output { Echo::Stderr } else { Echo::Nowhere })
+    }
+
     /// Starts `command` with exactly the environment that is set on it.
     pub(crate) fn spawn(
         command: &Command,

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use weft_ledger::state::{StateError, StateReader};
 use weft_protos::common::Block;
@@ -133,7 +134,9 @@ fn code_name(byte: u8) -> String {
 pub struct EqualBlock<'a> {
     /// Its number.
     pub number: BlockNumber,
-    /// Its transactions.
+    /// Its transactions as they are stored.
+    pub envelopes: &'a [Bytes],
+    /// The same after their checks.
     pub transactions: &'a [Checked],
     /// Their codes.
     pub codes: &'a [ValidationCode],

@@ -226,7 +226,13 @@ impl Service {
 
     /// Opens a stream to one instance.
     async fn open(&self, address: SocketAddr) -> Result<Opened, LaunchError> {
-        let endpoint = endpoint(&self.target, &address.to_string())?.origin(self.origin.clone());
+        let mut endpoint =
+            endpoint(&self.target, &address.to_string())?.origin(self.origin.clone());
+        if self.shared.config.development {
+            // A contract that a debugger has paused answers no ping.
+            endpoint =
+                endpoint.keep_alive_timeout(PING_TIMEOUT.max(self.shared.config.execute_timeout));
+        }
         let channel = endpoint.connect().await.map_err(|e| self.unreachable(report(&e)))?;
         *self.mute.lock() = Some(address);
         let opened = self.handshake(address, channel).await;

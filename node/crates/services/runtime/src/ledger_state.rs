@@ -28,6 +28,8 @@ pub struct LedgerState {
     keeps_history: bool,
     /// Whether private keys were queried, which excludes writes.
     private_queried: bool,
+    has_searched: bool,
+    has_read_history: bool,
     queries: BTreeMap<QueryId, Query>,
     last_query: u64,
     /// Set when a request fails because of what this peer lacks.
@@ -59,6 +61,8 @@ impl LedgerState {
             tx_id: tx_id.into(),
             keeps_history,
             private_queried: false,
+            has_searched: false,
+            has_read_history: false,
             queries: BTreeMap::new(),
             last_query: 0,
             has_lacked: None,
@@ -88,6 +92,25 @@ impl LedgerState {
     /// The simulation, for reads of definitions and the like.
     pub fn simulator(&mut self) -> &mut Simulator {
         &mut self.simulator
+    }
+
+    /// Whether it has queried private keys.
+    #[must_use]
+    pub fn has_queried_private(&self) -> bool {
+        self.private_queried
+    }
+
+    /// Whether it has opened a rich query or a page. No validation checks that those still give the
+    /// same rows.
+    #[must_use]
+    pub fn has_searched(&self) -> bool {
+        self.has_searched
+    }
+
+    /// Whether it has opened the history of a key, which no validation checks either.
+    #[must_use]
+    pub fn has_read_history(&self) -> bool {
+        self.has_read_history
     }
 
     /// Ends the simulation and returns its reads and writes.
@@ -206,6 +229,7 @@ impl StateAccess for LedgerState {
         end: &str,
         page_size: usize,
     ) -> Result<QueryId, StateError> {
+        self.has_searched = true;
         let size = if page_size == 0 { usize::MAX } else { page_size };
         let cursor = self
             .simulator
@@ -224,6 +248,7 @@ impl StateAccess for LedgerState {
         query: &str,
         page: Option<&Page>,
     ) -> Result<RichQuery, StateError> {
+        self.has_searched = true;
         let keyspace = Keyspace::new(namespace, collection);
         let search = self.simulator.open_search(keyspace, query, page);
         let search = search.map_err(|error| match collection {
@@ -242,6 +267,7 @@ impl StateAccess for LedgerState {
             self.note_lack();
             return Err(StateError::Unsupported("history database is not enabled".to_owned()));
         }
+        self.has_read_history = true;
         let history = self.ledger.history(namespace, key);
         Ok(self.keep(Query::History(Box::new(history))))
     }

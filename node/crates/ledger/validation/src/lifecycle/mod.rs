@@ -11,6 +11,6 @@ pub mod state;
 
 pub use definition::{Definition, DefinitionError, Parameters, definition, definitions, sequence};
 pub use names::{
-    ENDORSEMENT_PLUGIN, IMPLICIT_COLLECTION, NAMESPACE, VALIDATION_PLUGIN, implicit_collection,
-    is_default_validation,
+    ENDORSEMENT_PLUGIN, IMPLICIT_COLLECTION, INITIALIZED, NAMESPACE, VALIDATION_PLUGIN,
+    implicit_collection, is_default_validation,
 };

@@ -9,6 +9,9 @@ pub const IMPLICIT_COLLECTION: &str = weft_protos::names::IMPLICIT_COLLECTION;
 pub const ENDORSEMENT_PLUGIN: &str = "escc";
 /// The default validation plugin.
 pub const VALIDATION_PLUGIN: &str = "vscc";
+/// The key in a chaincode's namespace with the version for which it has been initialized
+/// (Fabric: core/chaincode/chaincode_support.go).
+pub const INITIALIZED: &str = "\u{0}\u{10ffff}initialized";
 
 /// The name of an organization's implicit collection.
 #[must_use]

@@ -3,6 +3,7 @@
 //! It has the rules and the writes of the pipeline, but no channel, no other peers and no syncs. One
 //! thread checks signatures on the pool, while the caller's validates and writes.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::{io, thread};
@@ -73,7 +74,7 @@ pub enum ReplayError {
 
 /// A ledger that is filled with committed blocks.
 pub struct Replayer {
-    ledger: Ledger,
+    ledger: Arc<Ledger>,
     options: ReplayOptions,
 }
 
@@ -84,6 +85,8 @@ struct Prechecked {
 }
 
 type Group = Result<Vec<Prechecked>, Stop>;
+/// It breaks without a [`Stop`] if the caller asked for the end.
+type Flow = ControlFlow<Option<Stop>>;
 
 impl Replayer {
     /// Opens the ledger in a store, which may be empty.
@@ -95,39 +98,47 @@ impl Replayer {
         channel: ChannelId,
         options: ReplayOptions,
     ) -> Result<Self, ReplayError> {
-        Ok(Self { ledger: Ledger::open(store, channel).map_err(ReplayError::Ledger)?, options })
+        let ledger = Ledger::open(store, channel).map_err(ReplayError::Ledger)?;
+        Ok(Self::new(ledger, options))
+    }
+
+    /// Continues a ledger, which may be empty.
+    #[must_use]
+    pub fn new(ledger: Ledger, options: ReplayOptions) -> Self {
+        Self { ledger: Arc::new(ledger), options }
     }
 
     /// The ledger.
-    pub fn ledger(&self) -> &Ledger {
+    pub fn ledger(&self) -> &Arc<Ledger> {
         &self.ledger
     }
 
     /// Commits the blocks from the ledger's height on, until their sender is dropped or one must not be
-    /// committed. The changes that `on_equal` returns are written with the block; the genesis block has
-    /// no results, and is not among its blocks. The ledger is on disk when this returns.
+    /// committed. `on_equal` sees each block before it is committed, except the genesis block, which has
+    /// no results. It returns changes that are written with the block, or ends the run before it. The
+    /// ledger is on disk when this returns.
     ///
     /// # Errors
     /// Fails when the ledger cannot be read or written.
     pub fn run(
         &self,
         blocks: Receiver<Block>,
-        on_equal: impl FnMut(EqualBlock<'_>) -> Batch,
+        on_equal: impl FnMut(EqualBlock<'_>) -> ControlFlow<(), Batch>,
     ) -> Result<Option<Stop>, ReplayError> {
-        let stop = self.commit_all(blocks, on_equal)?;
+        let flow = self.commit_all(blocks, on_equal)?;
         self.ledger.kv().sync().map_err(ReplayError::Store)?;
-        Ok(stop.err())
+        Ok(flow.break_value().flatten())
     }
 
     fn commit_all(
         &self,
         blocks: Receiver<Block>,
-        mut on_equal: impl FnMut(EqualBlock<'_>) -> Batch,
-    ) -> Result<Result<(), Stop>, ReplayError> {
+        mut on_equal: impl FnMut(EqualBlock<'_>) -> ControlFlow<(), Batch>,
+    ) -> Result<Flow, ReplayError> {
         if self.ledger.height() == 0 {
-            let Ok(genesis) = blocks.recv() else { return Ok(Ok(())) };
+            let Ok(genesis) = blocks.recv() else { return Ok(Flow::Continue(())) };
             if let Err(stop) = check_genesis(self.ledger.channel_id(), &genesis) {
-                return Ok(Err(stop));
+                return Ok(Flow::Break(Some(stop)));
             }
             store_genesis(&self.ledger, genesis).map_err(ReplayError::Ledger)?;
         }
@@ -144,48 +155,52 @@ impl Replayer {
             .map_err(ReplayError::Thread)?;
         let mut validator = Validator::new(self.options.on_foreign);
         for group in groups {
-            let Ok(group) = group else { return Ok(group.map(drop)) };
+            let Ok(group) = group else { return Ok(Flow::Break(group.err())) };
             for block in group {
-                if let Err(stop) = self.commit(&mut validator, block, &mut on_equal)? {
-                    return Ok(Err(stop));
+                let flow = self.commit(&mut validator, block, &mut on_equal)?;
+                if flow.is_break() {
+                    return Ok(flow);
                 }
             }
         }
-        checking.join().map(Ok).map_err(|_| ReplayError::Broken)
+        checking.join().map(Flow::Continue).map_err(|_| ReplayError::Broken)
     }
 
     fn commit(
         &self,
         validator: &mut Validator,
         prechecked: Prechecked,
-        on_equal: &mut impl FnMut(EqualBlock<'_>) -> Batch,
-    ) -> Result<Result<(), Stop>, ReplayError> {
+        on_equal: &mut impl FnMut(EqualBlock<'_>) -> ControlFlow<(), Batch>,
+    ) -> Result<Flow, ReplayError> {
         let validated = match self.validate(validator, &prechecked)? {
             Ok(validated) => validated,
-            Err(stop) => return Ok(Err(stop)),
+            Err(stop) => return Ok(Flow::Break(Some(stop))),
         };
         let Prechecked { block: VerifiedBlock { block, number, .. }, transactions } = prechecked;
         let filter = TxFilter::from_codes(&validated.codes);
         let equal_codes = compare_codes(number, &block, &transactions, &filter);
         let recorded_hash = metadata::commit_hash(&block).unwrap_or_default();
+        let envelopes = block::transactions(&block).to_vec();
         let history = if self.options.history { validated.history.as_slice() } else { &[] };
         let prepared = self.ledger.preparer().prepare(block, filter, &validated.updates, history);
         let computed_hash = self.ledger.next_commit_hash(&prepared);
         let compared = equal_codes
             .and_then(|()| compare_commit_hashes(number, &recorded_hash, &computed_hash));
-        let Ok(has_commit_hash) = compared else { return Ok(compared.map(drop)) };
+        let Ok(has_commit_hash) = compared else { return Ok(Flow::Break(compared.err())) };
 
         let mut extra = self.private_changes(number, &transactions, &validated)?;
-        let codes = &validated.codes;
-        extra.extend(on_equal(EqualBlock {
+        let equal = EqualBlock {
             number,
+            envelopes: &envelopes,
             transactions: &transactions,
-            codes,
+            codes: &validated.codes,
             has_commit_hash,
-        }));
+        };
+        let ControlFlow::Continue(more) = on_equal(equal) else { return Ok(Flow::Break(None)) };
+        extra.extend(more);
         let tx_ids: Vec<String> = transactions.into_iter().map(|checked| checked.tx_id).collect();
         let committed = self.ledger.commit_prepared(prepared, &tx_ids, extra, Durability::Buffered);
-        committed.map(|_| Ok(())).map_err(ReplayError::Ledger)
+        committed.map(|_| Flow::Continue(())).map_err(ReplayError::Ledger)
     }
 
     fn validate(

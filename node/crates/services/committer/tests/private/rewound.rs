@@ -1,5 +1,6 @@
 //! A ledger that is built again from its blocks. No other member answers, so all values are its own.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 
@@ -33,7 +34,10 @@ fn replay(store: &Arc<dyn Kv>, blocks: Vec<Block>) -> (Option<Stop>, u64) {
     let (queue, queued) = channel();
     blocks.into_iter().for_each(|block| queue.send(block).unwrap());
     drop(queue);
-    (replayer.run(queued, |_| Batch::new()).unwrap(), replayer.ledger().height())
+    (
+        replayer.run(queued, |_| ControlFlow::Continue(Batch::new())).unwrap(),
+        replayer.ledger().height(),
+    )
 }
 
 fn empty() -> Arc<dyn Kv> {

@@ -1,0 +1,42 @@
+//! Finds out by further runs whether a difference has another cause than the contract's arithmetic.
+//!
+//! A contract takes transient data out of its proposal, without a request that could be seen. So a run
+//! gets made-up data under every word that could be a key. If that changes its outcome, and nothing
+//! else does, the function takes transient data.
+
+use weft_replay::Verdict;
+
+use super::execution::Execution;
+
+/// Repetitions before a change is put down to transient data, and not to chance.
+const ROUNDS: usize = 3;
+
+/// What the outcome of a function depends on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Dependence {
+    /// Its arguments and the state, as far as is known.
+    Ledger,
+    /// Something that changes from run to run, such as a clock.
+    Chance,
+    Transient,
+}
+
+/// `first` is the verdict on the transaction's first run.
+pub(super) async fn diagnose(
+    execution: &Execution,
+    first: &Verdict,
+    words: &[String],
+) -> anyhow::Result<Dependence> {
+    let recorded = &execution.recorded;
+    for _ in 0..ROUNDS {
+        let (with_data, _) = execution.run_alone(recorded.proposal_with_transient(words)).await?;
+        if with_data == *first {
+            return Ok(Dependence::Ledger);
+        }
+        let (again, _) = execution.run_alone(recorded.proposal()).await?;
+        if again != *first {
+            return Ok(Dependence::Chance);
+        }
+    }
+    Ok(Dependence::Transient)
+}
