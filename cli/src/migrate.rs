@@ -1,6 +1,5 @@
 //! `weft migrate`: what a company needs before it moves from Fabric. No command changes the network.
 
-mod block_files;
 mod cas;
 mod check;
 mod compare;
@@ -8,10 +7,7 @@ mod findings;
 mod manifest;
 mod metrics;
 mod part;
-mod peer_args;
 mod report;
-mod scratch;
-mod source;
 
 use clap::Subcommand;
 

@@ -1,7 +1,6 @@
 //! `weft migrate check`: reads a node, compares its ledgers, and writes the report.
 
 use std::collections::BTreeMap;
-use std::fs::TryLockError;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -15,14 +14,13 @@ use weft_settings::fabric::FromFabric;
 use weft_settings::{OrdererSettings, PeerSettings};
 use weft_types::ChannelId;
 
-use super::compare::{Comparison, Start};
+use super::compare::Comparison;
 use super::findings::{Finding, Findings, Severity, parse_variables, sentence};
 use super::metrics::Metrics;
-use super::peer_args::PeerArgs;
 use super::report::{ChannelReport, PackageReport, Report, Verdict};
-use super::source::Source;
-use crate::answer::{CommandError, Output, put, save};
+use crate::answer::{CommandError, Output, create_shared_directory, put, save};
 use crate::network::Signals;
+use crate::scratch::{PeerArgs, Source, Start, lock};
 
 /// The directory of the scratch ledgers, below `--out`.
 const SCRATCH: &str = "scratch";
@@ -73,7 +71,8 @@ pub(super) async fn run(args: CheckArgs, output: Output) -> Result<(), CommandEr
     let settings = check_settings(&args, &env, &mut findings)?;
     let channels = source.choose_channels(&args.channel).await?;
     let starts = Start::of_snapshots(&args.snapshot, &channels)?;
-    let _lock = lock(&args.out)?;
+    create_shared_directory(&args.out)?;
+    let _lock = lock(&args.out, "check", "--out")?;
     let packages = check_packages(&source, &env, &mut findings).await;
     let channels = compare_all(&args, &source, channels, &starts, &mut findings).await?;
 
@@ -95,24 +94,6 @@ pub(super) async fn run(args: CheckArgs, output: Output) -> Result<(), CommandEr
         Verdict::Blocked => Err("the check has found blockers".into()),
         Verdict::Incomplete => Err("the check is incomplete".into()),
     }
-}
-
-/// Two checks in one directory would delete each other's ledgers.
-fn lock(out: &Path) -> Result<std::fs::File, CommandError> {
-    crate::answer::create_shared_directory(out)?;
-    let directory = std::fs::File::open(out)?;
-    let name = out.display();
-    match directory.try_lock() {
-        Ok(()) => {}
-        Err(TryLockError::WouldBlock) => {
-            return Err(format!("another check uses {name}; choose another with --out").into());
-        }
-        // Some network file systems lock no directory.
-        Err(TryLockError::Error(error)) => {
-            eprintln!("warning: failed to lock {name} ({error}); run no second check there");
-        }
-    }
-    Ok(directory)
 }
 
 fn read(path: &Path) -> Result<String, CommandError> {

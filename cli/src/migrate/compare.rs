@@ -1,30 +1,21 @@
 //! Compares one channel: feeds a node's blocks to a scratch ledger.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::pin::pin;
 
-use indicatif::{MultiProgress, ProgressBar, ProgressFinish, ProgressStyle};
+use indicatif::MultiProgress;
 use tokio::sync::watch;
 use weft_base::report;
-use weft_snapshot::{Metadata, Snapshot};
-use weft_types::{BlockNumber, ChannelId, block};
+use weft_types::{BlockNumber, ChannelId};
 use weft_validation::comparison::{Compared, Tally};
 
 use super::findings::{Finding, Findings, Severity, sentence};
 use super::metrics::ChannelMetrics;
 use super::report::ChannelReport;
-use super::scratch::{Input, Scratch};
-use super::source::{Chain, Source};
 use crate::answer::CommandError;
+use crate::scratch::{Chain, Input, Scratch, Source, Start, first_block, origin, progress_bar};
 
 const RESUME: &str = "Run the same command again; it resumes.";
-
-/// A snapshot with which a comparison begins.
-pub(super) struct Start {
-    directory: PathBuf,
-    metadata: Metadata,
-}
 
 /// The comparison of a channel.
 pub(super) struct Comparison<'a> {
@@ -37,31 +28,6 @@ pub(super) struct Comparison<'a> {
     pub metrics: ChannelMetrics,
     pub bars: &'a MultiProgress,
     pub interrupted: watch::Receiver<bool>,
-}
-
-impl Start {
-    /// The snapshots in these directories, which must each be of another of the channels.
-    pub(super) fn of_snapshots(
-        directories: &[PathBuf],
-        channels: &[ChannelId],
-    ) -> Result<BTreeMap<ChannelId, Self>, CommandError> {
-        let mut starts = BTreeMap::new();
-        for directory in directories {
-            let failed = |reason| format!("the snapshot {}: {reason}", directory.display());
-            let snapshot =
-                Snapshot::open(directory.clone()).map_err(|error| failed(report(&error)))?;
-            let metadata = snapshot.metadata().clone();
-            let channel = metadata.channel.clone();
-            if !channels.contains(&channel) {
-                return Err(failed(format!("its channel {channel} is not checked")).into());
-            }
-            let start = Self { directory: directory.clone(), metadata };
-            if starts.insert(channel.clone(), start).is_some() {
-                return Err(failed(format!("{channel} has another one")).into());
-            }
-        }
-        Ok(starts)
-    }
 }
 
 impl Comparison<'_> {
@@ -99,7 +65,8 @@ impl Comparison<'_> {
         if !self.can_compare(&chain, findings) {
             return Ok(());
         }
-        let scratch = Scratch::open(self.directory.clone(), &self.origin(&chain).await?)?;
+        let origin = origin(self.source, &chain, self.start).await?;
+        let scratch = Scratch::open(self.directory.clone(), &origin)?;
         let fed = self.compare(&chain, &scratch, result).await?;
         result.is_complete = result.stop.is_none() && result.equal.height >= result.height;
         if let Some(stop) = &result.stop {
@@ -119,7 +86,7 @@ impl Comparison<'_> {
 
     fn can_compare(&self, chain: &Chain, findings: &mut Findings) -> bool {
         let blocks = chain.blocks();
-        let first = self.first_block();
+        let first = first_block(self.start);
         if let Chain::Files(files) = chain
             && files.torn_bytes > 0
         {
@@ -144,23 +111,6 @@ impl Comparison<'_> {
         false
     }
 
-    fn first_block(&self) -> BlockNumber {
-        self.start.map_or(0, |start| start.metadata.last_block.saturating_add(1))
-    }
-
-    /// All that the results in a scratch ledger depend on.
-    async fn origin(&self, chain: &Chain) -> Result<String, CommandError> {
-        let beginning = match self.start {
-            Some(start) => start.metadata.hash,
-            None => {
-                let genesis =
-                    chain.read_from(0, false, self.metrics.connected.clone())?.next().await?;
-                block::header_hash(block::suite_of(&genesis), block::header(&genesis)?)
-            }
-        };
-        Ok(format!("{}\n{}\n{beginning}\n", weft_ops::version::text(), self.source.name()))
-    }
-
     /// The inner error is the source's, after which the results so far still count.
     async fn compare(
         &self,
@@ -169,7 +119,7 @@ impl Comparison<'_> {
         result: &mut ChannelReport,
     ) -> Result<Result<(), CommandError>, CommandError> {
         let snapshot = self.start.map(|start| start.directory.as_path());
-        let starting = scratch.start(self.channel, snapshot);
+        let starting = scratch.start(self.channel, snapshot, None);
         let (input, results, earlier) =
             crate::patiently("preparing a scratch ledger", starting).await?;
         if earlier.height > result.height {
@@ -180,7 +130,7 @@ impl Comparison<'_> {
             );
         }
         result.resumed_at = Some(earlier.height).filter(|_| earlier.blocks() > 0);
-        let bar = self.bar(earlier.height, result.height);
+        let bar = self.bars.add(progress_bar(self.channel, earlier.height..result.height));
         let show = |tally: &Tally| {
             self.metrics.height.set(i64::try_from(tally.height).unwrap_or(i64::MAX));
             bar.update(|state| {
@@ -208,7 +158,8 @@ impl Comparison<'_> {
         mut input: Input,
     ) -> Result<(), CommandError> {
         let end = if self.follows { BlockNumber::MAX } else { chain.blocks().end };
-        let mut blocks = chain.read_from(from, self.follows, self.metrics.connected.clone())?;
+        let mut blocks =
+            chain.read_from(from, self.follows.then(|| self.metrics.connected.clone()))?;
         let mut interrupted = self.interrupted.clone();
         for _ in from..end {
             let block = tokio::select! {
@@ -221,20 +172,6 @@ impl Comparison<'_> {
             }
         }
         Ok(())
-    }
-
-    /// It is drawn only on a terminal.
-    fn bar(&self, from: BlockNumber, height: BlockNumber) -> ProgressBar {
-        let style =
-            ProgressStyle::with_template("{msg} {wide_bar} block {pos} of {len}, {eta} left");
-        let bar = ProgressBar::hidden()
-            .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
-            .with_message(self.channel.to_string())
-            .with_position(from)
-            .with_finish(ProgressFinish::AndClear);
-        bar.set_length(height);
-        bar.reset_eta();
-        self.bars.add(bar)
     }
 
     /// A check that follows has its report only at the end.

@@ -25,10 +25,10 @@ use weft_types::block::config_block_hash;
 
 use super::cas::CaArgs;
 use super::part::{Channel, Part, Peers};
-use super::peer_args::PeerArgs;
-use super::source::{Source, in_time};
 use crate::answer::{CommandError, Output, create_shared_directory, put, save};
 use crate::consortium::validate;
+use crate::scratch::PeerArgs;
+use crate::scratch::{Source, in_time};
 
 const MANIFEST: &str = "manifest.yaml";
 const SECRETS: &str = "secrets.yaml";

@@ -1,4 +1,4 @@
-//! The node that a check reads: a running peer, or the files of a stopped node.
+//! The node whose blocks are read: a running peer, or the files of a stopped node.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -27,10 +27,10 @@ const ORDERER_CHAINS: &str = "chains";
 /// Longer than a node waits for its archive.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(90);
 const RECONNECT: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
-/// The failures in a row at which a check that does not follow gives up.
+/// The failures in a row at which a reader that does not follow gives up.
 const MAX_FAILURES: u32 = 4;
 
-pub(super) enum Source {
+pub(crate) enum Source {
     Running(Peer),
     /// The directory `peer.fileSystemPath`.
     PeerFiles(PathBuf),
@@ -39,31 +39,30 @@ pub(super) enum Source {
 }
 
 /// A node's blocks of one channel.
-pub(super) enum Chain {
+pub(crate) enum Chain {
     Running { peer: Peer, channel: ChannelId, blocks: Range<BlockNumber> },
     Files(BlockFiles),
 }
 
 /// Blocks in their order.
-pub(super) enum BlockStream {
+pub(crate) enum BlockStream {
     Delivered(Box<Delivery>),
     Read(BlockReader),
 }
 
 /// A peer's blocks, over as many connections as it takes.
-pub(super) struct Delivery {
+pub(crate) struct Delivery {
     peer: Peer,
     channel: ChannelId,
     next: BlockNumber,
     stream: Option<Blocks>,
-    /// Whether it waits for new blocks, and for the peer, without end.
-    follows: bool,
-    connected: IntGauge,
+    /// If it waits for new blocks, and for the peer, without end: shows whether the peer delivers.
+    following: Option<IntGauge>,
 }
 
 impl Source {
     /// The files in a directory. Fabric's images have both kinds below `/var/hyperledger/production`.
-    pub(super) fn of_files(directory: &Path) -> Result<Self, CommandError> {
+    pub(crate) fn of_files(directory: &Path) -> Result<Self, CommandError> {
         let directory = fs::canonicalize(directory)
             .map_err(|error| format!("failed to read {}: {error}", directory.display()))?;
         let peers = directory.ancestors().take(2).find(|root| root.join(PEER_CHAINS).is_dir());
@@ -77,7 +76,7 @@ impl Source {
         })
     }
 
-    pub(super) fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         match self {
             Self::Running(peer) => format!("the peer {}", peer.address()),
             Self::PeerFiles(root) => format!("a peer's files in {}", root.display()),
@@ -86,7 +85,7 @@ impl Source {
     }
 
     /// The named channels, or all of the node's. There is at least one.
-    pub(super) async fn choose_channels(
+    pub(crate) async fn choose_channels(
         &self,
         named: &[String],
     ) -> Result<Vec<ChannelId>, CommandError> {
@@ -115,7 +114,7 @@ impl Source {
         Ok(channels)
     }
 
-    pub(super) async fn chain(&self, channel: &ChannelId) -> Result<Chain, CommandError> {
+    pub(crate) async fn chain(&self, channel: &ChannelId) -> Result<Chain, CommandError> {
         let chains = match self {
             Self::Running(peer) => {
                 let info = in_time(peer.chain_info(channel)).await?;
@@ -133,7 +132,7 @@ impl Source {
     }
 
     /// The names of the installed packages.
-    pub(super) async fn packages(&self) -> Result<Vec<String>, CommandError> {
+    pub(crate) async fn packages(&self) -> Result<Vec<String>, CommandError> {
         let mut names = match self {
             Self::Running(peer) => in_time(peer.installed()).await?,
             Self::PeerFiles(root) => {
@@ -147,7 +146,7 @@ impl Source {
         Ok(names)
     }
 
-    pub(super) async fn package(&self, name: &str) -> Result<Bytes, CommandError> {
+    pub(crate) async fn package(&self, name: &str) -> Result<Bytes, CommandError> {
         match self {
             Self::Running(peer) => in_time(peer.installed_package(name)).await,
             Self::PeerFiles(root) | Self::OrdererFiles(root) => {
@@ -159,7 +158,7 @@ impl Source {
 
 impl Chain {
     /// The numbers of the blocks that the node had when it was asked.
-    pub(super) fn blocks(&self) -> Range<BlockNumber> {
+    pub(crate) fn blocks(&self) -> Range<BlockNumber> {
         match self {
             Self::Running { blocks, .. } => blocks.clone(),
             Self::Files(files) => files.first().unwrap_or(0)..files.height,
@@ -167,7 +166,7 @@ impl Chain {
     }
 
     /// The newest config.
-    pub(super) async fn config(&self) -> Result<Config, CommandError> {
+    pub(crate) async fn config(&self) -> Result<Config, CommandError> {
         match self {
             Self::Running { peer, channel, .. } => in_time(peer.config(channel)).await,
             Self::Files(files) => {
@@ -178,12 +177,12 @@ impl Chain {
         }
     }
 
-    /// The blocks from one on. `connected` shows whether a peer delivers them.
-    pub(super) fn read_from(
+    /// The blocks from one on. With `following` it waits for new ones, and shows there whether a peer
+    /// delivers them.
+    pub(crate) fn read_from(
         &self,
         next: BlockNumber,
-        follows: bool,
-        connected: IntGauge,
+        following: Option<IntGauge>,
     ) -> Result<BlockStream, CommandError> {
         Ok(match self {
             Self::Running { peer, channel, .. } => BlockStream::Delivered(Box::new(Delivery {
@@ -191,8 +190,7 @@ impl Chain {
                 channel: channel.clone(),
                 next,
                 stream: None,
-                follows,
-                connected,
+                following,
             })),
             Self::Files(files) => BlockStream::Read(files.read_from(next)?),
         })
@@ -200,7 +198,7 @@ impl Chain {
 }
 
 impl BlockStream {
-    pub(super) async fn next(&mut self) -> Result<Block, CommandError> {
+    pub(crate) async fn next(&mut self) -> Result<Block, CommandError> {
         match self {
             Self::Delivered(delivery) => delivery.next().await,
             Self::Read(reader) => Ok(reader.next_block()?),
@@ -210,17 +208,18 @@ impl BlockStream {
 
 impl Delivery {
     async fn next(&mut self) -> Result<Block, CommandError> {
+        let follows = self.following.is_some();
         let mut failures = 0;
         loop {
-            let received = match self.follows {
+            let received = match follows {
                 true => self.receive().await.map_err(CommandError::from),
                 false => in_time(self.receive()).await,
             };
             let Err(error) = &received else { return received };
             self.stream = None;
-            self.connected.set(0);
+            self.following.iter().for_each(|connected| connected.set(0));
             failures += 1;
-            if !self.follows && failures == MAX_FAILURES {
+            if !follows && failures == MAX_FAILURES {
                 return received;
             }
             if failures == 1 {
@@ -236,7 +235,7 @@ impl Delivery {
             None => {
                 // A peer sends nothing before its first block, not even the sign of an open stream.
                 self.peer.chain_info(&self.channel).await?;
-                self.connected.set(1);
+                self.following.iter().for_each(|connected| connected.set(1));
                 self.stream
                     .insert(self.peer.blocks(&self.channel, Position::Block(self.next)).await?)
             }
@@ -247,7 +246,7 @@ impl Delivery {
     }
 }
 
-pub(super) async fn in_time<T>(
+pub(crate) async fn in_time<T>(
     call: impl Future<Output = Result<T, ClientError>>,
 ) -> Result<T, CommandError> {
     let late = |_| format!("the peer gave no answer in {} s", ANSWER_TIMEOUT.as_secs());

@@ -20,7 +20,7 @@ const MAX_BLOCK_BYTES: u64 = 512 << 20;
 
 /// The files cannot be read.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum BlockFileError {
+pub(crate) enum BlockFileError {
     #[error("failed to read {}", path.display())]
     Read { path: PathBuf, source: io::Error },
     #[error("{} is damaged at byte {offset}", path.display())]
@@ -32,7 +32,7 @@ pub(super) enum BlockFileError {
 }
 
 /// The block files of one channel.
-pub(super) struct BlockFiles {
+pub(crate) struct BlockFiles {
     directory: PathBuf,
     /// The files that have a whole block, each with the number of its first one.
     files: Vec<(BlockNumber, PathBuf)>,
@@ -43,7 +43,7 @@ pub(super) struct BlockFiles {
 }
 
 /// Blocks in their order.
-pub(super) struct BlockReader {
+pub(crate) struct BlockReader {
     directory: PathBuf,
     file: BlockFile,
     later: std::vec::IntoIter<PathBuf>,
@@ -52,7 +52,7 @@ pub(super) struct BlockReader {
 
 impl BlockFiles {
     /// Reads the beginning of each file, and passes through the last one.
-    pub(super) fn open(directory: &Path) -> Result<Self, BlockFileError> {
+    pub(crate) fn open(directory: &Path) -> Result<Self, BlockFileError> {
         let mut opened =
             Self { directory: directory.to_owned(), files: Vec::new(), height: 0, torn_bytes: 0 };
         for path in paths(directory)? {
@@ -74,12 +74,12 @@ impl BlockFiles {
     }
 
     /// The number of the first block; `None` without one.
-    pub(super) fn first(&self) -> Option<BlockNumber> {
+    pub(crate) fn first(&self) -> Option<BlockNumber> {
         self.files.first().map(|(number, _)| *number)
     }
 
     /// The blocks from one on.
-    pub(super) fn read_from(&self, number: BlockNumber) -> Result<BlockReader, BlockFileError> {
+    pub(crate) fn read_from(&self, number: BlockNumber) -> Result<BlockReader, BlockFileError> {
         let directory = self.directory.clone();
         let Some(position) = self.files.iter().rposition(|(first, _)| *first <= number) else {
             return Err(BlockFileError::Missing { directory, number });
@@ -99,7 +99,7 @@ impl BlockFiles {
 
 impl BlockReader {
     /// The next block. There must be one.
-    pub(super) fn next_block(&mut self) -> Result<Block, BlockFileError> {
+    pub(crate) fn next_block(&mut self) -> Result<Block, BlockFileError> {
         loop {
             let found = self.file.next_block()?;
             if found.is_none()

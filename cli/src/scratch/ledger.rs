@@ -1,17 +1,19 @@
 //! The scratch ledger of one channel. `weft-node scratch` keeps it, because only that program has the
 //! stores of a peer; this side supplies the blocks.
 
-use std::fs;
+use std::fs::{self, TryLockError};
 use std::io::ErrorKind;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use prost::Message as _;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use weft_files::{PRIVATE, durable};
 use weft_protos::common::Block;
-use weft_types::ChannelId;
+use weft_types::{BlockNumber, ChannelId};
 use weft_validation::comparison::{Compared, Message, Tally};
 
 use crate::answer::CommandError;
@@ -23,15 +25,23 @@ const ORIGIN: &str = "origin";
 const LEDGER: &str = "ledger";
 
 /// A directory with a scratch ledger.
-pub(super) struct Scratch {
+pub(crate) struct Scratch {
     directory: PathBuf,
 }
 
+/// The contracts that run the transactions of a comparison again.
+pub(crate) struct Replaying<'a> {
+    /// The file with their plan.
+    pub plan: &'a Path,
+    /// Whether their output reaches the user.
+    pub shows_output: bool,
+}
+
 /// The input of a comparison. Dropping it ends the comparison after the blocks so far.
-pub(super) struct Input(ChildStdin);
+pub(crate) struct Input(ChildStdin);
 
 /// The output of a comparison.
-pub(super) struct Results {
+pub(crate) struct Results {
     child: Child,
     lines: Lines<BufReader<ChildStdout>>,
 }
@@ -39,7 +49,7 @@ pub(super) struct Results {
 impl Scratch {
     /// The ledger in a directory. One of another `origin` is deleted, because its results are not this
     /// node's.
-    pub(super) fn open(directory: PathBuf, origin: &str) -> Result<Self, CommandError> {
+    pub(crate) fn open(directory: PathBuf, origin: &str) -> Result<Self, CommandError> {
         let scratch = Self { directory };
         let file = scratch.directory.join(ORIGIN);
         if fs::read(&file).is_ok_and(|stored| stored == origin.as_bytes()) {
@@ -53,7 +63,7 @@ impl Scratch {
     }
 
     /// Deletes the origin first, so that no part of a ledger is ever continued.
-    pub(super) fn delete(&self) -> Result<(), CommandError> {
+    pub(crate) fn delete(&self) -> Result<(), CommandError> {
         let is_gone = |result: std::io::Result<()>| match result {
             Err(error) if error.kind() != ErrorKind::NotFound => {
                 Err(format!("failed to delete {}: {error}", self.directory.display()))
@@ -65,13 +75,14 @@ impl Scratch {
     }
 
     /// Starts a comparison, and returns how far earlier ones have come.
-    pub(super) async fn start(
+    pub(crate) async fn start(
         &self,
         channel: &ChannelId,
         snapshot: Option<&Path>,
+        replaying: Option<Replaying<'_>>,
     ) -> Result<(Input, Results, Tally), CommandError> {
         let program = installed::find(NODE)
-            .ok_or("the check needs weft-node beside weft or on the path; install both")?;
+            .ok_or("this command needs weft-node beside weft or on the path; install both")?;
         let mut command = Command::new(&program);
         command.args(["scratch", "--channel", channel.as_str(), "--ledger"]);
         command.arg(self.directory.join(LEDGER));
@@ -79,6 +90,12 @@ impl Scratch {
             command.arg("--snapshot").arg(snapshot);
         }
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        if let Some(Replaying { plan, shows_output }) = replaying {
+            command.arg("--replay").arg(plan);
+            if shows_output {
+                command.stderr(Stdio::inherit());
+            }
+        }
         // Ctrl-C must reach this program alone, which then ends the input.
         let spawned = command.process_group(0).kill_on_drop(true).spawn();
         let mut child =
@@ -95,14 +112,14 @@ impl Scratch {
 
 impl Input {
     /// `false` if the comparison has ended; its results say why.
-    pub(super) async fn send(&mut self, block: &Block) -> bool {
+    pub(crate) async fn send(&mut self, block: &Block) -> bool {
         self.0.write_all(&block.encode_length_delimited_to_vec()).await.is_ok()
     }
 }
 
 impl Results {
     /// Waits for the end, after which the ledger is closed.
-    pub(super) async fn finish(
+    pub(crate) async fn finish(
         mut self,
         on_progress: impl Fn(&Tally),
     ) -> Result<Compared, CommandError> {
@@ -133,4 +150,34 @@ impl Results {
             (reason, _) => reason.into(),
         }
     }
+}
+
+/// Two commands in one directory would delete each other's ledgers. `flag` chooses another directory.
+pub(crate) fn lock(path: &Path, command: &str, flag: &str) -> Result<fs::File, CommandError> {
+    let directory = fs::File::open(path)?;
+    let name = path.display();
+    match directory.try_lock() {
+        Ok(()) => {}
+        Err(TryLockError::WouldBlock) => {
+            return Err(format!("another {command} uses {name}; choose another with {flag}").into());
+        }
+        // Some network file systems lock no directory.
+        Err(TryLockError::Error(error)) => {
+            eprintln!("warning: failed to lock {name} ({error}); run no second {command} there");
+        }
+    }
+    Ok(directory)
+}
+
+/// A hidden bar for the blocks of a channel. A terminal shows it once it is added to a `MultiProgress`.
+pub(crate) fn progress_bar(channel: &ChannelId, blocks: Range<BlockNumber>) -> ProgressBar {
+    let style = ProgressStyle::with_template("{msg} {wide_bar} block {pos} of {len}, {eta} left");
+    let bar = ProgressBar::hidden()
+        .with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
+        .with_message(channel.to_string())
+        .with_position(blocks.start)
+        .with_finish(ProgressFinish::AndClear);
+    bar.set_length(blocks.end);
+    bar.reset_eta();
+    bar
 }

@@ -14,7 +14,7 @@ use crate::peer;
 
 /// A running peer, and who asks it.
 #[derive(Debug, Args)]
-pub(super) struct PeerArgs {
+pub(crate) struct PeerArgs {
     /// A connection profile. When absent, Fabric's variables (CORE_PEER_ADDRESS, …) name peer and user.
     #[arg(long, value_name = "FILE")]
     profile: Option<PathBuf>,
@@ -34,7 +34,11 @@ pub(super) struct PeerArgs {
 }
 
 impl PeerArgs {
-    pub(super) fn connect(&self) -> Result<(Connection, Arc<SigningIdentity>), CommandError> {
+    pub(crate) fn has_profile(&self) -> bool {
+        self.profile.is_some()
+    }
+
+    pub(crate) fn connect(&self) -> Result<(Connection, Arc<SigningIdentity>), CommandError> {
         let Some(path) = &self.profile else {
             return match std::env::var_os(peer::MSP_PATH) {
                 Some(_) => peer::connect(),
