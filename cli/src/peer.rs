@@ -81,6 +81,15 @@ pub struct DeployArgs {
     /// The member whose administrator installs the package; the first one when absent.
     #[arg(long)]
     pub org: Option<String>,
+    /// Pack the compiled output in the directory, and run it as it is.
+    #[arg(long)]
+    pub prebuilt: bool,
+    /// Fabric's file of collections, which replace those of the Chaincode.
+    #[arg(long, value_name = "FILE", conflicts_with = "install_only")]
+    pub collections_config: Option<PathBuf>,
+    /// The Secret with the settings and credentials of private registries, for the build.
+    #[arg(long, value_name = "NAME", conflicts_with = "install_only")]
+    pub registry_secret: Option<String>,
     /// Only install the package, and print its id for `spec.package` of your own Chaincode.
     #[arg(long)]
     pub install_only: bool,

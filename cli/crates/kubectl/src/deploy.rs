@@ -3,8 +3,7 @@
 
 mod files;
 mod owners;
-
-use std::path::Path;
+mod source;
 
 use bytes::Bytes;
 use kube::ResourceExt;
@@ -19,7 +18,6 @@ use weft_objects::conditions::kind;
 use weft_objects::names::label;
 use weft_objects::packages::MAX_COPIED_BYTES;
 use weft_objects::resources::labels::{self, label_of};
-use weft_package::Label;
 
 use super::context::{Context, MANAGER};
 use super::error::ClusterError;
@@ -54,6 +52,7 @@ pub(crate) async fn deploy(
     output: Output,
 ) -> Result<(), CommandError> {
     let name = name_of(&args)?;
+    let options = options(&args)?;
     let objects = Objects::read(context).await?;
     let existing = objects.chaincodes.iter().find(|one| one.name_any() == name);
     let wanted = Wanted {
@@ -67,7 +66,8 @@ pub(crate) async fn deploy(
     let current = existing.map(|one| one.spec.version.as_str());
     let version = args.contract_version.as_deref().or(current).unwrap_or(FIRST_VERSION);
     let on_channel = existing.map_or_else(|| name.clone(), contract);
-    let bytes = read(&args.path, &weft_plan::chaincode::label(&on_channel, version)?)?;
+    let label = weft_plan::chaincode::label(&on_channel, version)?;
+    let bytes = source::package(context, &choice, &args, &label, existing).await?;
     let keeps_version = existing.filter(|existing| existing.spec.version == version);
     if let Some(existing) = keeps_version.filter(|_| !args.install_only && !args.force) {
         owners::check_switch(context, &objects, &choice, existing, &bytes).await?;
@@ -75,7 +75,8 @@ pub(crate) async fn deploy(
     let id = install(context, &objects, &choice, &bytes).await?;
     let mut answer = json!({"chaincode": name, "version": version, "package": id});
     if !args.install_only {
-        let spec = spec(&choice.channel.name_any(), version, &id);
+        let mut spec = spec(&choice.channel.name_any(), version, &id);
+        options.into_iter().for_each(|(field, value)| spec[field] = value);
         let generation = write(context, &name, spec, existing.is_some()).await?;
         if !args.no_wait {
             wait(context, &name, generation).await?;
@@ -130,19 +131,6 @@ fn channel_of(args: &DeployArgs, existing: Option<&Chaincode>) -> Result<Option<
     Ok(Some(channel.clone()))
 }
 
-/// The package of a directory, or the bytes of a package file.
-fn read(path: &Path, label: &Label) -> Result<Bytes, CommandError> {
-    let shown = path.display();
-    if path.is_dir() {
-        let packed = weft_builder::pack(path, label, &[])?;
-        let kibibytes = packed.bytes.len().div_ceil(1024);
-        eprintln!("packed {shown}: {}, {kibibytes} KiB", packed.language);
-        return Ok(packed.bytes);
-    }
-    let bytes = std::fs::read(path).map_err(|error| format!("failed to read {shown}: {error}"))?;
-    Ok(bytes.into())
-}
-
 /// Installs the package at one peer, from which the operator copies it. A package that is too large
 /// for that is installed at every ready peer of the channel. Returns its id.
 async fn install(
@@ -175,6 +163,18 @@ fn spec(channel: &str, version: &str, package: &str) -> Value {
     json!({"channelRef": channel, "version": version, "package": package})
 }
 
+/// The further fields that the command line sets, read before anything is installed.
+fn options(args: &DeployArgs) -> Result<Vec<(&'static str, Value)>, CommandError> {
+    let mut fields = Vec::new();
+    if let Some(file) = &args.collections_config {
+        fields.push(("collections", json!(weft_local::read_collections(file)?)));
+    }
+    if let Some(secret) = &args.registry_secret {
+        fields.push(("registrySecretRef", json!({"name": secret})));
+    }
+    Ok(fields)
+}
+
 /// Creates the Chaincode, or changes what an existing one runs: its policy, collections, replicas and
 /// pod options stay. Returns its generation.
 async fn write(
@@ -189,6 +189,7 @@ async fn write(
             "command",
             "image",
             "indexes",
+            "prebuilt",
             "register",
             "shared",
             "source",
@@ -196,6 +197,9 @@ async fn write(
         ];
         for field in replaced {
             spec[field] = Value::Null;
+        }
+        if spec.get("collections").is_some() {
+            spec["collectionsConfig"] = Value::Null;
         }
         let changed: Chaincode = context.merge(name, json!({"spec": spec})).await?;
         return Ok(changed.metadata.generation);
@@ -252,6 +256,21 @@ mod tests {
         assert_eq!(named("2fast", &["--name", "fast", "--version", "2"]).unwrap(), "fast");
         let missing = name_of(&args(&["no/such/directory"])).unwrap_err().to_string();
         assert!(missing.starts_with("failed to read no/such/directory"), "{missing}");
+    }
+
+    #[test]
+    fn flags_set_the_collections_and_the_secret_of_registries() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, r#"[{"name": "prices", "policy": "OR('A.member')"}]"#).unwrap();
+        let path = file.path().to_str().unwrap();
+        let mut written = spec("supply", "1.0", "a:1");
+        let flags = args(&[".", "--collections-config", path, "--registry-secret", "npm"]);
+        for (field, value) in options(&flags).unwrap() {
+            written[field] = value;
+        }
+        let read: weft_api::ChaincodeSpec = serde_json::from_value(written).unwrap();
+        assert_eq!(read.collections[0].policy.as_deref(), Some("OR('A.member')"));
+        assert_eq!(read.registry_secret_ref.unwrap().name, "npm");
     }
 
     #[tokio::test]

@@ -1,6 +1,8 @@
 //! Reading the manifest of a local network from files, folders and standard input, as
 //! `kubectl apply -f` reads them.
 
+mod collections;
+
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -13,6 +15,8 @@ use super::error::LocalError;
 use super::files::{self, FileError};
 use super::layout::Layout;
 use super::state::State;
+
+pub use collections::{CollectionsError, read_collections};
 
 /// The manifest that commands read when none is named.
 pub const DEFAULT_MANIFEST: &str = "network.yaml";
@@ -80,7 +84,38 @@ pub fn read_networks(
     files: &[PathBuf],
     place: Place,
 ) -> Result<(Vec<Network>, Reading), LocalError> {
-    check(read_objects(files)?, files, place)
+    let mut reading = read_objects(files)?;
+    if place == Place::Machine {
+        add_collections(&mut reading, files)?;
+    }
+    check(reading, files, place)
+}
+
+/// Replaces each `collectionsConfig` with the collections of its file, so that the manifest that the
+/// network records needs no other file.
+fn add_collections(reading: &mut Reading, files: &[PathBuf]) -> Result<(), LocalError> {
+    let mut has_changed = false;
+    for chaincode in &mut reading.manifest.chaincodes {
+        let Some(file) = chaincode.spec.collections_config.take() else { continue };
+        let failed = |what: String| LocalError::Chaincode {
+            chaincode: chaincode.name.clone(),
+            what: format!("spec.collectionsConfig: {what}"),
+        };
+        if !chaincode.spec.collections.is_empty() {
+            return Err(failed("it takes the place of spec.collections: leave one out".to_owned()));
+        }
+        let collections = read_collections(&folder_of(files).join(file));
+        chaincode.spec.collections = collections.map_err(|error| failed(error.to_string()))?;
+        has_changed = true;
+    }
+    if has_changed && reading.problems.is_empty() {
+        // The schema has the rules for the collections' names and numbers.
+        let mut again = Reading::default();
+        let added = again.add(to_yaml(&reading.manifest)?.as_bytes());
+        added.map_err(|source| LocalError::Manifest { path: describe(files).into(), source })?;
+        reading.problems = again.problems;
+    }
+    Ok(())
 }
 
 /// Reads the objects of these files, and checks no more than their schemas.
@@ -135,7 +170,7 @@ pub(super) fn check_changes(
 
 /// The folder from which relative paths of a manifest are taken: that of its first file, or the working
 /// folder for standard input.
-pub(super) fn folder_of(files: &[PathBuf]) -> PathBuf {
+pub fn folder_of(files: &[PathBuf]) -> PathBuf {
     match files.first() {
         Some(path) if path.is_dir() => path.clone(),
         Some(path) => path.parent().map(Path::to_owned).unwrap_or_default(),
@@ -216,6 +251,30 @@ mod tests {
         // A part alone is missing what it names.
         let error = read_manifest(&files[1..]).unwrap_err().to_string();
         assert!(error.contains("there is no LedgerNetwork \"basic\""), "{error}");
+    }
+
+    #[test]
+    fn a_manifest_names_fabrics_file_of_collections() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = [folder.path().join("network.yaml")];
+        let lines = "address: localhost:9999\n  collectionsConfig: private/collections_config.json";
+        files::write(&files[0], BASIC.replace("command: [asset-contract]", lines).as_bytes())
+            .unwrap();
+        let with_name = |name: &str| {
+            let json = format!(
+                "\u{feff}[{{\"name\": \"{name}\",\r\n\"policy\": \"OR('Org1MSP.member')\"}}]"
+            );
+            let path = folder.path().join("private/collections_config.json");
+            files::write(&path, json.as_bytes()).unwrap();
+            read_manifest(&files)
+        };
+        let read = with_name("prices").unwrap();
+        assert_eq!(read.network.channels[0].chaincodes[0].collections[0].name, "prices");
+        assert!(!to_yaml(&read.manifest).unwrap().contains("collectionsConfig"));
+        let error = with_name("no name").unwrap_err().to_string();
+        assert!(error.contains("spec.collections[0].name"), "{error}");
+        let error = read_networks(&files, Place::Cluster).unwrap_err().to_string();
+        assert!(error.contains("deploy --collections-config"), "{error}");
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use weft_builder::Source;
 use weft_converge::LedgerError;
 use weft_model::text::report;
 use weft_model::{Chaincode, Network, Program};
@@ -14,6 +15,7 @@ use weft_query::IndexDefinition;
 
 use super::error::LocalError;
 use super::files::FileError;
+use super::layout::Layout;
 use super::manifest::folder_of;
 use super::unused_indexes::unused_indexes;
 
@@ -21,8 +23,8 @@ use super::unused_indexes::unused_indexes;
 const INDEXES: &str = "META-INF/statedb/couchdb";
 
 /// Checks the directories that the contracts of a manifest name, without building anything. `files`
-/// are the manifest's, and `network_dir` is where the network would run. Returns notes about index
-/// files that will not be used.
+/// are the manifest's, and `network_dir` is where the network would run. Returns warnings about
+/// packed files, and notes about index files that will not be used.
 ///
 /// # Errors
 /// [`LocalError::Chaincode`] for the first directory that is missing, has no known language, or has
@@ -33,15 +35,18 @@ pub fn check_directories(
     network_dir: &Path,
 ) -> Result<Vec<String>, LocalError> {
     let manifest_dir = folder_of(files).join(".");
+    let mut notes = Vec::new();
     for chaincode in network.channels.iter().flat_map(|channel| &channel.chaincodes) {
         match &chaincode.program {
             Program::Source(source) => {
-                drop(pack(chaincode, &manifest_dir.join(source), network_dir)?)
+                let note = |text: &str| notes.push(text.to_owned());
+                pack(chaincode, &manifest_dir.join(source), network_dir, None, note)?;
             }
             _ => drop(indexes(chaincode, &manifest_dir)?),
         }
     }
-    Ok(unused_indexes(network, &manifest_dir))
+    notes.extend(unused_indexes(network, &manifest_dir));
+    Ok(notes)
 }
 
 /// The directory in which a contract's command runs.
@@ -52,23 +57,66 @@ pub(super) fn working_dir(chaincode: &Chaincode, manifest_dir: &Path) -> PathBuf
     }
 }
 
-/// Packs a contract's source directory. The network's own directory has keys, and is left out if it
-/// lies inside.
+/// Packs a contract's source directory, and passes each warning about it to `note`. The `deployed`
+/// package of this version stays if an earlier Weft packed the same source by other rules.
 pub(super) fn pack(
     chaincode: &Chaincode,
     dir: &Path,
     network_dir: &Path,
+    deployed: Option<PackageFile>,
+    mut note: impl FnMut(&str),
 ) -> Result<PackageFile, LocalError> {
     let failed = |what: String| at_field(chaincode, "spec.source", &what);
-    require_directory(dir).map_err(failed)?;
-    let label = label(&chaincode.name, &chaincode.version).map_err(LedgerError::from)?;
-    let packed = weft_builder::pack(dir, &label, &[network_dir.to_owned()])
-        .map_err(|error| failed(error.to_string()))?;
+    let source = read_source(chaincode, dir, network_dir)?;
+    let name = &chaincode.name;
+    for warning in source.warnings() {
+        note(&format!("warning: chaincode {name}: {warning}"));
+    }
+    let label = label(name, &chaincode.version).map_err(LedgerError::from)?;
+    let packed = source.pack(&label);
+    let is_served = |deployed: &PackageFile| {
+        !packed.as_ref().is_ok_and(|packed| packed.bytes == deployed.bytes)
+            && Package::parse(chaincode.package_suite, &deployed.bytes)
+                .is_ok_and(|old| source.is_served_by(&old))
+    };
+    if let Some(deployed) = deployed.filter(is_served) {
+        note(&format!(
+            "chaincode {name} keeps its package, which has the same source and was packed by \
+             other rules; a new spec.version packs it again"
+        ));
+        return Ok(deployed);
+    }
+    let packed = packed.map_err(|error| failed(error.to_string()))?;
     let indexes = Package::parse(chaincode.package_suite, &packed.bytes)
         .and_then(|package| package.index_files())
         .map_err(|error| failed(report(&error)))?;
     check_indexes(dir, &indexes).map_err(failed)?;
     Ok(PackageFile::new(chaincode, packed.bytes).map_err(LedgerError::from)?)
+}
+
+/// Gives the peers this user's settings and credentials of registries, for the builds of a contract.
+pub(super) fn share_registries(
+    chaincode: &Chaincode,
+    manifest_dir: &Path,
+    layout: &Layout,
+) -> Result<(), LocalError> {
+    let Program::Source(dir) = &chaincode.program else { return Ok(()) };
+    let label = label(&chaincode.name, &chaincode.version).map_err(LedgerError::from)?;
+    let registries = read_source(chaincode, &manifest_dir.join(dir), layout.root())?.registries();
+    let shared = registries.and_then(|registries| registries.share(&layout.build_cache(), &label));
+    shared.map_err(|error| at_field(chaincode, "spec.source", &error.to_string()))
+}
+
+/// The network's own directory has keys, and is left out if it lies inside.
+fn read_source(
+    chaincode: &Chaincode,
+    dir: &Path,
+    network_dir: &Path,
+) -> Result<Source, LocalError> {
+    let failed = |what: String| at_field(chaincode, "spec.source", &what);
+    require_directory(dir).map_err(failed)?;
+    let source = Source::read(dir, &[network_dir.to_owned()], chaincode.prebuilt);
+    source.map_err(|error| failed(error.to_string()))
 }
 
 /// The indexes of a contract that is no source package: those of the manifest, and the files in its
@@ -92,7 +140,11 @@ pub(super) fn indexes(
     Ok(all)
 }
 
-fn index_files(dir: &Path) -> Result<Vec<IndexFile>, FileError> {
+/// The index files below `META-INF` of a contract's directory.
+///
+/// # Errors
+/// Fails when one cannot be read.
+pub fn index_files(dir: &Path) -> Result<Vec<IndexFile>, FileError> {
     let root = dir.join(INDEXES);
     let collections = root.join("collections");
     let mut owners = vec![(None, root)];

@@ -1,5 +1,19 @@
 //! A source directory as a package, laid out as Fabric's CLI does it: the sources below `src/`, and
 //! `META-INF` beside them.
+//!
+//! A module for each language reads the project's own files into a [`Plan`], and [`walk`] lists the
+//! files by it. Neither reads what depends on the machine (installed dependencies, modes, times), so
+//! that all owners of a source get the same package.
+
+mod earlier;
+mod go;
+mod java;
+mod node;
+mod npmrc;
+mod plan;
+mod user;
+mod walk;
+mod warnings;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,17 +24,15 @@ use weft_package::{Label, Language, Package};
 
 use crate::error::{BuildError, failed};
 use crate::files::{entries, has_extension};
-use crate::toolchain::NodeProject;
+use crate::recipe::{RECIPE, Recipe};
+use crate::registries::Registries;
+use crate::toolchain::own_variables;
+use plan::{Plan, refusal, relative};
+use walk::{Listing, Walk};
 
-/// Most bytes of a package's files: the default of `chaincode.maxPackageBytes`.
-const MAX_SOURCE_BYTES: u64 = 100 * 1024 * 1024;
-/// Most files of a package.
-const MAX_SOURCE_FILES: usize = 100_000;
-/// The hidden files that builds read. Others are left out, as `.env` and `.git` have secrets.
-const HIDDEN_BUILD_FILES: [&str; 2] = [".mvn", ".babelrc"];
+pub use walk::Omission;
+
 const META_INF: &str = "META-INF";
-/// The default directory of a network, which has its private keys.
-const NETWORK_DIR: &str = ".weft";
 
 /// A source package.
 #[derive(Debug, Clone)]
@@ -29,6 +41,152 @@ pub struct Packed {
     pub language: Language,
     /// The package.
     pub bytes: Bytes,
+}
+
+/// The files of a contract, as its project's own files describe them.
+#[derive(Debug)]
+pub struct Source {
+    language: Language,
+    plan: Plan,
+    listing: Listing,
+}
+
+impl Source {
+    /// Lists the contract in `dir`, with the sibling projects that it needs and without the
+    /// directories `leave_out`. With `prebuilt`, its compiled output is packed and runs as it is.
+    ///
+    /// # Errors
+    /// Fails when the language is not clear, a file cannot be read, a sibling is missing, a link
+    /// leaves the project, or the files are too large.
+    pub fn read(dir: &Path, leave_out: &[PathBuf], prebuilt: bool) -> Result<Self, BuildError> {
+        let language = detect_language(dir)?;
+        let dir = dir.canonicalize().map_err(failed("resolve", dir))?;
+        let plan = match language {
+            Language::Go => go::plan(&dir, prebuilt),
+            Language::Node => node::plan(&dir, prebuilt),
+            Language::Java => java::plan(&dir, prebuilt),
+        }?;
+        let mut walk = Walk::of(&plan, leave_out)?;
+        let wanted = match language {
+            Language::Go => go::embedded(walk.listing()),
+            Language::Java => java::resources(walk.listing()),
+            Language::Node => Vec::new(),
+        };
+        wanted.iter().try_for_each(|path| walk.take(path))?;
+        let listing = walk.finish();
+        Ok(Self { language, plan, listing })
+    }
+
+    /// The contract's language.
+    #[must_use]
+    pub fn language(&self) -> Language {
+        self.language
+    }
+
+    /// The files that are packed, relative to the contract's directory and sorted.
+    #[must_use]
+    pub fn files(&self) -> Vec<PathBuf> {
+        let mut files: Vec<_> = self.listing.files.keys().map(|file| self.shown(file)).collect();
+        files.sort();
+        files
+    }
+
+    /// The files and directories that are left out, relative to the contract's directory.
+    #[must_use]
+    pub fn left_out(&self) -> Vec<(PathBuf, Omission)> {
+        self.listing.left_out.iter().map(|(path, why)| (self.shown(path), *why)).collect()
+    }
+
+    /// What is left out or kept although it may change the result, each with its remedy.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        warnings::all(&self.plan, &self.listing)
+    }
+
+    /// This user's settings and credentials for the registries of the contract's language, with those
+    /// that the project has and its package lacks.
+    ///
+    /// # Errors
+    /// Fails when one of the files exists and cannot be read.
+    pub fn registries(&self) -> Result<Registries, BuildError> {
+        self.registries_with(own_variables())
+    }
+
+    /// As [`registries`](Self::registries), with another environment.
+    ///
+    /// # Errors
+    /// As [`registries`](Self::registries).
+    pub fn registries_with(
+        &self,
+        variables: impl IntoIterator<Item = (String, String)>,
+    ) -> Result<Registries, BuildError> {
+        user::registries(self.language, &self.plan, &variables.into_iter().collect())
+    }
+
+    /// The package. The same files give the same bytes.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read, and for a project that a peer would not build as written.
+    pub fn pack(&self, label: &Label) -> Result<Packed, BuildError> {
+        if let Some(reason) = &self.plan.unsupported {
+            return Err(refusal(&self.plan.contract, reason));
+        }
+        let (path, mut files) = self.contents()?;
+        let recipe = self.plan.recipe();
+        if recipe != Recipe::default() {
+            let json = serde_json::to_vec(&recipe);
+            let json = json.map_err(|error| refusal(&self.plan.contract, &error.to_string()))?;
+            files.insert(RECIPE.to_owned(), json.into());
+        }
+        let bytes = Package::build_source(label, self.language, &path, &files)?;
+        Ok(Packed { language: self.language, bytes })
+    }
+
+    /// Whether a package of the same label, which an earlier Weft packed by other rules, runs this
+    /// source and so needs no upgrade.
+    #[must_use]
+    pub fn is_served_by(&self, deployed: &Package) -> bool {
+        let Ok((path, files)) = self.contents() else { return false };
+        deployed.language() == Some(self.language)
+            && deployed.path() == path
+            && earlier::runs_the_same(&self.plan, &self.listing, &files, deployed)
+    }
+
+    /// The import path of a Go contract, and the files by their names in the package.
+    fn contents(&self) -> Result<(String, BTreeMap<String, Bytes>), BuildError> {
+        let Plan { contract, project, .. } = &self.plan;
+        let (main, path) = match self.language {
+            Language::Go => go::main_package(&self.plan, &self.listing)?,
+            _ => (project.clone(), String::new()),
+        };
+        let top = self.plan.top();
+        let mut files = BTreeMap::new();
+        for (file, filtered) in &self.listing.files {
+            let metadata = [&main, contract].into_iter().find_map(|parent| {
+                file.strip_prefix(parent).ok().filter(|inner| inner.starts_with(META_INF))
+            });
+            let source = || Path::new("src").join(relative(&top, file));
+            let name = metadata.map_or_else(source, Path::to_owned);
+            let not_text = || refusal(contract, &format!("the name {name:?} is not UTF-8"));
+            let name = name.to_str().ok_or_else(not_text)?;
+            if name == RECIPE {
+                return Err(refusal(
+                    contract,
+                    &format!("Weft writes {RECIPE} itself; rename yours"),
+                ));
+            }
+            let content = match filtered {
+                Some(text) => text.clone().into_bytes(),
+                None => fs::read(file).map_err(failed("read", file))?,
+            };
+            files.insert(name.to_owned(), Bytes::from(content));
+        }
+        Ok((path, files))
+    }
+
+    fn shown(&self, path: &Path) -> PathBuf {
+        relative(&self.plan.contract, path)
+    }
 }
 
 /// The language of the contract in a directory.
@@ -49,6 +207,11 @@ pub fn detect_language(dir: &Path) -> Result<Language, BuildError> {
         [language] => Ok(language),
         [] if has_any(dir, "go") => Ok(Language::Go),
         [] if has_any(dir, "jar") || has_any(&dir.join("lib"), "jar") => Ok(Language::Java),
+        [] if has(&["go.work"]) => Err(refusal(
+            dir,
+            "it is a Go workspace; name the directory of the contract's module, and the modules \
+             that it imports are packed with it",
+        )),
         [] => Err(refusal(
             dir,
             "it has no go.mod, package.json, pom.xml or build.gradle; a contract in another \
@@ -63,216 +226,15 @@ pub fn detect_language(dir: &Path) -> Result<Language, BuildError> {
 /// The files that [`pack`] takes, relative to `dir` and sorted.
 ///
 /// # Errors
-/// As [`pack`].
+/// As [`Source::read`].
 pub fn source_files(dir: &Path, leave_out: &[PathBuf]) -> Result<Vec<PathBuf>, BuildError> {
-    let project = Project::read(dir, leave_out)?;
-    let to_root: PathBuf = project.contract.components().map(|_| "..").collect();
-    let relative = |file: &PathBuf| match file.strip_prefix(&project.contract) {
-        Ok(inside) => inside.to_owned(),
-        Err(_) => to_root.join(file),
-    };
-    let mut files: Vec<_> = project.files.iter().map(relative).collect();
-    files.sort();
-    Ok(files)
+    Ok(Source::read(dir, leave_out, false)?.files())
 }
 
-/// Packs the contract in `dir` without the directories `leave_out`, hidden files, installed
-/// dependencies and the results of builds. For Go it packs the module that contains `dir`. The same
-/// files give the same bytes.
+/// Packs the contract in `dir` for the peers to compile, without the directories `leave_out`.
 ///
 /// # Errors
-/// Fails when the language is not clear, a file cannot be read, a link leaves the project, or the
-/// files are too large.
+/// As [`Source::read`] and [`Source::pack`].
 pub fn pack(dir: &Path, label: &Label, leave_out: &[PathBuf]) -> Result<Packed, BuildError> {
-    let project = Project::read(dir, leave_out)?;
-    let main = match project.language {
-        Language::Go => project.go_main()?,
-        _ => PathBuf::new(),
-    };
-    let mut files = BTreeMap::new();
-    for file in &project.files {
-        let metadata = [&main, &project.contract].into_iter().find_map(|parent| {
-            file.strip_prefix(parent).ok().filter(|inner| inner.starts_with(META_INF))
-        });
-        let name = metadata.map_or_else(|| Path::new("src").join(file), Path::to_owned);
-        let not_text = || refusal(dir, &format!("the name {file:?} is not UTF-8"));
-        let path = project.root.join(file);
-        let content = fs::read(&path).map_err(failed("read", &path))?;
-        files.insert(name.to_str().ok_or_else(not_text)?.to_owned(), Bytes::from(content));
-    }
-    let path = match project.language {
-        Language::Go => project.go_import_path(&main)?,
-        _ => String::new(),
-    };
-    let bytes = Package::build_source(label, project.language, &path, &files)?;
-    Ok(Packed { language: project.language, bytes })
-}
-
-struct Project {
-    language: Language,
-    /// The directory that becomes `src/`.
-    root: PathBuf,
-    /// The directory that the user named, relative to the root.
-    contract: PathBuf,
-    /// Relative to the root.
-    files: Vec<PathBuf>,
-}
-
-impl Project {
-    fn read(dir: &Path, leave_out: &[PathBuf]) -> Result<Self, BuildError> {
-        let language = detect_language(dir)?;
-        let real = dir.canonicalize().map_err(failed("resolve", dir))?;
-        let root = match language {
-            Language::Go => real.ancestors().find(|parent| parent.join("go.mod").is_file()),
-            _ => Some(real.as_path()),
-        };
-        let root = root.ok_or_else(|| refusal(dir, "it has no go.mod; run `go mod init`"))?;
-        let contract = real.strip_prefix(root).unwrap_or(Path::new("")).to_owned();
-
-        let network = root.join(NETWORK_DIR);
-        let left_out = leave_out.iter().chain([&network]).filter_map(|p| p.canonicalize().ok());
-        let mut left_out: Vec<PathBuf> = left_out.collect();
-        // A directory above the project would leave out all of it.
-        left_out.retain(|path| root.parent().is_none_or(|parent| !parent.starts_with(path)));
-        let results = build_results(language, root)?.iter().map(|name| root.join(name)).collect();
-        let mut walk =
-            Walk { root, left_out, results, parents: Vec::new(), files: Vec::new(), bytes: 0 };
-        walk.visit(Path::new(""))?;
-        Ok(Self { language, root: root.to_owned(), contract, files: walk.files })
-    }
-
-    /// The directory of the contract's package `main`, relative to the root.
-    fn go_main(&self) -> Result<PathBuf, BuildError> {
-        let mut mains = Vec::new();
-        let mut contracts = Vec::new();
-        for file in self.files.iter().filter(|file| file.starts_with(&self.contract)) {
-            let is_test = file.to_string_lossy().ends_with("_test.go");
-            if !has_extension(file, "go") || is_test || file.starts_with("vendor") {
-                continue;
-            }
-            let text = fs::read_to_string(self.root.join(file)).unwrap_or_default();
-            if text.lines().any(|line| line.split_whitespace().take(2).eq(["package", "main"])) {
-                let dir = file.parent().unwrap_or(Path::new(""));
-                mains.push(dir);
-                if text.contains("/fabric-contract-api-go") || text.contains("/fabric-chaincode-go")
-                {
-                    contracts.push(dir);
-                }
-            }
-        }
-        let only = |dirs: &[&Path]| {
-            let first = dirs.first().filter(|first| dirs.iter().all(|dir| dir == *first));
-            first.map(|dir| dir.to_path_buf())
-        };
-        let named = mains.contains(&self.contract.as_path()).then(|| self.contract.clone());
-        named.or_else(|| only(&mains)).or_else(|| only(&contracts)).ok_or_else(|| {
-            let reason = "it has no single Go package `main`; name the directory of the contract's";
-            refusal(&self.root.join(&self.contract), reason)
-        })
-    }
-
-    fn go_import_path(&self, main: &Path) -> Result<String, BuildError> {
-        let path = self.root.join("go.mod");
-        let text = fs::read_to_string(&path).map_err(failed("read", &path))?;
-        let module = text.trim_start_matches('\u{feff}').lines().find_map(|line| {
-            let mut words = line.split_whitespace();
-            words.next().filter(|word| *word == "module").and(words.next())
-        });
-        let module = module.ok_or_else(|| refusal(&self.root, "go.mod names no module"))?;
-        let joined = format!("{}/{}", module.trim_matches('"'), main.display());
-        Ok(joined.trim_end_matches('/').to_owned())
-    }
-}
-
-/// The directories of a project that its build creates.
-fn build_results(language: Language, root: &Path) -> Result<Vec<String>, BuildError> {
-    Ok(match language {
-        Language::Java => ["target", "build", "out"].map(str::to_owned).to_vec(),
-        // Compiled TypeScript may be older than its sources, and the build compiles it again.
-        Language::Node if root.join("tsconfig.json").is_file() => {
-            let project = NodeProject::read(root)?;
-            let dir = project.compiled_main().and_then(|main| main.split_once('/'));
-            let dir = dir.map(|(dir, _)| dir).filter(|dir| ["dist", "build", "out"].contains(dir));
-            dir.map(str::to_owned).into_iter().collect()
-        }
-        Language::Node | Language::Go => Vec::new(),
-    })
-}
-
-/// Lists a project's files. Links are followed, but must stay inside the project.
-struct Walk<'a> {
-    root: &'a Path,
-    /// The real paths of directories of which nothing is packed, not even through a link.
-    left_out: Vec<PathBuf>,
-    /// The directories that the build creates.
-    results: Vec<PathBuf>,
-    /// The real paths of the directories that are being listed.
-    parents: Vec<PathBuf>,
-    files: Vec<PathBuf>,
-    bytes: u64,
-}
-
-impl Walk<'_> {
-    fn visit(&mut self, relative: &Path) -> Result<(), BuildError> {
-        let path = self.root.join(relative);
-        // A link to nothing, such as an editor's lock.
-        let Ok(real) = path.canonicalize() else { return Ok(()) };
-        let is_result = self.results.contains(&path) || self.results.contains(&real);
-        if is_result || self.is_left_out(&real) || self.parents.contains(&real) {
-            return Ok(());
-        }
-        if !real.starts_with(self.root) {
-            let reason = format!(
-                "the link {} leads outside, to {}; remove it, or replace it with a copy",
-                relative.display(),
-                real.display()
-            );
-            return Err(refusal(self.root, &reason));
-        }
-        let found = fs::metadata(&real).map_err(failed("read", &path))?;
-        if found.is_file() {
-            return self.add(relative, found.len());
-        }
-        if !found.is_dir() {
-            return Ok(());
-        }
-        let listed = fs::read_dir(&real).and_then(|listed| listed.collect::<Result<Vec<_>, _>>());
-        let listed = listed.map_err(failed("read", &path))?;
-        let mut names: Vec<_> = listed.iter().map(fs::DirEntry::file_name).collect();
-        names.retain(|name| !is_ignored(&name.to_string_lossy()));
-        names.sort();
-        self.parents.push(real);
-        names.iter().try_for_each(|name| self.visit(&relative.join(name)))?;
-        self.parents.pop();
-        Ok(())
-    }
-
-    fn is_left_out(&self, real: &Path) -> bool {
-        // The directories above the project may have any name.
-        let rest = self.root.ancestors().find_map(|parent| real.strip_prefix(parent).ok());
-        rest.is_some_and(|rest| rest.iter().any(|name| name == NETWORK_DIR))
-            || self.left_out.iter().any(|dir| real.starts_with(dir))
-    }
-
-    fn add(&mut self, file: &Path, size: u64) -> Result<(), BuildError> {
-        self.bytes = self.bytes.saturating_add(size);
-        self.files.push(file.to_owned());
-        if self.bytes <= MAX_SOURCE_BYTES && self.files.len() <= MAX_SOURCE_FILES {
-            return Ok(());
-        }
-        let reason = format!(
-            "it exceeds {MAX_SOURCE_BYTES} bytes or {MAX_SOURCE_FILES} files at {}",
-            file.display()
-        );
-        Err(refusal(self.root, &reason))
-    }
-}
-
-fn is_ignored(name: &str) -> bool {
-    let is_hidden = name.starts_with('.') && !HIDDEN_BUILD_FILES.contains(&name);
-    is_hidden || name == "node_modules" || name.ends_with('~')
-}
-
-fn refusal(dir: &Path, reason: &str) -> BuildError {
-    BuildError::Source { dir: dir.to_owned(), reason: reason.to_owned() }
+    Source::read(dir, leave_out, false)?.pack(label)
 }

@@ -9,7 +9,7 @@ use weft_package::{Label, Package, PackageError};
 
 use crate::support::write;
 
-fn project(files: &[(&str, &str)]) -> TempDir {
+pub fn project(files: &[(&str, &str)]) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     for (name, content) in files {
         write(&dir.path().join(name), content);
@@ -17,12 +17,12 @@ fn project(files: &[(&str, &str)]) -> TempDir {
     dir
 }
 
-fn packed(dir: &Path, leave_out: &[PathBuf]) -> Package {
+pub fn packed(dir: &Path, leave_out: &[PathBuf]) -> Package {
     let packed = pack(dir, &Label::new("asset").unwrap(), leave_out).unwrap();
     Package::parse(Suite::P256Sha256, &packed.bytes).unwrap()
 }
 
-fn names(package: &Package) -> Vec<String> {
+pub fn names(package: &Package) -> Vec<String> {
     let mut names = Vec::new();
     let listed = package.visit_code::<PackageError>(|entry| {
         names.push(entry.path);

@@ -88,7 +88,7 @@ pub fn package(kind: &str, entries: &[(&str, &str)]) -> Package {
     Package::parse(Suite::P256Sha256, &archive(&outer)).unwrap()
 }
 
-fn archive(entries: &[(&str, &[u8])]) -> Vec<u8> {
+pub fn archive(entries: &[(&str, &[u8])]) -> Vec<u8> {
     let mut tar = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
     for (name, mut content) in entries.iter().copied() {
         let mut header = tar::Header::new_gnu();

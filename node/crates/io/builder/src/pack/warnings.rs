@@ -1,0 +1,199 @@
+//! What a package lacks or has although it may change the result. These checks read many files, so
+//! listing a project does not run them.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::earlier::outdated;
+use super::npmrc::Npmrc;
+use super::plan::{Output, Plan, name_of, read_start, read_text};
+use super::walk::{Listing, Omission};
+use crate::files::{files_below, has_extension};
+use crate::registries::{assignments, url_passwords};
+
+/// The starts of the names of hidden files that belong to version control, editors, linters and CI.
+const WITHOUT_EFFECT: [&str; 43] = [
+    ".#",
+    "._",
+    ".DS_Store",
+    ".bzr",
+    ".c8",
+    ".cache",
+    ".circleci",
+    ".classpath",
+    ".commitlint",
+    ".devcontainer",
+    ".docker",
+    ".editorconfig",
+    ".env.example",
+    ".env.sample",
+    ".eslint",
+    ".factorypath",
+    ".git",
+    ".golangci",
+    ".gradle",
+    ".hg",
+    ".husky",
+    ".idea",
+    ".java-version",
+    ".keep",
+    ".kotlin",
+    ".markdownlint",
+    ".mocharc",
+    ".node-version",
+    ".npmignore",
+    ".nvmrc",
+    ".nyc",
+    ".pnp",
+    ".prettier",
+    ".project",
+    ".sdkmanrc",
+    ".settings",
+    ".svn",
+    ".tool-versions",
+    ".travis",
+    ".turbo",
+    ".vs",
+    ".yarn",
+    ".zed",
+];
+/// The files that may have the URL of a dependency.
+const WITH_URLS: [&str; 8] = [
+    "package.json",
+    "package-lock.json",
+    "npm-shrinkwrap.json",
+    "yarn.lock",
+    "pnpm-lock.yaml",
+    "pom.xml",
+    "build.gradle",
+    "build.gradle.kts",
+];
+/// TypeScript writes this at the start of a module.
+const COMPILED_MARK: &str = "Object.defineProperty(exports, \"__esModule\", { value: true });";
+const COMPILED_HEAD_BYTES: u64 = 4096;
+/// Most files that one warning names.
+const MAX_NAMED: usize = 5;
+
+pub(super) fn all(plan: &Plan, listing: &Listing) -> Vec<String> {
+    let mut warnings = plan.warnings.clone();
+    let mut add = |paths: Vec<PathBuf>, text: &str| {
+        let mut named: Vec<_> = paths.iter().take(MAX_NAMED).map(|path| plan.shown(path)).collect();
+        if paths.len() > MAX_NAMED {
+            named.push(format!("and {} more", paths.len() - MAX_NAMED));
+        }
+        if !paths.is_empty() {
+            warnings.push(format!("{}: {text}", named.join(", ")));
+        }
+    };
+    let left_out = |wanted: Omission| {
+        listing
+            .left_out
+            .iter()
+            .filter(move |(_, why)| **why == wanted)
+            .map(|(path, _)| path.clone())
+    };
+    let packed = |is_wanted: &dyn Fn(&Path) -> bool| {
+        listing.files.keys().filter(|file| is_wanted(file)).cloned().collect::<Vec<_>>()
+    };
+    add(
+        left_out(Omission::Hidden).filter(|path| may_have_effect(path)).collect(),
+        "left out, because hidden files often have secrets; if the contract reads one, give it a name without the dot",
+    );
+    add(
+        left_out(Omission::Hidden).filter(|path| names_yarn_registry(path)).collect(),
+        "left out, and npm would not use its registry; name that in .npmrc",
+    );
+    add(
+        left_out(Omission::Private).filter(|path| has_extension(path, "xml")).collect(),
+        "left out, because it has a password; a build in a cluster needs it in the Secret of registrySecretRef",
+    );
+    add(
+        packed(&|file| name_of(file).starts_with(".env")),
+        "packed, because the contract embeds it; every peer gets it",
+    );
+    add(
+        packed(&has_password),
+        "packed with a password in it, which every peer gets; move that to your own settings of registries",
+    );
+    if plan.prebuilt {
+        add(
+            outdated(plan, listing).into_iter().collect(),
+            "newer than the compiled files, which run as they are because the contract is prebuilt; build it again",
+        );
+    } else {
+        add(
+            unexplained(listing, left_out(Omission::Output)),
+            "left out with the build's output, although no source has that name; move it if you wrote it, or deploy the contract as prebuilt",
+        );
+        add(
+            packed(&|file| is_orphan(plan, file)),
+            "packed, but looks compiled from a source that is gone; delete it if it is",
+        );
+        add(
+            plan.unexplained_main.clone(),
+            "the peers run the script `build`, whose output is unknown, so files of an earlier build are packed too; name the output in .gitignore, or deploy the contract as prebuilt",
+        );
+    }
+    for file in plan.settings.iter().filter(|file| file.ends_with(".npmrc")) {
+        let unknown = Npmrc::read(file).unknown().join(", ");
+        if !unknown.is_empty() {
+            let text = format!(
+                "the build does not get {unknown}, because a setting that Weft does not know may have a secret"
+            );
+            add(vec![file.clone()], &text);
+        }
+    }
+    warnings
+}
+
+fn may_have_effect(path: &Path) -> bool {
+    let name = name_of(path);
+    let is_vendored = path.iter().any(|part| part == "vendor");
+    !is_vendored
+        && !name.ends_with(".swp")
+        && !WITHOUT_EFFECT.iter().any(|start| name.starts_with(start))
+}
+
+fn names_yarn_registry(path: &Path) -> bool {
+    let names = |text: String| text.to_ascii_lowercase().contains("registry");
+    name_of(path).starts_with(".yarnrc") && read_text(path).is_some_and(names)
+}
+
+fn has_password(file: &Path) -> bool {
+    let text = || read_text(file).unwrap_or_default();
+    let is_literal = |secret: &str| !secret.is_empty() && !secret.contains('$');
+    let is_secret = |name: &str| {
+        ["password", "token"].iter().any(|word| name.to_ascii_lowercase().contains(word))
+    };
+    match name_of(file) {
+        "gradle.properties" => {
+            assignments(&text()).any(|(name, value)| is_secret(name) && is_literal(value))
+        }
+        name => WITH_URLS.contains(&name) && url_passwords(&text()).any(is_literal),
+    }
+}
+
+/// The files of a Node project's output that have the name of no packed file. They are left from a
+/// source that is gone, or were written by hand.
+fn unexplained(listing: &Listing, outputs: impl Iterator<Item = PathBuf>) -> Vec<PathBuf> {
+    let stem = |path: &Path| name_of(path).split('.').next().unwrap_or_default().to_owned();
+    // A bundler names its files freely, and nobody writes into the directories of Java's tools.
+    let is_shared =
+        |dir: &PathBuf| dir.is_dir() && !["dist", "build", "out", "target"].contains(&name_of(dir));
+    let is_java = listing.files.keys().any(|file| has_extension(file, "java"));
+    let sources: BTreeSet<_> = listing.files.keys().map(|file| stem(file)).collect();
+    let files = outputs.filter(|dir| !is_java && is_shared(dir)).flat_map(|dir| files_below(&dir));
+    let is_known = |file: &PathBuf| {
+        stem(file).is_empty() || sources.contains(&stem(file)) || has_extension(file, "map")
+    };
+    files.filter(|file| !is_known(file)).collect()
+}
+
+/// Whether a file among TypeScript's sources looks compiled, and has no source.
+fn is_orphan(plan: &Plan, file: &Path) -> bool {
+    let is_beside =
+        |output: &Output| matches!(output, Output::Beside { out, .. } if file.starts_with(out));
+    has_extension(file, "js")
+        && plan.outputs.iter().any(is_beside)
+        && read_start(file, COMPILED_HEAD_BYTES).is_some_and(|head| head.contains(COMPILED_MARK))
+}
