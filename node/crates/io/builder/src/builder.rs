@@ -1,22 +1,22 @@
 //! A peer's builds: which builder takes a package, where the result is kept, and how it starts.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
 
-use rustix::fs::{FlockOperation, flock};
-use rustix::io::Errno;
 use weft_package::{Language, Package, PackageId, TEMPLATE_VARIABLE};
 use weft_settings::{PeerSettings, SourceMode};
 
 use crate::built::{BUILD, Built, WORK, absolute, check_address};
+use crate::cache::Cache;
 use crate::config::{Config, Confinement};
 use crate::error::{BuildError, failed};
 use crate::external::{External, Unpacked};
 use crate::files;
-use crate::process::{Echo, OLD_LOG_EXTENSION, POLL_INTERVAL, Process};
+use crate::modules::modules_dir;
+use crate::process::{Echo, OLD_LOG_EXTENSION, Process};
 use crate::registration::{Registration, pass_registration};
 use crate::steps::Steps;
 use crate::toolchain::{self, Job, Toolchain, Workspace, own_variables};
@@ -130,7 +130,10 @@ impl Builder {
     pub fn built(&self, id: &PackageId) -> Result<Option<Built>, BuildError> {
         let is_allowed = |built: &Built| match built.external_builder() {
             Some(name) => self.external(name).is_some(),
-            None => self.config.source.mode == SourceMode::Build,
+            None => {
+                self.config.source.mode == SourceMode::Build
+                    && built.has_modules(self.config.cache_of(id).as_deref())
+            }
         };
         Ok(Built::open(&self.dir_of(id))?.filter(is_allowed))
     }
@@ -183,8 +186,13 @@ impl Builder {
             let external = self.external(name).ok_or_else(missing)?;
             return Process::spawn(&external.run_command(built, &run, registration)?, None, echo);
         };
+        let mut writable = vec![built.output(), run.clone()];
+        // The contract can replace its link, so the link's target must not decide what it may use.
+        let is_linked = built.linked_modules().is_some();
+        writable
+            .extend(self.config.cache_of(id).filter(|_| is_linked).map(|root| modules_dir(&root)));
         let Confinement { variables, sandbox } =
-            self.config.confine(id, language, &[], vec![built.output(), run.clone()])?;
+            self.config.confine(id, language, &[], writable)?;
         let mut command = built.command_in(&variables, &registration.peer_address, &run)?;
         command.envs(&variables);
         pass_registration(&mut command, registration, &run)?;
@@ -288,19 +296,34 @@ impl Builder {
     ) -> Result<Built, BuildError> {
         let id = package.id();
         tracing::info!(package_id = %id, %language, "building a chaincode package");
-        let cache = self.config.cache_of(id).map(|cache| cache.join(language.kind()));
+        let Some(root) = self.config.cache_of(id) else {
+            return self.compile(package, language, dir, None);
+        };
+        let cache = Cache::lock(&root, language, &self.cancelled)?;
+        Built::by_way_of(&cache, id, dir, |shared| {
+            self.compile(package, language, shared, Some(&cache))
+        })
+    }
+
+    fn compile(
+        &self,
+        package: &Package,
+        language: Language,
+        dir: &Path,
+        cache: Option<&Cache>,
+    ) -> Result<Built, BuildError> {
+        let id = package.id();
         Built::create(dir, |work| {
-            let workspace = Workspace::create(package, work, cache.as_deref())?;
+            let home = cache.map(|cache| cache.home.as_path());
+            let workspace = &Workspace::create(package, work, home)?;
             let propagated = &self.config.source.propagate_environment;
             let Confinement { variables, sandbox } =
                 self.config.confine(id, language, propagated, workspace.directories())?;
-            let _lock = cache.as_deref().map(|cache| lock(cache, &self.cancelled)).transpose()?;
-            // Only now, so that the wait for the cache does not count.
             let steps = &self.start_steps();
             let toolchain = Toolchain { language, variables: &variables };
             let sandbox = sandbox.as_ref();
             let registries = &self.config.registries_of(id)?;
-            let job = Job { toolchain, workspace: &workspace, sandbox, steps, registries };
+            let job = Job { toolchain, workspace, sandbox, steps, registries, cache };
             toolchain::build(&job, package)
         })
     }
@@ -327,18 +350,4 @@ fn tidy(dir: &Path, names: &[&str]) {
         }
     }
     let _ = fs::remove_dir(dir);
-}
-
-/// Waits for the sole use of a cache, which other peers may share: Maven's is not safe otherwise.
-/// The build that has it ends within its own time limit.
-fn lock(cache: &Path, cancelled: &AtomicBool) -> Result<File, BuildError> {
-    let file = File::open(cache).map_err(failed("open", cache))?;
-    loop {
-        match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => return Ok(file),
-            Err(_) if cancelled.load(Ordering::Relaxed) => return Err(BuildError::Cancelled),
-            Err(Errno::WOULDBLOCK) => std::thread::sleep(POLL_INTERVAL),
-            Err(error) => return Err(failed("lock", cache)(error.into())),
-        }
-    }
 }

@@ -11,15 +11,19 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use weft_base::Format;
-use weft_package::{IndexFile, Language, MAX_INDEX_FILE_BYTES, MAX_INDEX_FILES, Package, Reach};
+use weft_package::{
+    IndexFile, Language, MAX_INDEX_FILE_BYTES, MAX_INDEX_FILES, Package, PackageId, Reach,
+};
 
+use crate::cache::{COPIES, Cache, has_copies};
 use crate::error::{BuildError, failed};
-use crate::files;
+use crate::modules::{NODE_MODULES, USED_SET, modules_dir};
 use crate::process::Echo;
 use crate::registries::Registries;
 use crate::start::{GO_PROGRAM, JAVA_JAR, JAVA_MAIN_CLASS, NODE_SHIM, OUTPUT, Start};
 use crate::steps::Steps;
 use crate::toolchain::{self, Job, Toolchain, Variables, Workspace, own_variables};
+use crate::{files, trees};
 
 const FORMAT: Format = Format::new("the build", 1);
 const RECORD: &str = "build.json";
@@ -65,18 +69,50 @@ pub fn build_unconfined_with(
     timeout: Duration,
     registries: &Registries,
 ) -> Result<Built, BuildError> {
-    let language = package.language().ok_or_else(|| BuildError::Kind(package.kind().to_owned()))?;
-    if let Some(built) = Built::open(dir)? {
+    Built::open(dir)?.map_or_else(|| compile(package, dir, timeout, registries, None), Ok)
+}
+
+/// As [`build_unconfined_with`], with the downloads and dependencies of earlier builds in `cache`,
+/// which peers may use as their `trustedCache`.
+///
+/// # Errors
+/// As [`build_unconfined`].
+pub fn build_unconfined_cached(
+    package: &Package,
+    dir: &Path,
+    timeout: Duration,
+    registries: &Registries,
+    cache: &Path,
+) -> Result<Built, BuildError> {
+    let root = absolute(cache)?;
+    if let Some(built) = Built::open(dir)?.filter(|built| built.has_modules(Some(&root))) {
         return Ok(built);
     }
+    let cache = Cache::lock(&root, language_of(package)?, &AtomicBool::new(false))?;
+    Built::by_way_of(&cache, package.id(), dir, |shared| {
+        compile(package, shared, timeout, registries, Some(&cache))
+    })
+}
+
+fn language_of(package: &Package) -> Result<Language, BuildError> {
+    package.language().ok_or_else(|| BuildError::Kind(package.kind().to_owned()))
+}
+
+fn compile(
+    package: &Package,
+    dir: &Path,
+    timeout: Duration,
+    registries: &Registries,
+    cache: Option<&Cache>,
+) -> Result<Built, BuildError> {
+    let language = language_of(package)?;
     let never = AtomicBool::new(false);
-    let steps = Steps::new(timeout, &never, Echo::Stderr);
+    let steps = &Steps::new(timeout, &never, Echo::Stderr);
     let variables = own_variables();
     Built::create(dir, |work| {
-        let workspace = Workspace::create(package, work, None)?;
+        let workspace = &Workspace::create(package, work, cache.map(|cache| cache.home.as_path()))?;
         let toolchain = Toolchain { language, variables: &variables };
-        let job =
-            Job { toolchain, workspace: &workspace, sandbox: None, steps: &steps, registries };
+        let job = Job { toolchain, workspace, sandbox: None, steps, registries, cache };
         toolchain::build(&job, package)
     })
 }
@@ -118,6 +154,59 @@ impl Built {
             let _ = files::remove_tree(&work);
         }
         built
+    }
+
+    /// Copies a package's shared build into `dir`. If there is none, `compile` creates it.
+    pub(crate) fn by_way_of(
+        cache: &Cache,
+        id: &PackageId,
+        dir: &Path,
+        compile: impl FnOnce(&Path) -> Result<Self, BuildError>,
+    ) -> Result<Self, BuildError> {
+        let shared = cache.dir_of(id);
+        let is_usable = |built: &Self| has_copies(&shared) && built.has_modules(Some(&cache.root));
+        let built = Self::open(&shared)?.filter(is_usable).map_or_else(|| compile(&shared), Ok);
+        let copy = built.and_then(|built| built.copy_to(dir));
+        if let Err(error) = cache.trim() {
+            tracing::warn!(%error, "failed to remove old builds from the cache");
+        }
+        copy
+    }
+
+    /// Whether the dependencies that it links to are in the cache at `root`. A cache may have been
+    /// deleted, or moved with its network.
+    pub(crate) fn has_modules(&self, root: Option<&Path>) -> bool {
+        self.linked_modules().is_none_or(|linked| {
+            root.is_some_and(|root| linked.starts_with(modules_dir(root))) && linked.is_dir()
+        })
+    }
+
+    /// Copies a build of the cache into a package's directory. Programs, jars and dependencies are
+    /// shared, as no contract changes them.
+    fn copy_to(&self, dir: &Path) -> Result<Self, BuildError> {
+        let is_node = self.language() == Some(Language::Node);
+        let is_shared = |path: &Path| !is_node || path.iter().any(|name| name == NODE_MODULES);
+        Self::create(dir, |work| {
+            let output = work.join(OUTPUT);
+            trees::copy(&self.output(), &output, is_shared)?;
+            let is_counted = fs::hard_link(self.dir.join(USED_SET), work.join(USED_SET)).is_ok();
+            // From another file system, a build cannot keep the cache's dependencies from removal.
+            if let Some(linked) = self.linked_modules().filter(|_| !is_counted) {
+                files::remove_file(&output.join(NODE_MODULES))?;
+                trees::copy(&linked, &output.join(NODE_MODULES), |_| false)?;
+            }
+            let copies = self.dir.with_file_name(COPIES);
+            files::write(&copies, b"")?;
+            // Without the link, the next peer builds for itself.
+            let _ = fs::hard_link(copies, work.join(COPIES));
+            Ok(self.start.clone())
+        })
+    }
+
+    /// The directory in a cache that is this build's `node_modules`.
+    pub(crate) fn linked_modules(&self) -> Option<PathBuf> {
+        let target = fs::read_link(self.output().join(NODE_MODULES)).ok();
+        target.filter(|_| self.dir.join(USED_SET).exists())
     }
 
     fn keep(work: &Path, dir: PathBuf, start: Start) -> Result<Self, BuildError> {

@@ -16,10 +16,12 @@
 
 mod builder;
 mod built;
+mod cache;
 mod config;
 mod error;
 mod external;
 mod files;
+mod modules;
 mod pack;
 mod process;
 mod recipe;
@@ -30,11 +32,12 @@ mod sandbox;
 mod start;
 mod steps;
 mod toolchain;
+mod trees;
 
 pub use builder::{Builder, StoredBuild, log_file};
-pub use built::{Built, build_unconfined, build_unconfined_with};
+pub use built::{Built, build_unconfined, build_unconfined_cached, build_unconfined_with};
 pub use error::BuildError;
-pub use pack::{Packed, detect_language, pack, source_files};
+pub use pack::{Omission, Packed, Source, detect_language, pack, source_files};
 pub use process::Process;
 pub use registration::Registration;
 pub use registries::Registries;

@@ -1,6 +1,7 @@
 //! Builds with the machine's toolchains, as Fabric's images build (Fabric:
 //! core/chaincode/platforms).
 
+mod declared;
 mod go;
 mod java;
 mod job;

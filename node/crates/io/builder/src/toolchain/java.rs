@@ -86,9 +86,11 @@ fn wrapper(dir: &Path, script: &str, needs: &str) -> Option<PathBuf> {
 fn command(job: &Job<'_>, program: &Path, dir: &Path) -> Command {
     let home = &job.workspace.home;
     let given = job.toolchain.variables.get("JAVA_TOOL_OPTIONS").map_or("", String::as_str);
+    // A build with a warm cache is over before the optimizing compiler pays. The machine's options win.
+    let quick = if job.cache.is_some() { "-XX:TieredStopAtLevel=1 " } else { "" };
     // Java ignores HOME and TMPDIR, and keeps its performance data in /tmp.
     let options = format!(
-        "{given} -Duser.home=\"{}\" -Djava.io.tmpdir=\"{}\" -XX:-UsePerfData",
+        "{quick}{given} -Duser.home=\"{}\" -Djava.io.tmpdir=\"{}\" -XX:-UsePerfData",
         home.display(),
         job.workspace.temporary.display()
     );

@@ -6,6 +6,7 @@ use std::process::Command;
 use weft_package::Package;
 
 use super::programs::Toolchain;
+use crate::cache::Cache;
 use crate::error::BuildError;
 use crate::files;
 use crate::registries::Registries;
@@ -54,6 +55,8 @@ pub(crate) struct Job<'a> {
     pub(crate) sandbox: Option<&'a Sandbox>,
     pub(crate) steps: &'a Steps<'a>,
     pub(crate) registries: &'a Registries,
+    /// Only a trusted package has one.
+    pub(crate) cache: Option<&'a Cache>,
 }
 
 impl Job<'_> {
@@ -65,7 +68,15 @@ impl Job<'_> {
     }
 
     pub(super) fn run(&self, command: &Command) -> Result<(), BuildError> {
-        self.steps.run_masked(command, self.sandbox, self.registries)
+        let mut ran = self.steps.run_masked(command, self.sandbox, self.registries);
+        // Compilers name the unpacked copies. Their authors know the files by their paths in the project.
+        if let Err(BuildError::Failed { lines, .. }) = &mut ran {
+            for top in [self.workspace.source.join("src"), self.workspace.output.clone()] {
+                let real = top.canonicalize().unwrap_or(top);
+                *lines = lines.replace(&format!("{}/", real.display()), "");
+            }
+        }
+        ran
     }
 
     /// The directory with the build's copy of the registries' files.

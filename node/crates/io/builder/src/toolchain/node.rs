@@ -7,9 +7,11 @@ use std::process::Command;
 
 use serde::Deserialize;
 
+use super::declared::Declared;
 use super::job::{Job, unusable};
 use crate::error::{BuildError, failed};
 use crate::files;
+use crate::modules::{Modules, modules_dir};
 use crate::recipe::{Inner, NPM_LOCKS, NodeStep, PNPM_LOCK, Recipe};
 use crate::registries::{NPM_CA, NPMRC};
 use crate::start::{NODE_SHIM, Start};
@@ -76,7 +78,7 @@ pub(super) fn build(job: &Job<'_>, recipe: &Recipe) -> Result<Start, BuildError>
         true => project.default_steps(|name| top.join(name).exists()),
         false => recipe.steps.clone(),
     };
-    tools.run(&steps)?;
+    tools.build(&steps)?;
     start_of(&project, top, &recipe.directory)
 }
 
@@ -97,6 +99,10 @@ fn start_of(project: &NodeProject, top: &Path, directory: &Inner) -> Result<Star
     }
 }
 
+fn compiles(steps: &[NodeStep]) -> bool {
+    steps.iter().any(|step| matches!(step, NodeStep::Compile { .. }))
+}
+
 /// The package managers of one build.
 struct Tools<'a> {
     job: &'a Job<'a>,
@@ -106,9 +112,41 @@ struct Tools<'a> {
 }
 
 impl Tools<'_> {
-    fn run(&mut self, steps: &[NodeStep]) -> Result<(), BuildError> {
+    /// Runs the steps, without the installs whose result the cache has.
+    fn build(&mut self, steps: &[NodeStep]) -> Result<(), BuildError> {
+        let job = self.job;
+        let top = &job.workspace.output;
+        let declared = job.cache.map(|_| Declared::read(job, steps)).transpose()?.flatten();
+        let (Some(cache), Some(declared)) = (job.cache, declared) else {
+            return self.run(steps, None);
+        };
+        let sets = modules_dir(&cache.root);
+        let runs_scripts = compiles(steps) || !declared.install_scripts.is_empty();
+        let Some(modules) = Modules::find(&sets, declared.key) else {
+            let modules = Modules::create(&sets, declared.key)?;
+            self.run(steps, runs_scripts.then_some(&modules))?;
+            if declared.has_copied_sources(top) {
+                return Ok(());
+            }
+            modules.keep_production(top)?;
+            return modules.provide(top);
+        };
+        if runs_scripts {
+            let loan = modules.lend(top)?;
+            let ran = self.run_scripts(steps, &declared.install_scripts);
+            let is_unchanged = modules.take_back(top, &loan);
+            ran?;
+            if !is_unchanged? {
+                return self.prune(steps);
+            }
+        }
+        modules.provide(top)
+    }
+
+    /// Runs all steps. `modules` gets a copy of what they install.
+    fn run(&mut self, steps: &[NodeStep], modules: Option<&Modules>) -> Result<(), BuildError> {
         let top = &self.job.workspace.output;
-        let compiles = steps.iter().any(|step| matches!(step, NodeStep::Compile { .. }));
+        let compiles = compiles(steps);
         for step in steps {
             match step {
                 NodeStep::Install { directory, members, pnpm: Some(version) } => {
@@ -121,19 +159,48 @@ impl Tools<'_> {
                     let tools = if compiles { "--include=dev" } else { "--omit=dev" };
                     self.npm(&dir, &[install, tools], members)?;
                 }
-                NodeStep::Compile { directory, script: Some(script) } => {
-                    self.npm(&directory.below(top), &["run", script], &[])?;
+                NodeStep::Compile { directory, script } => {
+                    self.compile(directory, script.as_deref())?;
+                    continue;
                 }
-                NodeStep::Compile { directory, script: None } => {
-                    self.npm(&directory.below(top), &["exec", "--call", "tsc"], &[])?;
+            }
+            modules.map(|modules| modules.keep_development(top)).transpose()?;
+        }
+        self.prune(steps)
+    }
+
+    /// Runs what the steps do with the project's sources, once its dependencies are there.
+    fn run_scripts(&self, steps: &[NodeStep], of_install: &[String]) -> Result<(), BuildError> {
+        let mut of_install = of_install.iter();
+        for step in steps {
+            match step {
+                NodeStep::Install { directory, .. } if directory.is_top() => {
+                    of_install.try_for_each(|script| self.compile(directory, Some(script)))?;
+                }
+                NodeStep::Install { .. } => {}
+                NodeStep::Compile { directory, script } => {
+                    self.compile(directory, script.as_deref())?;
                 }
             }
         }
-        for step in steps.iter().rev().filter(|_| compiles) {
+        Ok(())
+    }
+
+    fn compile(&self, directory: &Inner, script: Option<&str>) -> Result<(), BuildError> {
+        let dir = directory.below(&self.job.workspace.output);
+        match script {
+            Some(script) => self.npm(&dir, &["run", script], &[]),
+            None => self.npm(&dir, &["exec", "--call", "tsc"], &[]),
+        }
+    }
+
+    /// Removes the tools that were installed to compile.
+    fn prune(&self, steps: &[NodeStep]) -> Result<(), BuildError> {
+        for step in steps.iter().rev().filter(|_| compiles(steps)) {
             if let NodeStep::Install { directory, members, pnpm: None } = step {
                 // The `prepare` script of a linked package would run again, without its tools.
                 let arguments = ["prune", "--omit=dev", "--ignore-scripts"];
-                self.npm(&directory.below(top), &arguments, members)?;
+                self.npm(&directory.below(&self.job.workspace.output), &arguments, members)?;
             }
         }
         Ok(())
