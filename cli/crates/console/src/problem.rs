@@ -127,9 +127,12 @@ impl From<IndexError> for Problem {
 
 impl From<ClientError> for Problem {
     fn from(error: ClientError) -> Self {
-        match error.refusal() {
-            Some(words) => Self::new(Kind::Refused, words),
-            None => Self::new(Kind::Unavailable, report(&error)),
+        match (error.refusal(), error.differences()) {
+            (Some(words), Some(differences)) => {
+                Self::new(Kind::Refused, format!("{words}\n{differences}"))
+            }
+            (Some(words), None) => Self::new(Kind::Refused, words),
+            (None, _) => Self::new(Kind::Unavailable, report(&error)),
         }
     }
 }

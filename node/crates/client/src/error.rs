@@ -8,6 +8,9 @@ use weft_rpc::tls::HandshakeFailure;
 use weft_types::transaction::AssembleError;
 use weft_types::{SignError, TxId, ValidationCode};
 
+/// A gateway's detail for an endorser whose answer differs (Fabric: `internal/pkg/gateway`).
+const MISMATCH: &str = "ProposalResponsePayloads do not match";
+
 /// A failed call. The texts begin with what happened, in the words of the contract or the node.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
@@ -183,6 +186,15 @@ impl ClientError {
         }
     }
 
+    /// Where the endorsers' answers differ, as lines of text, if that is the error. Fabric's gateway
+    /// and earlier releases do not report it.
+    pub fn differences(&self) -> Option<&str> {
+        match self {
+            ClientError::Rpc { status, endorsers, .. } => differences(status, endorsers),
+            _ => None,
+        }
+    }
+
     /// Whether the same call may succeed later: the node is starting, electing a leader, or cannot
     /// be reached.
     pub fn can_retry(&self) -> bool {
@@ -217,6 +229,12 @@ fn endorser_errors(status: &tonic::Status) -> Vec<EndorserError> {
         .collect()
 }
 
+/// Weft's gateway puts them below Fabric's message.
+fn differences<'a>(status: &'a tonic::Status, endorsers: &[EndorserError]) -> Option<&'a str> {
+    let (_, below) = status.message().split_once('\n')?;
+    endorsers.iter().any(|endorser| endorser.message == MISMATCH).then_some(below)
+}
+
 /// The words of the endorsers, or else of the node, then the call. Endorsers that say the same are
 /// one; those that differ have a line each.
 fn rpc_message(
@@ -233,7 +251,7 @@ fn rpc_message(
             None => reasons.push((message, vec![who])),
         }
     }
-    match reasons.as_slice() {
+    let text = match reasons.as_slice() {
         // It names the node.
         [] if ConnectError::of_status(status).is_some() => explain(status),
         [] => format!("{} ({method} at {node})", contract_words(&explain(status))),
@@ -243,6 +261,10 @@ fn rpc_message(
                 several.iter().map(|(message, who)| format!("{message} ({})", who.join(", ")));
             lines.collect::<Vec<_>>().join("\n")
         }
+    };
+    match differences(status, endorsers) {
+        Some(differences) => format!("{text}\n{differences}"),
+        None => text,
     }
 }
 
@@ -291,6 +313,14 @@ mod tests {
         assert_eq!(failed("no such channel", &[]), "no such channel (endorse at peer0:7051)");
         let silent = failed("", &[]);
         assert_eq!(silent, "The operation was aborted (endorse at peer0:7051)");
+    }
+
+    #[test]
+    fn differences_follow_a_mismatch() {
+        let message = "failed to collect enough transaction endorsements\nkey \"a\"";
+        let explained = format!("{MISMATCH} (endorse at peer0:7051)\nkey \"a\"");
+        assert_eq!(failed(message, &[("a:1", MISMATCH)]), explained);
+        assert_eq!(failed(message, &[("a:1", "timeout")]), "timeout (endorse at peer0:7051)");
     }
 
     #[test]

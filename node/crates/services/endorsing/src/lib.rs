@@ -7,6 +7,7 @@
 //! | [`interest`] | the endorsement policies of a simulated transaction |
 //! | [`discovery`] | the sets of endorsers that satisfy these policies |
 //! | [`plan`] | which endorsers are asked next |
+//! | [`mismatch`] | where their answers differ |
 //! | [`schedule`] | which transactions wait for others on the same keys |
 //! | [`lifecycle`] | definitions of chaincodes: approval, commit, and the package that runs one |
 //! | [`gossip`] | messages between peers, and the table of members |
@@ -17,6 +18,7 @@ pub mod discovery;
 pub mod gossip;
 pub mod interest;
 pub mod lifecycle;
+pub mod mismatch;
 pub mod plan;
 pub mod request;
 pub mod schedule;

@@ -5,6 +5,8 @@
 mod analysis;
 #[path = "plans/interest.rs"]
 mod interest;
+#[path = "plans/mismatch.rs"]
+mod mismatch;
 #[path = "plans/plan.rs"]
 mod plan;
 #[path = "plans/principals.rs"]

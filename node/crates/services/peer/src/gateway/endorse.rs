@@ -25,6 +25,7 @@ use weft_types::transaction::assemble;
 use super::deadline;
 use super::error::with_details;
 use super::inner::Inner;
+use super::mismatch;
 use super::propose::{Proposed, detail};
 use super::selection::{is_endorser, suffices_alone};
 
@@ -37,11 +38,32 @@ const MISMATCH: &str = "ProposalResponsePayloads do not match";
 const NOT_ENOUGH: &str =
     "failed to collect enough transaction endorsements, see attached details for more info";
 
+/// Most answers of a round that are kept although they differ from its first one.
+const MAX_DISSENTS: usize = 4;
+
 /// Peers, the plan that chooses among them, and their endorsements.
 struct Round {
     plan: Plan,
     peers: Vec<Arc<Member>>,
     responses: BTreeMap<usize, ProposalResponse>,
+    /// Endorsements of other results.
+    dissents: BTreeMap<usize, ProposalResponse>,
+}
+
+impl Round {
+    /// The error of a round that has too few endorsements. Applications compare the details with
+    /// Fabric's texts, so the differences between answers go below the message.
+    async fn failure(&self, channel: &Channel, details: &[ErrorDetail]) -> Status {
+        if self.dissents.is_empty() {
+            return with_details(Code::Aborted, NOT_ENOUGH, details);
+        }
+        let answers = self.responses.iter().chain(&self.dissents);
+        let answers: Vec<_> = answers
+            .filter_map(|(index, response)| Some((self.peers.get(*index)?, response)))
+            .collect();
+        let report = mismatch::report(channel, &answers).await;
+        with_details(Code::Aborted, format!("{NOT_ENOUGH}\n{report}"), details)
+    }
 }
 
 impl Inner {
@@ -140,7 +162,7 @@ impl Inner {
         }
         let layout = (0..groups.len()).map(|group| (group, 1)).collect();
         let plan = Plan::new(peers.len(), groups, vec![layout]);
-        Ok(Round { plan, peers, responses: BTreeMap::new() })
+        Ok(Round { plan, peers, responses: BTreeMap::new(), dissents: BTreeMap::new() })
     }
 
     /// Gets one endorsement first. It lists the chaincodes and collections that the transaction uses,
@@ -182,7 +204,10 @@ impl Inner {
             return Ok(vec![response]);
         }
         let (plan, peers) = self.plan(channel, &descriptor, &peer, turn);
-        let round = Round { plan, peers, responses: BTreeMap::from([(0, response)]) };
+        // It tells a report of a mismatch whether private data was read.
+        response.interest = Some(interest);
+        let responses = BTreeMap::from([(0, response)]);
+        let round = Round { plan, peers, responses, dissents: BTreeMap::new() };
         self.collect(channel, round, proposal).await
     }
 
@@ -295,7 +320,7 @@ impl Inner {
                     stand_ins.extend(next);
                     let late = stand_ins.iter().filter(|peer| !due.contains_key(*peer));
                     if unasked.is_empty() && asked.len() == late.count() {
-                        return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
+                        return Err(Box::pin(round.failure(channel, &details)).await);
                     }
                 }
                 Step::Ask(indices) => unasked.extend(indices),
@@ -320,7 +345,7 @@ impl Inner {
                 }
             };
             let Some((index, peer, answer)) = answer else {
-                return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
+                return Err(Box::pin(round.failure(channel, &details)).await);
             };
             if proposal.ends_attempt(&mut asked).await {
                 return Err(with_details(Code::Aborted, NOT_ENOUGH, &details));
@@ -334,6 +359,9 @@ impl Inner {
                         round.plan.endorsed(index);
                         round.responses.insert(index, response);
                         continue;
+                    }
+                    if round.dissents.len() < MAX_DISSENTS {
+                        round.dissents.insert(index, response);
                     }
                     MISMATCH.to_owned()
                 }

@@ -21,6 +21,7 @@
 //! - `Submit` prefers the orderers with the shortest way to the leader (`survey`).
 //! - `CommitStatus` ends at a config block that refuses the transaction (`accepted`) or the caller.
 //! - `Endorse` waits for uncommitted transactions on the same keys ([`crate::turns`]).
+//! - When endorsers disagree, the error's message continues with what differs (`mismatch`).
 //! - Calls beyond the limit fail with RESOURCE_EXHAUSTED.
 
 mod accepted;
@@ -40,6 +41,7 @@ mod inner;
 mod lacking;
 mod load;
 mod local;
+mod mismatch;
 mod orderers;
 mod propose;
 mod relay;

@@ -188,6 +188,13 @@ async fn different_results_are_refused_with_details() {
     let reply = details(&status);
     assert_eq!(reply.len(), 2);
     assert!(reply.iter().all(|one| one.message == "ProposalResponsePayloads do not match"));
+    let lines: Vec<&str> = status.message().lines().collect();
+    assert_eq!(
+        lines[0],
+        "failed to collect enough transaction endorsements, see attached details for more info"
+    );
+    assert!([&a, &b, &c].iter().all(|node| lines[1].contains(&node.address)), "{lines:?}");
+    assert_eq!(lines[2..5], ["  result", "    Org1MSP: ok", "    Org2MSP: other"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
