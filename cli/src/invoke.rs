@@ -6,6 +6,7 @@ use weft_client::Call;
 use crate::answer::{CommandError, Output, patiently};
 use crate::call::{Reached, Wanted};
 
+mod dry_run;
 pub(crate) mod returned;
 mod transient;
 
@@ -17,6 +18,10 @@ pub struct InvokeArgs {
     /// Make the first call of a contract that requires one (`initRequired`), once for each version.
     #[arg(long)]
     init: bool,
+    /// Submit nothing: run the call at one peer, and print its result, reads, writes, event and the
+    /// endorsers that it needs.
+    #[arg(long)]
+    dry_run: bool,
     /// The call.
     #[command(flatten)]
     call: CallArgs,
@@ -66,6 +71,9 @@ pub async fn invoke(
 ) -> Result<(), CommandError> {
     let (reached, mut call) = prepare(args.call, reach).await?;
     call.is_init = args.init;
+    if args.dry_run {
+        return dry_run::run(&reached, call, output).await;
+    }
     let submitting = reached.gateway();
     let submitted = patiently("waiting for the commit", submitting.submit(call))
         .await

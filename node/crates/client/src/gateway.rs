@@ -9,6 +9,8 @@ use prost::Message;
 use tokio_stream::{Stream, StreamExt};
 use weft_crypto::Suite;
 use weft_protos::common::Envelope;
+use weft_protos::dryrun::Outcome;
+use weft_protos::dryrun::dry_run_client::DryRunClient;
 use weft_protos::gateway::gateway_client::GatewayClient;
 use weft_protos::gateway::{
     ChaincodeEventsRequest, ChaincodeEventsResponse, CommitStatusRequest, EndorseRequest,
@@ -24,6 +26,9 @@ use weft_types::{ChannelId, ParsedPayload, Signer, TxId, ValidationCode};
 use crate::connection::{Connection, MAX_MESSAGE, nonce};
 use crate::error::ClientError;
 use crate::suite;
+
+/// The error for a peer without the service of dry runs.
+const NO_DRY_RUNS: &str = "the peer cannot do a dry run: it is a peer of Fabric, or of an earlier release of Weft; nothing was run";
 
 /// A call of a chaincode's function.
 #[derive(Clone, Default)]
@@ -126,6 +131,35 @@ impl Gateway {
         };
         let response = self.rpc().evaluate(request).await.map_err(self.error("evaluate"))?;
         Ok(response.into_inner().result.map(|result| result.payload).unwrap_or_default())
+    }
+
+    /// Runs a call at this peer alone, and returns what its transaction would do. The peer signs,
+    /// stores and sends nothing, and no other call waits for its keys. The call's `organizations`
+    /// are not asked.
+    ///
+    /// # Errors
+    /// [`ClientError::Proposal`] with the chaincode's or the peer's message. [`ClientError::Rpc`]
+    /// if the peer refuses the caller, or has no dry runs.
+    pub async fn dry_run(&self, call: Call) -> Result<Outcome, ClientError> {
+        let chaincode = call.chaincode.clone();
+        let proposal = self.propose(call).await?;
+        let mut rpc =
+            DryRunClient::new(self.connection.channel()).max_decoding_message_size(MAX_MESSAGE);
+        let answer = rpc.simulate(proposal.signed).await.map_err(|status| match status.code() {
+            tonic::Code::Unimplemented => tonic::Status::unimplemented(NO_DRY_RUNS),
+            _ => status,
+        });
+        let response = answer.map_err(self.error("dry run"))?.into_inner();
+        if !(200..400).contains(&response.status) {
+            return Err(ClientError::Proposal {
+                node: self.address().to_owned(),
+                chaincode,
+                status: response.status,
+                message: response.message,
+            });
+        }
+        Outcome::decode(response.payload)
+            .map_err(|error| ClientError::answer(self.address(), error))
     }
 
     /// Endorses a call and returns the transaction, signed and not yet sent.

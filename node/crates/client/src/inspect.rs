@@ -182,6 +182,14 @@ pub struct UpdateView {
     pub writes: ConfigView,
 }
 
+/// The view of an encoded `rwset.TxReadWriteSet`.
+///
+/// # Errors
+/// [`InspectError`] when a part cannot be decoded.
+pub fn namespaces(results: Bytes) -> Result<Vec<NamespaceView>, InspectError> {
+    Ok(rwset::read(results)?)
+}
+
 /// The view of an encoded block.
 ///
 /// # Errors

@@ -50,6 +50,7 @@ pub use bytes::Bytes;
 pub use weft_crypto::{Certificate, PrivateKey, Suite};
 pub use weft_msp::SigningIdentity;
 pub use weft_protos::common::{Block, Envelope};
+pub use weft_protos::dryrun;
 pub use weft_protos::gateway::ChaincodeEventsResponse;
 pub use weft_protos::peer::ChaincodeEvent;
 pub use weft_rpc::tls::TlsIdentity;

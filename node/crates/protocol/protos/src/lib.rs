@@ -122,6 +122,14 @@ mod wire {
         package!("weft.board");
     }
 
+    /// Packages that import Fabric's, and so must be nested as their names are.
+    pub mod weft {
+        /// Dry runs of proposals (package `weft.dryrun`).
+        pub mod dryrun {
+            package!("weft.dryrun");
+        }
+    }
+
     /// Distance and load between nodes (package `weft.link`).
     pub mod link {
         package!("weft.link");
@@ -155,6 +163,7 @@ mod wire {
 
 pub use wire::orderer::{evidence, listed, smartbft, stake};
 pub use wire::protos as peer;
+pub use wire::weft::dryrun;
 pub use wire::{
     backup, board, common, discovery, etcdraft, gateway, gossip, inspection, kvrwset, lifecycle,
     link, msp, orderer, packages, queryresult, rwset, signer, snapshots, transientstore,

@@ -143,7 +143,7 @@ fn sequences(
 }
 
 /// The rules of a called chaincode on a channel.
-fn rules(
+pub(crate) fn rules(
     bundle: &Bundle,
     state: &dyn StateReader,
     call: &ChaincodeCall,

@@ -30,6 +30,8 @@ pub(super) struct Admitted {
     pub(super) now: Timestamp,
     /// Whether its contract has asked for a part of a ledger that this peer lacks.
     pub(super) has_lacked: Arc<AtomicBool>,
+    /// Whether its results go to its creator alone.
+    pub(super) is_dry_run: bool,
 }
 
 impl Admitted {
@@ -65,6 +67,7 @@ pub(super) fn admit(
             creator,
             now,
             has_lacked: Arc::default(),
+            is_dry_run: false,
         });
     };
     let bundle = channel.bundle();
@@ -87,6 +90,7 @@ pub(super) fn admit(
         creator,
         now,
         has_lacked: Arc::default(),
+        is_dry_run: false,
     })
 }
 

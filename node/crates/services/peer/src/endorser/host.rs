@@ -16,7 +16,7 @@ use weft_runtime::{
 };
 use weft_validation::lifecycle::layout::{self, NAMESPACES, SEQUENCE};
 use weft_validation::lifecycle::state::{AccessError, ReadState};
-use weft_validation::lifecycle::{Definition, DefinitionError, NAMESPACE};
+use weft_validation::lifecycle::{Definition, DefinitionError, INITIALIZED, NAMESPACE};
 use weft_validation::{Collection, collection};
 
 use super::admission::Admitted;
@@ -25,10 +25,6 @@ use super::error::ResolveError;
 use super::parts::EndorserParts;
 use super::results::ResultMemory;
 use crate::syscc::SystemCall;
-
-/// The key in a chaincode's namespace with the version for which it has been initialized.
-/// Fabric: core/chaincode/chaincode_support.go.
-pub(crate) const INITIALIZED: &str = "\u{0}\u{10ffff}initialized";
 
 /// The [`Host`] of one proposal.
 pub(super) struct ProposalHost<'a> {

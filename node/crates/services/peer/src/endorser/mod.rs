@@ -30,6 +30,7 @@
 mod admission;
 pub(crate) mod delegated;
 mod distribution;
+mod dry_run;
 mod error;
 mod host;
 mod metrics;

@@ -7,7 +7,7 @@ use weft_committer::private::Push;
 use weft_endorsing::{interest, syscc};
 use weft_ledger::SimulationResults;
 use weft_ledger::rwset::TxRwSet;
-use weft_ledger::state::StateReader;
+use weft_ledger::state::{KvState, StateReader};
 use weft_protos::peer::{ChaincodeEvent, ChaincodeInterest, Response};
 use weft_runtime::{Call, ExecuteError, LedgerState, Outcome, Streams};
 
@@ -38,6 +38,8 @@ pub(super) struct Run {
     pub version: String,
     /// The streams to the contracts that ran.
     pub streams: Streams,
+    /// The state that a contract has read, in a dry run.
+    pub snapshot: Option<KvState>,
 }
 
 impl EndorserParts {
@@ -111,6 +113,7 @@ impl EndorserParts {
             interest,
             version,
             streams: Streams::default(),
+            snapshot: None,
         })
     }
 
@@ -191,11 +194,12 @@ fn concluded(
         .map_err(|source| Box::new(RunError::Interest(interest::InterestError::RwSet(source))))?;
     let interest = interest::of(&proposal.chaincode, &rwset, &results, &snapshot);
     let interest = Some(interest.map_err(|source| Box::new(RunError::Interest(source)))?);
-    let pushes = match response.status < ERROR_THRESHOLD {
+    let pushes = match response.status < ERROR_THRESHOLD && !admitted.is_dry_run {
         true => pushes(admitted, &snapshot, &results)?,
         false => Vec::new(),
     };
-    Ok(Run { response, event, results, rwset, pushes, interest, version, streams })
+    let snapshot = admitted.is_dry_run.then_some(snapshot);
+    Ok(Run { response, event, results, rwset, pushes, interest, version, streams, snapshot })
 }
 
 /// The private writes for other members, by the definitions in the simulation's snapshot.

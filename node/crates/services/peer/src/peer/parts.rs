@@ -22,6 +22,7 @@ use weft_endorsing::lifecycle::Sources;
 use weft_ledger::simulator::QueryLimits;
 use weft_msp::{CurrentIdentity, CurrentMsps};
 use weft_protos::discovery::discovery_server::DiscoveryServer;
+use weft_protos::dryrun::dry_run_server::DryRunServer;
 use weft_protos::gateway::gateway_server::GatewayServer;
 use weft_protos::gossip::gossip_server::GossipServer;
 use weft_protos::peer::deliver_server::DeliverServer;
@@ -363,6 +364,9 @@ impl Parts {
         let endorser = EndorserServer::new(self.endorser.clone().counted(refusals))
             .max_decoding_message_size(limit)
             .max_encoding_message_size(limit);
+        let dry_run = DryRunServer::new(self.endorser.clone().counted(refusals))
+            .max_decoding_message_size(limit)
+            .max_encoding_message_size(limit);
         let gossip = GossipService::new(self.gossip.clone(), self.stop.clone());
         let gossip = gossip.counted(refusals);
         let gossip_limit = self.gossip.message_limit().min(limit);
@@ -371,6 +375,7 @@ impl Parts {
             .max_encoding_message_size(gossip_limit);
         let mut routes = Routes::new(deliver)
             .add_service(endorser)
+            .add_service(dry_run)
             .add_service(gossip)
             .add_service(EchoService::server())
             .add_service(self.board.clone().into_server(refusals))

@@ -131,20 +131,20 @@ fn collections() -> CollectionConfigPackage {
     package([secrets, shared])
 }
 
-async fn start(world: &World, peers: &[&TestPeer], name: &str) {
+pub async fn start(world: &World, peers: &[&TestPeer], name: &str) {
     let draft = Draft { collections: Some(collections()), ..Draft::new(name) };
     start_with(world, peers, draft, contract()).await;
 }
 
 /// Writes that wait for their commit.
-fn held(channel: &Channel, tx_id: &str, namespace: &str, collection: &str) -> Vec<Bytes> {
+pub fn held(channel: &Channel, tx_id: &str, namespace: &str, collection: &str) -> Vec<Bytes> {
     let slot = TxCollection { tx_id, namespace, collection };
     transient::held(channel.ledger(), slot, usize::MAX).unwrap()
 }
 
 /// Other members, who take everything but what is of one collection.
 #[derive(Default)]
-struct Recorder {
+pub struct Recorder {
     refuses: Option<&'static str>,
     /// What came, and whether the peer had it in its transient store then.
     pushes: Mutex<Vec<(Push, bool)>>,
@@ -178,14 +178,14 @@ impl Exchange for Recorder {
 }
 
 impl Recorder {
-    fn of(peer: &TestPeer, refuses: Option<&'static str>) -> Arc<Self> {
+    pub fn of(peer: &TestPeer, refuses: Option<&'static str>) -> Arc<Self> {
         let recorder = Arc::new(Self { refuses, ..Self::default() });
         peer.exchange.set(Arc::clone(&recorder) as Arc<dyn Exchange>);
         recorder
     }
 
     /// Namespaces and collections that came, in order of their names.
-    fn names(&self) -> Vec<(String, String)> {
+    pub fn names(&self) -> Vec<(String, String)> {
         let pushes = self.pushes.lock();
         let names = pushes.iter().map(|(push, _)| &push.collection.name);
         let mut names: Vec<_> =

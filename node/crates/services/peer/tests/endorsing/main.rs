@@ -11,6 +11,7 @@ mod channels;
 mod collections;
 mod contracts;
 mod development;
+mod dry_run;
 mod layout;
 mod lifecycle;
 mod lscc;
