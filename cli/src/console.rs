@@ -9,6 +9,7 @@ use serde::Serialize;
 use weft_api::ConsolePermission::{Audit, Query, Submit, Webhooks};
 use weft_api::ConsoleRole;
 use weft_console::{Console, Credentials, Options, Profile, ProfileSource};
+use weft_local::checkpoint::IndexTurn;
 use weft_model::console::{ALL_CHANNELS, Settings};
 use weft_settings::Logging;
 
@@ -66,7 +67,7 @@ struct Started<'a> {
 
 /// Runs a console until Ctrl-C.
 pub(super) async fn run(dir: &Path, args: ConsoleArgs, output: Output) -> Result<(), CommandError> {
-    let options = args.into_options(dir)?;
+    let (options, turn) = args.into_options(dir)?;
     let spec = if options.settings.has_login() { "info" } else { "warn" };
     weft_ops::logging::init(&Logging {
         spec: spec.to_owned(),
@@ -75,6 +76,12 @@ pub(super) async fn run(dir: &Path, args: ConsoleArgs, output: Output) -> Result
     })?;
     let file = options.settings.database.path.clone().filter(|_| options.database_url.is_none());
     let mut signals = Signals::new()?;
+    if let Some(turn) = &turn {
+        tokio::select! {
+            taken = turn.take() => taken?,
+            () = signals.asked_to_end() => return Ok(()),
+        }
+    }
     let console = Console::start(options).await?;
     let started = Started { url: console.url(), token: console.token() };
     let link = started.token.map(|token| format!("/login?token={token}")).unwrap_or_default();
@@ -87,12 +94,44 @@ pub(super) async fn run(dir: &Path, args: ConsoleArgs, output: Output) -> Result
         eprintln!("its token is also the bearer token of {}/api/v1", started.url);
         file.inspect(|path| eprintln!("the SQL index is {}", path.display()));
     }
-    console.serve(signals.asked_to_end()).await;
-    Ok(())
+    match turn {
+        Some(turn) => serve_between_checkpoints(console, &turn, signals).await,
+        None => {
+            console.serve(signals.asked_to_end()).await;
+            Ok(())
+        }
+    }
+}
+
+/// Serves until Ctrl-C, and pauses while `weft checkpoint` copies or replaces the index.
+async fn serve_between_checkpoints(
+    mut console: Console,
+    turn: &IndexTurn,
+    mut signals: Signals,
+) -> Result<(), CommandError> {
+    loop {
+        let mut has_ended = false;
+        let interruption = async {
+            tokio::select! {
+                () = turn.serving() => {}
+                () = signals.asked_to_end() => has_ended = true,
+            }
+        };
+        let paused = console.serve_until_paused(interruption).await;
+        if has_ended {
+            return Ok(());
+        }
+        tokio::select! {
+            taken = turn.take() => taken?,
+            () = signals.asked_to_end() => return Ok(()),
+        }
+        console = paused.resume().await?;
+    }
 }
 
 impl ConsoleArgs {
-    fn into_options(self, dir: &Path) -> Result<Options, CommandError> {
+    /// With a turn, if the index is the one that the checkpoints of a local network have.
+    fn into_options(self, dir: &Path) -> Result<(Options, Option<IndexTurn>), CommandError> {
         let mut settings = self
             .settings
             .as_deref()
@@ -113,17 +152,21 @@ impl ConsoleArgs {
                 role.allow.retain(|permission| ![Submit, Webhooks].contains(permission));
             }
         }
+        let mut layout = None;
         let (profile, default_database) = match self.profile.or(settings.profile.clone()) {
             Some(path) => (of_file(path, self.msp), PathBuf::from(DEFAULT_DATABASE)),
             None => {
                 let network = local::Network::open(dir, self.org.as_deref())?;
                 owner.identity = Some(network.add_users(&mut settings, self.user)?);
                 let database = network.database();
+                layout = Some(network.layout().clone());
                 (network.into_source(), database)
             }
         };
-        let database_url = choose_database(&mut settings, self.database, default_database)?;
-        Ok(Options { settings, profile, database_url, owner })
+        let database_url = choose_database(&mut settings, self.database, default_database.clone())?;
+        let is_default = database_url.is_none() && settings.database.path == Some(default_database);
+        let turn = layout.filter(|_| is_default).as_ref().map(IndexTurn::new).transpose()?;
+        Ok((Options { settings, profile, database_url, owner }, turn))
     }
 }
 

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use weft_console::{Node, Profile, ProfileSource};
 use weft_local::access::ADMIN;
+use weft_local::checkpoint::CONSOLE_INDEX;
 use weft_local::connection::UserEntry;
 use weft_local::copies::check_no_twin;
 use weft_local::layout::Layout;
@@ -38,9 +39,13 @@ impl Network {
         Ok(Self { layout, organization })
     }
 
+    pub(super) fn layout(&self) -> &Layout {
+        &self.layout
+    }
+
     /// One index for each organization: they may have different channels and private data.
     pub(super) fn database(&self) -> PathBuf {
-        self.layout.organization(&self.organization.name).join("console.db")
+        self.layout.organization(&self.organization.name).join(CONSOLE_INDEX)
     }
 
     /// Makes the organization's users known by their names, and returns the one who signs the owner's

@@ -23,7 +23,7 @@ pub(crate) struct App {
     pub channels: RwLock<BTreeMap<String, Arc<Channel>>>,
     /// Why no peer lists its channels.
     pub failure: Mutex<Option<String>>,
-    pub sessions: Sessions,
+    pub sessions: Arc<Sessions>,
     pub rate: Mutex<Rate>,
     /// Open streams and exports, by person.
     pub streams: Shares<String>,

@@ -37,4 +37,4 @@ pub use error::ConsoleError;
 pub use files::read_settings;
 pub use network::ProfileSource;
 pub use profile::{Credentials, Node, Profile};
-pub use server::{Console, Options};
+pub use server::{Console, Options, Paused};

@@ -52,9 +52,19 @@ pub struct Console {
     server: HttpsServer,
     router: Router,
     supervisor: Supervisor,
+    lasting: Paused,
+    _reloading: Option<WatchGuard>,
+}
+
+/// A console that has closed its port and its index. It keeps its address, its token and its sessions.
+pub struct Paused {
+    settings: Settings,
+    source: Arc<ProfileSource>,
+    location: Location,
+    sessions: Arc<Sessions>,
+    bound: SocketAddr,
     url: String,
     token: Option<String>,
-    _reloading: Option<WatchGuard>,
 }
 
 impl Console {
@@ -66,13 +76,6 @@ impl Console {
         let Options { mut settings, profile, database_url, owner } = options;
         check(&settings)?;
         let network = Network::open(Description::read(&profile, &settings)?)?;
-        let provider = settings
-            .oidc
-            .as_ref()
-            .zip(settings.url.as_ref())
-            .map(|(oidc, url)| Provider::new(oidc, url));
-        let provider = provider.transpose()?;
-        let client = outbound::client(settings.webhooks.ca.as_deref())?;
         let (server, reloading) = listen(&settings).await?;
         let url = url_of(&settings, server.local_addr());
         let sessions = Sessions::new(server.local_addr().port(), url.starts_with("https:"));
@@ -93,37 +96,77 @@ impl Console {
             }
         }
         let location = location(&settings, database_url)?;
-        let opening = format!("open {location}");
+        let lasting = Paused {
+            settings,
+            source: Arc::new(profile),
+            location,
+            sessions: Arc::new(sessions),
+            bound: server.local_addr(),
+            url,
+            token,
+        };
+        Self::open(lasting, network, (server, reloading)).await
+    }
+
+    async fn open(
+        lasting: Paused,
+        network: Network,
+        (server, reloading): (HttpsServer, Option<WatchGuard>),
+    ) -> Result<Self, ConsoleError> {
+        let settings = lasting.settings.clone();
+        let provider = settings
+            .oidc
+            .as_ref()
+            .zip(settings.url.as_ref())
+            .map(|(oidc, url)| Provider::new(oidc, url));
+        let provider = provider.transpose()?;
+        let client = outbound::client(settings.webhooks.ca.as_deref())?;
+        let opening = format!("open {}", lasting.location);
+        let index = Index::open(lasting.location.clone()).await;
         let app = Arc::new(App {
-            index: Index::open(location).await.map_err(ConsoleError::step(opening))?,
+            index: index.map_err(ConsoleError::step(opening))?,
             network: RwLock::new(Arc::new(network)),
             channels: RwLock::default(),
             failure: Mutex::default(),
-            sessions,
+            sessions: lasting.sessions.clone(),
             rate: Mutex::new(Rate::new(settings.limits.requests_per_second)),
             streams: Shares::new(settings.limits.streams as usize),
             is_stopping: watch::Sender::new(false),
             settings,
         });
         let router = router(&app, provider);
-        let mut supervisor =
-            Supervisor { app, source: Arc::new(profile), client, tasks: JoinSet::new() };
+        let source = lasting.source.clone();
+        let mut supervisor = Supervisor { app, source, client, tasks: JoinSet::new() };
         supervisor.find_channels().await;
-        Ok(Self { server, router, supervisor, url, token, _reloading: reloading })
+        Ok(Self { server, router, supervisor, lasting, _reloading: reloading })
     }
 
     /// The address at which people open it.
     pub fn url(&self) -> &str {
-        &self.url
+        &self.lasting.url
     }
 
     /// The token of a console without a login. It lasts as long as the process.
     pub fn token(&self) -> Option<&str> {
-        self.token.as_deref()
+        self.lasting.token.as_deref()
     }
 
     /// Serves until `shutdown` is done.
     pub async fn serve(self, shutdown: impl Future<Output = ()> + Send) {
+        self.serve_until(shutdown).await;
+    }
+
+    /// Serves until `pause` is done, and then closes the index, so that its file can be replaced.
+    pub async fn serve_until_paused(self, pause: impl Future<Output = ()> + Send) -> Paused {
+        let index = self.supervisor.app.index.clone();
+        let paused = self.serve_until(pause).await;
+        if tokio::time::timeout(SHUTDOWN_TIMEOUT, index.close()).await.is_err() {
+            tracing::warn!("a query still uses the index");
+        }
+        paused
+    }
+
+    async fn serve_until(self, shutdown: impl Future<Output = ()> + Send) -> Paused {
         let app = self.supervisor.app.clone();
         let shutdown = async {
             shutdown.await;
@@ -136,6 +179,21 @@ impl Console {
         if let Ok(Err(error)) = tokio::time::timeout(SHUTDOWN_TIMEOUT, app.index.flush()).await {
             tracing::warn!(error = weft_base::report(&error), "failed to flush the index");
         }
+        self.lasting
+    }
+}
+
+impl Paused {
+    /// Opens the same port again, and the index as it is now.
+    ///
+    /// # Errors
+    /// As [`Console::start`].
+    pub async fn resume(self) -> Result<Console, ConsoleError> {
+        let network = Network::open(Description::read(&self.source, &self.settings)?)?;
+        let at_same_port =
+            Settings { listen: Some(self.bound.to_string()), ..self.settings.clone() };
+        let listening = listen(&at_same_port).await?;
+        Console::open(self, network, listening).await
     }
 }
 

@@ -95,6 +95,12 @@ impl Index {
         self.writer.run(flush).await
     }
 
+    /// Waits until all other clones are dropped and every connection is closed.
+    pub async fn close(self) {
+        self.readers.close().await;
+        self.writer.close().await;
+    }
+
     async fn write<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Connection) -> Result<T, IndexError> + Send + 'static,

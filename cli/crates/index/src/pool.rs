@@ -6,7 +6,7 @@ use std::sync::{Arc, mpsc};
 
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use crate::error::IndexError;
 use crate::sql::{Connection, Location, Purpose};
@@ -15,7 +15,11 @@ type Job = Box<dyn FnOnce(Result<&mut Connection, IndexError>) + Send>;
 
 /// The threads end with its last clone.
 #[derive(Clone)]
-pub(crate) struct Pool(mpsc::Sender<Job>);
+pub(crate) struct Pool {
+    jobs: mpsc::Sender<Job>,
+    /// Each thread has a receiver until it has closed its connection.
+    threads: watch::Sender<()>,
+}
 
 impl Pool {
     pub(crate) fn new(
@@ -25,20 +29,29 @@ impl Pool {
     ) -> Result<Self, IndexError> {
         let (sender, jobs) = mpsc::channel();
         let jobs = Arc::new(Mutex::new(jobs));
+        let threads = watch::Sender::new(());
         for _ in 0..size {
+            let alive = threads.subscribe();
             let jobs = jobs.clone();
             let location = location.clone();
             let runtime = Handle::current();
             let work = move || {
                 let _entered = runtime.enter();
                 serve(&jobs, &location, purpose);
+                drop(alive);
             };
             std::thread::Builder::new()
                 .name("index".to_owned())
                 .spawn(work)
                 .map_err(IndexError::Thread)?;
         }
-        Ok(Self(sender))
+        Ok(Self { jobs: sender, threads })
+    }
+
+    /// Waits until all other clones are dropped and the connections are closed.
+    pub(crate) async fn close(self) {
+        drop(self.jobs);
+        self.threads.closed().await;
     }
 
     /// Work whose caller has gone before its turn is not done.
@@ -52,7 +65,7 @@ impl Pool {
                 let _ = sender.send(connection.and_then(work));
             }
         });
-        self.0.send(job).or(Err(IndexError::Interrupted))?;
+        self.jobs.send(job).or(Err(IndexError::Interrupted))?;
         outcome.await.unwrap_or(Err(IndexError::Interrupted))
     }
 }
