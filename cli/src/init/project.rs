@@ -157,6 +157,7 @@ const TYPESCRIPT: Template = Template {
     sources: sources!("typescript":
         "package.json" ".in",
         "tsconfig.json" ".in",
+        "src/index.ts",
         "src/contract.ts",
         "src/contract.test.ts",
         "src/client.ts",
@@ -196,6 +197,7 @@ const GO: Template = Template {
         "go.mod" ".in",
         "contract/main.go",
         "contract/main_test.go",
+        "contract/metadata.go",
         "client/main.go",
     ),
     contract_file: "contract/main.go",

@@ -36,12 +36,17 @@ func (g *Greeter) Count(ctx contractapi.TransactionContextInterface, name string
 	return strconv.Atoi(string(stored))
 }
 
+// GetEvaluateTransactions names the methods that only read, for the metadata.
+func (g *Greeter) GetEvaluateTransactions() []string {
+	return []string{"Count"}
+}
+
 func main() {
 	chaincode, err := contractapi.NewChaincode(&Greeter{})
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := chaincode.Start(); err != nil {
+	if err := start(chaincode); err != nil {
 		log.Fatal(err)
 	}
 }
