@@ -213,6 +213,11 @@ pub(super) fn runs_elsewhere(organization: &str) -> CommandError {
 /// # Errors
 /// [`LocalError::NoNetwork`] when there is none; what the network lacks, and what it has.
 pub(super) fn profile(dir: &Path, args: &ProfileArgs) -> Result<Profile, CommandError> {
+    Profile::new(profile_source(dir, args)?)
+}
+
+/// The parts of that profile.
+pub(super) fn profile_source(dir: &Path, args: &ProfileArgs) -> Result<Source, CommandError> {
     let (layout, mut state, network) = network(dir)?;
     let organizations = &network.organizations;
     let org = organization(&network, &args.org)?;
@@ -237,7 +242,7 @@ pub(super) fn profile(dir: &Path, args: &ProfileArgs) -> Result<Profile, Command
         let user = UserEntry::of(&layout.user(&org.name, name));
         Ok((text(&user.cert)?, text(&user.key)?))
     });
-    Profile::new(Source {
+    Ok(Source {
         network: network.name.clone(),
         msp_id: org.msp_id.to_string(),
         hosts,
@@ -255,7 +260,11 @@ fn channel_source(channel: &Channel) -> ChannelSource {
     }
 }
 
-fn host_source(layout: &Layout, nodes: &[Node], org: &Organization) -> Result<Host, CommandError> {
+pub(super) fn host_source(
+    layout: &Layout,
+    nodes: &[Node],
+    org: &Organization,
+) -> Result<Host, CommandError> {
     Ok(Host {
         name: org.name.clone(),
         msp_id: org.msp_id.to_string(),
@@ -410,6 +419,6 @@ fn user(org: &OrgEntry, wanted: &Wanted) -> Result<UserEntry, CommandError> {
     Ok(entry)
 }
 
-fn text(path: &Path) -> Result<String, CommandError> {
+pub(super) fn text(path: &Path) -> Result<String, CommandError> {
     files::read_text(path)?.ok_or_else(|| format!("{} is gone", path.display()).into())
 }

@@ -136,10 +136,14 @@ pub struct Profile {
     channels: BTreeMap<String, ChannelPeers>,
     peers: BTreeMap<String, Endpoint>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    orderers: BTreeMap<String, Endpoint>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     certificate_authorities: BTreeMap<String, CaEndpoint>,
     gateway: GatewayEntry,
     #[serde(skip_serializing_if = "Option::is_none")]
     identity: Option<IdentityEntry>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    tls_identity: Option<Credentials>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -168,6 +172,8 @@ struct CaEndpoint {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 struct ChannelPeers {
     peers: BTreeMap<String, BTreeMap<&'static str, bool>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    orderers: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -199,7 +205,7 @@ struct GatewayEntry {
 }
 
 /// An identity in the form of `fabric-network`'s wallets.
-#[derive(Clone, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct IdentityEntry {
     r#type: &'static str,
@@ -216,9 +222,9 @@ struct Credentials {
 }
 
 /// Hides the key.
-impl std::fmt::Debug for IdentityEntry {
+impl std::fmt::Debug for Credentials {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("IdentityEntry").field("msp_id", &self.msp_id).finish_non_exhaustive()
+        f.debug_struct("Credentials").finish_non_exhaustive()
     }
 }
 
@@ -259,10 +265,27 @@ impl Profile {
             organizations,
             channels: channels.collect(),
             peers,
+            orderers: BTreeMap::new(),
             certificate_authorities: cas,
             gateway,
             identity,
+            tls_identity: None,
         })
+    }
+
+    /// Names these orderers for every channel, for clients that do without discovery.
+    pub(crate) fn with_orderers(mut self, orderers: &[PeerSource], tls_roots: &str) -> Profile {
+        let entry = |orderer: &PeerSource| (orderer.name.clone(), endpoint(orderer, tls_roots));
+        self.orderers = orderers.iter().map(entry).collect();
+        for channel in self.channels.values_mut() {
+            channel.orderers = self.orderers.keys().cloned().collect();
+        }
+        self
+    }
+
+    /// Adds the user's TLS certificate and its key, for nodes that require one.
+    pub(crate) fn with_tls_identity(self, certificate: String, private_key: String) -> Profile {
+        Profile { tls_identity: Some(Credentials { certificate, private_key }), ..self }
     }
 }
 
@@ -292,7 +315,8 @@ fn roles(channel: &ChannelSource, hosts: &[Host]) -> ChannelPeers {
     let roles: BTreeMap<&'static str, bool> = all.map(|role| (role, true)).into();
     let members = hosts.iter().filter(|host| channel.members.contains(&host.name));
     let peers = members.flat_map(|host| &host.peers);
-    ChannelPeers { peers: peers.map(|peer| (peer.name.clone(), roles.clone())).collect() }
+    let peers = peers.map(|peer| (peer.name.clone(), roles.clone())).collect();
+    ChannelPeers { peers, orderers: Vec::new() }
 }
 
 fn endpoint(peer: &PeerSource, tls_roots: &str) -> Endpoint {

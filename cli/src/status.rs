@@ -159,7 +159,7 @@ pub(crate) async fn status(dir: &Path, output: Output) -> Result<(), CommandErro
     Ok(())
 }
 
-async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
+pub(crate) async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let folder = std::path::absolute(dir)?;
     let layout = Layout::new(folder.clone());
     let mut state = State::load(&layout)?.ok_or(LocalError::NoNetwork { folder })?;
@@ -236,7 +236,11 @@ async fn chaincode(
         None => {
             let counts = reports.connections(package_id);
             let own = processes.iter().filter(|process| process.contract == package);
-            own.map(|process| counts.get(&process.peer).copied().unwrap_or(0)).min().unwrap_or(0)
+            let count = |process: &PeerContract| {
+                let connected = counts.get(&process.peer).copied().unwrap_or(0);
+                connected.max(usize::from(process.starts_on_demand()))
+            };
+            own.map(count).min().unwrap_or(0)
         }
     });
     ChaincodeState {

@@ -39,7 +39,8 @@ impl Profile {
         let own = &self.client.organization;
         let others: Vec<&str> =
             self.organizations.keys().filter(|id| *id != own).map(String::as_str).collect();
-        if !others.is_empty() {
+        let has_peers = self.organizations.get(own).is_some_and(|own| !own.peers.is_empty());
+        if !has_peers {
             eprintln!("{own} has no peers: the profile names the peers of {}", others.join(", "));
         }
         if self.identity.is_some() {
