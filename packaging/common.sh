@@ -13,7 +13,8 @@ VERSION=$(sed -n '/^\[workspace.package\]/,/^$/s/^version = "\(.*\)"/\1/p' Cargo
 INSTALLED=(weft weft-node kubectl-weft asset-contract)
 # Where an installation has a prebuilt RocksDB, below its prefix.
 ROCKSDB_PLACE=lib/weft/rocksdb
-IMAGES=(weft-node weft-operator asset-contract)
+CLUSTER_IMAGES=(weft-node weft-operator asset-contract)
+IMAGES=("${CLUSTER_IMAGES[@]}" weft-dev)
 CHARTS=(weft-operator weft-network)
 HELM=${HELM:-helm}
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$HOME/.cache/weft/target}

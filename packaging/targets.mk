@@ -4,7 +4,7 @@
 # own; all take PROGRAM_DIR, a directory of programs that are built already.
 
 # These goals choose their RocksDB in packaging/build.
-SHIPPING := release install uninstall images images-load dist push dist-check push-check
+SHIPPING := release install uninstall images images-load dev-image dist push dist-check push-check
 .PHONY: $(SHIPPING)
 
 DIST ?= dist
@@ -20,13 +20,18 @@ install: deps ## build optimized programs and install them in PREFIX (/usr/local
 uninstall: ## remove what `make install` put in PREFIX
 	@packaging/install --remove
 
-images: deps ## build the container images of release programs as archives in dist/
+images: deps ## build the images for clusters, of release programs, as archives in dist/
 	@programs=$$(packaging/build --images); "$$programs/weft-images" build --bin-dir "$$programs" --out "$(DIST)"
 
 images-load: images ## build the images and load them into the Docker engine
 	@images/load "$(DIST)"/{weft-node,weft-operator,asset-contract}.tar
 
-dist: deps ## build what a release publishes in dist/: archive, .deb, images, charts, CRDs; needs Helm
+dev-image: deps ## build the image weft-dev, a network in one container, and load it; needs Node.js
+	@packaging/deps dev-image
+	@programs=$$(packaging/build); "$$programs/weft-images" build --bin-dir "$$programs" --out "$(DIST)" weft-dev
+	@images/load "$(DIST)/weft-dev.tar"
+
+dist: deps ## build what a release publishes in dist/: archive, .deb, images, charts, CRDs; needs Helm and Node.js
 	@packaging/deps dist
 	@packaging/dist "$(DIST)"
 

@@ -56,5 +56,9 @@ jobs:
         with:
           persist-credentials: false
       - uses: azure/setup-helm@v4
+      # The image weft-dev gets a copy.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
       - run: git config --global --add safe.directory '*'
       - run: make dist dist-check

@@ -35,6 +35,10 @@ jobs:
         with:
           persist-credentials: false
       - uses: azure/setup-helm@v4
+      # The image weft-dev gets a copy.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
       - name: Check the tag
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -15,7 +15,8 @@ use crate::debian::{self, Distribution, Package};
 use crate::layer::{Layer, Packed};
 use crate::libraries::{self, Library};
 use crate::sbom::{Crates, Parts};
-use crate::spec::{DATA, Image, LICENCE, SBOM, USER};
+use crate::spec::{DATA, Image, LICENCE, PROJECT, SBOM, USER};
+use crate::toolchain::{self, Toolchain};
 use crate::{check, digest};
 
 /// The settings that all images share.
@@ -62,8 +63,17 @@ impl Builder {
     pub fn build(&self, image: &Image) -> anyhow::Result<Built> {
         let folder = tempfile::tempdir().context("failed to make a temporary folder")?;
         let programs = self.strip(image, folder.path())?;
-        let libraries = libraries::of(&programs)?;
-        let packages = packages_of(&libraries)?;
+        let tools = image.is_for_development.then(Toolchain::collect).transpose()?;
+        let mut linking = programs.clone();
+        linking.extend(tools.iter().flat_map(|tools| tools.programs.clone()));
+        let mut libraries = libraries::of(&linking)?;
+        if tools.is_some() {
+            toolchain::add_further_libraries(&mut libraries)?;
+        }
+        let mut packages = packages_of(&libraries)?;
+        for (package, files) in tools.iter().flat_map(|tools| &tools.packages) {
+            packages.entry(package.clone()).or_default().extend_from_slice(files);
+        }
         let own = libraries.iter().filter(|library| library.own);
         let own: Vec<&str> = own.map(|library| library.path.as_str()).collect();
         let time = self.time_text()?;
@@ -73,19 +83,20 @@ impl Builder {
             image,
             packages: &packages,
             own: &own,
+            upstream: tools.as_ref().map_or(&[], |tools| &tools.upstream),
             distribution: &Distribution::read()?,
             time: &time,
         })?;
         let sbom = serde_json::to_vec_pretty(&bill).context("failed to write the SBOM")?;
-        let layers = [
-            self.base(&libraries, &packages)?.pack(self.time),
-            self.program_layer(&programs, &sbom)?.pack(self.time),
-        ]
-        .into_iter()
-        .collect::<Result<Vec<Packed>, _>>()
-        .context("failed to pack a layer")?;
+        let mut contents = vec![("libraries", self.base(image, &libraries, &packages)?)];
+        contents.extend(tools.map(|tools| ("toolchain", tools.layer)));
+        contents.push(("programs", self.program_layer(&programs, &sbom)?));
+        let (comments, contents): (Vec<&str>, Vec<Layer>) = contents.into_iter().unzip();
+        let packed = contents.iter().map(|layer| layer.pack(self.time));
+        let layers: Vec<Packed> =
+            packed.collect::<Result<_, _>>().context("failed to pack a layer")?;
         let labels = self.labels(image, version, &time, &sbom);
-        let config = configuration(image, &layers, &labels, &time)?;
+        let config = configuration(image, &layers, &comments, &labels, &time)?;
         let reference = format!("{}{}:{version}", self.prefix, image.name);
         let archive = archive::write(&Contents {
             reference: &reference,
@@ -134,6 +145,7 @@ impl Builder {
     /// Libraries and the system's files. Images that link the same libraries share this layer.
     fn base(
         &self,
+        image: &Image,
         libraries: &[Library],
         packages: &BTreeMap<Package, Vec<String>>,
     ) -> anyhow::Result<Layer> {
@@ -143,7 +155,12 @@ impl Builder {
         layer.file("etc/group", format!("weft:x:{USER}:\n").into_bytes(), false);
         // The file of hosts before DNS, as everywhere; the C library's own default differs.
         layer.file("etc/nsswitch.conf", b"hosts: files dns\n".to_vec(), false);
-        layer.users_folder(DATA);
+        if image.is_for_development {
+            // A new volume gets this mode, and the container may run as the owner of a mounted project.
+            layer.shared_folder(DATA);
+        } else {
+            layer.users_folder(DATA);
+        }
         layer.shared_folder("tmp");
         for library in libraries {
             layer.file(&library.path, library.contents.clone(), library.loader);
@@ -215,6 +232,7 @@ fn packages_of(libraries: &[Library]) -> anyhow::Result<BTreeMap<Package, Vec<St
 fn configuration(
     image: &Image,
     layers: &[Packed],
+    comments: &[&str],
     labels: &BTreeMap<String, String>,
     time: &str,
 ) -> anyhow::Result<Value> {
@@ -232,6 +250,14 @@ fn configuration(
     if !ports.is_empty() {
         config["ExposedPorts"] = json!(ports);
     }
+    if image.is_for_development {
+        config["Cmd"] = json!(["dev"]);
+        config["WorkingDir"] = json!(format!("/{PROJECT}"));
+        config["Volumes"] = json!({ format!("/{DATA}"): {} });
+        config["Healthcheck"] = health_check(entry);
+    }
+    let step =
+        |comment| json!({ "created": time, "created_by": "weft-images", "comment": comment });
     Ok(json!({
         "created": time,
         "architecture": architecture()?,
@@ -241,11 +267,22 @@ fn configuration(
             "type": "layers",
             "diff_ids": layers.iter().map(|layer| &layer.diff_id).collect::<Vec<_>>(),
         },
-        "history": [
-            { "created": time, "created_by": "weft-images", "comment": "libraries" },
-            { "created": time, "created_by": "weft-images", "comment": "programs" },
-        ],
+        "history": comments.iter().map(step).collect::<Vec<_>>(),
     }))
+}
+
+/// Docker's extension of the configuration. Its times are nanoseconds.
+fn health_check(program: &str) -> Value {
+    const SECOND: u64 = 1_000_000_000;
+    json!({
+        "Test": ["CMD", format!("/usr/bin/{program}"), "dev", "health"],
+        "Interval": 5 * SECOND,
+        "Timeout": 30 * SECOND,
+        "Retries": 3,
+        // As long as a peer lets a contract's build take. The first success ends it.
+        "StartPeriod": 600 * SECOND,
+        "StartInterval": SECOND,
+    })
 }
 
 /// Go's name of this machine's architecture, which OCI uses.

@@ -1,5 +1,6 @@
 //! Reads an archive back and checks it: an image must not run as root, have a shell, lack a
-//! library, or have a file that its bill of materials leaves out.
+//! library, or have a private key or a file that its bill of materials leaves out. Only the
+//! development image may have a shell, scripts and links.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
@@ -11,7 +12,7 @@ use serde_json::Value;
 use crate::archive::{self, blob_path};
 use crate::digest;
 use crate::elf::{self, Elf};
-use crate::spec::{DATA, SBOM, USER};
+use crate::spec::{self, DATA, SBOM, USER};
 
 /// Programs that run commands given to them.
 const SHELLS: &[&str] = &[
@@ -101,6 +102,9 @@ pub fn problems(bytes: &[u8]) -> anyhow::Result<Vec<String>> {
     let image = open(bytes)?;
     let mut problems = Vec::new();
     image.check_user(&mut problems);
+    if !image.is_for_development() {
+        image.check_nothing_runs_commands(&mut problems);
+    }
     image.check_nodes(&mut problems);
     image.check_programs(&mut problems);
     image.check_bill(&mut problems);
@@ -140,7 +144,11 @@ impl Image {
         }
     }
 
-    fn check_nodes(&self, problems: &mut Vec<String>) {
+    fn is_for_development(&self) -> bool {
+        self.config["config"]["Labels"]["org.opencontainers.image.title"] == spec::DEVELOPMENT.name
+    }
+
+    fn check_nothing_runs_commands(&self, problems: &mut Vec<String>) {
         for (path, node) in &self.nodes {
             let name = path.rsplit('/').next().unwrap_or(path);
             if !node.kind.is_file() && !node.kind.is_dir() {
@@ -152,12 +160,21 @@ impl Image {
             if node.contents.starts_with(b"#!") {
                 problems.push(format!("/{path} is a script"));
             }
-            if node.mode & 0o6000 != 0 {
-                problems.push(format!("/{path} runs as its owner"));
-            }
             let executable = node.kind.is_file() && node.mode & 0o111 != 0;
             if executable && !elf::is_elf(&node.contents) {
                 problems.push(format!("/{path} is executable and no program"));
+            }
+        }
+    }
+
+    fn check_nodes(&self, problems: &mut Vec<String>) {
+        // The mode of a link means nothing.
+        for (path, node) in self.nodes.iter().filter(|(_, node)| !node.kind.is_symlink()) {
+            if node.mode & 0o6000 != 0 {
+                problems.push(format!("/{path} runs as its owner"));
+            }
+            if is_private_key(&node.contents) {
+                problems.push(format!("/{path} has a private key"));
             }
             let own = path == DATA && node.kind.is_dir();
             if node.user != 0 && !own {
@@ -170,6 +187,7 @@ impl Image {
         }
         match self.nodes.get(DATA) {
             Some(node) if node.kind.is_dir() && node.user == u64::from(USER) => {}
+            Some(node) if node.mode == 0o1777 && self.is_for_development() => {}
             _ => problems.push(format!("/{DATA} is no folder of user {USER}")),
         }
         let inside = format!("{DATA}/");
@@ -200,7 +218,8 @@ impl Image {
             {
                 problems.push(format!("/{path} needs the loader {loader}, which is missing"));
             }
-            if elf.symbols {
+            // Node.js stays as its authors publish it.
+            if elf.symbols && !(self.is_for_development() && path.starts_with("usr/local/")) {
                 problems.push(format!("/{path} still has its symbol table"));
             }
         }
@@ -278,6 +297,12 @@ pub fn check_bill_form(bill: &Value, problems: &mut Vec<String>) {
     for reference in references.difference(&reached) {
         problem(format!("nothing depends on {reference}"));
     }
+}
+
+/// Whether a PEM file has one. Programs and manuals may quote such a line.
+fn is_private_key(contents: &[u8]) -> bool {
+    contents.starts_with(b"-----BEGIN ")
+        && String::from_utf8_lossy(contents).contains("PRIVATE KEY")
 }
 
 fn document(files: &BTreeMap<String, Vec<u8>>, path: &str) -> anyhow::Result<Value> {

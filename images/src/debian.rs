@@ -78,9 +78,39 @@ pub fn owner(file: &Path) -> anyhow::Result<Package> {
         .iter()
         .find_map(|path| search(path))
         .with_context(|| format!("failed to find the Debian package of {}", file.display()))?;
+    installed(&name)
+}
+
+/// The files and directories of an installed package, sorted.
+///
+/// # Errors
+///
+/// When it is not installed.
+pub fn files(name: &str) -> anyhow::Result<Vec<PathBuf>> {
+    let output = Command::new("dpkg-query")
+        .args(["--listfiles", name])
+        .output()
+        .with_context(|| format!("failed to ask dpkg-query about package {name}"))?;
+    if !output.status.success() {
+        bail!("failed to list the files of Debian's package {name}; install it");
+    }
+    let text = String::from_utf8_lossy(&output.stdout);
+    // Notes on diversions begin with words.
+    let paths = text.lines().filter(|line| line.starts_with('/'));
+    let mut files: Vec<PathBuf> = paths.map(PathBuf::from).collect();
+    files.sort();
+    Ok(files)
+}
+
+/// The installed package of that name.
+///
+/// # Errors
+///
+/// When there is no `dpkg-query`, or no such package.
+pub fn installed(name: &str) -> anyhow::Result<Package> {
     let format = "${Package}\t${Version}\t${source:Package}\t${Architecture}";
     let output = Command::new("dpkg-query")
-        .args(["--show", "--showformat", format, &name])
+        .args(["--show", "--showformat", format, name])
         .output()
         .with_context(|| format!("failed to ask dpkg-query about package {name}"))?;
     let text = String::from_utf8_lossy(&output.stdout);

@@ -24,6 +24,11 @@ pub enum Entry {
         /// Contents.
         contents: Vec<u8>,
     },
+    /// A symbolic link.
+    Link {
+        /// The path that it leads to.
+        target: String,
+    },
 }
 
 /// Paths without a leading slash, in the order in which they are written.
@@ -114,6 +119,14 @@ impl Layer {
                     header.set_gid(u64::from(*owner));
                     header.set_size(0);
                     tar.append_data(&mut header, format!("{path}/"), io::empty())?;
+                }
+                Entry::Link { target } => {
+                    header.set_entry_type(tar::EntryType::Symlink);
+                    header.set_mode(0o777);
+                    header.set_uid(0);
+                    header.set_gid(0);
+                    header.set_size(0);
+                    tar.append_link(&mut header, path, target)?;
                 }
                 Entry::File { mode, contents } => {
                     header.set_entry_type(tar::EntryType::Regular);

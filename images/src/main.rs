@@ -54,7 +54,7 @@ struct BuildArgs {
     /// Address of the source, if it is published.
     #[arg(long, value_name = "URL", env = "IMAGE_SOURCE")]
     source_url: Option<String>,
-    /// Images to build; all by default.
+    /// Images to build; all but weft-dev by default.
     images: Vec<String>,
 }
 

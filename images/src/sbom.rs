@@ -44,6 +44,39 @@ struct Facts {
     links: Option<String>,
 }
 
+/// Software in an image that is neither a crate nor a Debian package.
+#[derive(Debug)]
+pub struct Upstream {
+    /// The type of its package URL.
+    pub kind: &'static str,
+    /// Its name.
+    pub name: &'static str,
+    /// Its version.
+    pub version: String,
+    /// Its licence, as an SPDX expression.
+    pub licence: &'static str,
+    /// Its file or directory in the image.
+    pub path: &'static str,
+}
+
+impl Upstream {
+    fn purl(&self) -> String {
+        format!("pkg:{}/{}@{}", self.kind, self.name, self.version)
+    }
+
+    fn component(&self) -> Value {
+        json!({
+            "type": "application",
+            "bom-ref": self.purl(),
+            "name": self.name,
+            "version": self.version,
+            "purl": self.purl(),
+            "licenses": [{ "expression": self.licence }],
+            "evidence": { "occurrences": [{ "location": format!("/{}", self.path) }] },
+        })
+    }
+}
+
 /// Everything else that a bill of materials names.
 #[derive(Debug)]
 pub struct Parts<'a> {
@@ -53,7 +86,9 @@ pub struct Parts<'a> {
     pub packages: &'a BTreeMap<Package, Vec<String>>,
     /// Paths in the image of libraries that crates bring.
     pub own: &'a [&'a str],
-    /// Where they come from.
+    /// Software from elsewhere.
+    pub upstream: &'a [Upstream],
+    /// Where the packages come from.
     pub distribution: &'a Distribution,
     /// When the source was committed, RFC 3339.
     pub time: &'a str,
@@ -141,6 +176,7 @@ impl Crates {
             if *id == root {
                 below.push(standard.clone());
                 below.extend(parts.packages.keys().map(|package| package.purl(parts.distribution)));
+                below.extend(parts.upstream.iter().map(Upstream::purl));
             } else {
                 let mut component = self.component(id, "library")?;
                 let places = self.places(id, parts.own);
@@ -163,6 +199,7 @@ impl Crates {
         for (package, files) in parts.packages {
             components.push(debian_component(package, files, parts.distribution));
         }
+        components.extend(parts.upstream.iter().map(Upstream::component));
         let mut bill = json!({
             "$schema": "http://cyclonedx.org/schema/bom-1.6.schema.json",
             "bomFormat": "CycloneDX",

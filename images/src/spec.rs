@@ -7,6 +7,9 @@ pub const USER: u32 = 65532;
 /// The folder that the user may write to; a volume is mounted there.
 pub const DATA: &str = "var/lib/weft";
 
+/// Where the development image expects a manifest or a contract's source.
+pub const PROJECT: &str = "project";
+
 /// Where an image keeps its software bill of materials.
 pub const SBOM: &str = "usr/share/weft/sbom.cdx.json";
 
@@ -30,9 +33,11 @@ pub struct Image {
     pub ports: &'static [u16],
     /// Environment of the programs, as `NAME=value`.
     pub environment: &'static [&'static str],
+    /// Whether it runs `weft dev`, and has a shell and Node.js.
+    pub is_for_development: bool,
 }
 
-/// All images.
+/// The images that run in production.
 pub const IMAGES: &[Image] = &[
     Image {
         name: "weft-node",
@@ -43,6 +48,7 @@ pub const IMAGES: &[Image] = &[
         // gRPC of orderer and peer, contracts that dial the peer, participation, copies, operations.
         ports: &[7050, 7051, 7052, 7053, 7055, 8443, 9443],
         environment: &["PATH=/usr/bin"],
+        is_for_development: false,
     },
     Image {
         name: "weft-operator",
@@ -57,6 +63,7 @@ pub const IMAGES: &[Image] = &[
             "PATH=/usr/bin",
             "GLIBC_TUNABLES=glibc.malloc.arena_max=2:glibc.malloc.mmap_threshold=131072",
         ],
+        is_for_development: false,
     },
     Image {
         name: "asset-contract",
@@ -67,13 +74,37 @@ pub const IMAGES: &[Image] = &[
         // By convention; its environment says where it listens.
         ports: &[9999],
         environment: &["PATH=/usr/bin"],
+        is_for_development: false,
     },
 ];
+
+/// A whole network in one container. It takes a Node.js to build, so it is built only by name.
+pub const DEVELOPMENT: Image = Image {
+    name: "weft-dev",
+    packages: &["weft-cli", "weft-node", "asset-contract"],
+    programs: &["weft", "weft-node", "asset-contract"],
+    multicall: None,
+    description: "A Weft network with its console, for development and tests",
+    // All nodes, and the console.
+    ports: &[7070, 7080],
+    environment: &[
+        "PATH=/usr/local/bin:/usr/bin",
+        "HOME=/var/lib/weft",
+        "LANG=C.UTF-8",
+        "WEFT_DIR=/var/lib/weft/network",
+        "WEFT_DEV_LISTEN=0.0.0.0:7070",
+        "WEFT_DEV_CONSOLE=0.0.0.0:7080",
+    ],
+    is_for_development: true,
+};
 
 impl Image {
     /// The packages that one cargo command compiles with this image's, and so shares features with.
     /// The node is compiled alone, as in `packaging/build`.
     pub fn compiled_with(&self) -> Vec<&'static str> {
+        if self.is_for_development {
+            return self.packages.to_vec();
+        }
         let is_node = |image: &Image| image.name == "weft-node";
         let together = IMAGES.iter().filter(|image| is_node(image) == is_node(self));
         together.flat_map(|image| image.packages).copied().collect()
@@ -82,5 +113,5 @@ impl Image {
 
 /// The image of that name.
 pub fn by_name(name: &str) -> Option<&'static Image> {
-    IMAGES.iter().find(|image| image.name == name)
+    IMAGES.iter().chain([&DEVELOPMENT]).find(|image| image.name == name)
 }

@@ -257,6 +257,41 @@ fn too_wide_permissions_are_found() {
 }
 
 #[test]
+fn a_private_key_is_found() {
+    let found = problems("weft-node", |nodes, _| {
+        nodes.insert("etc/key.pem".to_owned(), file(0o444, b"-----BEGIN PRIVATE KEY-----\n"));
+    });
+    assert_eq!(found, ["/etc/key.pem has a private key"]);
+}
+
+#[test]
+fn the_development_image_needs_a_node_that_can_be_copied() {
+    for (described, reason) in [
+        (json!({"program": "/a/bin/node", "version": "18.20.4", "is_split": false}), "is too old"),
+        (
+            json!({"program": "/a/bin/node", "version": "22.1.0", "is_split": true}),
+            "does not bring",
+        ),
+    ] {
+        let tools = tempfile::tempdir().unwrap();
+        let node = tools.path().join("node");
+        fs::write(&node, format!("#!/bin/sh\necho '{described}'\n")).unwrap();
+        fs::set_permissions(&node, fs::Permissions::from_mode(0o755)).unwrap();
+        for name in weft_images::spec::DEVELOPMENT.programs {
+            fs::copy("/bin/ls", tools.path().join(name)).unwrap();
+        }
+        let output = Command::new(PROGRAM)
+            .args(["build", "weft-dev", "--revision", "0", "--time", "0", "--bin-dir", "."])
+            .current_dir(tools.path())
+            .env("PATH", format!("{}:/usr/bin:/bin", tools.path().display()))
+            .output()
+            .unwrap();
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(text.contains(reason) && text.contains("nodejs.org"), "{text}");
+    }
+}
+
+#[test]
 fn symbols_are_found() {
     let found = problems("weft-node", |nodes, _| {
         nodes.get_mut("usr/bin/weft-node").unwrap().contents = fs::read(PROGRAM).unwrap();
