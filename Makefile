@@ -46,7 +46,7 @@ PROGRAMS := $(LOCAL) -p weft-kubectl -p weft-operator
 # of packages asks for, so everything that tests chooses the whole workspace.
 ALL := --workspace --bins --tests
 
-.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates fixtures e2e faults changes life story sim crosscheck queries fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
+.PHONY: help deps build run down test-programs test-tools test-client-programs test-rust-programs test-kafka test-clients test-rust test templates container fixtures e2e faults changes life story sim crosscheck queries fuzz fuzz-cmin docs verify fix bench bench-functions clean-run packages
 .PHONY: check check-scripts check-sources verify-tools verify-programs e2e-core test-all check-compiler
 
 help: ## list the targets
@@ -152,9 +152,13 @@ faults: deps ## the campaign of faults on real processes; needs root for disks a
 	WEFT_SUITE=GM cargo test --locked --workspace --test processes \
 	  -- --test-threads 1 --nocapture $(GM_FAULTS:%=%::)
 
-templates: deps ## build and run the project of `weft init` in each language, or in LANGUAGES; needs their toolchains
+templates: deps ## build and run the project of `weft init` in each language, or in LANGUAGES, and replay its history; needs their toolchains
 	cargo build --locked $(LOCAL)
 	PATH=$(BIN):$$PATH e2e/templates $(LANGUAGES)
+	PATH=$(BIN):$$PATH e2e/replays $(LANGUAGES)
+
+container: test-programs ## test the image weft-dev and examples/container; needs a Docker engine
+	@$(STAGE) "container tests" e2e/container
 
 fixtures: ## keep the data that the programs in FROM write as the fixtures of RELEASE; see e2e/fixtures/README.md
 	e2e/fixtures/write $(RELEASE) $(FROM)

@@ -1,4 +1,4 @@
-# Finds Helm and a cluster for .ci/run and .ci/test-all, which source this file in the checkout.
+# Finds Helm, a cluster and an engine for .ci/run and .ci/test-all, which source this file in the checkout.
 #   HELM, KUBECONFIG  are used if they are set; otherwise the helm and kind of the PATH
 #   WEFT_CI_TOOLS     for machines without an image registry: a directory with tools/helm, and
 #                     cluster/kind/prepare or cluster/cluster; `shared` beside the checkout by default
@@ -7,6 +7,15 @@ ci_tools=$(realpath -m "${WEFT_CI_TOOLS:-../shared}")
 if [ -z "${HELM:-}" ] && [ -x "$ci_tools/tools/helm" ]; then
     export HELM=$ci_tools/tools/helm
 fi
+
+# Fails if there can be no Docker engine. One that it starts is stopped when the shell exits.
+provide_engine() {
+    local prepare=$ci_tools/cluster/kind/prepare
+    ! docker info &>/dev/null || return 0
+    [ -x "$prepare" ] || return 1
+    trap '"$ci_tools/cluster/kind/prepare" stop' EXIT
+    .ci/stage "set-up of the engine" "$prepare" >/dev/null
+}
 
 # Fails if there can be no cluster. Whatever it starts is stopped when the shell exits.
 provide_cluster() {
