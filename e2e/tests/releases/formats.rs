@@ -29,6 +29,7 @@ const COVERED: &[(&str, u64, &str, &str)] = &[
     ("CA registry", 1, "5e2aab0c/applications", "*/cas/*/CURRENT"),
     ("Build of a package", 1, "d2ff55d7/applications", "*/build/build.json"),
     ("Network directory", 1, "07050c4/solo", "./net/state.json"),
+    ("Checkpoint", 1, "unreleased/checkpoint", "./net/.checkpoints/filled/checkpoint.json"),
     ("Connection file", 1, "07050c4/solo", "./net/connection.json"),
     ("Proof", 1, "5e2aab0c/applications", "./proof.json"),
     ("Trust file", 1, "d2ff55d7/applications", "./trust.json"),

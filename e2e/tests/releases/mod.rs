@@ -64,6 +64,7 @@ fixtures! {
     encrypted: check_network,
     applications: check_applications,
     membership: membership::check,
+    checkpoint: check_checkpoint,
     pruned: pruned::check,
     backup: check_backup,
     operator: operator::check,
@@ -261,6 +262,13 @@ impl Fixture {
 
 async fn check_network(fixture: Fixture) {
     fixture.open().await;
+}
+
+/// The checkpoint is restored in another directory than the one that it was saved in.
+async fn check_checkpoint(fixture: Fixture) {
+    fixture.weft("checkpoint restore filled");
+    fixture.open().await;
+    assert_eq!(fixture.weft("query --chaincode asset Get first"), "first");
 }
 
 /// The opened logs also serve a new consenter, and survive a kill.
