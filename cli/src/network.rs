@@ -59,8 +59,8 @@ pub struct UpArgs {
     /// what ends and renews certificates.
     #[arg(long)]
     detach: bool,
-    /// Build a contract again when the files of its `source` change, and restart one when the files in
-    /// its `workingDir`, or in the folders that its command names, change.
+    /// Build a contract again and restart it when its files change: those of its `source`, of its
+    /// `workingDir`, of the project that makes its `command`, or in the folders that the command names.
     #[arg(long, conflicts_with = "detach")]
     watch: bool,
     /// Print what would change, who signs and what is refused, and change nothing. It fails if
@@ -176,10 +176,13 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
         Err(_) => return done.map(drop).map_err(failed),
     };
     tokio::select! {
-        end = local::supervise(dir, &weft, progress, args.watch) => match end? {
+        end = local::supervise(dir, &weft, progress.clone(), args.watch) => match end? {
             End::Stopped => eprintln!("another weft has stopped the network"),
             End::TakenOver => eprintln!("another weft looks after the network now"),
         },
+        never = local::report_manifest_changes(&files, dir, progress.as_ref()), if args.watch => {
+            match never {}
+        }
         () = signals.asked_to_end() => stop(dir).await?,
     }
     if all_ready { Ok(()) } else { Err("not everything was ready after the start".into()) }

@@ -123,7 +123,7 @@ impl Runner {
     }
 }
 
-fn lock_network(directory: &Path) -> Result<(Layout, Lock), LocalError> {
+pub(super) fn lock_network(directory: &Path) -> Result<(Layout, Lock), LocalError> {
     let layout = Layout::new(absolute(directory)?);
     // Read before the lock file is created: any other directory must stay untouched.
     if State::load(&layout)?.is_none() {

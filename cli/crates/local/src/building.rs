@@ -2,6 +2,8 @@
 //!
 //! Every peer builds a package before any organization approves it, and starts it too if it replaces
 //! another. A failure therefore changes nothing on the channel, and the running version keeps serving.
+//! The peers share one build. An edit under `--watch` starts at the first peer only, and at each other
+//! peer with its first call there.
 
 use std::path::{Path, PathBuf};
 use std::pin::pin;
@@ -51,7 +53,8 @@ impl Runner {
             return Ok(package);
         }
         let dir = self.manifest_folder.join(source);
-        let package = packing::pack(chaincode, &dir, self.layout.root())?;
+        let deployed = self.stored_source(channel, chaincode)?;
+        let package = packing::pack(chaincode, &dir, self.layout.root(), deployed)?;
         self.check_same_code(channel, chaincode, &package)?;
         Ok(package)
     }
@@ -123,9 +126,24 @@ impl Runner {
         package: &PackageFile,
     ) -> Result<Vec<String>, LocalError> {
         self.trust(package)?;
+        // Other commands may lack the variables that `weft up` had.
+        if self.deploy != Deploy::Unchanged
+            && let Some(note) =
+                packing::prepare_build(chaincode, package, &self.manifest_folder, &self.layout)?
+        {
+            self.note(&note);
+        }
         let access = self.ledger_access();
         let peers: Vec<NodeRef> = self.channel_peers(channel).into_iter().map(node_ref).collect();
-        let mut installing = pin!(install(&access, &peers, package, BUILD_LIMIT));
+        // The others take the first peer's build, but each would repeat one that fails.
+        let (first, others) = peers.split_at(peers.len().min(1));
+        let mut installing = pin!(async {
+            let mut results = install(&access, first, package, BUILD_LIMIT).await;
+            if results.iter().all(Result::is_ok) {
+                results.extend(install(&access, others, package, BUILD_LIMIT).await);
+            }
+            results
+        });
         let results = match timeout(QUIET_BUILD, &mut installing).await {
             Ok(results) => results,
             Err(_) => {
@@ -144,14 +162,15 @@ impl Runner {
         Ok(built)
     }
 
-    /// Has every peer start an installed package beside the one that serves.
+    /// Has the peers start an installed package beside the one that serves.
     pub(super) async fn try_package(
         &self,
         channel: &Channel,
         chaincode: &Chaincode,
         package: &PackageFile,
     ) -> Result<(), LocalError> {
-        let peers = self.channel_peers(channel).into_iter();
+        let idle = self.idle_peers(channel, chaincode);
+        let peers = self.channel_peers(channel).into_iter().filter(|peer| !idle.contains(peer));
         let trials = peers.map(|peer| self.try_at(peer, package, chaincode.startup_timeout));
         let tried = try_join_all(trials).await;
         tried.map(drop).map_err(|what| self.not_deployed(channel, chaincode, what))

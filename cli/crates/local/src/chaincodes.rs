@@ -234,6 +234,7 @@ impl Runner {
                 if service.next == Move::Replace {
                     changes.built = self.build(channel, chaincode, &service.package).await?;
                     self.try_package(channel, chaincode, &service.package).await?;
+                    self.list_idle_peers(channel, chaincode, &service.package.id)?;
                 }
                 continue;
             }
@@ -301,7 +302,7 @@ impl Runner {
         listens?;
         let (mut changes, _) = defined?;
         // The number is this owner's own matter, so it does not wait for a definition.
-        let is_scaled = self.scale(chaincode, &begun.services).await?;
+        let is_scaled = self.scale(channel, chaincode, &begun.services).await?;
         changes.scaled_to = is_scaled.then_some(chaincode.replicas);
         if in_force == InForce::No {
             return Ok(ChaincodeChanges { waits: true, ..changes });

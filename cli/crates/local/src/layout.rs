@@ -6,7 +6,8 @@
 //!   state.json         ports, process ids, fingerprints of the CAs
 //!   connection.json    what a client program needs
 //!   trusted-packages   ids of the manifest's source packages, which peers run without a sandbox too
-//!   build-cache/       downloads and compiled dependencies of those packages
+//!   build-cache/       downloads, dependencies and shared builds of those packages
+//!   .checkpoints/NAME/ what `weft checkpoint save` has copied of all this
 //!   supervisor.log     what the process that looks after a detached network says
 //!   ORGANIZATION/      `ordering`, or the name of an Organization
 //!     ca/ tlsca/       ca.pem and key.pem of the two roots; after a roll-over ca-1/ and tlsca-1/
@@ -81,6 +82,11 @@ impl Layout {
     /// Taken by the one `weft` that changes the network.
     pub fn lock(&self) -> PathBuf {
         self.root.join("lock")
+    }
+
+    /// The saved states of the network. No organization can have this name.
+    pub fn checkpoints(&self) -> PathBuf {
+        self.root.join(".checkpoints")
     }
 
     /// Exists while the directory is being deleted.

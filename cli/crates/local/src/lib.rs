@@ -14,6 +14,7 @@ mod building;
 mod ca_server;
 mod chaincodes;
 mod channels;
+pub mod checkpoint;
 pub mod connection;
 pub mod copies;
 mod decisions;
@@ -21,6 +22,7 @@ mod deferred;
 mod defining;
 mod deletion;
 mod earlier;
+mod editing;
 mod environment;
 mod error;
 mod exclusions;
@@ -31,6 +33,7 @@ mod held;
 mod indexes;
 mod instance;
 mod issuing;
+mod journal;
 pub mod layout;
 mod ledgers;
 mod lock;
@@ -48,6 +51,7 @@ mod planning;
 pub mod process;
 mod programs;
 pub mod progress;
+mod project_build;
 mod quorum;
 pub mod reach;
 pub mod records;
@@ -74,11 +78,13 @@ mod watch;
 pub use agreement::find_forks;
 pub use chaincodes::ChaincodeChanges;
 pub use channels::ChannelChanges;
+pub use environment::text as environment_text;
 pub use error::{LocalError, Unready};
 pub use manifest::{
-    DEFAULT_MANIFEST, LocalManifest, SCHEMA_FILE, describe, read_manifest, read_networks,
-    read_objects,
+    CollectionsError, DEFAULT_MANIFEST, LocalManifest, SCHEMA_FILE, describe, folder_of,
+    read_collections, read_manifest, read_networks, read_objects,
 };
-pub use packing::check_directories;
+pub use packing::{check_directories, index_files};
 pub use runner::{Runner, UpOptions};
 pub use supervise::{End, SUPERVISOR, down, leave_supervisor, supervise};
+pub use watch::report_manifest_changes;

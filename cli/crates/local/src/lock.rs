@@ -11,6 +11,7 @@ use rustix::io::Errno;
 
 use super::error::LocalError;
 use super::files;
+use super::journal;
 use super::layout::Layout;
 use super::wait::Patience;
 
@@ -90,6 +91,8 @@ impl Lock {
         let file = files::open_log(&layout.lock())?;
         flock(&file, FlockOperation::NonBlockingLockExclusive)
             .map_err(|_| LocalError::Locked { folder: layout.root().to_owned() })?;
+        // Its last holder may have been killed while it restored a checkpoint.
+        journal::finish(layout)?;
         Ok(Lock(file))
     }
 }

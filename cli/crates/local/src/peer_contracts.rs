@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use weft_builder::{Replicas, read_replicas, replicas_file};
 use weft_client::Operations;
 use weft_model::{Network, NodeKind, Program};
 use weft_package::PackageId;
@@ -26,12 +27,13 @@ pub struct PeerContract {
     pub log: PathBuf,
     package_id: String,
     operations: String,
+    replicas_file: PathBuf,
 }
 
 /// What a peer reports about a contract's process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProcessState {
-    /// It is connected to the peer.
+    /// It is connected to the peer, or [starts on demand](PeerContract::starts_on_demand).
     Running,
     /// It has failed to start, with this line of its output. The peer keeps trying.
     Failed(String),
@@ -56,6 +58,7 @@ pub fn all(network: &Network, nodes: &[Node], state: &State) -> Vec<PeerContract
                 log: weft_builder::log_file(&peer.data_dir(), &id),
                 package_id: id.to_string(),
                 operations: peer.operations_address(),
+                replicas_file: replicas_file(&peer.data_dir()),
             }));
         }
     }
@@ -66,7 +69,8 @@ impl PeerContract {
     /// Reads the peer's metrics. The contract itself is not called: an unknown function may crash it.
     pub async fn state(&self) -> ProcessState {
         let metrics = Operations::new(self.operations.clone(), METRICS_TIMEOUT).metrics().await;
-        let samples = exposition::read(&metrics.unwrap_or_default());
+        let Ok(metrics) = metrics else { return ProcessState::Absent };
+        let samples = exposition::read(&metrics);
         let is_positive = |name: &str| {
             let is_own =
                 |sample: &&Sample| sample.labels.get("chaincode") == Some(&self.package_id);
@@ -76,8 +80,16 @@ impl PeerContract {
             ProcessState::Running
         } else if is_positive("chaincode_launch_failures") {
             ProcessState::Failed(logs::error_line(&self.log, 0))
+        } else if self.starts_on_demand() {
+            ProcessState::Running
         } else {
             ProcessState::Absent
         }
+    }
+
+    /// Whether the peer starts it only when it is called.
+    pub fn starts_on_demand(&self) -> bool {
+        let table = read_replicas(&self.replicas_file).unwrap_or_default();
+        table.get(&self.package_id) == Some(&Replicas::on_demand())
     }
 }

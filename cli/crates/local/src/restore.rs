@@ -9,7 +9,7 @@
 //! the copy was made. Without any [`Signs`] of other owners, a copy starts as it is.
 
 mod ledger;
-mod marker;
+pub(super) mod marker;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};

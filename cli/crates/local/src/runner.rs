@@ -33,12 +33,12 @@ use super::manifest::{LocalManifest, check_changes, folder_of, read_manifest, to
 use super::material::{Issued, OrgMaterial};
 use super::nodes::{self, Node};
 use super::owners::own_organizations;
+use super::packing;
 use super::process::ProcessId;
 use super::programs;
 use super::progress::{Progress, Silent, Step};
 use super::standing::ChannelFacts;
 use super::state::{State, Supervisor, package_name};
-use super::unused_indexes::unused_indexes;
 
 /// What to bring up, and where.
 #[derive(Clone, Debug)]
@@ -208,7 +208,7 @@ impl Runner {
         state.committed.retain(|name, _| manifest.chaincodes.iter().any(|one| one.name == *name));
         state.manifest_folder.clone_from(&self.manifest_folder);
         if matches!(self.deploy, Deploy::All) {
-            unused_indexes(network, &self.manifest_folder)
+            packing::notes(network, &self.manifest_folder, self.layout.root())
                 .iter()
                 .for_each(|note| progress.note(note));
             unmatched_exclusions(network).iter().for_each(|note| progress.note(note));
@@ -426,6 +426,9 @@ impl Runner {
 /// The record of the network, or a new one.
 pub(super) fn load(layout: &Layout, network: &Network) -> Result<State, LocalError> {
     super::deletion::check_not_begun(layout)?;
+    if super::journal::is_pending(layout) {
+        drop(Lock::take(layout)?);
+    }
     let state = State::load(layout)?.unwrap_or_default();
     if !state.network.is_empty() && state.network != network.name {
         let folder = layout.root().to_owned();

@@ -3,7 +3,8 @@
 //! The peers follow a [file](weft_builder::Replicas) in their data directories. For a contract from
 //! source it has the number of processes that each peer starts. For a `command` it has the addresses of
 //! the further processes, which are started here as copies of the first. An address is listed after its
-//! process listens, and a process is stopped after the peers have drained it.
+//! process listens, and a process is stopped after the peers have drained it. After an edit under
+//! `--watch` the number is 0 at all peers but one, so that its cost does not grow with the network.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -16,8 +17,9 @@ use super::chaincodes::Service;
 use super::error::LocalError;
 use super::files;
 use super::hangs::Reports;
+use super::nodes::Node;
 use super::process::Program as Process;
-use super::runner::Runner;
+use super::runner::{Deploy, Runner};
 use super::state::{package_name, program_key, replica_name};
 use super::wait::Patience;
 
@@ -29,6 +31,7 @@ impl Runner {
     /// changed.
     pub(super) async fn scale(
         &mut self,
+        channel: &Channel,
         chaincode: &Chaincode,
         services: &[Service],
     ) -> Result<bool, LocalError> {
@@ -46,10 +49,34 @@ impl Runner {
                 }
                 _ => Replicas::default(),
             };
-            has_changed |= self.list_replicas(&id, &replicas)?;
+            let idle = self.idle_peers(channel, chaincode);
+            has_changed |= self.list_replicas(&id, &replicas, &idle)?;
             self.stop_surplus_replicas(chaincode, &service.name, &id).await?;
         }
         Ok(has_changed)
+    }
+
+    /// The peers that start a contract only when it is called there.
+    pub(super) fn idle_peers(&self, channel: &Channel, chaincode: &Chaincode) -> Vec<&Node> {
+        let is_edit = matches!(self.deploy, Deploy::Only(_));
+        if !is_edit || chaincode.replicas > 1 {
+            return Vec::new();
+        }
+        self.channel_peers(channel).into_iter().skip(1).collect()
+    }
+
+    /// Keeps those peers from starting a package as soon as a definition names it.
+    pub(super) fn list_idle_peers(
+        &self,
+        channel: &Channel,
+        chaincode: &Chaincode,
+        package_id: &str,
+    ) -> Result<(), LocalError> {
+        let idle = self.idle_peers(channel, chaincode);
+        if !idle.is_empty() && self.processes_of_source(package_id) == 1 {
+            self.list_replicas(package_id, &Replicas::default(), &idle)?;
+        }
+        Ok(())
     }
 
     /// Waits until each peer runs the wanted processes of a contract from source.
@@ -142,15 +169,23 @@ impl Runner {
         self.await_service(chaincode, &replica, key, Instant::now()).await
     }
 
-    /// Writes a package's entry into each peer's file, and returns whether that has changed one.
-    fn list_replicas(&self, package_id: &str, replicas: &Replicas) -> Result<bool, LocalError> {
-        let wanted = Some(replicas).filter(|replicas| **replicas != Replicas::default());
+    /// Writes a package's entry into each peer's file, and returns whether that has changed the number
+    /// of its processes. A single process of an `idle` peer starts on demand.
+    fn list_replicas(
+        &self,
+        package_id: &str,
+        replicas: &Replicas,
+        idle: &[&Node],
+    ) -> Result<bool, LocalError> {
+        let several = Some(replicas).filter(|replicas| **replicas != Replicas::default());
+        let on_demand = Replicas::on_demand();
         let mut has_changed = false;
         for peer in self.nodes_of(NodeKind::Peer) {
             let file = replicas_file(&peer.data_dir());
             // A damaged file is written again, entry by entry.
             let earlier: ReplicaTable = read_replicas(&file).unwrap_or_default();
-            has_changed |= earlier.get(package_id) != wanted;
+            has_changed |= earlier.get(package_id).filter(|one| **one != on_demand) != several;
+            let wanted = several.or(idle.contains(&peer).then_some(&on_demand));
             let mut table = earlier.clone();
             table.retain(|id, _| id != package_id && self.state.packages.values().any(|x| x == id));
             table.extend(wanted.map(|replicas| (package_id.to_owned(), replicas.clone())));

@@ -2,16 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::hash::{DefaultHasher, Hasher};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::process::Program;
+use super::project_build::ProjectBuild;
 
 /// Folders that builds fill; so are hidden ones.
 const PRODUCTS: [&str; 6] = ["node_modules", "target", "build", "dist", "__pycache__", "vendor"];
 /// Most files that are read; a folder with more is not that of a contract alone.
 const MAX_FILES: usize = 10_000;
+/// A larger file, such as a compiled program, is compared by its size and time.
+const MAX_HASHED_BYTES: u64 = 4 * 1024 * 1024;
 
 /// Contents of the files by path.
 type Contents = BTreeMap<PathBuf, File>;
@@ -27,10 +30,15 @@ struct File {
 #[derive(Clone, Debug)]
 pub(super) struct Sources {
     roots: BTreeSet<PathBuf>,
-    /// The directory of a source package: exactly the files that are packed count.
-    packed: Option<PathBuf>,
+    /// The directory of a source package: exactly the files that are packed count. With it,
+    /// whether it is prebuilt.
+    packed: Option<(PathBuf, bool)>,
     /// The network's own folder, which changes all the time.
     network: PathBuf,
+    /// Further files and directories that do not count.
+    left_out: Vec<PathBuf>,
+    /// If there are any, only files with these extensions count.
+    extensions: &'static [&'static str],
     seen: Contents,
     /// A change that may go on: an editor saves several files, a checkout many.
     changing: bool,
@@ -39,35 +47,95 @@ pub(super) struct Sources {
 impl Sources {
     /// Those of a program as they are now: the folders of all files that its command names. Of what
     /// is on the path, or beside `weft`, only the program itself counts. A working directory that the
-    /// manifest names counts as well.
-    pub(super) fn of(program: &Program, has_working_dir: bool, network: &Path) -> Sources {
+    /// manifest names counts as well, and so do the `results` of its build.
+    pub(super) fn of(
+        program: &Program,
+        has_working_dir: bool,
+        results: &[PathBuf],
+        network: &Path,
+    ) -> Sources {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let own = std::env::current_exe().ok().and_then(|own| Some(own.parent()?.to_owned()));
         let installed: BTreeSet<PathBuf> = std::env::split_paths(&path).chain(own).collect();
         let mut roots = roots(program, &installed);
+        // Beside a compiled program lie the other products of its build, by the thousand.
+        let is_product = |root: &Path| {
+            let inside = root.strip_prefix(&program.folder).unwrap_or(Path::new(""));
+            inside.iter().any(|name| name == "target")
+        };
+        roots.retain(|root| results.is_empty() || !is_product(root));
         roots.extend(has_working_dir.then(|| program.folder.clone()));
-        Sources::new(roots, None, network)
+        roots.extend(results.iter().cloned());
+        Sources::new(roots, None, network).looked_at()
+    }
+
+    /// The files that a build reads.
+    pub(super) fn of_build(build: &ProjectBuild, network: &Path) -> Sources {
+        let mut sources = Sources::new(BTreeSet::from([build.dir.clone()]), None, network);
+        sources.extensions = build.inputs;
+        if build.compiles {
+            sources.left_out.extend(build.results.iter().filter(|one| **one != build.dir).cloned());
+        }
+        sources.looked_at()
+    }
+
+    /// These files, and those in these directories.
+    pub(super) fn of_paths(paths: &[PathBuf], network: &Path) -> Sources {
+        Sources::new(paths.iter().cloned().collect(), None, network).looked_at()
     }
 
     /// The files of a source package that was packed at about `packed_at`. A file that was saved
     /// since then, during the build, is a change.
-    pub(super) fn of_package(dir: PathBuf, packed_at: SystemTime, network: &Path) -> Sources {
-        let mut sources = Sources::new(BTreeSet::new(), Some(dir), network);
-        sources.changing = sources.seen.values().any(|file| file.modified > Some(packed_at));
+    pub(super) fn of_package(
+        dir: PathBuf,
+        prebuilt: bool,
+        packed_at: SystemTime,
+        network: &Path,
+    ) -> Sources {
+        let mut sources = Sources::new(BTreeSet::new(), Some((dir, prebuilt)), network).looked_at();
+        sources.changing = sources.last_modified() > Some(packed_at);
         sources
     }
 
-    fn new(roots: BTreeSet<PathBuf>, packed: Option<PathBuf>, network: &Path) -> Sources {
-        let network = network.to_owned();
-        let mut sources =
-            Sources { roots, packed, network, seen: Contents::new(), changing: false };
-        sources.seen = sources.look();
-        sources
+    fn new(roots: BTreeSet<PathBuf>, packed: Option<(PathBuf, bool)>, network: &Path) -> Sources {
+        // Output that is redirected into the project would make each report another change.
+        let own_output = [1, 2].map(|number| fs::read_link(format!("/proc/self/fd/{number}")));
+        Sources {
+            roots,
+            packed,
+            network: network.to_owned(),
+            left_out: own_output.into_iter().flatten().collect(),
+            extensions: &[],
+            seen: Contents::new(),
+            changing: false,
+        }
+    }
+
+    fn looked_at(mut self) -> Sources {
+        self.seen = self.look();
+        self
+    }
+
+    /// The time of the newest file.
+    pub(super) fn last_modified(&self) -> Option<SystemTime> {
+        self.seen.values().filter_map(|file| file.modified).max()
+    }
+
+    /// Whether a change has begun that is not reported yet.
+    pub(super) fn is_changing(&self) -> bool {
+        self.changing
+    }
+
+    /// As [`have_changed`](Self::have_changed), for files that are known to have settled.
+    pub(super) fn take_change(&mut self) -> bool {
+        let has_changed = self.have_changed() || self.changing;
+        self.changing = false;
+        has_changed
     }
 
     /// Whether these are the files of the source package in `dir`.
-    pub(super) fn is_package_of(&self, dir: &Path) -> bool {
-        self.packed.as_deref() == Some(dir)
+    pub(super) fn is_package_of(&self, dir: &Path, prebuilt: bool) -> bool {
+        self.packed == Some((dir.to_owned(), prebuilt))
     }
 
     /// Reports the last change again, because nothing could be done about it.
@@ -94,11 +162,12 @@ impl Sources {
         for root in &self.roots {
             self.add(root, &mut found);
         }
-        if let Some(dir) = &self.packed {
+        if let Some((dir, prebuilt)) = &self.packed {
             // A directory that cannot be packed counts as empty. That is a change, and packing it
             // then reports the error.
-            let files = weft_builder::source_files(dir, std::slice::from_ref(&self.network));
-            for file in files.unwrap_or_default() {
+            let source =
+                weft_builder::Source::read(dir, std::slice::from_ref(&self.network), *prebuilt);
+            for file in source.map(|source| source.files()).unwrap_or_default() {
                 self.add(&dir.join(file), &mut found);
             }
         }
@@ -106,6 +175,9 @@ impl Sources {
     }
 
     fn add(&self, path: &Path, found: &mut Contents) {
+        if self.left_out.iter().any(|left_out| left_out == path) {
+            return;
+        }
         // What is gone between two looks is gone.
         let Ok(data) = fs::metadata(path) else { return };
         if data.is_dir() {
@@ -116,13 +188,18 @@ impl Sources {
                     self.add(&entry.path(), found);
                 }
             }
-        } else if data.is_file() && found.len() < MAX_FILES {
+        } else if data.is_file() && found.len() < MAX_FILES && self.has_extension(path) {
             let (bytes, modified) = (data.len(), data.modified().ok());
             let seen = self.seen.get(path);
             let known = seen.filter(|seen| seen.bytes == bytes && seen.modified == modified);
-            let hash = known.map_or_else(|| hash(path), |seen| seen.hash);
+            let hash = known.map_or_else(|| hash(path, bytes, modified), |seen| seen.hash);
             found.insert(path.to_owned(), File { bytes, modified, hash });
         }
+    }
+
+    fn has_extension(&self, path: &Path) -> bool {
+        let has = |wanted: &&str| path.extension().is_some_and(|found| found == *wanted);
+        self.extensions.is_empty() || self.extensions.iter().any(has)
     }
 }
 
@@ -150,12 +227,17 @@ fn roots(program: &Program, installed: &BTreeSet<PathBuf>) -> BTreeSet<PathBuf> 
 }
 
 fn is_source(name: &str) -> bool {
-    !name.starts_with('.') && !PRODUCTS.contains(&name)
+    let is_by_product = name.ends_with('~') || name.ends_with(".log");
+    !name.starts_with('.') && !is_by_product && !PRODUCTS.contains(&name)
 }
 
-fn hash(path: &Path) -> u64 {
+fn hash(path: &Path, bytes: u64, modified: Option<SystemTime>) -> u64 {
     let mut hasher = DefaultHasher::new();
-    hasher.write(&fs::read(path).unwrap_or_default());
+    if bytes > MAX_HASHED_BYTES {
+        (bytes, modified).hash(&mut hasher);
+    } else {
+        hasher.write(&fs::read(path).unwrap_or_default());
+    }
     hasher.finish()
 }
 
@@ -204,7 +286,7 @@ mod tests {
     fn a_working_directory_is_watched_though_the_command_names_no_file() {
         let dir = tempfile::tempdir().unwrap();
         let program = program(dir.path(), &["npm", "start"]);
-        let mut sources = Sources::of(&program, true, &dir.path().join("net"));
+        let mut sources = Sources::of(&program, true, &[], &dir.path().join("net"));
         fs::write(dir.path().join("index.js"), "one").unwrap();
         assert_eq!([sources.have_changed(), sources.have_changed()], [false, true]);
     }
@@ -216,7 +298,7 @@ mod tests {
         fs::write(&file, "{}").unwrap();
         let saved = fs::metadata(&file).unwrap().modified().unwrap();
         let watch =
-            |packed_at| Sources::of_package(dir.path().into(), packed_at, Path::new("/net"));
+            |packed_at| Sources::of_package(dir.path().into(), false, packed_at, Path::new("/net"));
         assert!(!watch(saved).have_changed());
         assert!(watch(saved - std::time::Duration::from_secs(1)).have_changed());
     }
@@ -230,13 +312,13 @@ mod tests {
         }
         fs::write(at("index.js"), "one").unwrap();
         let program = program(folder.path(), &["node", "index.js"]);
-        let mut sources = Sources::of(&program, false, &at("net"));
+        let mut sources = Sources::of(&program, false, &[], &at("net"));
         let mut looks =
             |count: usize| -> Vec<bool> { (0..count).map(|_| sources.have_changed()).collect() };
         assert_eq!(looks(2), [false, false]);
         // The same text again, products, the repository and the network are no change.
         fs::write(at("index.js"), "one").unwrap();
-        for name in ["node_modules/x/index.js", ".git/index", "net/state.json"] {
+        for name in ["node_modules/x/index.js", ".git/index", "net/state.json", "up.log"] {
             fs::write(at(name), "new").unwrap();
         }
         assert_eq!(looks(2), [false, false]);

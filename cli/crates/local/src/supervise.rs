@@ -1,7 +1,7 @@
 //! Supervision of a local network, by `weft up` in the foreground or by a process of its own, and
 //! the network's end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +24,7 @@ use super::owners::{own_organizations, shares_a_channel};
 use super::process::{ProcessId, Program};
 use super::programs::{self, LOOK, STOP_PATIENCE};
 use super::progress::{Contracts, Progress, Silent};
-use super::runner::{Deploy, Runner, absolute};
+use super::runner::{Runner, absolute};
 use super::starting::stop_all;
 use super::state::{Started, State, Supervisor};
 use super::turns::Turns;
@@ -158,12 +158,13 @@ impl Supervision<'_> {
         // A log that cannot be cut is no reason to stop.
         let _ = logs::bound(&self.layout.supervisor_log(), logs::MAX_BYTES);
         self.rebuild_changed(&state).await;
+        let changed = self.changed_programs(&state).await;
         self.stop_hung(&state).await;
         for (key, started) in &state.programs {
             let process = state.processes.get(key).copied();
             if key.starts_with("chaincode/") {
                 let _ = logs::bound(&started.program.log, logs::MAX_BYTES);
-                if self.has_new_sources(key, started) {
+                if changed.contains(key) {
                     self.progress.note(&format!("{} has changed: restarts", started.program.name));
                     self.pauses.remove(key);
                     while !self.restart(key, process).await {
@@ -214,15 +215,16 @@ impl Supervision<'_> {
         }
     }
 
-    fn has_new_sources(&mut self, key: &str, started: &Started) -> bool {
-        self.watch.as_mut().is_some_and(|watch| watch.has_changed(key, started, &self.layout))
+    async fn changed_programs(&mut self, state: &State) -> BTreeSet<String> {
+        let Some(watch) = &mut self.watch else { return BTreeSet::new() };
+        watch.changed_programs(&self.layout, state, self.progress.as_ref()).await
     }
 
     /// Deploys the contracts from source whose files have changed.
     async fn rebuild_changed(&mut self, state: &State) {
         let Some(watch) = &mut self.watch else { return };
         watch.follow_manifest(&self.layout, state);
-        for contract in watch.changed_packages() {
+        for contract in watch.changed_packages(state) {
             match (self.rebuild(&contract).await, &mut self.watch) {
                 (Ok(()), _) => {}
                 (Err(LocalError::Locked { .. }), Some(watch)) => watch.repeat(&contract),
@@ -232,14 +234,13 @@ impl Supervision<'_> {
     }
 
     async fn rebuild(&self, contract: &str) -> Result<(), LocalError> {
-        let mut runner = self.runner().await?;
-        runner.deploy = Deploy::Only(contract.to_owned());
+        let (mut runner, lock) = self.runner().await?;
         runner.progress = Arc::new(Contracts(self.progress.clone()));
-        runner.bring_up().await.map(drop)
+        runner.deploy_edit(contract, lock).await
     }
 
-    /// A run of the manifest that was last brought up.
-    async fn runner(&self) -> Result<Runner, LocalError> {
+    /// A run of the manifest that was last brought up, and the lock that it needs.
+    async fn runner(&self) -> Result<(Runner, Lock), LocalError> {
         let lock = Lock::take_last(&self.layout, LOCK_PATIENCE).await?;
         let read = read_manifest(&[self.layout.manifest()])?;
         let mut runner = Runner::recorded(&self.layout, &read, self.weft, Arc::new(Silent))?;
@@ -248,7 +249,7 @@ impl Supervision<'_> {
             return Err(LocalError::Locked { folder: self.layout.root().to_owned() });
         }
         runner.takes_turns = shares_a_channel(&self.layout, &runner.network);
-        runner.reopen(lock)
+        Ok((runner, lock))
     }
 
     /// Starts a program again that has ended, when its pause is over.
@@ -335,8 +336,8 @@ impl Supervision<'_> {
     }
 
     async fn bring_up(&self) -> Result<(), LocalError> {
-        let mut runner = self.runner().await?;
-        runner.bring_up().await.map(drop)
+        let (runner, lock) = self.runner().await?;
+        runner.reopen(lock)?.bring_up().await.map(drop)
     }
 }
 

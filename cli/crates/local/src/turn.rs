@@ -336,7 +336,7 @@ impl Contract {
         let contract = package_name(channel, chaincode, None);
         let before = runner.state.clone();
         runner.take_over(channel, chaincode, &self.services).await?;
-        runner.scale(chaincode, &self.services).await?;
+        runner.scale(channel, chaincode, &self.services).await?;
         if runner.state.packages != before.packages {
             runner.note(&format!("chaincode {contract}: version {} serves", chaincode.version));
         }

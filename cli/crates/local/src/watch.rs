@@ -1,16 +1,27 @@
 //! The contracts whose files `weft up --watch` polls. They follow the manifest that was last brought
 //! up, which another `weft up` may replace at any time.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use weft_model::Program;
+use weft_model::text::report;
 
 use super::layout::Layout;
-use super::manifest::read_manifest;
+use super::manifest::{describe, read_manifest, read_objects};
+use super::process::Program as Process;
+use super::programs::LOOK;
+use super::progress::{Progress, Step};
+use super::project_build::ProjectBuild;
 use super::sources::Sources;
-use super::state::{Started, State, package_name, split_organization, split_replica};
+use super::state::{REPLACEMENT, State, package_name, split_organization, split_replica};
+
+/// A working directory and a command. All processes that have both in common are one program.
+type Command = (PathBuf, Vec<String>);
 
 /// The watched contracts.
 #[derive(Debug, Default)]
@@ -19,10 +30,11 @@ pub(super) struct Watch {
     recorded_at: Option<SystemTime>,
     /// The contracts with a `workingDir`, by `CHANNEL.NAME`.
     with_working_dir: BTreeSet<String>,
-    /// The files of programs, by their keys in the network's record.
-    programs: BTreeMap<String, Sources>,
+    programs: BTreeMap<Command, WatchedProgram>,
     /// The files of source packages, by `CHANNEL.NAME`.
     packages: BTreeMap<String, Sources>,
+    /// The ids of those packages at the last poll, unless that has led to a deployment.
+    deployed: BTreeMap<String, String>,
 }
 
 impl Watch {
@@ -44,8 +56,10 @@ impl Watch {
                     // A change that is pending stays so.
                     let sources = known
                         .remove(&contract)
-                        .filter(|sources| sources.is_package_of(&dir))
-                        .unwrap_or_else(|| Sources::of_package(dir, recorded_at, layout.root()));
+                        .filter(|sources| sources.is_package_of(&dir, chaincode.prebuilt))
+                        .unwrap_or_else(|| {
+                            Sources::of_package(dir, chaincode.prebuilt, recorded_at, layout.root())
+                        });
                     self.packages.insert(contract, sources);
                 } else if chaincode.working_dir.is_some() {
                     self.with_working_dir.insert(contract);
@@ -54,31 +68,191 @@ impl Watch {
         }
     }
 
-    /// Whether the files of the program with this key have changed.
-    pub(super) fn has_changed(&mut self, key: &str, started: &Started, layout: &Layout) -> bool {
-        if let Some(known) = self.programs.get_mut(key) {
-            return known.have_changed();
+    /// Builds the programs whose sources have changed, and returns the keys of those that must restart.
+    pub(super) async fn changed_programs(
+        &mut self,
+        layout: &Layout,
+        state: &State,
+        progress: &dyn Progress,
+    ) -> BTreeSet<String> {
+        let mut keys_by_command: BTreeMap<Command, Vec<&String>> = BTreeMap::new();
+        for (key, started) in state.programs.iter().filter(|(key, _)| contract_of(key).is_some()) {
+            let command = (started.program.folder.clone(), started.program.command.clone());
+            keys_by_command.entry(command).or_default().push(key);
         }
-        let (contract, _) =
-            split_organization(split_replica(key).0.trim_start_matches("chaincode/"));
-        let has_working_dir = self.with_working_dir.contains(contract);
-        let sources = Sources::of(&started.program, has_working_dir, layout.root());
-        self.programs.insert(key.to_owned(), sources);
-        false
+        self.programs.retain(|command, _| keys_by_command.contains_key(command));
+        let mut changed = BTreeSet::new();
+        for (command, keys) in keys_by_command {
+            let Some(first) = keys.first() else { continue };
+            let (Some(contract), Some(started)) = (contract_of(first), state.programs.get(*first))
+            else {
+                continue;
+            };
+            let subject = Subject {
+                name: format!("chaincode {}", contract.rsplit('.').next().unwrap_or(contract)),
+                program: &started.program,
+                has_working_dir: self.with_working_dir.contains(contract),
+                network: layout.root(),
+                brought_up_at: self.recorded_at,
+            };
+            let watched = match self.programs.entry(command) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => new.insert(WatchedProgram::new(&subject, progress).await),
+            };
+            if watched.has_changed(&subject, progress).await {
+                changed.extend(keys.into_iter().cloned());
+            }
+        }
+        changed
     }
 
-    /// The contracts from source whose files have changed, as `CHANNEL.NAME`.
-    pub(super) fn changed_packages(&mut self) -> Vec<String> {
-        self.packages
-            .iter_mut()
-            .filter_map(|(contract, sources)| sources.have_changed().then(|| contract.clone()))
-            .collect()
+    /// The contracts from source to deploy, as `CHANNEL.NAME`: their files have changed, or someone
+    /// else has changed their package, as the restore of a checkpoint does.
+    pub(super) fn changed_packages(&mut self, state: &State) -> Vec<String> {
+        let known = std::mem::take(&mut self.deployed);
+        let mut changed = Vec::new();
+        for (contract, sources) in &mut self.packages {
+            let id = state.packages.get(contract);
+            let is_replaced = known.get(contract).is_some_and(|known| Some(known) != id);
+            if sources.have_changed() || is_replaced {
+                changed.push(contract.clone());
+            } else {
+                self.deployed.extend(id.map(|id| (contract.clone(), id.clone())));
+            }
+        }
+        changed
     }
 
     /// Reports a contract's last change again at the next poll.
     pub(super) fn repeat(&mut self, contract: &str) {
         if let Some(sources) = self.packages.get_mut(contract) {
             sources.repeat();
+        }
+    }
+}
+
+/// `CHANNEL.NAME` for the key of a contract's program in the network's record.
+fn contract_of(key: &str) -> Option<&str> {
+    let package = split_replica(key).0.strip_prefix("chaincode/")?;
+    Some(split_organization(package.trim_end_matches(REPLACEMENT)).0)
+}
+
+/// A contract with a `command`.
+struct Subject<'a> {
+    /// For messages.
+    name: String,
+    program: &'a Process,
+    has_working_dir: bool,
+    network: &'a Path,
+    brought_up_at: Option<SystemTime>,
+}
+
+/// The files of a contract with a `command`.
+#[derive(Debug)]
+struct WatchedProgram {
+    /// A change of these restarts it.
+    files: Sources,
+    /// Its build, and the files whose change runs that.
+    build: Option<(ProjectBuild, Sources)>,
+    /// Whether its files changed before a build failed, so that the next build restarts it.
+    is_outdated: bool,
+}
+
+impl WatchedProgram {
+    async fn new(subject: &Subject<'_>, progress: &dyn Progress) -> WatchedProgram {
+        let mut watched = WatchedProgram::detect(subject).await;
+        // A file that was saved while the network started.
+        if subject.brought_up_at.is_some_and(|at| watched.files.last_modified() > Some(at)) {
+            watched.files.repeat();
+        }
+        let name = &subject.name;
+        match &mut watched.build {
+            Some((build, inputs)) if build.compiles => {
+                progress.note(&format!("{name}: a saved file runs `{}`", build.name()));
+                // Sources that were edited before the watch began.
+                let results = Sources::of_paths(&build.results, subject.network);
+                if inputs.last_modified() > results.last_modified() {
+                    inputs.repeat();
+                }
+            }
+            Some(_) => {}
+            None if watched.files.last_modified().is_none() => progress.note(&format!(
+                "{name}: nothing to watch, as its command names no file; set spec.workingDir"
+            )),
+            None => {}
+        }
+        watched
+    }
+
+    async fn detect(subject: &Subject<'_>) -> WatchedProgram {
+        let Subject { program, has_working_dir, network, .. } = *subject;
+        let build = ProjectBuild::of(program).await;
+        let results = build.as_ref().map(|build| build.results.as_slice()).unwrap_or_default();
+        let files = Sources::of(program, has_working_dir, results, network);
+        let with_inputs = |build| {
+            let inputs = Sources::of_build(&build, network);
+            (build, inputs)
+        };
+        WatchedProgram { files, build: build.map(with_inputs), is_outdated: false }
+    }
+
+    /// Builds the program if its sources have changed, and returns whether it must restart.
+    async fn has_changed(&mut self, subject: &Subject<'_>, progress: &dyn Progress) -> bool {
+        let Some((build, inputs)) = &mut self.build else {
+            let has_changed = self.files.have_changed();
+            if has_changed {
+                // The program may have been built for the first time.
+                *self = WatchedProgram::detect(subject).await;
+            }
+            return has_changed;
+        };
+        if !inputs.have_changed() {
+            // The user's own build counts too.
+            return !inputs.is_changing() && self.files.have_changed();
+        }
+        let step = Step::begin(progress, subject.name.as_str());
+        let built = build.run().await;
+        // Also after a failure: what such a build has written must not be started.
+        self.is_outdated |= self.files.take_change();
+        if let Err(error) = built {
+            let name = &subject.name;
+            let why = report(&error);
+            progress.note(&format!("{name}: {why}\nthe earlier version keeps running"));
+            return false;
+        }
+        if build.compiles {
+            step.end(format!("built by `{}`", build.name()));
+        }
+        std::mem::take(&mut self.is_outdated)
+    }
+}
+
+/// Reports each edit of the manifest in `files`, and never ends. Edits are not applied, because an
+/// editor may save half of one, and a ledger keeps what it has committed.
+pub async fn report_manifest_changes(
+    files: &[PathBuf],
+    network_dir: &Path,
+    progress: &dyn Progress,
+) -> Infallible {
+    // Standard input cannot be read again.
+    if !files.iter().all(|file| file.exists()) {
+        return std::future::pending().await;
+    }
+    let read = || read_objects(files).ok().map(|reading| reading.manifest);
+    let mut sources = Sources::of_paths(files, network_dir);
+    let mut known = read();
+    loop {
+        tokio::time::sleep(LOOK).await;
+        if !sources.have_changed() {
+            continue;
+        }
+        let edited = read();
+        if edited != known {
+            let manifest = describe(files);
+            progress.note(&format!(
+                "{manifest} has changed: apply it with `weft up --detach` in another terminal"
+            ));
+            known = edited;
         }
     }
 }

@@ -14,8 +14,8 @@ use weft_types::ChannelId;
 use crate::files::{self, FileError};
 use crate::instance;
 
-const NAME: &str = "INSTANCE";
-const SHARED: &str = "SHARED";
+pub(crate) const NAME: &str = "INSTANCE";
+pub(crate) const SHARED: &str = "SHARED";
 
 /// What the marker says about a directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(super) fn invalidate(directory: &Path) -> Result<(), FileError> {
 }
 
 /// The channels that were noted as shared.
-pub(super) fn shared(directory: &Path) -> Result<BTreeSet<ChannelId>, FileError> {
+pub(crate) fn shared(directory: &Path) -> Result<BTreeSet<ChannelId>, FileError> {
     let path = directory.join(SHARED);
     // The node reports what is wrong with its directory.
     let text = if path.exists() { files::read_text(&path)? } else { None };

@@ -17,12 +17,21 @@ const FILE: &str = "contract-replicas.json";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Replicas {
-    /// How many the peer starts of a package that it has built; one when absent.
+    /// How many the peer starts of a package that it has built; one when absent. With 0 it starts
+    /// one when a call needs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub processes: Option<u32>,
     /// Where a service listens, besides the address in its package.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub addresses: Vec<SocketAddr>,
+}
+
+impl Replicas {
+    /// One process, which the peer starts only when a call needs it.
+    #[must_use]
+    pub fn on_demand() -> Self {
+        Self { processes: Some(0), addresses: Vec::new() }
+    }
 }
 
 /// The content of the file, by package id.

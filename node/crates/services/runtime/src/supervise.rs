@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use weft_base::{Backoff, Restarts, report};
 use weft_blocking::blocking;
-use weft_builder::{BuildError, Built, Process};
+use weft_builder::{BuildError, Built, Process, Replicas};
 use weft_package::output::error_line;
 use weft_rpc::tls::certificates_from_pem;
 
@@ -65,12 +65,17 @@ pub(crate) fn ensure(
     supervised.status.clone()
 }
 
-/// Starts the built packages among `used`, and stops those that have been unused for a while.
+/// Starts the built packages among `used`, except those that start on demand, and stops those that have
+/// been unused for a while.
 pub(crate) fn run_only(shared: &Arc<Shared>, launcher: &Arc<Launcher>, used: &BTreeSet<String>) {
     let used = used.iter().filter_map(|id| id.parse::<PackageId>().ok());
     let used: Vec<_> = used.filter(|id| launcher.is_built(id)).collect();
     for id in &used {
-        ensure(shared, launcher, id);
+        let awaits_call = shared.replicas_of(&id.to_string()) == Replicas::on_demand()
+            && !launcher.supervised.lock().contains_key(id);
+        if !awaits_call {
+            ensure(shared, launcher, id);
+        }
     }
     for (id, supervised) in launcher.supervised.lock().iter_mut() {
         // A trial start has no definition, and may take longer than the grace.
