@@ -86,7 +86,7 @@ async fn the_source_runs_unless_the_manifest_asks_for_the_compiled_files() {
     let recorded = fs::read_to_string(network.layout().manifest()).unwrap();
     network.down().await.unwrap();
     assert_eq!(from_source, "written", "{first}");
-    assert!(first.contains("warning: chaincode greeter: .env: left out"), "{first}");
+    assert_eq!(first.matches("note: chaincode greeter: .env: left out").count(), 1, "{first}");
     assert_eq!(prebuilt, "compiled earlier", "{second}");
     assert!(recorded.contains("name: prices"), "{recorded}");
 }

@@ -35,18 +35,15 @@ pub fn check_directories(
     network_dir: &Path,
 ) -> Result<Vec<String>, LocalError> {
     let manifest_dir = folder_of(files).join(".");
-    let mut notes = Vec::new();
     for chaincode in network.channels.iter().flat_map(|channel| &channel.chaincodes) {
         match &chaincode.program {
             Program::Source(source) => {
-                let note = |text: &str| notes.push(text.to_owned());
-                pack(chaincode, &manifest_dir.join(source), network_dir, None, note)?;
+                pack(chaincode, &manifest_dir.join(source), network_dir, None)?;
             }
             _ => drop(indexes(chaincode, &manifest_dir)?),
         }
     }
-    notes.extend(unused_indexes(network, &manifest_dir));
-    Ok(notes)
+    Ok(notes(network, &manifest_dir, network_dir))
 }
 
 /// The directory in which a contract's command runs.
@@ -57,33 +54,20 @@ pub(super) fn working_dir(chaincode: &Chaincode, manifest_dir: &Path) -> PathBuf
     }
 }
 
-/// Packs a contract's source directory, and passes each warning about it to `note`. The `deployed`
-/// package of this version stays if an earlier Weft packed the same source by other rules.
+/// Packs a contract's source directory. The `deployed` package of this version stays if an earlier
+/// Weft packed the same source by other rules.
 pub(super) fn pack(
     chaincode: &Chaincode,
     dir: &Path,
     network_dir: &Path,
     deployed: Option<PackageFile>,
-    mut note: impl FnMut(&str),
 ) -> Result<PackageFile, LocalError> {
     let failed = |what: String| at_field(chaincode, "spec.source", &what);
     let source = read_source(chaincode, dir, network_dir)?;
-    let name = &chaincode.name;
-    for warning in source.warnings() {
-        note(&format!("warning: chaincode {name}: {warning}"));
-    }
-    let label = label(name, &chaincode.version).map_err(LedgerError::from)?;
+    let label = label(&chaincode.name, &chaincode.version).map_err(LedgerError::from)?;
     let packed = source.pack(&label);
-    let is_served = |deployed: &PackageFile| {
-        !packed.as_ref().is_ok_and(|packed| packed.bytes == deployed.bytes)
-            && Package::parse(chaincode.package_suite, &deployed.bytes)
-                .is_ok_and(|old| source.is_served_by(&old))
-    };
-    if let Some(deployed) = deployed.filter(is_served) {
-        note(&format!(
-            "chaincode {name} keeps its package, which has the same source and was packed by \
-             other rules; a new spec.version packs it again"
-        ));
+    let new = packed.as_ref().ok().map(|packed| &packed.bytes[..]);
+    if let Some(deployed) = deployed.filter(|deployed| is_kept(chaincode, &source, new, deployed)) {
         return Ok(deployed);
     }
     let packed = packed.map_err(|error| failed(error.to_string()))?;
@@ -94,17 +78,54 @@ pub(super) fn pack(
     Ok(PackageFile::new(chaincode, packed.bytes).map_err(LedgerError::from)?)
 }
 
-/// Gives the peers this user's settings and credentials of registries, for the builds of a contract.
-pub(super) fn share_registries(
+/// Whether a package differs from the `new` one of a source, and runs that source all the same.
+fn is_kept(
     chaincode: &Chaincode,
+    source: &Source,
+    new: Option<&[u8]>,
+    package: &PackageFile,
+) -> bool {
+    let parsed = || Package::parse(chaincode.package_suite, &package.bytes);
+    new != Some(&package.bytes[..]) && parsed().is_ok_and(|old| source.is_served_by(&old))
+}
+
+/// Gives the peers this user's settings and credentials of registries, for the build of a contract's
+/// package. Returns a note if that is a package which [`pack`] has kept.
+pub(super) fn prepare_build(
+    chaincode: &Chaincode,
+    package: &PackageFile,
     manifest_dir: &Path,
     layout: &Layout,
-) -> Result<(), LocalError> {
-    let Program::Source(dir) = &chaincode.program else { return Ok(()) };
+) -> Result<Option<String>, LocalError> {
+    let Program::Source(dir) = &chaincode.program else { return Ok(None) };
     let label = label(&chaincode.name, &chaincode.version).map_err(LedgerError::from)?;
-    let registries = read_source(chaincode, &manifest_dir.join(dir), layout.root())?.registries();
-    let shared = registries.and_then(|registries| registries.share(&layout.build_cache(), &label));
-    shared.map_err(|error| at_field(chaincode, "spec.source", &error.to_string()))
+    let source = read_source(chaincode, &manifest_dir.join(dir), layout.root())?;
+    let shared = source.registries().and_then(|own| own.share(&layout.build_cache(), &label));
+    shared.map_err(|error| at_field(chaincode, "spec.source", &error.to_string()))?;
+    let new = source.pack(&label).ok().map(|packed| packed.bytes);
+    Ok(is_kept(chaincode, &source, new.as_deref(), package).then(|| format!(
+        "chaincode {} keeps its package, which has the same source and was packed by other rules; \
+         a new spec.version packs it again",
+        chaincode.name
+    )))
+}
+
+/// What the user should know about the contracts' directories: files that are left out or kept although
+/// they may change the result, and index files that will not be used.
+pub(super) fn notes(network: &Network, manifest_dir: &Path, network_dir: &Path) -> Vec<String> {
+    let mut notes = Vec::new();
+    for chaincode in network.channels.iter().flat_map(|channel| &channel.chaincodes) {
+        let Program::Source(dir) = &chaincode.program else { continue };
+        // Packing reports the error.
+        let Ok(source) = read_source(chaincode, &manifest_dir.join(dir), network_dir) else {
+            continue;
+        };
+        let name = &chaincode.name;
+        notes
+            .extend(source.warnings().iter().map(|warning| format!("chaincode {name}: {warning}")));
+    }
+    notes.extend(unused_indexes(network, manifest_dir));
+    notes
 }
 
 /// The network's own directory has keys, and is left out if it lies inside.

@@ -77,6 +77,13 @@ fn typescripts_output_is_where_its_settings_say() {
     );
     check_clean(&[TO_LIB, extends, base, INDEX], &["lib/index.js", "types/index.d.ts"]);
 
+    let in_dist = (
+        "package.json",
+        r#"{"main": "dist/js/a.js", "scripts": {"build": "tsc && cp -r data dist"}}"#,
+    );
+    let nested = ("tsconfig.json", r#"{"compilerOptions": {"outDir": "dist/js"}}"#);
+    check_clean(&[in_dist, nested, INDEX], &["dist/js/a.js", "dist/data/gone.json"]);
+
     let in_place = ("package.json", r#"{"main": "src/index", "scripts": {"build": "tsc"}}"#);
     let by_hand = ("src/helper.js", "code");
     check_clean(
@@ -146,6 +153,45 @@ fn a_project_is_compiled_whatever_its_main_file() {
 
     let image = ("package.json", r#"{"main": "a.js", "scripts": {"build": "docker build ."}}"#);
     assert_eq!(text_of(&check_clean(&[image, ("a.js", "")], &[]), RECIPE), None);
+}
+
+#[test]
+fn a_project_that_needs_no_compiler_is_packed_as_it_is() {
+    let copied = r#"{"main": "dist/index.js", "scripts": {"build": "rimraf dist && tsc"}}"#;
+    let loading =
+        r#"{"scripts": {"build": "tsc", "start": "node -r ts-node/register src/index.ts"}}"#;
+    for files in [
+        [("package.json", copied), LIB, ("dist/index.js", "")],
+        [("package.json", loading), LIB, INDEX],
+    ] {
+        assert_eq!(packed(project(&files).path(), &[]).id(), earlier(&files).id());
+    }
+}
+
+#[test]
+fn go_leaves_out_compiled_programs_that_it_does_not_embed() {
+    let program = "\x7fELF";
+    let main = ("main.go", "package main\n//go:embed tool\n");
+    let dir = project(&[
+        ("go.mod", "module a"),
+        main,
+        ("bin/a", program),
+        ("tool", program),
+        ("a.syso", program),
+    ]);
+    assert_eq!(
+        names(&packed(dir.path(), &[])),
+        ["src/a.syso", "src/go.mod", "src/main.go", "src/tool"]
+    );
+}
+
+#[test]
+fn an_outdated_copy_in_vendor_is_reported() {
+    let module = ("cc/go.mod", "module a\nrequire b v1.0.0\nreplace b => ../b\n");
+    let dir = project(&[module, ("cc/vendor/b/b.go", "one"), ("b/b.go", "one")]);
+    assert_eq!(source(&dir.path().join("cc")).warnings(), [""; 0]);
+    write(&dir.path().join("b/b.go"), "two");
+    assert!(source(&dir.path().join("cc")).warnings()[0].starts_with("vendor/b/b.go: differs"));
 }
 
 #[test]

@@ -24,12 +24,16 @@ pub(super) fn plan(contract: &Path, prebuilt: bool) -> Result<Plan, BuildError> 
     let project = contract.ancestors().find(|parent| parent.join("go.mod").is_file());
     let project =
         project.ok_or_else(|| refusal(contract, "it has no go.mod; run `go mod init`"))?;
-    let mut plan = Plan::new(contract, project, false);
+    let mut plan = Plan { compiles_programs: true, ..Plan::new(contract, project, false) };
+    let module = Directives::read(project.join("go.mod"));
     // Go reads no other module then.
     if project.join("vendor").is_dir() {
+        for name in module.required() {
+            let original = module.replacement(&name).map(|written| resolve(project, written));
+            plan.vendored.extend(original.map(|dir| (project.join("vendor").join(&name), dir)));
+        }
         return Ok(plan);
     }
-    let module = Directives::read(project.join("go.mod"));
     let work = project.ancestors().map(|dir| dir.join("go.work")).find(|file| file.is_file());
     let work = work.map(Directives::read).filter(|work| work.uses().any(|dir| dir == project));
     let mut replacing = vec![module];

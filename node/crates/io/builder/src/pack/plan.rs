@@ -34,10 +34,14 @@ pub(super) struct Plan {
     /// Further files and directories that the build reads, if they exist. They may be hidden.
     pub(super) inputs: Vec<PathBuf>,
     pub(super) outputs: Vec<Output>,
+    /// Whether its builds write programs, to places that no file of the project names.
+    pub(super) compiles_programs: bool,
     /// The main file of a project whose build does not show what it writes.
     pub(super) unexplained_main: Vec<PathBuf>,
     /// The `.npmrc` files or Maven's settings that the build reads.
     pub(super) settings: Vec<PathBuf>,
+    /// The copies in `vendor` of Go modules on this disk, each with its original.
+    pub(super) vendored: Vec<(PathBuf, PathBuf)>,
     pub(super) warnings: Vec<String>,
     /// Why a peer would not build the project as it is written, and what to do.
     pub(super) unsupported: Option<String>,

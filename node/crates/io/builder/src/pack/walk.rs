@@ -2,6 +2,7 @@
 //! inside the packed directories.
 
 use std::collections::BTreeMap;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
@@ -20,6 +21,8 @@ const MAX_SOURCE_FILES: usize = 100_000;
 const MAX_SOURCE_DEPTH: usize = 62;
 /// The hidden files that are packed wherever they are.
 const HIDDEN_BUILD_FILES: [&str; 2] = [".mvn", ".babelrc"];
+/// The first bytes of a program for Linux, macOS and Windows.
+const PROGRAM_HEADS: [&[u8; 4]; 3] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"MZ\x90\0"];
 /// The default directory of a network, which has its private keys.
 const NETWORK_DIR: &str = ".weft";
 /// The schema that `weft init` writes beside a manifest.
@@ -36,6 +39,8 @@ pub enum Omission {
     Output,
     /// An earlier build or an editor left it, and no build reads it.
     Leftover,
+    /// A compiled program in a Go project.
+    Program,
     /// Installed dependencies.
     Installed,
     /// A hidden file that the project does not name.
@@ -57,6 +62,7 @@ impl fmt::Display for Omission {
         formatter.write_str(match self {
             Self::Output => "the build writes it",
             Self::Leftover => "left by an earlier build or an editor",
+            Self::Program => "a compiled program",
             Self::Installed => "the build installs dependencies itself",
             Self::Hidden => "hidden, and the project does not name it",
             Self::Private => "credentials or settings of this machine",
@@ -169,7 +175,9 @@ impl<'a> Walk<'a> {
     }
 
     fn check_link(&self, path: &Path, real: &Path) -> Result<(), BuildError> {
-        if self.plan.trees.iter().chain(&self.plan.inputs).any(|root| real.starts_with(root)) {
+        let mut roots = self.plan.trees.iter().chain(&self.plan.inputs);
+        // People link their own `.npmrc` into projects, and only its known settings are packed.
+        if roots.any(|root| real.starts_with(root)) || path.ends_with(".npmrc") && real.is_file() {
             return Ok(());
         }
         let reason = format!(
@@ -198,6 +206,7 @@ impl<'a> Walk<'a> {
             name if name.ends_with(".yaml") || name.ends_with(".yml") => {
                 is_manifest(path).then_some(Omission::Manifest)?
             }
+            _ if self.plan.compiles_programs && is_program(path) => Omission::Program,
             _ => return None,
         })
     }
@@ -233,6 +242,15 @@ impl<'a> Walk<'a> {
         );
         Err(refusal(&self.plan.project, &reason))
     }
+}
+
+/// Whether `go build` may have written the file. Libraries for cgo have other endings.
+fn is_program(path: &Path) -> bool {
+    let mut head = [0; 4];
+    path.extension().is_none_or(|end| end == "exe" || end == "test")
+        && path.is_file()
+        && fs::File::open(path).and_then(|mut file| file.read_exact(&mut head)).is_ok()
+        && PROGRAM_HEADS.contains(&&head)
 }
 
 fn is_manifest(path: &Path) -> bool {

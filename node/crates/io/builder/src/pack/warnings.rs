@@ -2,6 +2,7 @@
 //! listing a project does not run them.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::earlier::outdated;
@@ -115,6 +116,10 @@ pub(super) fn all(plan: &Plan, listing: &Listing) -> Vec<String> {
         packed(&has_password),
         "packed with a password in it, which every peer gets; move that to your own settings of registries",
     );
+    add(
+        packed(&|file| is_outdated_copy(plan, file)),
+        "differs from the module that it was copied from, and Go builds the copy; run `go mod vendor`",
+    );
     if plan.prebuilt {
         add(
             outdated(plan, listing).into_iter().collect(),
@@ -157,6 +162,13 @@ fn may_have_effect(path: &Path) -> bool {
 fn names_yarn_registry(path: &Path) -> bool {
     let names = |text: String| text.to_ascii_lowercase().contains("registry");
     name_of(path).starts_with(".yarnrc") && read_text(path).is_some_and(names)
+}
+
+fn is_outdated_copy(plan: &Plan, file: &Path) -> bool {
+    plan.vendored.iter().any(|(copy, original)| {
+        let Ok(inner) = file.strip_prefix(copy) else { return false };
+        original.is_dir() && fs::read(original.join(inner)).ok() != fs::read(file).ok()
+    })
 }
 
 fn has_password(file: &Path) -> bool {

@@ -6,7 +6,7 @@ use super::super::plan::{MAX_PROJECTS, Output, Plan, name_of, read_text, relativ
 use super::project::{Project, Workspace};
 use super::scripts::{Call, calls_of};
 use super::tsconfig::Tsconfig;
-use crate::files::entries;
+use crate::files::{entries, is_real_dir};
 
 const TYPESCRIPT: [&str; 4] = ["tsc", "tsgo", "tspc", "ttsc"];
 /// Other compilers, each with the options that name its output.
@@ -77,12 +77,25 @@ impl Compilation {
     /// The compilation of a project, if it has one. Adds its inputs and outputs to the plan.
     pub(super) fn of(project: &Project, plan: &mut Plan) -> Option<Self> {
         let entries = entry_files(project);
+        let has_main = project.main().is_none_or(|main| main.exists());
+        if has_main && runs_typescript(project) {
+            return None;
+        }
         let (script, calls, mut effects) = choose_script(project, &entries, plan)?;
-        let explains = |outputs: &[Output], entry: &Path| outputs.iter().any(|one| one.has(entry));
+        let sources: Vec<_> = effects.configs.iter().flat_map(Tsconfig::sources).collect();
         for entry in &entries {
-            if !explains(&effects.outputs, entry) {
-                effects.outputs.extend(output_around(project, entry, &calls).map(Output::Whole));
-            }
+            // A build may copy other files to the directory around the compiler's.
+            let is_beside = |one: &Output| matches!(one, Output::Beside { .. }) && one.has(entry);
+            let around = output_around(project, entry, &calls).filter(|around| {
+                !effects.outputs.iter().any(is_beside)
+                    && !sources.iter().any(|source| source.starts_with(around))
+            });
+            effects.outputs.extend(around.map(Output::Whole));
+        }
+        // A directory with nothing but compiled files, as people copy it to a server.
+        let mut places = sources.iter().chain([&project.dir]);
+        if has_main && !places.any(|place| has_code(place, &effects.outputs)) {
+            return None;
         }
         if effects.outputs.is_empty() {
             plan.unexplained_main.extend(entries.into_iter().find(|entry| entry.exists()));
@@ -94,6 +107,31 @@ impl Compilation {
         };
         Some(Self { script, referenced })
     }
+}
+
+/// Whether the project starts from its TypeScript, and so needs no compiled files.
+fn runs_typescript(project: &Project) -> bool {
+    let is_loader =
+        |word: &str| ["ts-node", "tsx"].contains(&word.split('/').next().unwrap_or(word));
+    calls_of(project, "start")
+        .iter()
+        .any(|call| is_loader(&call.program) || call.operands().any(is_loader))
+}
+
+/// Whether a file or directory has code that is no output.
+fn has_code(path: &Path, outputs: &[Output]) -> bool {
+    let name = name_of(path);
+    if name == "node_modules" || outputs.iter().any(|output| output.has(path)) {
+        return false;
+    }
+    if is_real_dir(path) {
+        let mut visible =
+            entries(path).into_iter().filter(|inner| !name_of(inner).starts_with('.'));
+        return visible.any(|inner| has_code(&inner, outputs));
+    }
+    // Any other file may be the source of some compiler.
+    let data = [".json", ".md", ".txt", ".lock", ".yaml", ".yml", ".tsbuildinfo"];
+    name.contains('.') && !data.iter().any(|end| name.ends_with(end)) && path.exists()
 }
 
 /// The files at which the code of a project starts.
@@ -226,7 +264,7 @@ fn output_options(call: &Call) -> Option<&'static [&'static str]> {
     COMPILERS.iter().find(|(name, _)| *name == call.program).map(|(_, options)| *options)
 }
 
-/// The output that contains an entry file which no compiler's settings explain: a file or directory
+/// The output that contains an entry file, apart from a compiler's settings: a file or directory
 /// that the build removes, that Git ignores, or that has the usual name of one.
 fn output_around(project: &Project, entry: &Path, calls: &[Call]) -> Option<PathBuf> {
     let dir = &project.dir;
