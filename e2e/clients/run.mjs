@@ -25,7 +25,7 @@ const LIMIT_MS = 60 * 60_000;
 const TEST_LIMIT_MS = 15 * 60_000;
 
 /** The suites that do not use the shared network. Idle nodes take CPU, so it does not run beside them. */
-const SELF_CONTAINED = /^(coin|consensus|console-.*|gm-.*|hot-keys|replay|source-packages)\.test\.mjs$/;
+const SELF_CONTAINED = /^(coin|consensus|console-.*|gm-.*|hot-keys|replay|source-packages|tutorial)\.test\.mjs$/;
 
 async function main() {
     const files = process.argv.length > 2 ? process.argv.slice(2) : everySuite();
