@@ -10,8 +10,10 @@ use crate::bench::BenchArgs;
 use crate::block::{BlockArgs, TxArgs};
 use crate::ca::CaCommand;
 use crate::channel::InspectArgs;
+use crate::checkpoint::CheckpointCommand;
 use crate::console::ConsoleArgs;
 use crate::consortium::{MemberCommand, ProposalCommand};
+use crate::dev::DevArgs;
 use crate::genesis::GenesisArgs;
 use crate::help;
 use crate::identity::IdentityCommand;
@@ -23,10 +25,12 @@ use crate::ledger::LedgerCommand;
 use crate::migrate::MigrateCommand;
 use crate::network::{DiffArgs, DownArgs, UpArgs, ValidateArgs};
 use crate::offline::OfflineCommand;
+use crate::pack::PackArgs;
 use crate::peer::JoinArgs;
 pub use crate::peer::{ChaincodeCommand, DeployArgs, InstallArgs};
 use crate::profile::ProfileArgs;
 use crate::proof::{ProofCommand, VerifyArgs};
+use crate::replay::ReplayArgs;
 use crate::snapshot::SnapshotCommand;
 use crate::state::{IndexCommand, StateCommand};
 use crate::verbs::Verb;
@@ -190,6 +194,17 @@ pub enum Command {
     /// Check a network of Fabric against Weft, and write the manifest of one company's part.
     #[command(subcommand)]
     Migrate(MigrateCommand),
+    /// Run committed transactions against a contract's directory, and report where the results differ
+    /// from the ledger's. Exits with 1 if any does.
+    Replay(Box<ReplayArgs>),
+    /// List the files of a contract that would be packed, and those that would be left out.
+    Pack(PackArgs),
+    /// Save the state of the network on this machine, or put it back.
+    #[command(subcommand)]
+    Checkpoint(CheckpointCommand),
+    /// Run the network of the image weft-dev.
+    #[command(hide = true)]
+    Dev(DevArgs),
     /// Print what an SDK needs to use the network.
     ConnectionProfile(ProfileArgs),
     /// Deploy a contract's source to a cluster, or define a chaincode by hand.

@@ -4,9 +4,9 @@ use clap::Command;
 
 /// The headings, each with its commands in the order in which a user needs them.
 const GROUPS: [(&str, &[&str]); 11] = [
-    ("Start a project", &["init", "validate", "schema"]),
-    ("Run a network on this machine", &["up", "down", "bench"]),
-    ("Call contracts", &["invoke", "query", "wallet", "connection-profile"]),
+    ("Start a project", &["init", "validate", "pack", "schema"]),
+    ("Run a network on this machine", &["up", "down", "checkpoint", "bench"]),
+    ("Call contracts", &["invoke", "query", "replay", "wallet", "connection-profile"]),
     (
         "Inspect a network",
         &[

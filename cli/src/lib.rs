@@ -19,10 +19,12 @@ pub mod block;
 pub mod ca;
 pub mod call;
 pub mod channel;
+pub mod checkpoint;
 pub mod choice;
 pub mod cluster;
 mod console;
 pub mod consortium;
+pub mod dev;
 pub mod genesis;
 mod help;
 pub mod identity;
@@ -38,9 +40,12 @@ pub mod manpages;
 pub mod migrate;
 pub mod network;
 pub mod offline;
+pub mod pack;
 mod peer;
 pub mod profile;
 pub mod proof;
+pub mod replay;
+mod scratch;
 pub mod snapshot;
 pub mod state;
 mod status;
@@ -158,6 +163,13 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
         Command::Ledger(command) => ledger::run(command, output, reach).await,
         Command::Snapshot(command) => snapshot::run(command, output, reach).await,
         Command::Migrate(command) => migrate::run(command, output).await,
+        Command::Replay(args) => {
+            let local_network = (!uses_variables()).then_some(dir.as_path());
+            replay::run(*args, output, local_network, reach).await
+        }
+        Command::Pack(args) => pack::run(&dir, args, output),
+        Command::Checkpoint(command) => checkpoint::run(&dir, command, output).await,
+        Command::Dev(args) => dev::run(&dir, args, output).await,
         Command::VerifyProof(args) => proof::verify(args, output),
         Command::Genesis(args) => genesis::genesis(args),
         Command::Channel(ChannelCommand::Join(args)) => peer::join(args).await,

@@ -72,6 +72,10 @@ async fn run(cli: Cli) -> Result<(), CommandError> {
             Err(elsewhere("console", "in a cluster: set spec.console of an Organization"))
         }
         Command::Supervise => Err(elsewhere("supervise", "a cluster has its operator")),
+        Command::Checkpoint(_) => Err(elsewhere("checkpoint", "a cluster has backups")),
+        Command::Dev(_) => Err(elsewhere("dev", "a cluster has its operator")),
+        Command::Replay(args) => weft_cli::replay::run(*args, output, None, reach).await,
+        Command::Pack(args) => weft_cli::pack::run(&cli.dir, args, output),
         Command::Validate(args) => network::validate(args, Place::Cluster, output),
         Command::Diff(args) => diff::diff(&open().await?, args, output).await,
         Command::Init(args) => weft_cli::init::init(args, output),
