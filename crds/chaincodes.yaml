@@ -150,6 +150,15 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              collectionsConfig:
+                description: |-
+                  Fabric's file of collections, such as `collections_config.json`, relative to the manifest.
+                  `weft up` reads it in the place of `collections`. For a cluster, use
+                  `kubectl weft chaincode deploy --collections-config`.
+                maxLength: 4096
+                minLength: 1
+                nullable: true
+                type: string
               command:
                 description: |-
                   Program and arguments of the contract, run as a service by `weft up` with
@@ -451,11 +460,32 @@ spec:
                     maxItems: 10
                     type: array
                 type: object
+              prebuilt:
+                description: |-
+                  Whether the compiled output in `source` is packed and run as it is: the JavaScript of a Node
+                  project, or the jars of a Java project. When absent, the peers compile the source.
+                type: boolean
               register:
                 description: |-
                   Whether the contract registers with the peers, rather than being dialled: its processes run
                   elsewhere, one for each peer, and show a TLS certificate for its package.
                 type: boolean
+              registrySecretRef:
+                description: |-
+                  A Secret with the settings and credentials of private registries, which only the build of
+                  `package` gets. Its keys are any of `npmrc`, `npm-ca.pem`, `netrc`, `settings.xml`,
+                  `settings-security.xml` and `env`. `weft up` uses your own files instead.
+                nullable: true
+                properties:
+                  name:
+                    description: Name of the Secret.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                required:
+                - name
+                type: object
               replicas:
                 default: 1
                 description: |-
@@ -561,6 +591,10 @@ spec:
               rule: '!(has(self.env) && size(self.env) > 0 && has(self.source))'
             - message: 'workingDir is for command: leave it out'
               rule: '!has(self.workingDir) || has(self.command)'
+            - message: 'prebuilt is for source: leave it out'
+              rule: '!(has(self.prebuilt) && self.prebuilt) || has(self.source)'
+            - message: 'registrySecretRef is for package: leave it out'
+              rule: '!has(self.registrySecretRef) || has(self.__package__)'
           status:
             description: The last observed state of a chaincode.
             nullable: true
