@@ -25,7 +25,11 @@ function writeProject(root) {
     const peers = { node: { config: { 'gateway.hotKeyWait': '0s' } } };
     const objects = [
         ['LedgerNetwork', 'net', { ordering: { consensus: 'Solo', replicas: 1 } }],
-        ['Organization', 'org1', { networkRef: 'net', mspId: 'Org1MSP', users: [{ name: 'u' }], peers }],
+        [
+            'Organization',
+            'org1',
+            { networkRef: 'net', mspId: 'Org1MSP', users: [{ name: 'u' }], peers },
+        ],
         ['Channel', 'shop', { networkRef: 'net', organizations: ['org1'] }],
         ['Chaincode', 'prices', { channelRef: 'shop', version: '1', ...prices }],
         ['Chaincode', 'greeter', { channelRef: 'shop', version: '1', source: 'greeter' }],
@@ -44,17 +48,25 @@ function writeProject(root) {
 async function noteTogether(network) {
     const contract = network.contract('prices');
     const texts = new Map();
-    const shared = await until('two notes share a block', async () => {
-        const burst = Array.from({ length: 8 }, async () => {
-            const text = unique('note');
-            const transaction = await contract.newProposal('note', { arguments: [text] }).endorse();
-            texts.set(transaction.getTransactionId(), text);
-            return transaction;
-        });
-        const commits = (await Promise.all(burst)).map(async (one) => (await one.submit()).getStatus());
-        const blocks = (await Promise.all(commits)).map(({ blockNumber }) => blockNumber);
-        return blocks.find((number, at) => blocks.indexOf(number) !== at);
-    }, PATIENCE_MS);
+    const shared = await until(
+        'two notes share a block',
+        async () => {
+            const burst = Array.from({ length: 8 }, async () => {
+                const text = unique('note');
+                const transaction = await contract
+                    .newProposal('note', { arguments: [text] })
+                    .endorse();
+                texts.set(transaction.getTransactionId(), text);
+                return transaction;
+            });
+            const commits = (await Promise.all(burst)).map(async (one) =>
+                (await one.submit()).getStatus(),
+            );
+            const blocks = (await Promise.all(commits)).map(({ blockNumber }) => blockNumber);
+            return blocks.find((number, at) => blocks.indexOf(number) !== at);
+        },
+        PATIENCE_MS,
+    );
     const block = await weft(['block', `${shared}`, '-o', 'json', '--dir', network.dir]);
     const [first, second] = JSON.parse(block).transactions;
     return { count: texts.size, id: second.id, previous: texts.get(first.id) };
@@ -139,12 +151,19 @@ async function exercise(t, root, network) {
         assert.deepEqual([greet, seal, found.code], ['1 0 0', '0 0 1 skipped', 1]);
     });
 
-    await t.test("the manifest's source is built, and a caller that it lacks is named", async () => {
-        const { code, output, errors } = await start(root, ['--chaincode', 'greeter']).ended;
-        assert.match(output, /greet of prices is not replayed in 1 transaction\n.*--with/, errors);
-        assert.match(errors, /no transaction could be replayed faithfully/);
-        assert.equal(code, 1);
-    });
+    await t.test(
+        "the manifest's source is built, and a caller that it lacks is named",
+        async () => {
+            const { code, output, errors } = await start(root, ['--chaincode', 'greeter']).ended;
+            assert.match(
+                output,
+                /greet of prices is not replayed in 1 transaction\n.*--with/,
+                errors,
+            );
+            assert.match(errors, /no transaction could be replayed faithfully/);
+            assert.equal(code, 1);
+        },
+    );
 
     await t.test('a change of rounding shows by function and key', async () => {
         const { code, output } = await replay([], 'rounding');

@@ -15,19 +15,22 @@ const CHECKOUT = path.join(here, '../..');
 const PATIENCE_MS = 300_000;
 const END = /\n--- exit (\d+) in (.*)\n$/;
 /** The two organizations each have a process of the contract. */
-const RESTARTS = /greeter of org1 has changed: restarts[^]*greeter of org2 has changed: restarts/;
+const RESTARTS =
+    /greeter of org1 has changed: restarts[\s\S]*greeter of org2 has changed: restarts/;
 
 /** The page's commands, each with the lines below it, and its edits. */
 function steps() {
     const page = fs.readFileSync(path.join(CHECKOUT, 'docs/start/tutorial.md'), 'utf8');
-    return [...page.matchAll(/^```(\w*)\n([^]*?)^```$/gm)].flatMap(([, kind, block]) => {
+    return [...page.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)].flatMap(([, kind, block]) => {
         if (kind === 'diff') {
             const side = (other) => block.replace(other, '').replace(/^./gm, '');
             return { before: side(/^\+.*\n/gm), after: side(/^-.*\n/gm) };
         }
         const [first, ...calls] = block.split(/^\$ /m);
         assert.equal(first, '', 'a block begins with a command');
-        return calls.map((call) => call.split('\n')).map(([command, ...printed]) => ({ command, printed }));
+        return calls
+            .map((call) => call.split('\n'))
+            .map(([command, ...printed]) => ({ command, printed }));
     });
 }
 
@@ -45,7 +48,11 @@ class Terminal {
     constructor(directory) {
         const { WEFT_DIR, ...env } = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
         this.directory = directory;
-        this.shell = spawn('bash', ['-o', 'pipefail'], { cwd: directory, env, stdio: ['pipe', 'pipe', 'inherit'] });
+        this.shell = spawn('bash', ['-o', 'pipefail'], {
+            cwd: directory,
+            env,
+            stdio: ['pipe', 'pipe', 'inherit'],
+        });
         this.shell.stdout.on('data', (data) => {
             this.output += data;
         });
@@ -54,7 +61,9 @@ class Terminal {
     type(command) {
         this.output = '';
         const installed = command.replace('/usr/local/share/doc/weft', CHECKOUT);
-        this.shell.stdin.write(`{ ${installed}; } 2>&1 </dev/null; printf '\\n--- exit %s in %s\\n' $? "$PWD"\n`);
+        this.shell.stdin.write(
+            `{ ${installed}; } 2>&1 </dev/null; printf '\\n--- exit %s in %s\\n' $? "$PWD"\n`,
+        );
     }
 
     prints(pattern) {
@@ -80,7 +89,8 @@ async function edit(watching, { before, after }) {
     fs.writeFileSync(file, parts.join(after));
     await watching.prints(RESTARTS);
     // A reader takes longer to type the next command than the contract takes to listen.
-    const answers = (org) => weft(['query', '--org', org, 'count', 'ada'], { cwd: watching.directory });
+    const answers = (org) =>
+        weft(['query', '--org', org, 'count', 'ada'], { cwd: watching.directory });
     await until('both answer', () => Promise.all(['org1', 'org2'].map(answers)), PATIENCE_MS);
 }
 

@@ -148,7 +148,7 @@ mod tests {
         let all = values.iter().enumerate().map(|(i, value)| (name(i), (*value).to_owned()));
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("env");
-        std::fs::write(&file, text(&all.collect())).unwrap();
+        std::fs::write(&file, text(&all.collect::<Variables>())).unwrap();
         for (index, value) in values.iter().enumerate() {
             let script = format!(". \"$0\"; printf %s \"${}\"", name(index));
             let mut shell = std::process::Command::new("/bin/sh");

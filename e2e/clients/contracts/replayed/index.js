@@ -87,7 +87,7 @@ class Prices extends Contract {
     /** @param {Context} ctx */
     async greet(ctx) {
         const { payload } = await ctx.stub.invokeChaincode('greeter', ['hello'], '');
-        await ctx.stub.putState('greeting', payload);
+        await ctx.stub.putState('greeting', payload ?? Buffer.alloc(0));
     }
 }
 
