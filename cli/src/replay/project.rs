@@ -59,7 +59,7 @@ impl Project {
     pub(super) async fn prepare(self, peer_address: String) -> Result<Prepared, CommandError> {
         // A thread of its own, because the runtime would wait for a blocking task after Ctrl-C.
         let (done, prepared) = tokio::sync::oneshot::channel();
-        std::thread::spawn(move || done.send(self.prepare_now(&peer_address)));
+        std::thread::spawn(move || drop(done.send(self.prepare_now(&peer_address))));
         prepared.await.map_err(|_| "an internal error in the build")?
     }
 

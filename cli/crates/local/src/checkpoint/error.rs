@@ -15,7 +15,7 @@ use crate::state::StateError;
 pub enum CheckpointError {
     /// The network cannot be locked, read or stopped.
     #[error(transparent)]
-    Network(#[from] LocalError),
+    Network(Box<LocalError>),
     /// A file cannot be copied or replaced.
     #[error(transparent)]
     File(#[from] FileError),
@@ -103,4 +103,10 @@ pub enum CheckpointError {
         /// The cause.
         source: Box<LocalError>,
     },
+}
+
+impl From<LocalError> for CheckpointError {
+    fn from(error: LocalError) -> Self {
+        Self::Network(Box::new(error))
+    }
 }

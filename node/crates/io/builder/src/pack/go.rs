@@ -133,8 +133,8 @@ pub(super) fn embedded(listing: &Listing) -> Vec<PathBuf> {
     let may_be_embedded = |(path, why): &(&PathBuf, &Omission)| {
         // `go mod vendor` copies such files into most modules, and reading them all is slow.
         let is_vendors = name_of(path).starts_with(".git") || has_extension(path, "yml");
-        !matches!(why, Omission::Network | Omission::Special)
-            && !(is_vendors && path.iter().any(|part| part == "vendor"))
+        let is_vendored = is_vendors && path.iter().any(|part| part == "vendor");
+        !is_vendored && !matches!(why, Omission::Network | Omission::Special)
     };
     let left_out: Vec<_> =
         listing.left_out.iter().filter(may_be_embedded).map(|(path, _)| path).collect();
