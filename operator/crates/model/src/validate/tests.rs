@@ -399,6 +399,12 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
         ),
         ("peers start", "command: [asset-contract]", "source: a\n  env: [{name: A, value: b}]"),
         ("workingDir is for", "command: [asset-contract]", "source: a\n  workingDir: b"),
+        ("prebuilt is for", "command: [asset-contract]", "command: [a]\n  prebuilt: true"),
+        (
+            "registrySecretRef is for",
+            "command: [asset-contract]",
+            "source: a\n  registrySecretRef: {name: b}",
+        ),
     ];
     fn rules(schema: &serde_json::Value, found: &mut BTreeSet<String>) {
         for rule in schema[api::RULES].as_array().into_iter().flatten() {
