@@ -1,7 +1,7 @@
 //! `weft dev`: the entry point of the image `weft-dev`, and the commands that are run in its container.
 //!
-//! The entry point ([`serve`]) runs `weft up --watch` and `weft console` as its children. The nodes
-//! listen on loopback, as on any machine; the [`router`] leads to all of them from one published port.
+//! The entry point (`serve`) runs `weft up --watch` and `weft console` as its children. The nodes
+//! listen on loopback, as on any machine; the `router` leads to all of them from one published port.
 //! So nothing that the network stores depends on the container's name, address or mapped ports.
 
 mod children;
