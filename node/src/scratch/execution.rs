@@ -94,7 +94,7 @@ fn concluded(
         .or(lacks_private.then_some(Reason::Private))
         .or(lacks_state.then_some(Reason::History));
     let has_searched = state.has_searched();
-    let has_read_history = state.has_read_history();
+    let histories_read = state.histories_read().clone();
     let rwset = TxRwSet::from_proto(state.finish().public);
     debug_assert!(rwset.is_ok(), "a simulation's own results can be read");
     let mut effects = Effects { rwset: rwset.unwrap_or_default(), ..Effects::default() };
@@ -110,5 +110,5 @@ fn concluded(
         Err(ExecuteError::Failure(text)) => Some(text),
         Err(other) => Some(other.to_string()),
     };
-    Run { effects, failure, lacks, has_searched, has_read_history }
+    Run { effects, failure, lacks, has_searched, histories_read }
 }

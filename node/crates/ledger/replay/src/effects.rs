@@ -71,6 +71,14 @@ impl Effects {
         keys
     }
 
+    /// Whether its validity proves that nothing wrote a key between its endorsement and its commit. An
+    /// absent key may have been written and deleted again.
+    pub(crate) fn pins(&self, namespace: &str, key: &str) -> bool {
+        let mut reads =
+            self.rwset.namespace(namespace).into_iter().flat_map(|part| &part.public.reads);
+        reads.any(|read| read.key == key && read.version.is_some())
+    }
+
     /// The definition of a chaincode is read by the peer, not by the contract.
     fn own_parts(&self) -> impl Iterator<Item = &NsRwSet> {
         self.rwset.namespaces.iter().filter(|part| part.namespace != NAMESPACE)

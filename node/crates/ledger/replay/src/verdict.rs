@@ -1,5 +1,7 @@
 //! Decides whether a run equals the ledger, differs from it, or proves nothing.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use weft_crypto::Suite;
 
@@ -17,8 +19,8 @@ pub struct Run {
     pub lacks: Option<Reason>,
     /// Whether it made a rich query, or read a page.
     pub has_searched: bool,
-    /// Whether it read the history of a key.
-    pub has_read_history: bool,
+    /// The namespaces and keys whose histories it read.
+    pub histories_read: BTreeSet<(String, String)>,
 }
 
 /// What a run says about the contract.
@@ -88,11 +90,12 @@ fn excuse(recorded: &Effects, run: &Run, differences: &[Difference]) -> Option<R
     };
     // The rows that the endorsers found are among the recorded reads, and so still there.
     let has_more_rows = || !run.effects.keys_read().is_subset(&recorded.keys_read());
+    let may_have_grown = |(namespace, key): &(String, String)| !recorded.pins(namespace, key);
     if run.failure.as_ref().is_some_and(names_transient) {
         Some(Reason::Transient)
     } else if lacks_private_input {
         Some(Reason::Private)
-    } else if run.has_read_history {
+    } else if run.histories_read.iter().any(may_have_grown) {
         Some(Reason::History)
     } else {
         (run.has_searched && has_more_rows()).then_some(Reason::Query)

@@ -5,7 +5,7 @@ mod private;
 mod private_range;
 mod rich;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -29,7 +29,7 @@ pub struct LedgerState {
     /// Whether private keys were queried, which excludes writes.
     private_queried: bool,
     has_searched: bool,
-    has_read_history: bool,
+    histories_read: BTreeSet<(String, String)>,
     queries: BTreeMap<QueryId, Query>,
     last_query: u64,
     /// Set when a request fails because of what this peer lacks.
@@ -62,7 +62,7 @@ impl LedgerState {
             keeps_history,
             private_queried: false,
             has_searched: false,
-            has_read_history: false,
+            histories_read: BTreeSet::new(),
             queries: BTreeMap::new(),
             last_query: 0,
             has_lacked: None,
@@ -107,10 +107,10 @@ impl LedgerState {
         self.has_searched
     }
 
-    /// Whether it has opened the history of a key, which no validation checks either.
+    /// The namespaces and keys whose histories it has opened, which no validation checks either.
     #[must_use]
-    pub fn has_read_history(&self) -> bool {
-        self.has_read_history
+    pub fn histories_read(&self) -> &BTreeSet<(String, String)> {
+        &self.histories_read
     }
 
     /// Ends the simulation and returns its reads and writes.
@@ -267,7 +267,7 @@ impl StateAccess for LedgerState {
             self.note_lack();
             return Err(StateError::Unsupported("history database is not enabled".to_owned()));
         }
-        self.has_read_history = true;
+        self.histories_read.insert((namespace.to_owned(), key.to_owned()));
         let history = self.ledger.history(namespace, key);
         Ok(self.keep(Query::History(Box::new(history))))
     }

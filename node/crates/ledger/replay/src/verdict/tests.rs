@@ -1,4 +1,5 @@
 use bytes::Bytes;
+use weft_ledger::Version;
 use weft_ledger::rwset::{RwSetBuilder, TxRwSet};
 use weft_protos::peer::{ChaincodeEvent, Response};
 use weft_validation::lifecycle::INITIALIZED;
@@ -122,4 +123,21 @@ fn a_query_excuses_a_difference_only_if_it_found_more_rows() {
     assert_eq!(listed(&recorded, &searching(found("0", &[]))).len(), 1);
     let more = searching(found("2", &["a", "b"]));
     assert_eq!(judge(&recorded, &more, SUITE), Verdict::Apart(Reason::Query));
+}
+
+#[test]
+fn a_history_excuses_no_difference_if_validation_has_checked_its_key() {
+    let recorded = effects("1", |builder| {
+        builder.read("cc", "checked", Some(Version::new(3, 0)));
+        builder.read("cc", "absent", None);
+    });
+    let reading = |keys: &[&str]| Run {
+        histories_read: keys.iter().map(|key| ("cc".to_owned(), (*key).to_owned())).collect(),
+        ..run(Ok(effects("2", |_| {})))
+    };
+    assert_eq!(listed(&recorded, &reading(&["checked"])).len(), 1);
+    for unchecked in ["absent", "unread"] {
+        let verdict = judge(&recorded, &reading(&["checked", unchecked]), SUITE);
+        assert_eq!(verdict, Verdict::Apart(Reason::History));
+    }
 }
