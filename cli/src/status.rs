@@ -144,6 +144,9 @@ pub struct ChaincodeState {
     /// the reason.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub stopped_at: BTreeMap<String, String>,
+    /// The peers that will start it with its first call there. `state` and `processes` leave them out.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub on_demand_at: Vec<String>,
     /// Whether the program of another package runs beside it, and waits for its definition.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_replacement: bool,
@@ -215,9 +218,14 @@ async fn chaincode(
     let program_runs = state.contract_runs(package).map(|_| state.running_replicas(package) > 0);
     let mut runs = program_runs;
     let mut stopped_at = BTreeMap::new();
+    let mut on_demand_at = Vec::new();
     for process in processes.iter().filter(|process| process.contract == package) {
         let reason = match process.state().await {
             ProcessState::Running => None,
+            ProcessState::OnDemand => {
+                on_demand_at.push(process.peer.clone());
+                None
+            }
             ProcessState::Failed(line) => Some(line),
             ProcessState::Absent => Some("not started".to_owned()),
         };
@@ -236,11 +244,11 @@ async fn chaincode(
         None => {
             let counts = reports.connections(package_id);
             let own = processes.iter().filter(|process| process.contract == package);
-            let count = |process: &PeerContract| {
-                let connected = counts.get(&process.peer).copied().unwrap_or(0);
-                connected.max(usize::from(process.starts_on_demand()))
-            };
-            own.map(count).min().unwrap_or(0)
+            let started = own.filter(|process| !on_demand_at.contains(&process.peer));
+            started
+                .map(|process| counts.get(&process.peer).copied().unwrap_or(0))
+                .min()
+                .unwrap_or(0)
         }
     });
     ChaincodeState {
@@ -251,6 +259,7 @@ async fn chaincode(
         state: shown,
         package_id: package_id.to_owned(),
         stopped_at,
+        on_demand_at,
         has_replacement: state.replacement_runs(package),
     }
 }
@@ -425,6 +434,9 @@ fn text(status: &NetworkStatus) -> String {
         lines.push(format!("{name:<18}{state:<18}  {id}"));
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
+        let waiting = chaincode.on_demand_at.iter();
+        lines
+            .extend(waiting.map(|peer| format!("{:<18}at {peer}: starts with its first call", "")));
         if chaincode.has_replacement {
             let text = "the manifest's program runs too, and serves only under its own definition";
             lines.push(format!("{:<18}{text}", ""));

@@ -131,11 +131,15 @@ async fn an_edit_is_built_once_and_starts_at_other_peers_with_their_first_call()
     // A peer follows the definitions twice a second.
     sleep(Duration::from_secs(2)).await;
     assert_eq!(up.starts("two"), 1);
-    let status: serde_json::Value =
-        serde_json::from_str(&up.run(&["status", "-o", "json"])).unwrap();
-    assert_eq!(status["chaincodes"][0]["state"], "running");
+    let status = || -> serde_json::Value {
+        serde_json::from_str(&up.run(&["status", "-o", "json"])).unwrap()
+    };
+    assert_eq!(status()["chaincodes"][0]["state"], "running");
+    assert_eq!(status()["chaincodes"][0]["onDemandAt"], serde_json::json!(["peer0.org2"]));
+    assert!(up.run(&["status"]).contains("at peer0.org2: starts with its first call"));
     assert!(up.run(&["invoke", "Greet"]).starts_with("two "));
     assert_eq!(up.starts("two"), 2);
+    assert!(status()["chaincodes"][0]["onDemandAt"].is_null());
 
     up.save("contract/word.txt", "three");
     up.prints("approved by Org1MSP, Org2MSP (").await;

@@ -328,7 +328,7 @@ async fn has_started(
     patience: &mut Patience,
 ) -> Result<bool, String> {
     let what = match state {
-        ProcessState::Running => return Ok(true),
+        ProcessState::Running | ProcessState::OnDemand => return Ok(true),
         ProcessState::Failed(line) => format!("it fails to start at {peer}: {line}"),
         ProcessState::Absent if patience.lasts().await => return Ok(false),
         ProcessState::Absent => {

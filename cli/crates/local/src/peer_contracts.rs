@@ -33,8 +33,10 @@ pub struct PeerContract {
 /// What a peer reports about a contract's process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProcessState {
-    /// It is connected to the peer, or [starts on demand](PeerContract::starts_on_demand).
+    /// It is connected to the peer.
     Running,
+    /// The peer starts it with its first call.
+    OnDemand,
     /// It has failed to start, with this line of its output. The peer keeps trying.
     Failed(String),
     /// It is not connected: it starts, or the peer does not answer.
@@ -81,14 +83,13 @@ impl PeerContract {
         } else if is_positive("chaincode_launch_failures") {
             ProcessState::Failed(logs::error_line(&self.log, 0))
         } else if self.starts_on_demand() {
-            ProcessState::Running
+            ProcessState::OnDemand
         } else {
             ProcessState::Absent
         }
     }
 
-    /// Whether the peer starts it only when it is called.
-    pub fn starts_on_demand(&self) -> bool {
+    fn starts_on_demand(&self) -> bool {
         let table = read_replicas(&self.replicas_file).unwrap_or_default();
         table.get(&self.package_id) == Some(&Replicas::on_demand())
     }
