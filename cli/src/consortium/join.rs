@@ -7,10 +7,10 @@ use std::time::Duration;
 use serde::Serialize;
 use weft_api::OrganizationSpec;
 use weft_crypto::sha256;
-use weft_local::{LocalError, read_objects, shell};
+use weft_local::{check_objects, read_objects, shell};
+use weft_model::Place;
 use weft_model::manifest::{Manifest, Object, Reading};
 use weft_model::membership::{AnswerFile, FileKind, InvitationFile, fingerprint};
-use weft_model::{Place, Problems};
 use weft_rpc::clock::now;
 
 use super::addresses;
@@ -269,13 +269,8 @@ fn own_directory(args: &JoinArgs) -> Result<Option<PathBuf>, CommandError> {
 pub(crate) fn validate(text: &str, path: &Path, place: Place) -> Result<Manifest, CommandError> {
     let mut reading = Reading::default();
     reading.add(text.as_bytes())?;
-    let mut problems = weft_model::check(&reading).err().map(|found| found.0).unwrap_or_default();
-    problems.extend(weft_model::misplaced(&reading.manifest, place));
-    if problems.is_empty() {
-        return Ok(reading.manifest);
-    }
-    let manifest = path.display().to_string();
-    Err(LocalError::Invalid { manifest, source: Problems(problems) }.into())
+    let (_, checked) = check_objects(reading, &[path.to_owned()], place)?;
+    Ok(checked.manifest)
 }
 
 impl Joined {

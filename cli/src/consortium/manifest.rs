@@ -330,6 +330,7 @@ fn define(chaincode: &mut Value, contract: &Contract) {
     set(chaincode, "spec.version", json!(contract.version));
     set(chaincode, "spec.endorsementPolicy", json!(contract.endorsement_policy));
     set(chaincode, "spec.collections", json!(collections));
+    set(chaincode, "spec.collectionsConfig", Value::Null);
     set(chaincode, "spec.initRequired", json!(contract.init_required.then_some(true)));
     if !contract.init_required {
         set(chaincode, "spec.init", Value::Null);
@@ -345,7 +346,7 @@ fn keep_paths(chaincode: &mut Value, directory: &Path) {
     if get(chaincode, "spec.command").as_array().is_some_and(|command| !is_bare_name(command)) {
         set_default(chaincode, "spec.workingDir", json!("."));
     }
-    for path in ["spec.source", "spec.workingDir"] {
+    for path in ["spec.source", "spec.workingDir", "spec.collectionsConfig"] {
         let Some(relative) = text(chaincode, path) else { continue };
         let whole = directory.join(relative).components().as_path().display().to_string();
         set(chaincode, path, json!(whole));

@@ -248,6 +248,25 @@ fn a_company_that_cannot_join_learns_what_to_change() {
     assert_eq!(manifest.channels[0].spec.organizations, ["org1", "org1-2", "org2"]);
 }
 
+#[test]
+fn a_newcomer_may_name_fabrics_file_of_collections() {
+    let founded = found();
+    let collections_of = |own: &str| {
+        let (manifest, _) = network_of(&composed(&founded, own, None).unwrap().text);
+        manifest.chaincodes[0].spec.collections.clone()
+    };
+    let naming =
+        |file: &str| OWN.replace("source:", &format!("collectionsConfig: {file}, source:"));
+    assert_eq!(collections_of(&naming("own.json")), collections_of(OWN), "the ledger's count");
+
+    let of_new_contract = |file: &str| naming(file).replace("name: asset", "name: bids");
+    let text = composed(&founded, &of_new_contract("own.json"), None).unwrap().text;
+    assert!(text.contains("/home/ada/own.json"), "{text}");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, r#"[{"name": "sealed", "policy": "OR('AcmeMSP.member')"}]"#).unwrap();
+    assert_eq!(collections_of(&of_new_contract(file.path().to_str().unwrap()))[0].name, "sealed");
+}
+
 async fn join(directory: &Path, flags: &[&str]) -> Result<AnswerFile, CommandError> {
     let file = |name: &str| OsString::from(directory.join(name));
     let mut line: Vec<OsString> = vec!["weft".into(), "member".into(), "join".into(), file("mail")];

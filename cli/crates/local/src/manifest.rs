@@ -51,7 +51,7 @@ pub(super) fn recheck(manifest: &Manifest, files: &[PathBuf]) -> Result<LocalMan
     let mut reading = Reading::default();
     let added = reading.add(to_yaml(manifest)?.as_bytes());
     added.map_err(|source| LocalError::Manifest { path: describe(files).into(), source })?;
-    only_network(check(reading, files, Place::Machine)?, files)
+    only_network(check_objects(reading, files, Place::Machine)?, files)
 }
 
 pub(super) fn to_yaml(manifest: &Manifest) -> Result<String, LocalError> {
@@ -84,11 +84,7 @@ pub fn read_networks(
     files: &[PathBuf],
     place: Place,
 ) -> Result<(Vec<Network>, Reading), LocalError> {
-    let mut reading = read_objects(files)?;
-    if place == Place::Machine {
-        add_collections(&mut reading, files)?;
-    }
-    check(reading, files, place)
+    check_objects(read_objects(files)?, files, place)
 }
 
 /// Replaces each `collectionsConfig` with the collections of its file, so that the manifest that the
@@ -132,11 +128,18 @@ pub fn read_objects(files: &[PathBuf]) -> Result<Reading, LocalError> {
     Ok(reading)
 }
 
-fn check(
-    reading: Reading,
+/// Checks the objects of a manifest that is, or will be, in `files`, and returns their networks.
+///
+/// # Errors
+/// [`LocalError`] with everything that is wrong with the objects, and for a file that they name.
+pub fn check_objects(
+    mut reading: Reading,
     files: &[PathBuf],
     place: Place,
 ) -> Result<(Vec<Network>, Reading), LocalError> {
+    if place == Place::Machine {
+        add_collections(&mut reading, files)?;
+    }
     let mut problems = model::misplaced(&reading.manifest, place);
     let networks = model::check(&reading).unwrap_or_else(|Problems(found)| {
         problems.splice(0..0, found);
