@@ -129,6 +129,15 @@ impl History {
         }
         // Block 0 has no transaction of a contract.
         let first = first.max(1);
+        if asked.last.is_none()
+            && matches!(&self.chain, Chain::Files(files) if files.torn_bytes > 0)
+        {
+            let text = format!(
+                "the files end in bytes that are no whole block, so blocks may be missing; copy them \
+                 again from the stopped peer, or replay the whole ones with --blocks {first}..{newest}"
+            );
+            return Err(text.into());
+        }
         let last = asked.last.unwrap_or(newest);
         if first.max(last) > newest {
             let missing = first.max(last);

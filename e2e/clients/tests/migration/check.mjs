@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs `weft migrate check` on a network that has only Fabric's nodes.
+// Runs `weft migrate check` and `weft replay` on a network that has only Fabric's nodes.
 //
 //     make fabric-check FABRIC_HOME=FOLDER
 
@@ -20,16 +20,16 @@ const CHANNEL = 'supply';
 const ORGS = ['org1', 'org2'];
 const POLICY = "OR('Org1MSP.peer','Org2MSP.peer')";
 const OUT = path.join(work, 'check');
+const RUNNER = path.join(here, 'node_modules/.bin/fabric-chaincode-node');
 const BY_ORG1 = { endorsingOrganizations: ['Org1MSP'] };
 
 /** Serves a contract of `contracts/`, and defines it on the channel. */
 async function deploy({ orderer, peers }, name, directory, more = []) {
     const contract = await servicePackage(name);
     const server = ['server', '--module-path', path.join(here, 'contracts', directory)];
-    const runner = path.join(here, 'node_modules/.bin/fabric-chaincode-node');
     server.push('--chaincode-id', contract.id);
     server.push('--chaincode-address', contract.environment.CHAINCODE_SERVER_ADDRESS);
-    start(name, runner, server);
+    start(name, RUNNER, server);
     const definition = ['-C', CHANNEL, '--name', name, '--version', '1', '--sequence', '1'];
     definition.push('--signature-policy', POLICY, ...more, ...via(orderer.address));
     const lifecycle = (peer, ...args) => peer.command(['lifecycle', 'chaincode', ...args]);
@@ -85,6 +85,13 @@ async function report(args, env = {}) {
     const written = JSON.parse(fs.readFileSync(path.join(OUT, 'report.json'), 'utf8'));
     assert.equal(failure === undefined, written.verdict === 'passed');
     return written;
+}
+
+/** The report of a replay of the contract `keys`, which must succeed. */
+async function replay(args, env = {}) {
+    const contract = [path.join(here, 'contracts/node'), '--chaincode', 'keys'];
+    const command = ['replay', '-o', 'json', ...contract, ...args, '--', RUNNER, 'server'];
+    return JSON.parse(await weft(command, { env: { ...process.env, ...env } }));
 }
 
 function assertPassed(written) {
@@ -154,6 +161,18 @@ scenario('weft migrate check on ledgers of Fabric', async (check) => {
         );
     });
 
+    const variables = {
+        CORE_PEER_ADDRESS: peer.address,
+        CORE_PEER_LOCALMSPID: mspId(peer.org),
+        CORE_PEER_MSPCONFIGPATH: path.join(dir, peer.org, 'users/admin/msp'),
+        CORE_PEER_TLS_ROOTCERT_FILE: tlsCa(peer.org),
+    };
+    const replayed = await check('the same contract replays as equal', async () => {
+        const found = await replay(['--channel', CHANNEL], variables);
+        assert.deepEqual([found.verdict, found.equal], ['equal', 4]);
+        return found;
+    });
+
     await check('forged transactions are ordered', async () => {
         const first = (directory) => {
             const parent = peer.file(`msp/${directory}`);
@@ -171,14 +190,7 @@ scenario('weft migrate check on ledgers of Fabric', async (check) => {
     });
 
     const equal = await check('a running peer has the results of Weft', async () => {
-        const found = assertPassed(
-            await report([], {
-                CORE_PEER_ADDRESS: peer.address,
-                CORE_PEER_LOCALMSPID: mspId(peer.org),
-                CORE_PEER_MSPCONFIGPATH: path.join(dir, peer.org, 'users/admin/msp'),
-                CORE_PEER_TLS_ROOTCERT_FILE: tlsCa(peer.org),
-            }),
-        );
+        const found = assertPassed(await report([], variables));
         assert.ok(Object.keys(found.codes).length >= 12, JSON.stringify(found.codes));
         console.log(found.codes);
         assert.equal(found.configUpdates, 2);
@@ -191,16 +203,31 @@ scenario('weft migrate check on ledgers of Fabric', async (check) => {
     await peer.stop();
     const data = ['--data', peer.file('ledger')];
 
+    const file = peer.file(`ledger/ledgersData/chains/chains/${CHANNEL}/blockfile_000000`);
+    const completed = peer.file(`snapshots/completed/${CHANNEL}`);
+    const [block] = fs.readdirSync(completed);
+    const fromSnapshot = ['--snapshot', path.join(completed, block)];
+
     await check('so have its files, also after its snapshot', async () => {
         assert.deepEqual(assertPassed(await report(data)), equal);
-        const completed = peer.file(`snapshots/completed/${CHANNEL}`);
-        const [block] = fs.readdirSync(completed);
-        const later = await report([...data, '--snapshot', path.join(completed, block)]);
+        const later = await report([...data, ...fromSnapshot]);
         assert.equal(assertPassed(later).firstBlock, Number(block) + 1);
     });
 
+    await check('its files replay, and a torn end never passes for the newest block', async () => {
+        const whole = fs.readFileSync(file);
+        fs.writeFileSync(file, whole.subarray(0, -1));
+        try {
+            const earlier = [...data, '--blocks', `..${replayed.lastBlock}`];
+            assert.deepEqual(await replay(earlier), replayed);
+            assert.equal((await replay([...earlier, ...fromSnapshot])).equal, 3);
+            await assert.rejects(replay(data), /no whole block/);
+        } finally {
+            fs.writeFileSync(file, whole);
+        }
+    });
+
     await check('a wrong code in its files is found', async () => {
-        const file = peer.file(`ledger/ledgersData/chains/chains/${CHANNEL}/blockfile_000000`);
         const bytes = fs.readFileSync(file);
         const entries = last.getMetadata().getMetadataList_asU8();
         const filter = Buffer.from(entries[common.BlockMetadataIndex.TRANSACTIONS_FILTER]);
