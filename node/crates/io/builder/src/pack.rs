@@ -5,8 +5,10 @@
 //! files by it. Neither reads what depends on the machine (installed dependencies, modes, times), so
 //! that all owners of a source get the same package.
 
+mod contents;
 mod earlier;
 mod go;
+mod ignored;
 mod java;
 mod node;
 mod npmrc;

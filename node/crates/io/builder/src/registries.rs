@@ -212,10 +212,15 @@ pub(crate) fn maven_secrets(settings: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The passwords of the URLs `SCHEME://USER:PASSWORD@HOST` in a text.
-pub(crate) fn url_passwords(text: &str) -> impl Iterator<Item = &str> {
+fn url_passwords(text: &str) -> impl Iterator<Item = &str> {
+    url_logins(text).filter_map(|login| Some(login.split_once(':')?.1))
+}
+
+/// The logins of the URLs `SCHEME://LOGIN@HOST` in a text.
+pub(crate) fn url_logins(text: &str) -> impl Iterator<Item = &str> {
     text.split("://").skip(1).filter_map(|rest| {
         let authority = rest.split(|c: char| c.is_whitespace() || "/\"'<,".contains(c)).next()?;
-        Some(authority.rsplit_once('@')?.0.split_once(':')?.1)
+        Some(authority.rsplit_once('@')?.0)
     })
 }
 

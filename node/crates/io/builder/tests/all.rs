@@ -3,6 +3,7 @@
 
 mod cache;
 mod external;
+mod ignoring;
 mod layouts;
 mod packing;
 #[cfg(target_os = "linux")]

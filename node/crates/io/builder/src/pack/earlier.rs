@@ -62,7 +62,11 @@ pub(super) fn runs_the_same(
         };
         match path.ancestors().find_map(|left| listing.left_out.get(left)) {
             Some(
-                Omission::Manifest | Omission::Private | Omission::Leftover | Omission::Program,
+                Omission::Manifest
+                | Omission::Private
+                | Omission::Key
+                | Omission::Leftover
+                | Omission::Program,
             ) => {}
             Some(Omission::Output) if fs::read(&path).is_ok_and(|found| found == *content) => {
                 has_output = true

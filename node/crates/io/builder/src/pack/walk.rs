@@ -8,6 +8,8 @@ use std::{fmt, fs};
 
 use serde::Serialize;
 
+use super::contents::{has_private_key, is_orphan};
+use super::ignored::Patterns;
 use super::npmrc::Npmrc;
 use super::plan::{Plan, name_of, read_start, read_text, refusal};
 use crate::error::{BuildError, failed};
@@ -47,6 +49,10 @@ pub enum Omission {
     Hidden,
     /// Credentials, or settings of one machine.
     Private,
+    /// A file with a private key, which Git ignores.
+    Key,
+    /// A pattern of `.weftignore` matches it.
+    Excluded,
     /// The directory of a network.
     Network,
     /// The manifest of a network, which differs between its owners.
@@ -64,8 +70,10 @@ impl fmt::Display for Omission {
             Self::Leftover => "left by an earlier build or an editor",
             Self::Program => "a compiled program",
             Self::Installed => "the build installs dependencies itself",
-            Self::Hidden => "hidden, and the project does not name it",
+            Self::Hidden => "hidden, and no build reads it",
             Self::Private => "credentials or settings of this machine",
+            Self::Key => "a private key that Git ignores",
+            Self::Excluded => "named in .weftignore",
             Self::Network => "a network's directory, which has private keys",
             Self::Manifest => "the manifest of a network",
             Self::Special => "neither a file nor a directory",
@@ -89,6 +97,8 @@ pub(super) struct Walk<'a> {
     networks: Vec<PathBuf>,
     /// The real paths of the directories that are being listed.
     parents: Vec<PathBuf>,
+    git: Patterns,
+    chosen: Patterns,
     listing: Listing,
     bytes: u64,
 }
@@ -102,7 +112,9 @@ impl<'a> Walk<'a> {
         // A directory above the project would leave out all of it.
         networks.retain(|dir| plan.project.parent().is_none_or(|parent| !parent.starts_with(dir)));
         let listing = Listing::default();
-        let mut walk = Self { plan, networks, parents: Vec::new(), listing, bytes: 0 };
+        let git = Patterns::of_git(plan);
+        let chosen = Patterns::of_weft(plan);
+        let mut walk = Self { plan, networks, parents: Vec::new(), git, chosen, listing, bytes: 0 };
         for path in plan.trees.iter().chain(&plan.inputs).filter(|path| path.exists()) {
             walk.take(path)?;
         }
@@ -189,7 +201,30 @@ impl<'a> Walk<'a> {
     }
 
     /// The reason to leave out an entry of a directory.
-    fn omission(&self, path: &Path) -> Option<Omission> {
+    fn omission(&mut self, path: &Path) -> Option<Omission> {
+        let choice = self.chosen.matched(path);
+        match self.omission_by_project(path) {
+            None | Some(Omission::Hidden) if choice.is_ignore() => Some(Omission::Excluded),
+            None | Some(Omission::Hidden) if choice.is_whitelist() => None,
+            None => self.omission_by_git(path),
+            why => why,
+        }
+    }
+
+    /// An ignored file may have been added by force, or be generated code that the build needs. So its
+    /// contents must speak against it too.
+    fn omission_by_git(&mut self, path: &Path) -> Option<Omission> {
+        let why = if has_private_key(self.plan, path) {
+            Omission::Key
+        } else if !self.plan.prebuilt && is_orphan(self.plan, path) {
+            Omission::Output
+        } else {
+            return None;
+        };
+        self.git.ignored_part(path).map(|_| why)
+    }
+
+    fn omission_by_project(&self, path: &Path) -> Option<Omission> {
         let name = path.file_name()?.to_string_lossy();
         let is_compiled_here = !self.plan.prebuilt;
         Some(match &*name {

@@ -5,15 +5,16 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::contents::{has_password, has_private_key, is_orphan, is_vendored};
 use super::earlier::outdated;
+use super::ignored::Patterns;
 use super::npmrc::Npmrc;
-use super::plan::{Output, Plan, name_of, read_start, read_text};
+use super::plan::{Plan, name_of, read_text};
 use super::walk::{Listing, Omission};
 use crate::files::{files_below, has_extension};
-use crate::registries::{assignments, url_passwords};
 
 /// The starts of the names of hidden files that belong to version control, editors, linters and CI.
-const WITHOUT_EFFECT: [&str; 43] = [
+const WITHOUT_EFFECT: [&str; 44] = [
     ".#",
     "._",
     ".DS_Store",
@@ -55,23 +56,10 @@ const WITHOUT_EFFECT: [&str; 43] = [
     ".travis",
     ".turbo",
     ".vs",
+    ".weftignore",
     ".yarn",
     ".zed",
 ];
-/// The files that may have the URL of a dependency.
-const WITH_URLS: [&str; 8] = [
-    "package.json",
-    "package-lock.json",
-    "npm-shrinkwrap.json",
-    "yarn.lock",
-    "pnpm-lock.yaml",
-    "pom.xml",
-    "build.gradle",
-    "build.gradle.kts",
-];
-/// TypeScript writes this at the start of a module.
-const COMPILED_MARK: &str = "Object.defineProperty(exports, \"__esModule\", { value: true });";
-const COMPILED_HEAD_BYTES: u64 = 4096;
 /// Most files that one warning names.
 const MAX_NAMED: usize = 5;
 
@@ -97,8 +85,8 @@ pub(super) fn all(plan: &Plan, listing: &Listing) -> Vec<String> {
         listing.files.keys().filter(|file| is_wanted(file)).cloned().collect::<Vec<_>>()
     };
     add(
-        left_out(Omission::Hidden).filter(|path| may_have_effect(path)).collect(),
-        "left out, because hidden files often have secrets; if the contract reads one, give it a name without the dot",
+        left_out(Omission::Hidden).filter(|path| may_have_effect(plan, path)).collect(),
+        "left out, because hidden files often have secrets; if the contract reads one, and every peer may have it, add `!NAME` to .weftignore",
     );
     add(
         left_out(Omission::Hidden).filter(|path| names_yarn_registry(path)).collect(),
@@ -106,15 +94,32 @@ pub(super) fn all(plan: &Plan, listing: &Listing) -> Vec<String> {
     );
     add(
         left_out(Omission::Private).filter(|path| has_extension(path, "xml")).collect(),
-        "left out, because it has a password; a build in a cluster needs it in the Secret of registrySecretRef",
+        "left out because of a password; a build in a cluster needs these settings in the Secret of registrySecretRef",
     );
     add(
-        packed(&|file| name_of(file).starts_with(".env")),
+        left_out(Omission::Key).collect(),
+        "left out because of a private key; if the contract reads one, and every peer may have it, add `!NAME` to .weftignore",
+    );
+    let mut chosen = Patterns::of_weft(plan);
+    let mut unless_chosen = |mut paths: Vec<PathBuf>| {
+        paths.retain(|path| !chosen.matched(path).is_whitelist());
+        paths
+    };
+    add(
+        unless_chosen(packed(&|file| has_private_key(plan, file))),
+        "packed with a private key in it, which every peer gets; to leave it out, name it in .weftignore",
+    );
+    add(
+        unless_chosen(ignored_by_git(plan, listing)),
+        "packed, but ignored by Git, so a clean checkout may give another package; in .weftignore, `NAME` leaves it out and `!NAME` keeps it",
+    );
+    add(
+        unless_chosen(packed(&|file| name_of(file).starts_with(".env"))),
         "packed, because the contract embeds it; every peer gets it",
     );
     add(
-        packed(&has_password),
-        "packed with a password in it, which every peer gets; move that to your own settings of registries",
+        unless_chosen(packed(&|file| !is_vendored(plan, file) && has_password(file))),
+        "packed with a password in it, which every peer gets; move that to your own settings of registries, or name the file in .weftignore",
     );
     add(
         packed(&|file| is_outdated_copy(plan, file)),
@@ -151,10 +156,9 @@ pub(super) fn all(plan: &Plan, listing: &Listing) -> Vec<String> {
     warnings
 }
 
-fn may_have_effect(path: &Path) -> bool {
+fn may_have_effect(plan: &Plan, path: &Path) -> bool {
     let name = name_of(path);
-    let is_vendored = path.iter().any(|part| part == "vendor");
-    !is_vendored
+    !is_vendored(plan, path)
         && !name.ends_with(".swp")
         && !WITHOUT_EFFECT.iter().any(|start| name.starts_with(start))
 }
@@ -171,18 +175,16 @@ fn is_outdated_copy(plan: &Plan, file: &Path) -> bool {
     })
 }
 
-fn has_password(file: &Path) -> bool {
-    let text = || read_text(file).unwrap_or_default();
-    let is_literal = |secret: &str| !secret.is_empty() && !secret.contains('$');
-    let is_secret = |name: &str| {
-        ["password", "token"].iter().any(|word| name.to_ascii_lowercase().contains(word))
-    };
-    match name_of(file) {
-        "gradle.properties" => {
-            assignments(&text()).any(|(name, value)| is_secret(name) && is_literal(value))
-        }
-        name => WITH_URLS.contains(&name) && url_passwords(&text()).any(is_literal),
-    }
+/// The packed files and directories that Git ignores, apart from compiled output and copies of modules.
+fn ignored_by_git(plan: &Plan, listing: &Listing) -> Vec<PathBuf> {
+    let mut git = Patterns::of_git(plan);
+    // The filtered `.npmrc` is often ignored for the sake of its token.
+    let unchanged = listing.files.iter().filter(|(_, filtered)| filtered.is_none());
+    let own = unchanged
+        .map(|(file, _)| file)
+        .filter(|file| !plan.is_output(file) && !is_vendored(plan, file));
+    let parts = BTreeSet::from_iter(own.filter_map(|file| git.ignored_part(file)));
+    parts.into_iter().map(Path::to_owned).collect()
 }
 
 /// The files of a Node project's output that have the name of no packed file. They are left from a
@@ -199,13 +201,4 @@ fn unexplained(listing: &Listing, outputs: impl Iterator<Item = PathBuf>) -> Vec
         stem(file).is_empty() || sources.contains(&stem(file)) || has_extension(file, "map")
     };
     files.filter(|file| !is_known(file)).collect()
-}
-
-/// Whether a file among TypeScript's sources looks compiled, and has no source.
-fn is_orphan(plan: &Plan, file: &Path) -> bool {
-    let is_beside =
-        |output: &Output| matches!(output, Output::Beside { out, .. } if file.starts_with(out));
-    has_extension(file, "js")
-        && plan.outputs.iter().any(is_beside)
-        && read_start(file, COMPILED_HEAD_BYTES).is_some_and(|head| head.contains(COMPILED_MARK))
 }

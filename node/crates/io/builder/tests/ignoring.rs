@@ -1,0 +1,96 @@
+//! Files that lie in a project and are no part of its contract: keys, passwords and leftovers.
+
+use std::path::Path;
+
+use weft_builder::Source;
+
+use crate::packing::{names, packed, project};
+use crate::support::write;
+
+const PLAIN: (&str, &str) = ("package.json", "{}");
+const KEY: &str = "-----BEGIN PRIVATE KEY-----\nAA==\n-----END PRIVATE KEY-----\n";
+
+fn warnings(dir: &Path) -> String {
+    Source::read(dir, &[], false).unwrap().warnings().join("\n")
+}
+
+#[test]
+fn a_private_key_that_git_ignores_is_left_out_and_any_other_is_reported() {
+    let identity = format!(r#"{{"credentials": {{"privateKey": {KEY:?}}}}}"#);
+    let dir = project(&[
+        (".git/HEAD", ""),
+        (".gitignore", "\u{feff}wallet/\r\n*_sk\r\n"),
+        ("cc/package.json", "{}"),
+        ("cc/wallet/admin.id", &identity),
+        ("cc/msp/keystore/priv_sk", KEY),
+        ("cc/test/server.key", KEY),
+    ]);
+    let contract = dir.path().join("cc");
+    assert_eq!(names(&packed(&contract, &[])), ["src/package.json", "src/test/server.key"]);
+    let said = warnings(&contract);
+    assert!(said.contains("msp/keystore/priv_sk, wallet/admin.id: left out"), "{said}");
+    assert!(said.contains("test/server.key: packed with a private key"), "{said}");
+}
+
+#[test]
+fn the_user_has_the_last_word_but_not_on_a_networks_keys() {
+    let dir = project(&[
+        PLAIN,
+        (".gitignore", "*.pem\ngenerated"),
+        (".weftignore", "test/\n!.rates.json\n!own.pem\n!generated\n!.weft"),
+        (".weft/state.json", ""),
+        (".rates.json", ""),
+        ("generated/a.js", ""),
+        ("own.pem", KEY),
+        ("test/server.key", KEY),
+    ]);
+    let expected = ["src/.rates.json", "src/generated/a.js", "src/own.pem", "src/package.json"];
+    assert_eq!(names(&packed(dir.path(), &[])), expected);
+    assert_eq!(warnings(dir.path()), "");
+}
+
+#[test]
+fn the_output_of_a_source_that_has_moved_does_not_shadow_it() {
+    let dir = project(&[
+        ("package.json", r#"{"main": "index.js", "scripts": {"build": "tsc"}}"#),
+        ("tsconfig.json", "{}"),
+        (".gitignore", "*.js\n*.map\n*.d.ts"),
+        ("index.ts", ""),
+        ("rates/index.ts", ""),
+        ("added-by-force.js", ""),
+    ]);
+    let clean = names(&packed(dir.path(), &[]));
+    assert!(clean.contains(&"src/added-by-force.js".to_owned()));
+    write(&dir.path().join("rates.js"), "stale");
+    write(&dir.path().join("rates.d.ts"), "stale");
+    write(&dir.path().join("rates.js.map"), r#"{"sources":["rates.ts"]}"#);
+    assert_eq!(names(&packed(dir.path(), &[])), clean);
+}
+
+#[test]
+fn what_a_clean_checkout_lacks_is_reported_once() {
+    let dir = project(&[PLAIN, (".gitignore", "coverage"), ("coverage/a", ""), ("coverage/b", "")]);
+    assert!(warnings(dir.path()).starts_with("coverage: packed, but ignored by Git"));
+
+    let dir = project(&[(".git/HEAD", ""), (".gitignore", "/cc"), ("cc/package.json", "{}")]);
+    assert_eq!(warnings(&dir.path().join("cc")), "");
+}
+
+#[test]
+fn a_password_is_reported_in_each_usual_place() {
+    for (name, text, is_secret) in [
+        (".mvn/maven.config", "-Da=1 -Drepo.password=pw", true),
+        ("app.properties", "db.password=pw", true),
+        ("app.properties", "db.password=${DB}\ntoken.name=coin", false),
+        ("prod.env", "export DB_PASSWORD=pw", true),
+        ("yarn.lock", "git+https://ghp_0123456789abcdefghij@a.test/b.git", true),
+        ("yarn.lock", "git+ssh://git@a.test/b.git", false),
+    ] {
+        let said = warnings(project(&[PLAIN, (name, text)]).path());
+        assert_eq!(
+            said.starts_with(&format!("{name}: packed with a password")),
+            is_secret,
+            "{text}"
+        );
+    }
+}
