@@ -16,7 +16,11 @@ use super::process::Program;
 /// The command line of Fabric's library for Node.
 const NODE_SHIM: &str = "fabric-chaincode-node";
 /// Loads a contract's module as that program does. A module may leave timers behind.
-const LOAD_MODULE: &str = "require(process.cwd()); process.exit(0)";
+const LOAD_MODULE: &str = "const loaded = require(process.cwd());
+    const isClass = (contract) => typeof contract === 'function';
+    const hasContracts = (loaded.contracts || [loaded]).every(isClass);
+    if (!hasContracts) console.error('the module exports neither a class nor a list `contracts` of classes');
+    process.exit(hasContracts ? 0 : 1);";
 /// Most lines that are shown of a failed build.
 const MAX_ERROR_LINES: usize = 40;
 
@@ -321,6 +325,21 @@ mod tests {
         let by_cargo = Some(("cargo build", &["target/debug/cc"][..]));
         check(&[("Cargo.toml", "")], &["target/debug/cc"], by_cargo).await;
         check(&[("Cargo.toml", "")], &["../target/debug/cc"], None).await;
+    }
+
+    #[tokio::test]
+    async fn a_module_passes_only_with_its_contracts() {
+        let dir = tempfile::tempdir().unwrap();
+        let check = ProjectBuild::new(dir.path(), &["node", "--eval", LOAD_MODULE], &[]);
+        for (exports, passes) in [
+            ("{contracts: [class {}]}", true),
+            ("class {}", true),
+            ("{contract: [class {}]}", false),
+            ("{contracts: [undefined]}", false),
+        ] {
+            fs::write(dir.path().join("index.js"), format!("module.exports = {exports}")).unwrap();
+            assert_eq!(check.run().await.is_ok(), passes, "{exports}");
+        }
     }
 
     #[test]
