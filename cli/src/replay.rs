@@ -117,7 +117,11 @@ async fn replay_on(
     }
     let mut report: Report = serde_json::from_slice(&load(&plan.report_file())?)?;
     if report.last_block != Some(last) && report.stopped.is_none() {
-        let stop = compared.stop.as_ref().map(Stop::to_string);
+        let describe = |stop: &Stop| match snapshot.filter(|_| is_other_chain(stop)) {
+            Some(_) => format!("the peer's blocks do not continue the snapshot: {stop}"),
+            None => stop.to_string(),
+        };
+        let stop = compared.stop.as_ref().map(describe);
         let cause = stop.or(fed.err().map(|error| with_causes(&*error)));
         report.stopped = Some(cause.unwrap_or_else(|| "the blocks ended early".to_owned()));
     }

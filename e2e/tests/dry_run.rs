@@ -62,6 +62,11 @@ async fn a_dry_run_shows_a_transaction_and_leaves_no_trace() {
     check_public_state(&network).await;
     check_key_policies(&network);
     check_private_data(&network);
+
+    // The manifest's program runs, as there is no project to build.
+    let replay = network.weft(&["replay", "--chaincode", "asset", "-o", "json"]).unwrap();
+    assert!(replay.status.success(), "{replay:?}");
+    assert_eq!(serde_json::from_slice::<Value>(&replay.stdout).unwrap()["verdict"], "equal");
 }
 
 async fn check_public_state(network: &LocalNetwork) {

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
+use weft_builder::detect_language;
 use weft_crypto::{Suite, random_bytes};
 use weft_local::layout::Layout;
 use weft_model::{Chaincode, Program};
@@ -53,7 +54,7 @@ impl<'a> Preparation<'a> {
         let chaincode = &self.history.chaincode;
         let start = match &args.command[..] {
             [] if args.debug => Start::ByUser,
-            [] => Start::AfterBuild,
+            [] => self.installed_command(chaincode).map_or(Start::AfterBuild, Start::Command),
             command => Start::Command(command.to_vec()),
         };
         let directory = args.contract.clone().or_else(|| self.directory_in_manifest(chaincode));
@@ -105,6 +106,18 @@ impl<'a> Preparation<'a> {
             }
             _ => None,
         }
+    }
+
+    /// The manifest's command, if there is no project that could be built instead.
+    fn installed_command(&self, name: &str) -> Option<Vec<String>> {
+        let Program::Command(words) = &self.in_manifest(name)?.program else { return None };
+        let directory =
+            self.directory_in_manifest(name).filter(|_| self.args.contract.is_none())?;
+        // A command with arguments or a path may run the stale output of a project elsewhere.
+        let is_installed = matches!(&words[..], [program] if !program.contains('/'));
+        let has_project =
+            directory.join("Cargo.toml").is_file() || detect_language(&directory).is_ok();
+        (is_installed && !has_project).then(|| words.clone())
     }
 
     fn project(&self, name: &str, path: &Path, start: Start) -> Result<Project, CommandError> {

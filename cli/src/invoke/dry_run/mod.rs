@@ -29,7 +29,7 @@ pub(super) async fn run(reached: &Reached, call: Call, output: Output) -> Result
         endorsers.principals.iter().all(|principal| named.contains(&principal.msp_id))
     };
     if !named.is_empty() && !outcome.endorsers.iter().any(is_among_named) {
-        eprintln!("warning: the organizations of --endorsers do not suffice for this transaction");
+        eprintln!("warning: the MSP ids of --endorsers do not suffice for this transaction");
     }
     Ok(())
 }
