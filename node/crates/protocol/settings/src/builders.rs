@@ -57,7 +57,8 @@ pub struct SourcePackages {
     /// `trustedCache`. Default none.
     pub trusted_packages: PathBuf,
     /// A directory in which builds of trusted packages keep downloads and compiled dependencies.
-    /// Every other build starts with an empty cache. Default none.
+    /// Peers that share it build each such package once. Every other build starts with an empty
+    /// cache. Default none.
     pub trusted_cache: PathBuf,
     /// A directory with the settings and credentials of private registries: any of `npmrc`,
     /// `npm-ca.pem`, `netrc`, `settings.xml`, `settings-security.xml` and `env`. It is read for each
