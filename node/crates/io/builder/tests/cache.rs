@@ -144,3 +144,11 @@ fn the_cache_keeps_only_what_peers_use_and_may_be_deleted() {
     fs::remove_dir_all(peer.path("cache")).unwrap();
     assert!(peer.run(&new).starts_with("index.js false "));
 }
+
+#[test]
+fn yarns_lock_file_decides_what_is_installed() {
+    let Some(machine) = Machine::new() else { return };
+    machine.run(&[("src/yarn.lock", "one")]);
+    machine.run(&[("src/yarn.lock", "two")]);
+    assert_eq!(machine.calls(), "install run prune install run prune");
+}

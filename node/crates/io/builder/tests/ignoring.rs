@@ -94,3 +94,14 @@ fn a_password_is_reported_in_each_usual_place() {
         );
     }
 }
+
+#[test]
+fn mavens_settings_with_a_password_are_left_out_by_any_name() {
+    let dir = project(&[
+        ("pom.xml", "<project/>"),
+        (".mvn/maven.config", "-s .mvn/nexus.xml"),
+        (".mvn/nexus.xml", "<servers><server><password>pw</password></server></servers>"),
+        (".mvn/settings.xml", "<proxies><proxy><password>pw</password></proxy></proxies>"),
+    ]);
+    assert_eq!(names(&packed(dir.path(), &[])), ["src/.mvn/maven.config", "src/pom.xml"]);
+}

@@ -411,3 +411,26 @@ fn the_package_of_an_earlier_release_stays_unless_it_runs_other_code() {
     assert!(is_served(&private, &|_| {}), "the lock file has the hashes");
     assert!(!is_served(&private[..2], &|_| {}), "it may run a namesake");
 }
+
+#[test]
+fn a_sibling_is_compiled_whatever_its_script_start_does() {
+    let rules =
+        r#"{"main": "lib/index.js", "scripts": {"build": "tsc", "start": "tsx src/index.ts"}}"#;
+    let dir = project(&[
+        ("cc/package.json", r#"{"dependencies": {"rules": "file:../rules"}}"#),
+        ("rules/package.json", rules),
+        ("rules/tsconfig.json", LIB.1),
+        ("rules/src/index.ts", ""),
+    ]);
+    let clean = packed(&dir.path().join("cc"), &[]);
+    write(&dir.path().join("rules/lib/index.js"), "stale");
+    assert_eq!(packed(&dir.path().join("cc"), &[]).id(), clean.id());
+}
+
+#[test]
+fn a_main_file_that_imports_output_needs_the_compiler() {
+    let json = ("package.json", r#"{"main": "index.js", "scripts": {"compile": "tsc"}}"#);
+    let main = ("index.js", "module.exports = require('./lib/index');");
+    let package = check_clean(&[json, main, LIB, INDEX], &["lib/index.js"]);
+    assert!(text_of(&package, RECIPE).unwrap().contains(r#""script":"compile""#));
+}

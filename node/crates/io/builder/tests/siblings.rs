@@ -166,3 +166,20 @@ fn a_token_reaches_its_registry_and_nothing_else() {
         assert!(!String::from_utf8_lossy(&content).contains(TOKEN), "{path:?}");
     }
 }
+
+#[test]
+fn a_member_is_installed_without_the_git_hooks_of_its_workspace() {
+    if !has_program("npm") {
+        return;
+    }
+    let dir = project(&[
+        ("package.json", r#"{"workspaces": ["cc"], "scripts": {"prepare": "husky install"}}"#),
+        (".npmrc", "fund=false"),
+        ("cc/package.json", r#"{"name": "cc", "scripts": {"start": "node index.js"}}"#),
+        ("cc/index.js", "console.log('got it')"),
+    ]);
+    let package = packed(&dir.path().join("cc"), &[]);
+    let mut peer = Peer::new();
+    trust(&mut peer, &[&package]);
+    assert!(peer.run(&package).contains("got it"));
+}

@@ -261,7 +261,8 @@ impl<'a> Walk<'a> {
     fn add(&mut self, file: &Path, size: u64) -> Result<(), BuildError> {
         let name = name_of(file);
         let filtered = (name == ".npmrc").then(|| Npmrc::read(file).shared_text());
-        let is_settings = name.contains("settings") && name.ends_with(".xml");
+        let is_named = self.plan.settings.iter().any(|named| named.as_path() == file);
+        let is_settings = (is_named || name.contains("settings")) && name.ends_with(".xml");
         if filtered.as_ref().is_some_and(String::is_empty) || is_settings && has_password(file) {
             return self.leave_out(file, Omission::Private);
         }
@@ -298,5 +299,6 @@ fn is_manifest(path: &Path) -> bool {
 fn has_password(path: &Path) -> bool {
     let text = read_text(path).unwrap_or_default();
     let is_literal = |secret: &str| !secret.is_empty() && !secret.contains("${");
-    text.contains("<servers>") && maven_secrets(&text).any(is_literal)
+    let has_logins = text.contains("<servers>") || text.contains("<proxies>");
+    has_logins && maven_secrets(&text).any(is_literal)
 }

@@ -15,8 +15,8 @@ use crate::trees;
 
 const MANIFEST: &str = "package.json";
 /// The ends of the names of further files that package managers read.
-const DECLARING: [&str; 6] =
-    ["pnpm-workspace.yaml", ".pnpmfile.cjs", ".npmrc", ".tgz", ".tar.gz", ".patch"];
+const DECLARING: [&str; 7] =
+    ["pnpm-workspace.yaml", ".pnpmfile.cjs", ".npmrc", "yarn.lock", ".tgz", ".tar.gz", ".patch"];
 /// The scripts that npm runs after an install, in order, each with its `pre` and `post` script.
 const INSTALL_EVENTS: [&str; 3] = ["install", "prepublish", "prepare"];
 

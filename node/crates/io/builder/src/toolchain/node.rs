@@ -18,6 +18,7 @@ use crate::start::{NODE_SHIM, Start};
 
 /// Largest `package.json`, bytes.
 const MAX_PROJECT_BYTES: u64 = 1024 * 1024;
+const GIT_HOOK_INSTALLERS: [&str; 3] = ["husky", "lefthook", "simple-git-hooks"];
 
 /// The fields of `package.json` that decide how a contract is built and started.
 #[derive(Deserialize)]
@@ -42,6 +43,13 @@ impl NodeProject {
     pub(crate) fn compiled_main(&self) -> Option<&str> {
         let main = self.main.as_deref().filter(|_| self.scripts.contains_key("build"));
         main.map(|main| main.trim_start_matches("./"))
+    }
+
+    fn only_prepares_git_hooks(&self) -> bool {
+        let script = self.scripts.get("prepare").and_then(serde_json::Value::as_str);
+        let script = script.unwrap_or_default();
+        let program = script.split_whitespace().next().unwrap_or_default();
+        GIT_HOOK_INSTALLERS.contains(&program) && !script.contains(['&', ';', '|'])
     }
 
     /// The build of a package whose recipe has no steps, and which `has` these files.
@@ -116,6 +124,7 @@ impl Tools<'_> {
     fn build(&mut self, steps: &[NodeStep]) -> Result<(), BuildError> {
         let job = self.job;
         let top = &job.workspace.output;
+        self.leave_out_git_hooks(steps)?;
         let declared = job.cache.map(|_| Declared::read(job, steps)).transpose()?.flatten();
         let (Some(cache), Some(declared)) = (job.cache, declared) else {
             return self.run(steps, None);
@@ -141,6 +150,20 @@ impl Tools<'_> {
             }
         }
         modules.provide(top)
+    }
+
+    /// A workspace's `prepare` runs with every install, also without the tools for development.
+    fn leave_out_git_hooks(&self, steps: &[NodeStep]) -> Result<(), BuildError> {
+        for step in steps {
+            let NodeStep::Install { directory, members, .. } = step else { continue };
+            let dir = directory.below(&self.job.workspace.output);
+            if !members.is_empty()
+                && NodeProject::read(&dir).is_ok_and(|top| top.only_prepares_git_hooks())
+            {
+                self.npm(&dir, &["pkg", "delete", "scripts.prepare"], &[])?;
+            }
+        }
+        Ok(())
     }
 
     /// Runs all steps. `modules` gets a copy of what they install.

@@ -78,7 +78,8 @@ impl Compilation {
     pub(super) fn of(project: &Project, plan: &mut Plan) -> Option<Self> {
         let entries = entry_files(project);
         let has_main = project.main().is_none_or(|main| main.exists());
-        if has_main && runs_typescript(project) {
+        // A sibling is imported, whatever its script `start` does.
+        if has_main && project.dir == plan.project && runs_typescript(project) {
             return None;
         }
         let (script, calls, mut effects) = choose_script(project, &entries, plan)?;
@@ -158,7 +159,7 @@ fn choose_script(
     let is_run = |effects: &Effects| {
         let index = [project.dir.join("index.js")];
         let mut entries = if entries.is_empty() { &index[..] } else { entries }.iter();
-        entries.any(|entry| effects.outputs.iter().any(|output| output.has(entry)))
+        entries.any(|entry| effects.outputs.iter().any(|output| is_loaded(entry, output)))
     };
     let builds =
         project.script_names().filter(|name| name.starts_with("build:") && !name.contains("watch"));
@@ -254,6 +255,14 @@ impl Effects {
             self.outputs.push(Output::Whole(out));
         }
     }
+}
+
+/// Whether an entry file is an output, or was written by hand and imports one.
+fn is_loaded(entry: &Path, output: &Output) -> bool {
+    let dir = entry.parent().unwrap_or(entry);
+    let is_named = |written: &str| written.starts_with('.') && output.has(&resolve(dir, written));
+    let imports = || read_text(entry).is_some_and(|text| text.split(['"', '\'']).any(is_named));
+    output.has(entry) || matches!(output, Output::Whole(_)) && imports()
 }
 
 fn is_typescript(call: &Call) -> bool {
