@@ -25,6 +25,7 @@ const LOAD_MODULE: &str = "const loaded = require(process.cwd());
 const MAX_ERROR_LINES: usize = 40;
 
 const NODE_INPUTS: &[&str] = &["ts", "mts", "cts", "tsx", "js", "mjs", "cjs", "json"];
+const TYPESCRIPT_INPUTS: &[&str] = &["ts", "mts", "cts", "tsx", "json"];
 const GO_INPUTS: &[&str] = &["go", "mod", "sum", "work", "json"];
 const JAVA_INPUTS: &[&str] = &["java", "kt", "xml", "properties", "json"];
 const RUST_INPUTS: &[&str] = &["rs", "toml", "lock", "proto", "json"];
@@ -149,13 +150,19 @@ fn of_node(program: &Program) -> Option<ProjectBuild> {
     };
     let text = fs::read_to_string(dir.join("package.json")).ok()?;
     let project: Value = serde_json::from_str(text.trim_start_matches('\u{feff}')).ok()?;
-    let main = script.clone().or_else(|| Some(dir.join(project["main"].as_str()?)))?;
+    let compiles = project["scripts"]["build"].is_string() && dir.join("tsconfig.json").is_file();
+    let named = project["main"].as_str().or(compiles.then_some("index.js"));
+    let main = script.clone().or_else(|| Some(dir.join(named?)))?;
     let main: PathBuf = main.components().collect();
     let top = main.strip_prefix(&dir).ok()?.iter().next().map(|top| dir.join(top));
     let output = top.filter(|top| *top != main);
 
-    if project["scripts"]["build"].is_string() && dir.join("tsconfig.json").is_file() {
+    if compiles {
         let build = ProjectBuild::new(&dir, &["npm", "run", "build", "--silent"], NODE_INPUTS);
+        // The output lies among the sources, and must not start another build.
+        if main.with_extension("ts").is_file() {
+            return Some(ProjectBuild { results: vec![dir], inputs: TYPESCRIPT_INPUTS, ..build });
+        }
         return Some(ProjectBuild { results: vec![output.unwrap_or(dir)], ..build });
     }
     let check = match runs_module {
@@ -312,6 +319,13 @@ mod tests {
         check(&typescript, &["npm", "start"], by_npm).await;
         check(&typescript, &["node", "out/cc.js"], Some(("npm run build", &["out"]))).await;
         check(&typescript, &["asset-contract"], None).await;
+        for json in [
+            r#"{"main": "src/index.js", "scripts": {"build": "tsc"}}"#,
+            r#"{"scripts": {"build": "tsc"}}"#,
+        ] {
+            let files = [("package.json", json), ("tsconfig.json", ""), ("src/index.ts", "")];
+            check(&files, &["npm", "start"], Some(("npm run build", &[""]))).await;
+        }
         let below = [("cc/package.json", r#"{"main": "index.js"}"#)];
         check(&below, &[shim, "server", "--module-path", "cc"], Some(("node", &["cc"]))).await;
         check(&below, &[shim, "server"], None).await;
