@@ -89,7 +89,7 @@ impl Contracts {
         self.all.iter().all(|contract| self.runtime.is_connected(&contract.package_id))
     }
 
-    /// Starts the contracts anew unless all are connected, and waits until they are.
+    /// Restarts the contracts unless all are connected, and waits until they are.
     pub(super) async fn reconnect(&self) -> anyhow::Result<()> {
         if self.are_connected() {
             return Ok(());
@@ -105,6 +105,17 @@ impl Contracts {
             self.await_connection(contract).await?;
         }
         Ok(())
+    }
+
+    /// Stops the contracts if a shim could confuse a transaction's next run with its last one.
+    pub(super) async fn prepare_repeat(&self) {
+        for Contract { package_id, .. } in &self.all {
+            let is_connected = self.runtime.is_connected(package_id);
+            if is_connected && !self.runtime.allows_repeats(package_id).await {
+                self.stop().await;
+                return;
+            }
+        }
     }
 
     /// Ends the processes, waits until the runtime has noticed, and returns the error that one of them

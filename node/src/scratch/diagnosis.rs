@@ -8,8 +8,9 @@ use weft_replay::Verdict;
 
 use super::execution::Execution;
 
-/// Repetitions before a change is put down to transient data, and not to chance.
-const ROUNDS: usize = 3;
+/// Repetitions before a change is put down to transient data, and not to chance. A random
+/// branch passes each round with a chance of at most a quarter.
+const ROUNDS: usize = 8;
 
 /// What the outcome of a function depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,11 +30,11 @@ pub(super) async fn diagnose(
 ) -> anyhow::Result<Dependence> {
     let recorded = &execution.recorded;
     for _ in 0..ROUNDS {
-        let (with_data, _) = execution.run_alone(recorded.proposal_with_transient(words)).await?;
+        let with_data = execution.repeat(recorded.proposal_with_transient(words)).await?;
         if with_data == *first {
             return Ok(Dependence::Ledger);
         }
-        let (again, _) = execution.run_alone(recorded.proposal()).await?;
+        let again = execution.repeat(recorded.proposal()).await?;
         if again != *first {
             return Ok(Dependence::Chance);
         }

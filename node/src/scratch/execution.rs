@@ -53,11 +53,18 @@ impl Execution {
         Ok((self.judge(&Run { failure: Some(failure), ..Run::default() }), true))
     }
 
+    /// The verdict on a further run, straight after the last.
+    pub(super) async fn repeat(&self, proposal: SignedProposal) -> anyhow::Result<Verdict> {
+        self.contracts.prepare_repeat().await;
+        Ok(self.run_alone(proposal).await?.0)
+    }
+
     pub(super) async fn run(&self, proposal: SignedProposal) -> Result<Run, Lost> {
         let channel = self.ledger.channel_id().as_str();
         let has_lacked = Arc::new(AtomicBool::new(false));
         let mut state = LedgerState::new(Arc::clone(&self.ledger), &self.tx_id, true)
-            .noting_lacks(Arc::clone(&has_lacked));
+            .noting_lacks(Arc::clone(&has_lacked))
+            .noting_rows();
         *state.simulator() = Simulator::new(self.state.clone(), *self.ledger.query_limits());
         let mut state = Blocking::new(state);
         let host = ReplayHost::new(&self.contracts, channel);
@@ -93,7 +100,7 @@ fn concluded(
     let lacks = (host.lacks())
         .or(lacks_private.then_some(Reason::Private))
         .or(lacks_state.then_some(Reason::History));
-    let has_searched = state.has_searched();
+    let rows_found = state.rows_found().cloned().unwrap_or_default();
     let histories_read = state.histories_read().clone();
     let rwset = TxRwSet::from_proto(state.finish().public);
     debug_assert!(rwset.is_ok(), "a simulation's own results can be read");
@@ -110,5 +117,5 @@ fn concluded(
         Err(ExecuteError::Failure(text)) => Some(text),
         Err(other) => Some(other.to_string()),
     };
-    Run { effects, failure, lacks, has_searched, histories_read }
+    Run { effects, failure, lacks, rows_found, histories_read }
 }

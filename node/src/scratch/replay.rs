@@ -102,7 +102,7 @@ impl Replay {
                 self.report.invalid += u64::from(is_chosen);
                 continue;
             };
-            states.add(position, &endorsed.rwset)?;
+            states.add(position, &endorsed.rwset, self.ledger.indexes())?;
             chosen.extend(is_chosen.then_some((position, &checked.tx_id, endorsed)));
         }
         let mut executions = Vec::new();

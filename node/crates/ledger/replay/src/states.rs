@@ -5,6 +5,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use weft_ledger::indexes::Indexes;
 use weft_ledger::kv::{Batch, Column, Direction, Entry, KeyRange, KvError, KvRead, Operation};
 use weft_ledger::mvcc;
 use weft_ledger::rwset::TxRwSet;
@@ -21,8 +22,8 @@ pub struct BlockStates {
 /// For each stored key its values, `None` for a deletion, by the positions of their transactions.
 type Writes = HashMap<Column, BTreeMap<Bytes, Vec<(usize, Option<Bytes>)>>>;
 
-/// The store as the transaction at `position` would find it. Histories and the indexes of rich
-/// queries stay those of the block's start, which is closer to what its endorsers saw.
+/// The store as the transaction at `position` would find it. Histories stay as at the block's start,
+/// which is closer to what its endorsers saw. So do indexes, except that they lose outdated entries.
 struct View {
     base: Arc<dyn KvRead>,
     writes: Arc<Writes>,
@@ -40,13 +41,21 @@ impl BlockStates {
     ///
     /// # Errors
     /// Fails when the state cannot be read.
-    pub fn add(&mut self, position: usize, rwset: &TxRwSet) -> Result<(), StateError> {
+    pub fn add(
+        &mut self,
+        position: usize,
+        rwset: &TxRwSet,
+        indexes: &Indexes,
+    ) -> Result<(), StateError> {
         let code = ValidationCode::Valid;
         let transaction = mvcc::Transaction { code, rwset: Some(rwset), in_history: false };
         let validated = mvcc::validate(self.number, &[transaction], &self.before(position))?;
         debug_assert_eq!(validated.codes, [code], "it was valid on this very state");
         let mut batch = Batch::new();
         validated.updates.write_to(&mut batch);
+        indexes
+            .remove_outdated(self.before(position).reader().as_ref(), &mut batch)
+            .map_err(|source| StateError::Store { step: "update the indexes", source })?;
         let writes = Arc::make_mut(&mut self.writes);
         for operation in batch.into_operations() {
             let (column, key, value) = match operation {
@@ -124,9 +133,13 @@ impl KvRead for View {
 #[cfg(test)]
 mod tests {
     use weft_crypto::Suite;
+    use weft_ledger::indexes::Keyspace;
+    use weft_ledger::kv::Durability;
     use weft_ledger::kv::memory::MemoryKv;
-    use weft_ledger::kv::{Durability, Kv as _};
     use weft_ledger::rwset::RwSetBuilder;
+    use weft_ledger::{Ledger, Simulator};
+    use weft_query::IndexDefinition;
+    use weft_types::ChannelId;
 
     use super::*;
 
@@ -139,24 +152,39 @@ mod tests {
         TxRwSet::from_proto(builder.build().public).unwrap()
     }
 
-    fn stored(rwset: &TxRwSet) -> KvState {
-        let store = MemoryKv::new();
+    fn ledger_with(rwset: &TxRwSet) -> Ledger {
+        let channel = ChannelId::new("shop").unwrap();
+        let ledger = Ledger::open(Arc::new(MemoryKv::new()), channel).unwrap();
         let code = ValidationCode::Valid;
         let transaction = mvcc::Transaction { code, rwset: Some(rwset), in_history: false };
-        let empty = KvState::new(SUITE, store.snapshot());
         let mut batch = Batch::new();
-        mvcc::validate(1, &[transaction], &empty).unwrap().updates.write_to(&mut batch);
-        store.write(batch, Durability::Buffered).unwrap();
-        KvState::new(SUITE, store.snapshot())
+        mvcc::validate(1, &[transaction], &ledger.state()).unwrap().updates.write_to(&mut batch);
+        ledger.kv().write(batch, Durability::Buffered).unwrap();
+        ledger
+    }
+
+    #[test]
+    fn an_index_has_no_key_that_the_block_has_deleted() {
+        let ledger = ledger_with(&writing(&[("a", r#"{"n":1}"#), ("b", r#"{"n":2}"#)]));
+        let file = br#"{"index":{"fields":["n"]},"ddoc":"d","name":"n","type":"json"}"#;
+        let index = IndexDefinition::parse(file).unwrap();
+        ledger.indexes().define("cc", "p", &[(None, index)]).unwrap();
+        while ledger.indexes().build_step().unwrap() {}
+        let mut states = BlockStates::new(2, ledger.state());
+        states.add(0, &writing(&[("a", "")]), ledger.indexes()).unwrap();
+        let mut simulator = Simulator::new(states.before(1), *ledger.query_limits());
+        let query = r#"{"selector":{"n":{"$gt":0}},"sort":["n"]}"#;
+        let mut search = simulator.open_search(Keyspace::new("cc", None), query, None).unwrap();
+        assert_eq!(simulator.next_found(&mut search, &|| false).unwrap().unwrap().key, "b");
     }
 
     #[test]
     fn a_transaction_sees_the_earlier_ones_of_its_block_and_no_later_one() {
-        let before = stored(&writing(&[("a", "0"), ("b", "0"), ("c", "0"), ("e", "0")]));
-        let mut states = BlockStates::new(2, before);
-        states.add(0, &writing(&[("a", ""), ("b", ""), ("z", "1")])).unwrap();
-        states.add(2, &writing(&[("a", "2"), ("d", "2")])).unwrap();
-        states.add(3, &writing(&[("a", "3")])).unwrap();
+        let ledger = ledger_with(&writing(&[("a", "0"), ("b", "0"), ("c", "0"), ("e", "0")]));
+        let mut states = BlockStates::new(2, ledger.state());
+        states.add(0, &writing(&[("a", ""), ("b", ""), ("z", "1")]), ledger.indexes()).unwrap();
+        states.add(2, &writing(&[("a", "2"), ("d", "2")]), ledger.indexes()).unwrap();
+        states.add(3, &writing(&[("a", "3")]), ledger.indexes()).unwrap();
         for (position, first_two, a) in [
             (0, "a0 b0", Some("0")),
             (1, "c0 e0", None),

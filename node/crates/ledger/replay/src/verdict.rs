@@ -17,8 +17,8 @@ pub struct Run {
     pub failure: Option<String>,
     /// The first thing that it asked for and could not have.
     pub lacks: Option<Reason>,
-    /// Whether it made a rich query, or read a page.
-    pub has_searched: bool,
+    /// The namespaces and keys that its rich queries and pages found.
+    pub rows_found: BTreeSet<(String, String)>,
     /// The namespaces and keys whose histories it read.
     pub histories_read: BTreeSet<(String, String)>,
 }
@@ -89,7 +89,10 @@ fn excuse(recorded: &Effects, run: &Run, differences: &[Difference]) -> Option<R
         None => recorded.writes_private_values() && differences.iter().any(is_private),
     };
     // The rows that the endorsers found are among the recorded reads, and so still there.
-    let has_more_rows = || !run.effects.keys_read().is_subset(&recorded.keys_read());
+    let is_row = |(namespace, key): &(&str, &str)| {
+        run.rows_found.contains(&((*namespace).to_owned(), (*key).to_owned()))
+    };
+    let has_more_rows = || run.effects.keys_read().difference(&recorded.keys_read()).any(is_row);
     let may_have_grown = |(namespace, key): &(String, String)| !recorded.pins(namespace, key);
     if run.failure.as_ref().is_some_and(names_transient) {
         Some(Reason::Transient)
@@ -98,7 +101,7 @@ fn excuse(recorded: &Effects, run: &Run, differences: &[Difference]) -> Option<R
     } else if run.histories_read.iter().any(may_have_grown) {
         Some(Reason::History)
     } else {
-        (run.has_searched && has_more_rows()).then_some(Reason::Query)
+        has_more_rows().then_some(Reason::Query)
     }
 }
 

@@ -7,7 +7,7 @@ use prost::Message;
 use weft_protos::peer::chaincode_message::Type;
 use weft_protos::peer::{ChaincodeAdditionalParams, ChaincodeMessage};
 
-use crate::connection::{Connection, Exchange, message_of};
+use crate::connection::{Connection, Exchange, Streams, message_of};
 use crate::error::ExecuteError;
 use crate::runs::Key;
 
@@ -33,6 +33,12 @@ impl Instances {
 
     pub(super) fn is_open(&self) -> bool {
         self.connections.lock().iter().any(|connection| connection.is_open())
+    }
+
+    pub(super) fn streams(&self) -> Streams {
+        let mut streams = Streams::default();
+        self.connections.lock().iter().for_each(|connection| streams.add(connection));
+        streams
     }
 
     /// Adds an instance that has sent REGISTER. Returns whether another one is still open.

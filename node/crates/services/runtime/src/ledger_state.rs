@@ -28,7 +28,8 @@ pub struct LedgerState {
     keeps_history: bool,
     /// Whether private keys were queried, which excludes writes.
     private_queried: bool,
-    has_searched: bool,
+    /// Only a replay keeps them.
+    rows_found: Option<BTreeSet<(String, String)>>,
     histories_read: BTreeSet<(String, String)>,
     queries: BTreeMap<QueryId, Query>,
     last_query: u64,
@@ -61,7 +62,7 @@ impl LedgerState {
             tx_id: tx_id.into(),
             keeps_history,
             private_queried: false,
-            has_searched: false,
+            rows_found: None,
             histories_read: BTreeSet::new(),
             queries: BTreeMap::new(),
             last_query: 0,
@@ -100,11 +101,24 @@ impl LedgerState {
         self.private_queried
     }
 
-    /// Whether it has opened a rich query or a page. No validation checks that those still give the
-    /// same rows.
+    /// Keeps the keys that rich queries and pages find. No validation checks that they find no others.
     #[must_use]
-    pub fn has_searched(&self) -> bool {
-        self.has_searched
+    pub fn noting_rows(self) -> Self {
+        Self { rows_found: Some(BTreeSet::new()), ..self }
+    }
+
+    /// The namespaces and keys of those rows, if they are kept.
+    #[must_use]
+    pub fn rows_found(&self) -> Option<&BTreeSet<(String, String)>> {
+        self.rows_found.as_ref()
+    }
+
+    fn noted_row(&mut self, row: Option<Kv>) -> Option<QueryResult> {
+        let row = row?;
+        if let Some(rows) = &mut self.rows_found {
+            rows.insert((row.namespace.clone(), row.key.clone()));
+        }
+        Some(QueryResult::State(row))
     }
 
     /// The namespaces and keys whose histories it has opened, which no validation checks either.
@@ -229,7 +243,6 @@ impl StateAccess for LedgerState {
         end: &str,
         page_size: usize,
     ) -> Result<QueryId, StateError> {
-        self.has_searched = true;
         let size = if page_size == 0 { usize::MAX } else { page_size };
         let cursor = self
             .simulator
@@ -248,7 +261,6 @@ impl StateAccess for LedgerState {
         query: &str,
         page: Option<&Page>,
     ) -> Result<RichQuery, StateError> {
-        self.has_searched = true;
         let keyspace = Keyspace::new(namespace, collection);
         let search = self.simulator.open_search(keyspace, query, page);
         let search = search.map_err(|error| match collection {
@@ -286,9 +298,13 @@ impl StateAccess for LedgerState {
             }
             Some(Query::Rich(search)) => {
                 let next = search.next(&mut self.simulator);
-                Ok(next.map_err(|error| self.noted(error))?.map(QueryResult::State))
+                let next = next.map_err(|error| self.noted(error))?;
+                Ok(self.noted_row(next))
             }
-            Some(Query::Page { entries, .. }) => Ok(entries.pop_front().map(QueryResult::State)),
+            Some(Query::Page { entries, .. }) => {
+                let next = entries.pop_front();
+                Ok(self.noted_row(next))
+            }
             Some(Query::History(history)) => {
                 let next = history.next().transpose();
                 let next =

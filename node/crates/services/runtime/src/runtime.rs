@@ -273,6 +273,12 @@ impl Runtime {
         self.shared.registry.is_connected(package_id)
     }
 
+    /// Whether a transaction may run again at a connected contract, under the same id.
+    pub async fn allows_repeats(&self, package_id: &str) -> bool {
+        let Ok(instances) = launch::instances(&self.shared, package_id).await else { return false };
+        instances.streams().allow_repeats().await
+    }
+
     /// Whether a program has registered under this name in development mode.
     #[must_use]
     pub fn is_developed(&self, name: &str) -> bool {

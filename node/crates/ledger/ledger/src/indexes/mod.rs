@@ -25,7 +25,7 @@ use weft_types::BlockNumber;
 use self::catalog::Catalog;
 pub(crate) use self::catalog::{Index, indexes_of};
 pub use self::keyspace::Keyspace;
-use crate::kv::{Batch, Durability, Kv, KvError};
+use crate::kv::{Batch, Durability, Kv, KvError, KvRead, Operation};
 
 /// An index, for people.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -98,6 +98,22 @@ impl Indexes {
             kv.write(repairs, Durability::Buffered)?;
         }
         Ok(Self { kv, catalog: Mutex::new(catalog), packages: RwLock::default() })
+    }
+
+    /// Adds to a batch the deletion of the entries that its changes of `store` make untrue.
+    ///
+    /// # Errors
+    /// Fails when the store cannot be read.
+    pub fn remove_outdated(&self, store: &dyn KvRead, batch: &mut Batch) -> Result<(), KvError> {
+        let own = batch.len();
+        let mut all = batch.clone();
+        update::add_entries(store, &self.catalog.lock(), &mut all)?;
+        for operation in all.into_operations().into_iter().skip(own) {
+            if let Operation::Delete { column, key } = operation {
+                batch.delete(column, key);
+            }
+        }
+        Ok(())
     }
 
     /// Whether [`define`](Self::define) was last called with this package for a namespace.

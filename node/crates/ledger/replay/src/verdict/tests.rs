@@ -117,11 +117,15 @@ fn a_query_excuses_a_difference_only_if_it_found_more_rows() {
     let found = |result, rows: &[&str]| {
         effects(result, |builder| rows.iter().for_each(|row| builder.read("cc", row, None)))
     };
-    let searching = |effects| Run { has_searched: true, ..run(Ok(effects)) };
+    let searching = |effects, rows: &[&str]| Run {
+        rows_found: rows.iter().map(|row| ("cc".to_owned(), (*row).to_owned())).collect(),
+        ..run(Ok(effects))
+    };
     let recorded = found("1", &["a"]);
-    assert_eq!(listed(&recorded, &searching(found("2", &["a"]))).len(), 1);
-    assert_eq!(listed(&recorded, &searching(found("0", &[]))).len(), 1);
-    let more = searching(found("2", &["a", "b"]));
+    assert_eq!(listed(&recorded, &searching(found("2", &["a"]), &["a"])).len(), 1);
+    assert_eq!(listed(&recorded, &searching(found("2", &["a", "rate"]), &["a"])).len(), 1);
+    assert_eq!(listed(&recorded, &searching(found("0", &[]), &[])).len(), 1);
+    let more = searching(found("2", &["a", "b"]), &["a", "b"]);
     assert_eq!(judge(&recorded, &more, SUITE), Verdict::Apart(Reason::Query));
 }
 
