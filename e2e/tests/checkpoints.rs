@@ -180,6 +180,10 @@ async fn a_stopped_network_stays_stopped_and_what_cannot_go_back_is_refused() {
         assert_refused(&network, "checkpoint restore", reason);
         assert_refused(&network, "checkpoint save --replace", reason);
     }
+    let elsewhere =
+        "mspId: Org1MSP\n  peers: {node: {config: {ledger.snapshotDir: /srv/snapshots}}}\n";
+    fs::write(network.layout().manifest(), SOLO.replace("mspId: Org1MSP\n", elsewhere)).unwrap();
+    assert_refused(&network, "checkpoint restore", "leads to data elsewhere");
     fs::write(network.layout().manifest(), manifest).unwrap();
     // A partner's trace outlasts the manifest that named it.
     let shared = network.layout().node("ordering", "orderer0").join("data/SHARED");

@@ -1,7 +1,7 @@
 //! Networks that cannot go back, because something outside their directory would not go with them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use tokio::time::timeout;
 use weft_converge::CALL;
@@ -35,6 +35,9 @@ pub(super) async fn check(
     if let Some(node) = nodes.iter().find(|node| !has_data_beside_settings(node)) {
         return Err(CheckpointError::Elsewhere { path: node.data_dir() });
     }
+    if let Some(path) = nodes.iter().find_map(snapshots_elsewhere) {
+        return Err(CheckpointError::Elsewhere { path });
+    }
     let shared = match recorded_as_shared(layout, read, state, nodes)? {
         Some(channel) => Some(channel),
         None => configured_as_shared(layout, &read.network, state, nodes).await,
@@ -45,6 +48,14 @@ pub(super) async fn check(
 fn has_data_beside_settings(node: &Node) -> bool {
     let data = node.data_dir();
     data.file_name().is_some() && data.parent() == Some(&node.folder)
+}
+
+/// Snapshots there would outlast their blocks, and a peer could join by one.
+fn snapshots_elsewhere(node: &Node) -> Option<PathBuf> {
+    let written = Path::new(node.overrides.get("ledger.snapshotDir")?);
+    let dir = node.folder.join(written);
+    let is_inside = dir.starts_with(&node.folder) && written.iter().all(|name| name != "..");
+    (!is_inside).then_some(dir)
 }
 
 /// A channel for which the manifest or an earlier run has expected other owners.
