@@ -90,6 +90,8 @@ pub const DEVELOPMENT: Image = Image {
     environment: &[
         "PATH=/usr/local/bin:/usr/bin",
         "HOME=/var/lib/weft",
+        // The root may be read-only, and the scratch ledger of a replay is large.
+        "TMPDIR=/var/lib/weft",
         "LANG=C.UTF-8",
         "WEFT_DIR=/var/lib/weft/network",
         "WEFT_DEV_LISTEN=0.0.0.0:7070",

@@ -146,9 +146,10 @@ test('clients commit through the mapped port, with and without discovery', async
     for (const id of ['first', 'second', 'static', 'discovered']) {
         assert.equal(JSON.parse(weft(container, 'query', 'ReadAsset', id)).ID, id);
     }
+    assert.match(weft(container, 'replay'), /4 equal, 0 different/);
 });
 
-test('the published ports need keys or a token, which each volume makes anew', async () => {
+test('the published ports need keys or a token, which differ for each volume', async () => {
     const container = await start('--env=WEFT_DEV_HOSTS=ledger');
     const token = weft(container, 'dev', 'token');
     const authorization = `Bearer ${token}`;
