@@ -190,4 +190,9 @@ async fn a_saved_source_builds_the_program_of_a_command() {
         assert!(Instant::now() < deadline, "{}", up.run(&["logs", "greeter"]));
         sleep(Duration::from_millis(100)).await;
     }
+
+    up.save("src/main.ts", "setInterval(() => {}, 1000);");
+    up.prints("built by `npm run build`").await;
+    up.save("src/main.ts", "const greeting = ;");
+    up.prints("the earlier version has not started").await;
 }

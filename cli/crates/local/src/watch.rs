@@ -8,6 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use tokio::net::TcpStream;
 use weft_model::Program;
 use weft_model::text::report;
 
@@ -91,6 +92,10 @@ impl Watch {
             let subject = Subject {
                 name: format!("chaincode {}", contract.rsplit('.').next().unwrap_or(contract)),
                 program: &started.program,
+                processes: keys
+                    .iter()
+                    .filter_map(|key| Some(&state.programs.get(*key)?.program))
+                    .collect(),
                 has_working_dir: self.with_working_dir.contains(contract),
                 network: layout.root(),
                 brought_up_at: self.recorded_at,
@@ -142,9 +147,24 @@ struct Subject<'a> {
     /// For messages.
     name: String,
     program: &'a Process,
+    /// That program, once for each organization and replica.
+    processes: Vec<&'a Process>,
     has_working_dir: bool,
     network: &'a Path,
     brought_up_at: Option<SystemTime>,
+}
+
+impl Subject<'_> {
+    /// Whether every process has loaded its code. One that has not may load a broken file.
+    async fn has_started(&self) -> bool {
+        let variables = self.processes.iter().flat_map(|process| &process.env);
+        for (_, address) in variables.filter(|(name, _)| name == "CHAINCODE_SERVER_ADDRESS") {
+            if TcpStream::connect(address).await.is_err() {
+                return false;
+            }
+        }
+        true
+    }
 }
 
 /// The files of a contract with a `command`.
@@ -207,8 +227,12 @@ impl WatchedProgram {
             return has_changed;
         };
         if !inputs.have_changed() {
-            // The user's own build counts too.
-            return !inputs.is_changing() && self.files.have_changed();
+            // The user's own build counts too. A program without a build is checked all the same.
+            let has_changed = !inputs.is_changing() && self.files.have_changed();
+            if build.compiles || !has_changed {
+                return has_changed;
+            }
+            self.is_outdated = true;
         }
         let step = Step::begin(progress, subject.name.as_str());
         let built = build.run().await;
@@ -217,7 +241,11 @@ impl WatchedProgram {
         if let Err(error) = built {
             let name = &subject.name;
             let why = report(&error);
-            progress.note(&format!("{name}: {why}\nthe earlier version keeps running"));
+            let earlier = match subject.has_started().await {
+                true => "keeps running",
+                false => "has not started, and may be down until your next edit",
+            };
+            progress.note(&format!("{name}: {why}\nthe earlier version {earlier}"));
             return false;
         }
         if build.compiles {
