@@ -152,3 +152,15 @@ fn yarns_lock_file_decides_what_is_installed() {
     machine.run(&[("src/yarn.lock", "two")]);
     assert_eq!(machine.calls(), "install run prune install run prune");
 }
+
+#[test]
+fn only_the_variables_of_node_and_npm_decide_what_is_installed() {
+    let Some(mut machine) = Machine::new() else { return };
+    machine.run(&[]);
+    machine.calls();
+    for (name, calls) in [("GOPROXY", "run"), ("npm_config_registry", "install run prune")] {
+        machine.0[0].set_variable(name, "http://localhost/other");
+        machine.run(&[("src/src/edit.js", name)]);
+        assert_eq!(machine.calls(), calls, "{name}");
+    }
+}

@@ -101,7 +101,7 @@ fn hash_environment(
 ) -> Result<(), BuildError> {
     format!("{steps:?}").hash(hasher);
     job.registry_file(NPMRC).and_then(|file| fs::read(file).ok()).hash(hasher);
-    for variable in job.toolchain.variables.iter().filter(|(name, _)| *name != "PATH") {
+    for variable in job.toolchain.variables.iter().filter(|(name, _)| is_for_installs(name)) {
         variable.hash(hasher);
     }
     for variable in job.registries.variables() {
@@ -110,6 +110,12 @@ fn hash_environment(
     let node = job.toolchain.find("node")?;
     node.metadata().ok().map(|file| (file.len(), file.modified().ok())).hash(hasher);
     Ok(())
+}
+
+/// A replay builds with its user's whole environment, which differs between terminals.
+fn is_for_installs(variable: &str) -> bool {
+    let variable = variable.to_ascii_lowercase();
+    ["npm_config_", "pnpm_", "node_"].iter().any(|start| variable.starts_with(start))
 }
 
 /// The arguments of `npm run` that together run a project's scripts of an install.
