@@ -8,6 +8,7 @@ use std::time::Instant;
 use clap::Args;
 use serde_json::{Value, json};
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use weft_local::checkpoint::CheckpointError;
 use weft_local::connection::ConnectionFile;
 use weft_local::layout::Layout;
 use weft_local::overview::{REFUSED, REFUSED_REMEDY};
@@ -22,6 +23,7 @@ use weft_model::{Network, Place};
 use weft_plan::preview::{Effect, Plan};
 
 use crate::answer::{CommandError, Output, UsageError, put};
+use crate::args::DEFAULT_DIR;
 
 /// The JSON Schema of manifests. A test of the operator generates it from the kinds.
 pub(crate) const MANIFEST_SCHEMA: &str = include_str!("../../docs/manifest.schema.json");
@@ -194,16 +196,23 @@ fn is_running(dir: &Path) -> bool {
     state.is_some_and(|state| state.processes.values().any(|process| process.is_running()))
 }
 
-/// Replaces the advice to start a network where a parent directory has one.
+/// Replaces the advice to start a network where a parent directory or the named project has one.
 pub(super) fn point_to_network_above(error: CommandError) -> CommandError {
-    let Some(LocalError::NoNetwork { folder }) = error.downcast_ref::<LocalError>() else {
-        return error;
+    let cause = match error.downcast_ref::<CheckpointError>() {
+        Some(CheckpointError::Network(cause)) => Some(&**cause),
+        _ => error.downcast_ref::<LocalError>(),
     };
-    let Some(found) = network_above(folder) else { return error };
+    let Some(LocalError::NoNetwork { folder }) = cause else { return error };
+    let inside = folder.join(DEFAULT_DIR);
+    let (advice, found) = match network_above(folder) {
+        _ if Layout::new(inside.clone()).state().is_file() => {
+            ("a subdirectory has one: use", inside)
+        }
+        Some(found) => ("a parent directory has one: add", found),
+        None => return error,
+    };
     let found = local::shell::argument(&found);
-    let missing = folder.display();
-    format!("there is no network in {missing}; a parent directory has one: add `--dir {found}`")
-        .into()
+    format!("there is no network in {}; {advice} `--dir {found}`", folder.display()).into()
 }
 
 /// The nearest network whose directory has the same name as `directory`, and lies further up.
@@ -412,5 +421,9 @@ mod tests {
         std::fs::write(Layout::new(network.clone()).state(), "{}").unwrap();
         let expected = format!("add `--dir {}`", local::shell::argument(&network));
         assert!(advice().ends_with(&expected), "{}", advice());
+
+        let missing = LocalError::NoNetwork { folder: project.path().to_owned() };
+        let said = point_to_network_above(CheckpointError::from(missing).into()).to_string();
+        assert!(said.ends_with(&expected.replace("add", "use")), "{said}");
     }
 }
