@@ -57,8 +57,12 @@ pub async fn run(
         () = signals.asked_to_end() => return Err("the replay was interrupted".into()),
     };
     let answer = Answer::new(&history, blocks, report);
-    answer.check_found(&args, &compared.chaincodes)?;
-    put(&output.structured(&answer)?.unwrap_or_else(|| answer.to_string()))?;
+    let found = answer.check_found(&args, &compared.chaincodes);
+    // A program gets its report also if that is empty.
+    if let Some(text) = output.structured(&answer)?.or(found.is_ok().then(|| answer.to_string())) {
+        put(&text)?;
+    }
+    found?;
     answer.result(args.strict)
 }
 

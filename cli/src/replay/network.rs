@@ -14,6 +14,9 @@ use crate::call::{Reached, Wanted};
 use crate::local;
 use crate::scratch::{Chain, Source, Start, first_block, in_time};
 
+/// Length of a transaction's id, in hexadecimal digits.
+const TX_ID_DIGITS: usize = 64;
+
 /// The transactions of a chaincode, as a node has them.
 pub(super) struct History {
     pub source: Source,
@@ -156,7 +159,8 @@ impl History {
             );
         };
         let found = in_time(peer.block_of(&self.channel, tx_id)).await.map_err(|error| {
-            format!("failed to find the transaction {tx_id:?}: {}", report(&*error))
+            let advice = if tx_id.len() < TX_ID_DIGITS { "; give its whole id" } else { "" };
+            format!("failed to find the transaction {tx_id:?}: {}{advice}", report(&*error))
         })?;
         Ok(block::header(&found)?.number)
     }

@@ -208,6 +208,12 @@ impl Display for Answer {
         writeln!(out)?;
         if different > 0 {
             writeln!(out, "To step through one: --tx ID --debug")?;
+        }
+        // Without its transient data a function repeats no call.
+        let may_lack_data = |one: &Function| {
+            one.counts.different > 0 && one.counts.equal == 0 && !one.is_nondeterministic
+        };
+        if report.functions.iter().any(may_lack_data) {
             writeln!(
                 out,
                 "A ledger has no transient data. If a function takes some: --skip FUNCTION"

@@ -219,7 +219,7 @@ async function exercise(t, root, network) {
         const exits = [process.execPath, '-e', 'throw new Error("no start")'];
         for (const [args, expected] of [
             [[...prices(['--tx', conflict]), '--', ...SERVER], /the transaction is invalid/],
-            [prices(['--tx', 'abc']), /failed to find the transaction "abc"/],
+            [prices(['--tx', 'abc']), /failed to find the transaction "abc".*whole id/],
             [prices(['--blocks', '9999']), /there is no block 9999: the newest is/],
             [[...prices([]), '--', ...exits], /does not start: .*no start/],
             [['.', '--chaincode', 'prices'], /no go.mod, package.json.*\n.*after `--`/],
@@ -228,6 +228,12 @@ async function exercise(t, root, network) {
             assert.match(errors, expected);
             assert.equal(code, 1);
         }
+    });
+
+    await t.test('a program gets a report also of blocks without a call', async () => {
+        const args = [...prices(['--blocks', '1..1', '-o', 'json']), '--', ...SERVER];
+        const { code, output } = await start(root, args).ended;
+        assert.deepEqual([code, JSON.parse(output).verdict], [1, 'incomplete']);
     });
 
     await t.test('the network is as it was', async () => {

@@ -4,6 +4,8 @@
 //! gets made-up data under every word that could be a key. If that changes its outcome, and nothing
 //! else does, the function takes transient data.
 
+use std::time::Duration;
+
 use weft_replay::Verdict;
 
 use super::execution::Execution;
@@ -11,6 +13,8 @@ use super::execution::Execution;
 /// Repetitions before a change is put down to transient data, and not to chance. A random
 /// branch passes each round with a chance of at most a quarter.
 const ROUNDS: usize = 8;
+/// Contracts often read the clock in seconds.
+const CLOCK_TICK: Duration = Duration::from_secs(1);
 
 /// What the outcome of a function depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +33,7 @@ pub(super) async fn diagnose(
     words: &[String],
 ) -> anyhow::Result<Dependence> {
     let recorded = &execution.recorded;
+    tokio::time::sleep(CLOCK_TICK).await;
     for _ in 0..ROUNDS {
         let with_data = execution.repeat(recorded.proposal_with_transient(words)).await?;
         if with_data == *first {
