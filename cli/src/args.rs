@@ -23,7 +23,7 @@ use crate::key::KeyCommand;
 use crate::lab::LabCommand;
 use crate::ledger::LedgerCommand;
 use crate::migrate::MigrateCommand;
-use crate::network::{DiffArgs, DownArgs, UpArgs, ValidateArgs};
+use crate::network::{DEFAULT_DIR, DiffArgs, DownArgs, UpArgs, ValidateArgs};
 use crate::offline::OfflineCommand;
 use crate::pack::PackArgs;
 use crate::peer::JoinArgs;
@@ -35,9 +35,6 @@ use crate::snapshot::SnapshotCommand;
 use crate::state::{IndexCommand, StateCommand};
 use crate::verbs::Verb;
 use crate::wallet::WalletArgs;
-
-/// The default of `--dir`.
-pub(crate) const DEFAULT_DIR: &str = ".weft";
 
 /// Runs permissioned ledger networks: on this machine from a manifest, and in a cluster.
 #[derive(Debug, Parser)]

@@ -224,7 +224,7 @@ pub async fn run(cli: Cli, name: Name) -> Result<(), CommandError> {
 
 /// Whether `--dir` differs from its default and from its variable.
 fn is_named_by_flag(dir: &Path) -> bool {
-    dir != std::env::var_os("WEFT_DIR").unwrap_or_else(|| args::DEFAULT_DIR.into())
+    dir != std::env::var_os("WEFT_DIR").unwrap_or_else(|| network::DEFAULT_DIR.into())
 }
 
 #[cfg(test)]

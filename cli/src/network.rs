@@ -23,7 +23,9 @@ use weft_model::{Network, Place};
 use weft_plan::preview::{Effect, Plan};
 
 use crate::answer::{CommandError, Output, UsageError, put};
-use crate::args::DEFAULT_DIR;
+
+/// The default of `--dir`.
+pub(crate) const DEFAULT_DIR: &str = ".weft";
 
 /// The JSON Schema of manifests. A test of the operator generates it from the kinds.
 pub(crate) const MANIFEST_SCHEMA: &str = include_str!("../../docs/manifest.schema.json");
