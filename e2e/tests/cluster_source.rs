@@ -104,6 +104,13 @@ async fn a_directory_is_built_and_run_and_a_failed_build_is_reported() {
     assert_eq!(greeting(&shell).unwrap(), "hello ada");
     wait_for_pods(&namespace, &[&first, &first]).await;
 
+    let dry_run = shell.output("kubectl weft invoke --dry-run greet bob").unwrap();
+    assert!(dry_run.contains("hello bob"), "{dry_run}");
+    let modules = concat!(env!("CARGO_MANIFEST_DIR"), "/clients/node_modules");
+    let server = format!("env NODE_PATH='{modules}' '{modules}/.bin/fabric-chaincode-node' server");
+    let replayed = shell.output(&format!("kubectl weft replay greeter -- {server}")).unwrap();
+    assert!(replayed.contains("\n1 equal, 0 different, 0 not replayed"), "{replayed}");
+
     let writes_after_reconciles = async || {
         operator.reconcile(&namespace, "Organization", "org1").await.unwrap();
         let mut writes = operator.writes().await.unwrap();
@@ -123,8 +130,15 @@ async fn a_directory_is_built_and_run_and_a_failed_build_is_reported() {
     assert!(message.unwrap().contains("SyntaxError"));
     assert_eq!(greeting(&shell).unwrap(), "hello ada");
 
+    // This version builds only with the registry of the Secret.
     write_contract(&shell, "greeter", "`hi ${name}`");
-    let second = deploy("./greeter --version 1.1").unwrap();
+    let check = "const found = require('child_process').execSync('npm config get @acme:registry');
+        require('assert').match(`${found}`, /acme/);";
+    shell.write("greeter/check.js", check).unwrap();
+    shell.run("sed -i 's/--check index.js/check.js/' greeter/package.json").unwrap();
+    shell.write("npmrc", "@acme:registry=http://localhost/acme/\n").unwrap();
+    shell.run("kubectl create secret generic registries --from-file=npmrc").unwrap();
+    let second = deploy("./greeter --version 1.1 --registry-secret registries").unwrap();
     wait_for_greeting(&namespace, &shell, "hi ada").await;
     wait_for_pods(&namespace, &[&second, &second]).await;
 
