@@ -3,6 +3,8 @@
 use weft_base::FormatError;
 use weft_query::QueryError;
 
+use crate::sql::PostgresError;
+
 /// The index cannot be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum IndexError {
@@ -11,10 +13,7 @@ pub enum IndexError {
     Sqlite(rusqlite::Error),
     /// PostgreSQL failed, or cannot be reached.
     #[error("PostgreSQL")]
-    Postgres(#[source] tokio_postgres::Error),
-    /// The roots of PostgreSQL's certificate cannot be used.
-    #[error("failed to set up TLS to PostgreSQL")]
-    Tls(#[source] rustls::Error),
+    Postgres(#[source] PostgresError),
     /// The database has a newer schema.
     #[error(transparent)]
     Format(FormatError),

@@ -39,9 +39,10 @@ function postgresPrograms() {
 /** Whether PostgreSQL is missing, as the value for a test's option `skip`. Reports the skip. */
 export const lacksPostgres = () => !postgresPrograms() && missingTool('PostgreSQL');
 
-/** A new PostgreSQL server on loopback. Its locale does not sort by bytes, as most users' does not. */
-export async function postgres() {
-    const program = (name) => path.join(postgresPrograms(), name);
+export const program = (name) => path.join(postgresPrograms(), name);
+
+/** The options of a server's process, with a new directory of its own. */
+function serverOptions() {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-postgres-'));
     const options = { cwd: directory };
     // It refuses to run as root.
@@ -51,6 +52,16 @@ export async function postgres() {
         );
         fs.chownSync(directory, options.uid, options.gid);
     }
+    return options;
+}
+
+/**
+ * A new PostgreSQL server on loopback. Its locale does not sort by bytes, as most users' does not.
+ * Its `directory` has its socket, and its files in `data`.
+ */
+export async function postgres() {
+    const options = serverOptions();
+    const directory = options.cwd;
     const locale = ['--locale=C.UTF-8', '--locale-provider=icu', '--icu-locale=en'];
     await run(
         program('initdb'),
@@ -81,9 +92,17 @@ export async function postgres() {
     const database = {
         name: 'PostgreSQL',
         location,
+        port,
+        directory,
         rows,
+        /** Writes a file in `data` that only the server can read. */
+        write(name, content) {
+            const file = path.join(directory, 'data', name);
+            fs.writeFileSync(file, content, { mode: 0o600 });
+            fs.chownSync(file, options.uid ?? -1, options.gid ?? -1);
+        },
         async start() {
-            const args = ['-D', 'data', '-p', `${port}`, '-h', '127.0.0.1', '-k', ''];
+            const args = ['-D', 'data', '-p', `${port}`, '-h', '127.0.0.1', '-k', directory];
             server = spawn(program('postgres'), args, { ...options, stdio: 'ignore' });
             await until('PostgreSQL answers', () => rows('SELECT 1')).catch(async (error) => {
                 await database.close();
@@ -102,4 +121,54 @@ export async function postgres() {
     };
     await database.start();
     return database;
+}
+
+const pgbouncerProgram = () =>
+    [...process.env.PATH.split(':'), '/usr/sbin']
+        .map((directory) => path.join(directory, 'pgbouncer'))
+        .find((file) => fs.existsSync(file));
+
+/** As `lacksPostgres`. */
+export const lacksPgbouncer = () =>
+    lacksPostgres() || (!pgbouncerProgram() && missingTool('PgBouncer'));
+
+/** PgBouncer in transaction mode before a database. Its two connections take turns. */
+export async function pgbouncer(database) {
+    const options = serverOptions();
+    const port = await freePort();
+    const knowsStatements = fs.readFileSync(pgbouncerProgram()).includes('max_prepared_statements');
+    const settings = [
+        '[databases]',
+        `* = host=127.0.0.1 port=${database.port}`,
+        '[pgbouncer]',
+        'listen_addr = 127.0.0.1',
+        `listen_port = ${port}`,
+        'unix_socket_dir =',
+        'auth_type = trust',
+        'auth_file = users',
+        'pool_mode = transaction',
+        'default_pool_size = 2',
+        'server_round_robin = 1',
+        ...(knowsStatements ? ['max_prepared_statements = 0'] : []),
+    ];
+    fs.writeFileSync(path.join(options.cwd, 'pool.ini'), `${settings.join('\n')}\n`);
+    fs.writeFileSync(path.join(options.cwd, 'users'), '"weft" ""\n');
+    const server = spawn(pgbouncerProgram(), ['pool.ini'], { ...options, stdio: 'ignore' });
+    const pooler = {
+        name: 'PgBouncer',
+        location: `postgres://weft@127.0.0.1:${port}/postgres`,
+        rows: database.rows,
+        async close() {
+            if (server.kill('SIGQUIT')) {
+                await once(server, 'exit');
+            }
+            fs.rmSync(options.cwd, { recursive: true, force: true });
+        },
+    };
+    const ask = () => run(program('psql'), ['-Xc', 'SELECT 1', pooler.location]);
+    await until('PgBouncer answers', ask).catch(async (error) => {
+        await pooler.close();
+        throw error;
+    });
+    return pooler;
 }

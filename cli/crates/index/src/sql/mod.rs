@@ -8,10 +8,11 @@ mod sqlite;
 
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 pub(crate) use cell::{Cell, Row};
+pub use postgres::{Environment, PostgresError, PostgresServer, TlsSettings};
 pub(crate) use purpose::Purpose;
-use rustls::pki_types::CertificateDer;
 
 use crate::error::IndexError;
 
@@ -24,12 +25,7 @@ pub enum Location {
     /// An SQLite file, which is created if it does not exist.
     Sqlite(PathBuf),
     /// A PostgreSQL database.
-    Postgres {
-        /// `postgres://…`, as libpq reads it.
-        url: String,
-        /// The CAs of the server's certificate.
-        roots: Vec<CertificateDer<'static>>,
-    },
+    Postgres(Arc<PostgresServer>),
 }
 
 /// It names the database without the URL's user, password and parameters.
@@ -37,7 +33,7 @@ impl fmt::Display for Location {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Sqlite(path) => write!(f, "the index {}", path.display()),
-            Self::Postgres { url, .. } => write!(f, "the index {}", postgres::describe(url)),
+            Self::Postgres(server) => write!(f, "the index at {server}"),
         }
     }
 }
@@ -114,8 +110,9 @@ impl Connection {
             Location::Sqlite(path) => {
                 sqlite::Sqlite::open(path, purpose).map(Self::Sqlite).map_err(IndexError::Sqlite)
             }
-            Location::Postgres { url, roots } => {
-                postgres::Postgres::open(url, roots, purpose).map(Self::Postgres)
+            Location::Postgres(server) => {
+                let opened = postgres::Postgres::open(server, purpose);
+                opened.map(Self::Postgres).map_err(IndexError::Postgres)
             }
         }
     }
@@ -129,7 +126,7 @@ impl Connection {
         matches!(self, Self::Postgres(postgres) if postgres.is_closed())
     }
 
-    /// Runs statements without parameters.
+    /// Runs statements without parameters. They begin no transaction, and set nothing for a session.
     pub(crate) fn script(&mut self, text: &str) -> Result<(), IndexError> {
         match self {
             Self::Sqlite(sqlite) => sqlite.script(text).map_err(IndexError::Sqlite),
@@ -197,12 +194,23 @@ impl Connection {
         &mut self,
         work: impl FnOnce(&mut Self) -> Result<T, IndexError>,
     ) -> Result<T, IndexError> {
-        self.script(if self.is_sqlite() { "BEGIN IMMEDIATE" } else { "BEGIN" })?;
-        let done = work(self).and_then(|value| self.script("COMMIT").map(|()| value));
+        let begun = match self {
+            Self::Sqlite(sqlite) => sqlite.script("BEGIN IMMEDIATE").map_err(IndexError::Sqlite),
+            Self::Postgres(postgres) => postgres.begin("BEGIN").map_err(IndexError::Postgres),
+        };
+        let done = begun.and_then(|()| work(self));
+        let done = done.and_then(|value| self.end("COMMIT").map(|()| value));
         if done.is_err() {
             // The first error says more, and a database may have rolled back by itself.
-            let _ = self.script("ROLLBACK");
+            let _ = self.end("ROLLBACK");
         }
         done
+    }
+
+    fn end(&mut self, statement: &str) -> Result<(), IndexError> {
+        match self {
+            Self::Sqlite(sqlite) => sqlite.script(statement).map_err(IndexError::Sqlite),
+            Self::Postgres(postgres) => postgres.end(statement).map_err(IndexError::Postgres),
+        }
     }
 }

@@ -1,35 +1,41 @@
 //! PostgreSQL. Its connections run on the caller's runtime, and the methods block on them.
+//!
+//! A pooler may give each transaction to another process of the server. Behind one, nothing is left
+//! in a session: a statement is parsed and run in one exchange, and settings last one transaction.
+
+mod connect;
+mod error;
+mod parameters;
+mod security;
+mod server;
+mod syntax;
+#[cfg(test)]
+mod tests;
+mod tls;
+mod verifier;
 
 use std::collections::HashMap;
 use std::error::Error;
 use std::fmt::Write as _;
 use std::pin::pin;
-use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::{BufMut as _, BytesMut};
 use futures::TryStreamExt as _;
-use rustls::pki_types::CertificateDer;
-use rustls::{ClientConfig, RootCertStore};
 use tokio::runtime::Handle;
-use tokio_postgres::config::Host;
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
-use tokio_postgres::{Client, Config, Statement};
-use tokio_postgres_rustls::MakeRustlsConnect;
-use weft_base::address::join;
+use tokio_postgres::{Client, RowStream, Statement};
 
+pub use self::error::PostgresError;
+pub use self::parameters::Environment;
+pub use self::security::TlsSettings;
+pub use self::server::PostgresServer;
 use super::cell::Cell;
 use super::purpose::{Purpose, READ_TIMEOUT};
 use crate::data::Time;
-use crate::error::IndexError;
 
-type Result<T> = std::result::Result<T, tokio_postgres::Error>;
+type Result<T> = std::result::Result<T, PostgresError>;
 type Converted<T> = std::result::Result<T, Box<dyn Error + Sync + Send>>;
 
-const DEFAULT_PORT: u16 = 5432;
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// After this long without an acknowledgement, a server that vanished counts as gone.
-const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Rows of one `INSERT`. There are few sizes, so that few statements are prepared.
 const CHUNK_ROWS: [usize; 4] = [512, 64, 8, 1];
 /// The start of 2000, from which PostgreSQL counts, in milliseconds since 1970.
@@ -38,30 +44,29 @@ const EPOCH_MILLIS: i64 = 946_684_800_000;
 pub(crate) struct Postgres {
     runtime: Handle,
     client: Client,
-    prepared: HashMap<String, Statement>,
+    /// None behind a pooler.
+    prepared: Option<HashMap<String, Statement>>,
+    /// The settings that each transaction makes anew, for a reader behind a pooler.
+    local_settings: Option<String>,
+    is_in_transaction: bool,
 }
 
 impl Postgres {
-    pub(super) fn open(
-        url: &str,
-        roots: &[CertificateDer<'static>],
-        purpose: Purpose,
-    ) -> std::result::Result<Self, IndexError> {
-        let mut config = parse(url).map_err(IndexError::Postgres)?;
-        config.application_name("weft console").connect_timeout(CONNECT_TIMEOUT);
-        config.keepalives_idle(SILENCE_TIMEOUT).tcp_user_timeout(SILENCE_TIMEOUT);
+    pub(super) fn open(server: &PostgresServer, purpose: Purpose) -> Result<Self> {
         let runtime = Handle::current();
-        let connecting = config.connect(tls(roots).map_err(IndexError::Tls)?);
-        let (client, connection) = runtime.block_on(connecting).map_err(IndexError::Postgres)?;
-        runtime.spawn(connection);
-        let mut postgres = Self { runtime, client, prepared: HashMap::new() };
-        if purpose == Purpose::Read {
-            // Which index fits depends on the values: one chaincode may have all transactions.
-            let settings = format!(
-                "SET statement_timeout = {}; SET plan_cache_mode = force_custom_plan; SET jit = off",
-                READ_TIMEOUT.as_millis()
-            );
-            postgres.script(&settings).map_err(IndexError::Postgres)?;
+        let session = runtime.block_on(connect::connect(server))?;
+        check_encoding(&session.encoding, session.has_index)?;
+        let mut postgres = Self {
+            runtime,
+            client: session.client,
+            prepared: session.is_direct.then(HashMap::new),
+            local_settings: None,
+            is_in_transaction: false,
+        };
+        match (purpose == Purpose::Read, session.is_direct) {
+            (true, true) => postgres.script(&reader_settings("SESSION"))?,
+            (true, false) => postgres.local_settings = Some(reader_settings("LOCAL")),
+            (false, _) => {}
         }
         Ok(postgres)
     }
@@ -71,7 +76,21 @@ impl Postgres {
     }
 
     pub(super) fn script(&mut self, text: &str) -> Result<()> {
-        self.runtime.block_on(self.client.batch_execute(text))
+        Ok(self.runtime.block_on(self.client.batch_execute(text))?)
+    }
+
+    /// Starts a transaction by `statement`. Whether that fails or not, [`Self::end`] follows.
+    pub(super) fn begin(&mut self, statement: &str) -> Result<()> {
+        debug_assert!(!self.is_in_transaction);
+        self.is_in_transaction = true;
+        let settings = self.local_settings.as_deref().unwrap_or_default();
+        self.script(&format!("{statement}; {settings}"))
+    }
+
+    /// Runs `COMMIT` or `ROLLBACK`.
+    pub(super) fn end(&mut self, statement: &str) -> Result<()> {
+        self.is_in_transaction = false;
+        self.script(statement)
     }
 
     pub(super) fn execute<'a>(
@@ -79,8 +98,11 @@ impl Postgres {
         text: &str,
         parameters: impl ExactSizeIterator<Item = &'a Cell>,
     ) -> Result<u64> {
-        let statement = self.prepare(text)?;
-        self.runtime.block_on(self.client.execute_raw(&statement, parameters))
+        self.run(text, parameters, async |rows| {
+            let mut rows = pin!(rows);
+            while rows.try_next().await?.is_some() {}
+            Ok(rows.rows_affected().unwrap_or(0))
+        })
     }
 
     /// `statement` gives the text for a number of rows.
@@ -106,12 +128,14 @@ impl Postgres {
         parameters: &[Cell],
         mut take: impl FnMut(Vec<Cell>) -> bool,
     ) -> Result<()> {
-        let statement = self.prepare(text)?;
-        self.runtime.block_on(async {
-            let mut rows = pin!(self.client.query_raw(&statement, parameters).await?);
+        let is_pooled = self.prepared.is_none();
+        self.run(text, parameters.iter(), async |rows| {
+            let mut rows = pin!(rows);
             while let Some(row) = rows.try_next().await? {
-                let cells = (0..row.len()).map(|column| row.try_get(column));
+                let cells = (0..row.len()).map(|column| Ok(row.try_get(column)?));
                 if !take(cells.collect::<Result<_>>()?) {
+                    // A pooler can mix up the answers to statements that overlap.
+                    while is_pooled && rows.try_next().await?.is_some() {}
                     break;
                 }
             }
@@ -119,39 +143,67 @@ impl Postgres {
         })
     }
 
-    fn prepare(&mut self, text: &str) -> Result<Statement> {
-        if let Some(statement) = self.prepared.get(text) {
-            return Ok(statement.clone());
+    fn run<'a, T>(
+        &mut self,
+        text: &str,
+        parameters: impl ExactSizeIterator<Item = &'a Cell>,
+        read: impl AsyncFnOnce(RowStream) -> Result<T>,
+    ) -> Result<T> {
+        if self.local_settings.is_some() && !self.is_in_transaction {
+            let outcome = self.begin("BEGIN").and_then(|()| self.run(text, parameters, read));
+            // It rolls a failed transaction back.
+            let ended = self.end("COMMIT");
+            return outcome.and_then(|value| ended.map(|()| value));
+        }
+        let statement = self.prepare(text)?;
+        self.runtime.block_on(async {
+            let rows = match &statement {
+                Some(statement) => self.client.query_raw(statement, parameters).await?,
+                None => {
+                    // The server infers the types, as it does for a prepared statement.
+                    let untyped = parameters.map(|cell| (cell, Type::UNKNOWN));
+                    self.client.query_typed_raw(&numbered(text), untyped).await?
+                }
+            };
+            read(rows).await
+        })
+    }
+
+    fn prepare(&mut self, text: &str) -> Result<Option<Statement>> {
+        let Some(prepared) = &mut self.prepared else { return Ok(None) };
+        if let Some(statement) = prepared.get(text) {
+            return Ok(Some(statement.clone()));
         }
         let statement = self.runtime.block_on(self.client.prepare(&numbered(text)))?;
-        self.prepared.insert(text.to_owned(), statement.clone());
-        Ok(statement)
+        prepared.insert(text.to_owned(), statement.clone());
+        Ok(Some(statement))
     }
 }
 
-fn parse(url: &str) -> Result<Config> {
-    // The driver verifies the certificate and its name whenever it uses TLS.
-    url.replace("sslmode=verify-full", "sslmode=require").parse()
+/// Which index fits depends on the values: one chaincode may have all transactions.
+fn reader_settings(scope: &str) -> String {
+    let timeout = READ_TIMEOUT.as_millis();
+    format!(
+        "SET {scope} statement_timeout = {timeout}; SET {scope} plan_cache_mode = force_custom_plan; SET {scope} jit = off"
+    )
 }
 
-/// The first server of a URL.
-pub(super) fn describe(url: &str) -> String {
-    let config = parse(url).unwrap_or_default();
-    match config.get_hosts().first() {
-        Some(Host::Tcp(host)) => {
-            format!("at {}", join(host, config.get_ports().first().unwrap_or(&DEFAULT_PORT)))
+/// An index that exists has to open, so only a new one is refused.
+fn check_encoding(encoding: &str, has_index: bool) -> Result<()> {
+    let consequence = match encoding {
+        "UTF8" => return Ok(()),
+        "SQL_ASCII" => {
+            "the console's text is kept whole, but your own SQL sees bytes in place of characters"
         }
-        _ => "in PostgreSQL".to_owned(),
-    }
-}
-
-fn tls(roots: &[CertificateDer<'static>]) -> std::result::Result<MakeRustlsConnect, rustls::Error> {
-    let mut store = RootCertStore::empty();
-    store.add_parsable_certificates(roots.iter().cloned());
-    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-    let config =
-        ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
-    Ok(MakeRustlsConnect::new(config.with_root_certificates(store).with_no_client_auth()))
+        _ if has_index => {
+            "the index will stop at the first character that this encoding lacks; move it to a UTF8 database with pg_dump"
+        }
+        _ => return Err(PostgresError::Encoding(encoding.to_owned())),
+    };
+    connect::warn_once(format!(
+        "the database has the encoding {encoding}, not UTF8: {consequence}"
+    ));
+    Ok(())
 }
 
 /// Replaces each `?` by `$1`, `$2` and so on.
