@@ -1,6 +1,7 @@
 //! `weft console`: web pages, an HTTP API and a SQL index of a ledger.
 
 mod local;
+mod records;
 
 use std::path::{Path, PathBuf};
 
@@ -8,9 +9,10 @@ use clap::Args;
 use serde::Serialize;
 use weft_api::ConsolePermission::{Audit, Query, Submit, Webhooks};
 use weft_api::ConsoleRole;
+use weft_console::backup::Direction;
 use weft_console::{Console, Credentials, Options, Profile, ProfileSource};
 use weft_local::checkpoint::IndexTurn;
-use weft_model::console::{ALL_CHANNELS, Settings};
+use weft_model::console::{ALL_CHANNELS, Identity, Settings};
 use weft_settings::Logging;
 
 use crate::answer::{CommandError, Output, UsageError, put};
@@ -24,13 +26,14 @@ const DEFAULT_DATABASE: &str = "weft-console.db";
 pub struct ConsoleArgs {
     /// A connection profile of any network of Weft or Fabric, as `weft connection-profile` writes one.
     /// When absent, the network of --dir.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", global = true)]
     profile: Option<PathBuf>,
     /// The MSP directory of the user who reads and calls, if the profile has no identity.
-    #[arg(long, value_name = "DIR", requires = "profile")]
+    #[arg(long, value_name = "DIR", requires = "profile", global = true)]
     msp: Option<PathBuf>,
-    /// The organization whose view it shows: its name or MSP id. When absent, the first with peers.
-    #[arg(long, value_name = "ORG", conflicts_with = "profile")]
+    /// The organization whose view it shows: its name or MSP id. When absent, the first with peers;
+    /// for a profile, its client.organization or else the user's.
+    #[arg(long, value_name = "ORG", global = true)]
     org: Option<String>,
     /// The user of that organization who signs calls; its first user when absent.
     #[arg(long, value_name = "NAME", conflicts_with = "profile")]
@@ -38,10 +41,18 @@ pub struct ConsoleArgs {
     /// Where it listens; 127.0.0.1:7080 when absent. Port 0 picks a free one.
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
+    /// Serve /metrics at this address too, where it needs no login.
+    #[arg(long, value_name = "HOST:PORT", env = "WEFT_CONSOLE_METRICS_LISTEN")]
+    metrics_listen: Option<String>,
     /// The index: an SQLite file, or a postgres:// URL. When absent, a file in the network's
     /// directory, or weft-console.db for a profile.
     #[arg(long, value_name = "FILE|URL", env = "WEFT_CONSOLE_DATABASE", hide_env_values = true)]
+    #[arg(global = true)]
     database: Option<String>,
+    /// If the peers have another ledger than the index, delete that channel's index and start anew;
+    /// the audit log stays.
+    #[arg(long)]
+    replace_other_ledger: bool,
     /// Follow only this channel; can be repeated.
     #[arg(long, value_name = "ID")]
     channel: Vec<String>,
@@ -52,8 +63,12 @@ pub struct ConsoleArgs {
     #[arg(long)]
     read_only: bool,
     /// A settings file: logins, roles, webhooks, TLS and limits.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", global = true)]
     settings: Option<PathBuf>,
+    #[command(flatten)]
+    port: records::PortArgs,
+    #[command(subcommand)]
+    records: Option<records::RecordsCommand>,
 }
 
 /// Where a console is.
@@ -66,7 +81,13 @@ struct Started<'a> {
 }
 
 /// Runs a console until Ctrl-C.
-pub(super) async fn run(dir: &Path, args: ConsoleArgs, output: Output) -> Result<(), CommandError> {
+pub(super) async fn run(
+    dir: &Path,
+    mut args: ConsoleArgs,
+    output: Output,
+) -> Result<(), CommandError> {
+    let command = args.records.take();
+    let port = args.port.clone();
     let (options, turn) = args.into_options(dir)?;
     let spec = if options.settings.has_login() { "info" } else { "warn" };
     weft_ops::logging::init(&Logging {
@@ -82,6 +103,10 @@ pub(super) async fn run(dir: &Path, args: ConsoleArgs, output: Output) -> Result
             () = signals.asked_to_end() => return Ok(()),
         }
     }
+    if let Some(command) = command {
+        return records::run(command, &options, port, output, signals).await;
+    }
+    let _port = port.start(&options, Direction::Out).await?;
     let console = Console::start(options).await?;
     let started = Started { url: console.url(), token: console.token() };
     let link = started.token.map(|token| format!("/login?token={token}")).unwrap_or_default();
@@ -139,6 +164,10 @@ impl ConsoleArgs {
             .transpose()?
             .unwrap_or_default();
         settings.listen = self.listen.or(settings.listen);
+        settings.metrics_listen = self.metrics_listen.or(settings.metrics_listen);
+        if self.replace_other_ledger {
+            settings.replace_other_ledger = Some(true);
+        }
         settings.channels.extend(self.channel);
         settings.collections.extend(self.collection);
         let mut owner = ConsoleRole {
@@ -154,7 +183,10 @@ impl ConsoleArgs {
         }
         let mut layout = None;
         let (profile, default_database) = match self.profile.or(settings.profile.clone()) {
-            Some(path) => (of_file(path, self.msp), PathBuf::from(DEFAULT_DATABASE)),
+            Some(path) => {
+                let source = of_file(path, self.org, settings.identity.clone(), self.msp);
+                (source, PathBuf::from(DEFAULT_DATABASE))
+            }
             None => {
                 let network = local::Network::open(dir, self.org.as_deref())?;
                 owner.identity = Some(network.add_users(&mut settings, self.user)?);
@@ -170,11 +202,17 @@ impl ConsoleArgs {
     }
 }
 
-fn of_file(path: PathBuf, msp: Option<PathBuf>) -> ProfileSource {
+/// The identity of the settings goes before that of an MSP directory.
+fn of_file(
+    path: PathBuf,
+    organization: Option<String>,
+    identity: Option<Identity>,
+    msp: Option<PathBuf>,
+) -> ProfileSource {
     Box::new(move || {
-        let profile = Profile::read(&path)?;
-        let identity = msp.as_deref().map(Credentials::of_msp).transpose()?;
-        Ok(Profile { identity: identity.or(profile.identity), ..profile })
+        let of_settings = identity.as_ref().map(Credentials::of_files);
+        let user = of_settings.or_else(|| msp.as_deref().map(Credentials::of_msp)).transpose()?;
+        Ok(Profile::read_as(&path, organization.as_deref(), user)?)
     })
 }
 

@@ -12,6 +12,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde::Serialize;
+use weft_profile::{
+    CaEndpoint, Channel, Credentials, Document, Endpoint, Gateway, GrpcOptions, Organization, Pem,
+    Roles, WalletEntry,
+};
 
 use crate::answer::CommandError;
 
@@ -127,106 +131,8 @@ pub struct CaSource {
 
 /// The document.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Profile {
-    name: String,
-    version: &'static str,
-    client: Client,
-    organizations: BTreeMap<String, Member>,
-    channels: BTreeMap<String, ChannelPeers>,
-    peers: BTreeMap<String, Endpoint>,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    orderers: BTreeMap<String, Endpoint>,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    certificate_authorities: BTreeMap<String, CaEndpoint>,
-    gateway: GatewayEntry,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    identity: Option<IdentityEntry>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    tls_identity: Option<Credentials>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize)]
-struct Client {
-    organization: String,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Member {
-    mspid: String,
-    peers: Vec<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    certificate_authorities: Vec<String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct CaEndpoint {
-    url: String,
-    ca_name: String,
-    #[serde(rename = "tlsCACerts")]
-    tls_ca_certs: Pem,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize)]
-struct ChannelPeers {
-    peers: BTreeMap<String, BTreeMap<&'static str, bool>>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    orderers: Vec<String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Endpoint {
-    url: String,
-    #[serde(rename = "tlsCACerts")]
-    tls_ca_certs: Pem,
-    grpc_options: BTreeMap<&'static str, String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize)]
-struct Pem {
-    pem: String,
-}
-
-/// What `fabric-gateway` is given.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct GatewayEntry {
-    msp_id: String,
-    endpoint: String,
-    tls_server_name: String,
-    tls_ca_cert: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    channel: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    chaincode: Option<String>,
-}
-
-/// An identity in the form of `fabric-network`'s wallets.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct IdentityEntry {
-    r#type: &'static str,
-    version: u8,
-    msp_id: String,
-    credentials: Credentials,
-}
-
-#[derive(Clone, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Credentials {
-    certificate: String,
-    private_key: String,
-}
-
-/// Hides the key.
-impl std::fmt::Debug for Credentials {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Credentials").finish_non_exhaustive()
-    }
-}
+#[serde(transparent)]
+pub struct Profile(Document);
 
 impl Profile {
     /// The document for an organization's clients.
@@ -238,69 +144,57 @@ impl Profile {
         let gateway = gateway(&msp_id, &hosts, &channels).ok_or_else(|| {
             format!("{msp_id} has no peers here, nor has another member of its channels")
         })?;
-        let identity = identity.map(|(certificate, private_key)| IdentityEntry {
-            r#type: "X.509",
-            version: 1,
-            msp_id: msp_id.clone(),
-            credentials: Credentials { certificate, private_key },
+        let identity = identity.map(|(certificate, private_key)| {
+            WalletEntry::new(&msp_id, Credentials { certificate, private_key })
         });
         let cas = BTreeMap::from_iter(ca.map(ca_endpoint));
         let mut organizations = BTreeMap::new();
         let mut peers = BTreeMap::new();
         for host in &hosts {
             let names = host.peers.iter().map(|peer| peer.name.clone()).collect();
-            organizations.insert(host.msp_id.clone(), Member::new(&host.msp_id, names));
+            organizations.insert(host.msp_id.clone(), Organization::new(&host.msp_id, names));
             for peer in &host.peers {
                 peers.insert(peer.name.clone(), endpoint(peer, &host.tls_roots));
             }
         }
         let own = organizations.entry(msp_id.clone());
-        let own = own.or_insert_with(|| Member::new(&msp_id, Vec::new()));
+        let own = own.or_insert_with(|| Organization::new(&msp_id, Vec::new()));
         own.certificate_authorities = cas.keys().cloned().collect();
         let channels = channels.iter().map(|channel| (channel.id.clone(), roles(channel, &hosts)));
-        Ok(Profile {
-            name: network,
-            version: "1.0.0",
-            client: Client { organization: msp_id },
+        Ok(Profile(Document {
             organizations,
-            channels: channels.collect(),
+            channels: Some(channels.collect()),
             peers,
-            orderers: BTreeMap::new(),
             certificate_authorities: cas,
-            gateway,
+            gateway: Some(gateway),
             identity,
-            tls_identity: None,
-        })
+            ..Document::new(&network, &msp_id)
+        }))
     }
 
     /// Names these orderers for every channel, for clients that do without discovery.
     pub(crate) fn with_orderers(mut self, orderers: &[PeerSource], tls_roots: &str) -> Profile {
         let entry = |orderer: &PeerSource| (orderer.name.clone(), endpoint(orderer, tls_roots));
-        self.orderers = orderers.iter().map(entry).collect();
-        for channel in self.channels.values_mut() {
-            channel.orderers = self.orderers.keys().cloned().collect();
+        let entries: BTreeMap<String, Endpoint> = orderers.iter().map(entry).collect();
+        for channel in self.0.channels.iter_mut().flat_map(BTreeMap::values_mut) {
+            channel.orderers = entries.keys().cloned().collect();
         }
+        self.0.orderers = Some(entries).filter(|entries| !entries.is_empty());
         self
     }
 
     /// Adds the user's TLS certificate and its key, for nodes that require one.
     pub(crate) fn with_tls_identity(self, certificate: String, private_key: String) -> Profile {
-        Profile { tls_identity: Some(Credentials { certificate, private_key }), ..self }
-    }
-}
-
-impl Member {
-    fn new(msp_id: &str, peers: Vec<String>) -> Member {
-        Member { mspid: msp_id.to_owned(), peers, certificate_authorities: Vec::new() }
+        Profile(Document { tls_identity: Some(Credentials { certificate, private_key }), ..self.0 })
     }
 }
 
 /// The first peer, with the first channel that it serves.
-fn gateway(msp_id: &str, hosts: &[Host], channels: &[ChannelSource]) -> Option<GatewayEntry> {
+fn gateway(msp_id: &str, hosts: &[Host], channels: &[ChannelSource]) -> Option<Gateway> {
     let host = hosts.first()?;
     let peer = host.peers.first()?;
     let channel = channels.iter().find(|channel| channel.members.contains(&host.name));
-    Some(GatewayEntry {
+    Some(Gateway {
         msp_id: msp_id.to_owned(),
         endpoint: peer.address.clone(),
         tls_server_name: peer.server_name.clone(),
@@ -310,26 +204,20 @@ fn gateway(msp_id: &str, hosts: &[Host], channels: &[ChannelSource]) -> Option<G
     })
 }
 
-fn roles(channel: &ChannelSource, hosts: &[Host]) -> ChannelPeers {
-    let all = ["endorsingPeer", "chaincodeQuery", "ledgerQuery", "eventSource"];
-    let roles: BTreeMap<&'static str, bool> = all.map(|role| (role, true)).into();
+fn roles(channel: &ChannelSource, hosts: &[Host]) -> Channel {
     let members = hosts.iter().filter(|host| channel.members.contains(&host.name));
     let peers = members.flat_map(|host| &host.peers);
-    let peers = peers.map(|peer| (peer.name.clone(), roles.clone())).collect();
-    ChannelPeers { peers, orderers: Vec::new() }
+    let peers = peers.map(|peer| (peer.name.clone(), Roles::ALL)).collect();
+    Channel { peers, orderers: Vec::new() }
 }
 
 fn endpoint(peer: &PeerSource, tls_roots: &str) -> Endpoint {
-    let options = ["ssl-target-name-override", "hostnameOverride"];
-    Endpoint {
-        url: format!("grpcs://{}", peer.address),
-        tls_ca_certs: Pem { pem: tls_roots.to_owned() },
-        grpc_options: options.map(|option| (option, peer.server_name.clone())).into(),
-    }
+    let grpc_options = GrpcOptions::naming(&peer.server_name);
+    Endpoint { grpc_options, ..Endpoint::new(&peer.address, tls_roots) }
 }
 
 fn ca_endpoint(CaSource { name, host, url, tls_roots }: CaSource) -> (String, CaEndpoint) {
-    let tls_ca_certs = Pem { pem: tls_roots };
+    let tls_ca_certs = Pem::of(&tls_roots);
     (host.unwrap_or_else(|| name.clone()), CaEndpoint { url, ca_name: name, tls_ca_certs })
 }
 

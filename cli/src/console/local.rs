@@ -117,7 +117,7 @@ impl Network {
             peers: of_kind(NodeKind::Peer).map(reach).collect::<Result<_, _>>()?,
             orderers: of_kind(NodeKind::Orderer).map(reach).collect::<Result<_, _>>()?,
             channels: channels.collect(),
-            identity: None,
+            ..Profile::default()
         })
     }
 }

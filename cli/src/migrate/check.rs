@@ -32,7 +32,7 @@ pub struct CheckArgs {
     peer: PeerArgs,
     /// Read a stopped node's files instead: a peer's peer.fileSystemPath, or an orderer's
     /// FileLedger.Location.
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["profile", "follow"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["profile", "org", "follow"])]
     data: Option<PathBuf>,
     /// Check only this channel; can be repeated.
     #[arg(long, value_name = "ID")]

@@ -7,52 +7,22 @@ use std::collections::BTreeMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Serialize;
+use weft_profile::{Client, Document, Login, Organization, Pem};
 
-use super::{ChannelPeers, Endpoint, Pem, Profile};
+use super::Profile;
 use crate::answer::CommandError;
 
 /// The name with which one logs in to Explorer's pages, as in its own examples.
 pub(super) const LOGIN: &str = "exploreradmin";
 
-/// The document. It has no `Debug`: it holds a key and a password.
+/// The document.
 #[derive(Serialize)]
-pub(super) struct ExplorerProfile<'a> {
-    name: &'a str,
-    version: &'a str,
-    client: Client<'a>,
-    organizations: BTreeMap<&'a str, Member<'a>>,
-    channels: &'a BTreeMap<String, ChannelPeers>,
-    peers: &'a BTreeMap<String, Endpoint>,
-}
+#[serde(transparent)]
+pub(super) struct ExplorerProfile(Document);
 
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Client<'a> {
-    organization: &'a str,
-    tls_enable: bool,
-    enable_authentication: bool,
-    admin_credential: Login,
-}
-
-#[derive(Serialize)]
-struct Login {
-    id: &'static str,
-    password: String,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Member<'a> {
-    mspid: &'a str,
-    peers: &'a [String],
-    signed_cert: Pem,
-    /// Despite its name, any user's key.
-    admin_private_key: Pem,
-}
-
-impl<'a> ExplorerProfile<'a> {
+impl ExplorerProfile {
     /// The profile in Explorer's form, with a new random password for its pages.
-    pub(super) fn new(profile: &'a Profile) -> Result<Self, CommandError> {
+    pub(super) fn new(Profile(profile): &Profile) -> Result<Self, CommandError> {
         let msp_id = profile.client.organization.as_str();
         let peers = profile.organizations.get(msp_id).map_or(&[][..], |own| &own.peers);
         if peers.is_empty() {
@@ -62,7 +32,7 @@ impl<'a> ExplorerProfile<'a> {
             )
             .into());
         }
-        if profile.channels.is_empty() {
+        if profile.channels.as_ref().is_none_or(BTreeMap::is_empty) {
             return Err(format!("{msp_id} is in no channel, and Explorer needs one").into());
         }
         let credentials = &profile.identity.as_ref().ok_or("Explorer needs --user")?.credentials;
@@ -74,25 +44,23 @@ impl<'a> ExplorerProfile<'a> {
                     .into(),
             );
         }
-        let member = Member {
-            mspid: msp_id,
-            peers,
-            signed_cert: Pem { pem: credentials.certificate.clone() },
-            admin_private_key: Pem { pem: credentials.private_key.clone() },
+        let member = Organization {
+            signed_cert: Pem::of(&credentials.certificate),
+            admin_private_key: Pem::of(&credentials.private_key),
+            ..Organization::new(msp_id, peers.to_vec())
         };
         let password = URL_SAFE_NO_PAD.encode(weft_crypto::random_bytes::<18>()?);
-        Ok(Self {
-            name: &profile.name,
-            version: profile.version,
+        Ok(Self(Document {
             client: Client {
-                organization: msp_id,
-                tls_enable: true,
-                enable_authentication: true,
-                admin_credential: Login { id: LOGIN, password },
+                tls_enable: Some(true),
+                enable_authentication: Some(true),
+                admin_credential: Some(Login { id: LOGIN.to_owned(), password }),
+                ..profile.client.clone()
             },
-            organizations: [(msp_id, member)].into(),
-            channels: &profile.channels,
-            peers: &profile.peers,
-        })
+            organizations: [(msp_id.to_owned(), member)].into(),
+            channels: profile.channels.clone(),
+            peers: profile.peers.clone(),
+            ..Document::new(&profile.name, msp_id)
+        }))
     }
 }

@@ -30,20 +30,20 @@ impl Profile {
         let text = text.unwrap_or_default();
         self.print_notes(args);
         match &args.out {
-            Some(path) => save(path, text.as_bytes(), self.identity.is_none()),
+            Some(path) => save(path, text.as_bytes(), self.0.identity.is_none()),
             None => put(&text),
         }
     }
 
     fn print_notes(&self, args: &ProfileArgs) {
-        let own = &self.client.organization;
+        let own = &self.0.client.organization;
         let others: Vec<&str> =
-            self.organizations.keys().filter(|id| *id != own).map(String::as_str).collect();
-        let has_peers = self.organizations.get(own).is_some_and(|own| !own.peers.is_empty());
+            self.0.organizations.keys().filter(|id| *id != own).map(String::as_str).collect();
+        let has_peers = self.0.organizations.get(own).is_some_and(|own| !own.peers.is_empty());
         if !has_peers {
             eprintln!("{own} has no peers: the profile names the peers of {}", others.join(", "));
         }
-        if self.identity.is_some() {
+        if self.0.identity.is_some() {
             eprintln!("it contains a private key: do not share it");
         }
         if args.explorer {

@@ -45,13 +45,10 @@ pub struct ReplayArgs {
     /// Chaincode. When absent, the only one of a network of Weft.
     #[arg(long, value_name = "NAME")]
     pub(super) chaincode: Option<String>,
-    /// The organization whose peer is read, by name or MSP id.
-    #[arg(long, value_name = "MSP_ID", conflicts_with_all = ["profile", "data"])]
-    pub(super) org: Option<String>,
     #[command(flatten)]
     pub(super) peer: PeerArgs,
     /// Read a stopped Fabric peer's files instead: its peer.fileSystemPath.
-    #[arg(long, value_name = "DIR", conflicts_with = "profile")]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["profile", "org"])]
     pub(super) data: Option<PathBuf>,
     /// Begin with this snapshot instead of block 0, for a peer that lacks the first blocks.
     #[arg(long, value_name = "DIR")]

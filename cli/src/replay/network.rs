@@ -50,7 +50,7 @@ impl History {
             return Self::of_named_node(args).await;
         }
         let wanted = Wanted {
-            org: args.org.clone(),
+            org: args.peer.org.clone(),
             channel: args.channel.clone(),
             chaincode: args.chaincode.clone(),
             needs_chaincode: true,

@@ -9,12 +9,16 @@ use weft_client::Connection;
 use weft_console::{Credentials, Profile};
 use weft_msp::SigningIdentity;
 
-use crate::answer::CommandError;
+use crate::answer::{CommandError, UsageError};
 use crate::peer;
 
 /// A running peer, and who asks it.
 #[derive(Debug, Args)]
 pub(crate) struct PeerArgs {
+    /// The organization whose peer is read, by name or MSP id. When absent, for a profile, its
+    /// client.organization or else the user's.
+    #[arg(long, value_name = "MSP_ID")]
+    pub(crate) org: Option<String>,
     /// A connection profile. When absent, Fabric's variables (CORE_PEER_ADDRESS, …) name peer and user.
     #[arg(long, value_name = "FILE")]
     profile: Option<PathBuf>,
@@ -40,6 +44,9 @@ impl PeerArgs {
 
     pub(crate) fn connect(&self) -> Result<(Connection, Arc<SigningIdentity>), CommandError> {
         let Some(path) = &self.profile else {
+            if self.org.is_some() {
+                return Err(UsageError("--org names an organization of --profile FILE").into());
+            }
             return match std::env::var_os(peer::MSP_PATH) {
                 Some(_) => peer::connect(),
                 None => {
@@ -47,13 +54,16 @@ impl PeerArgs {
                 }
             };
         };
-        let profile = Profile::read(path)?;
         let named = self.msp.as_deref().map(Credentials::of_msp).transpose();
         let named = named.map_err(|error| {
             format!("--msp takes the directory that has signcerts and keystore: {}", report(&error))
         })?;
-        let mut credentials = (named.or_else(|| profile.identity.clone())).ok_or(
-            "the connection profile has no identity: name a user's MSP directory with --msp",
+        let profile = Profile::read_as(path, self.org.as_deref(), named)?;
+        for warning in profile.flaws() {
+            eprintln!("warning: {}", weft_ops::terminal::shown(&std::io::stderr(), warning));
+        }
+        let mut credentials = profile.identity.clone().ok_or(
+            "the connection profile has no identity, or several: name a user's MSP directory with --msp",
         )?;
         if let Some((certificate, key)) = self.tls_cert.as_ref().zip(self.tls_key.as_ref()) {
             credentials = credentials.with_tls(certificate, key)?;

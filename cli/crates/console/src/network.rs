@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::error::Error;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tracing::warn;
 use weft_client::{Board, ClientError, Connection, ConnectionSpec, Peer};
 use weft_crypto::{Certificate, PrivateKey};
 use weft_model::console::Settings;
@@ -13,7 +15,7 @@ use weft_rpc::tls::TlsIdentity;
 use weft_types::MspId;
 
 use crate::error::{Cause, ConsoleError};
-use crate::profile::{Credentials, KeySource, Node, Profile};
+use crate::profile::{Credentials, KeySource, Node, Profile, tls_is_unused};
 
 /// Gives the current profile. It is called again every few seconds, so that new peers and renewed
 /// certificates need no restart.
@@ -57,7 +59,7 @@ impl Description {
         let named = settings.identity.as_ref().map(Credentials::of_files).transpose()?;
         let reader = named.or_else(|| profile.identity.clone()).ok_or_else(|| {
             let fault =
-                "the connection profile has no identity: name a user's MSP directory with --msp";
+                "the connection profile has no identity, or several: name a user's MSP directory with --msp";
             ConsoleError::Settings(fault.to_owned())
         })?;
         let callers = settings.identities.iter();
@@ -70,6 +72,9 @@ impl Description {
 impl Network {
     /// Opens the keys, which may block. No node is dialled yet.
     pub(crate) fn open(description: Description) -> Result<Self, ConsoleError> {
+        for flaw in description.profile.flaws() {
+            warn!(flaw, "the connection profile has a flaw");
+        }
         let actor = |name: &str, credentials: &Credentials| {
             let step = format!("use the identity {name}");
             Actor::open(&description.profile, credentials).map_err(ConsoleError::step(step))
@@ -98,6 +103,14 @@ impl Network {
 }
 
 impl Profile {
+    /// Its warnings, and why its TLS certificate cannot be used. Opens that key, which may block.
+    #[must_use]
+    pub fn flaws(&self) -> Vec<String> {
+        let error = self.tls.as_ref().and_then(|pair| tls_of_profile(pair).err());
+        let unused = error.map(|error| tls_is_unused(&*error));
+        self.warnings.iter().cloned().chain(unused).collect()
+    }
+
     /// A connection to a node, and the identity that these credentials have in the profile's
     /// organization. The node is not dialled yet.
     ///
@@ -118,16 +131,12 @@ impl Profile {
 impl Actor {
     fn open(profile: &Profile, credentials: &Credentials) -> Result<Self, Cause> {
         let signer = Arc::new(signer(MspId::new(&profile.msp_id)?, credentials)?);
-        let tls = credentials.tls.as_ref().map(|(certificate, key)| -> Result<_, Cause> {
-            let origin = key.display().to_string();
-            Ok(TlsIdentity::from_pem(
-                certificate.as_bytes(),
-                weft_keyfile::read(key)?.as_bytes(),
-                &origin,
-            )?)
-        });
-        let mut actor =
-            Self { signer, tls: tls.transpose()?, peers: BTreeMap::new(), boards: BTreeMap::new() };
+        let tls = match &credentials.tls {
+            Some((certificate, key)) => Some(tls_of_file(certificate, key)?),
+            // One that cannot be used is among the flaws: the nodes may not demand it.
+            None => profile.tls.as_ref().and_then(|pair| tls_of_profile(pair).ok()),
+        };
+        let mut actor = Self { signer, tls, peers: BTreeMap::new(), boards: BTreeMap::new() };
         for node in &profile.peers {
             let connection = actor
                 .connect(node)
@@ -166,6 +175,23 @@ impl Actor {
             roots: Certificate::all_from_pem(&node.tls_roots)?,
             client: self.tls.clone(),
         })
+    }
+}
+
+fn tls_of_file(certificate: &str, key: &Path) -> Result<TlsIdentity, Cause> {
+    let text = weft_keyfile::read(key)?;
+    let origin = key.display().to_string();
+    Ok(TlsIdentity::from_pem(certificate.as_bytes(), text.as_bytes(), &origin)?)
+}
+
+fn tls_of_profile(
+    Credentials { certificate, key, .. }: &Credentials,
+) -> Result<TlsIdentity, Cause> {
+    match key {
+        KeySource::Pem(text) => {
+            Ok(TlsIdentity::from_pem(certificate.as_bytes(), text.as_bytes(), "the profile")?)
+        }
+        KeySource::File(path) | KeySource::MspDirectory(path) => tls_of_file(certificate, path),
     }
 }
 

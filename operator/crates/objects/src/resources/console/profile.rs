@@ -1,10 +1,11 @@
 //! A console's connection profile, in Fabric's format.
 
-use serde_json::{Map, Value, json};
-use weft_model::NodeKind;
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use weft_profile::{Document, Endpoint, Organization};
 use weft_types::MspId;
 
-use crate::names::port;
 use crate::resources::group::NodeGroup;
 use crate::topology::Node;
 
@@ -24,39 +25,23 @@ pub(super) fn json(
     orderers: Nodes<'_>,
 ) -> Value {
     let organization = group.group.name();
-    let names: Vec<&str> = peers.nodes.iter().map(|node| node.name.as_str()).collect();
-    json!({
-        "name": group.network,
-        "version": "1.0.0",
-        "client": {"organization": organization},
-        "organizations": {organization: {"mspid": msp_id.as_str(), "peers": names}},
-        "peers": entries(peers),
-        "orderers": entries(orderers),
+    let names = peers.nodes.iter().map(|node| node.name.clone()).collect();
+    json!(Document {
+        organizations: [(organization.clone(), Organization::new(msp_id.as_str(), names))].into(),
+        peers: entries(peers),
+        orderers: Some(entries(orderers)),
+        ..Document::new(&group.network, &organization)
     })
 }
 
 /// None until the group has published its CAs.
-fn entries(Nodes { nodes, tls_cas }: Nodes<'_>) -> Map<String, Value> {
+fn entries(Nodes { nodes, tls_cas }: Nodes<'_>) -> BTreeMap<String, Endpoint> {
     let entry = |node: &Node| {
-        let url = format!("grpcs://{}", node.direct());
-        let mut entry = json!({"url": url, "tlsCACerts": {"pem": tls_cas}});
-        if let Some(address) = &node.addresses.present {
-            entry["announcedAddress"] = address.to_string().into();
-        }
-        if has_readable_metrics(node) {
-            let url = format!("http://{}:{}", node.host(), port::operations(node.kind));
-            entry["operationsUrl"] = url.into();
-        }
+        let entry = Endpoint {
+            announced_address: node.addresses.present.as_ref().map(ToString::to_string),
+            ..Endpoint::new(node.direct(), tls_cas)
+        };
         (node.name.clone(), entry)
     };
     nodes.iter().filter(|_| !tls_cas.is_empty()).map(entry).collect()
-}
-
-/// The console reads only orderers' metrics, and only over plain HTTP.
-fn has_readable_metrics(node: &Node) -> bool {
-    let is_plain = |yaml: String| {
-        let settings = serde_yaml::from_str::<Value>(&yaml);
-        settings.is_ok_and(|settings| settings["operations"]["tls"]["enabled"] != true)
-    };
-    node.kind == NodeKind::Orderer && node.settings().is_ok_and(is_plain)
 }
