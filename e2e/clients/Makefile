@@ -24,12 +24,17 @@ GO := $(shell go version 2>/dev/null | grep -E 'go1\.(2[4-9]|[3-9][0-9])')
 
 SCHEMATHESIS := tests/console/.venv/.installed
 
+# The generators of clients of the console.
+PYTHON_GENERATOR := tests/console/generated/.venv/.installed
+GENERATOR_VERSION := 7.14.0
+OPENAPI_GENERATOR := $(HOME)/.cache/weft/clients/openapi-generator-cli-$(GENERATOR_VERSION).jar
+
 # The twin of the coin contract, in TypeScript.
 COIN := ../../examples/contracts/coin/typescript
 
 .PHONY: test gm-campaign install go samples fabric-ca fabric-peers fabric-migration fabric-bft fabric-bench fabric-load fabric-tools
 .PHONY: fabric-couchdb fabric-query-speed fabric-snapshots fabric-snapshot-speed fabric-leaders idle-channels pruned-disk
-.PHONY: fabric-consortium fabric-console console-figures fabric-distance fabric-check
+.PHONY: fabric-consortium fabric-console console-screenshots console-figures console-clients fabric-distance fabric-check
 
 # `make test ONLY=tests/whole-chain.test.mjs` runs one suite.
 test: install ## run every suite
@@ -45,8 +50,18 @@ pruned-disk: ## measure the disk of nodes that prune under load
 idle-channels: ## measure the CPU, memory and disk of empty channels
 	@node tests/growth/idle.mjs $(or $(CHANNELS),100)
 
+console-screenshots: node_modules/.installed ## save pictures of the console's pages in SCREENSHOTS
+	@SCREENSHOTS=$(or $(SCREENSHOTS),$(error name a directory in SCREENSHOTS)) node --test tests/console-pages.test.mjs
+
 console-figures: node_modules/.installed ## measure the console on TRANSACTIONS (1000000) and a tenth of them
 	@node tests/console/figures.mjs $(or $(TRANSACTIONS),1000000)
+
+console-clients: node_modules/.installed $(OPENAPI_GENERATOR) $(PYTHON_GENERATOR) ## generate clients of the console, and make every call
+	@OPENAPI_GENERATOR=$(OPENAPI_GENERATOR) node tests/console/generated/main.mjs $(ONLY)
+
+$(OPENAPI_GENERATOR):
+	mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+	    -Dartifact=org.openapitools:openapi-generator-cli:$(GENERATOR_VERSION) -DoutputDirectory=$(@D)
 
 # These two take built programs from FABRIC_SAMPLES; see README.md.
 go: node_modules/.installed ## run contracts in Go of fabric-samples
@@ -124,7 +139,8 @@ $(COIN)/dist/contract.js: $(COIN)/node_modules/.installed $(COIN)/tsconfig.json 
 
 .venv/.installed: requirements.txt
 $(SCHEMATHESIS): tests/console/requirements.txt
-.venv/.installed $(SCHEMATHESIS):
+$(PYTHON_GENERATOR): tests/console/generated/requirements.txt
+.venv/.installed $(SCHEMATHESIS) $(PYTHON_GENERATOR):
 	python3 -m venv $(@D)
 	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile --no-deps -r $<
 	@touch $@

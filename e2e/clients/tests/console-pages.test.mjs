@@ -1,29 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 // The console's pages in Chromium: questions that people answer by the pages alone.
 //
-// SCREENSHOTS  a directory for a picture of every page, in both themes and at two widths
+// SCREENSHOTS  a directory for pictures of every page, in both themes and at two widths
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import fs from 'node:fs';
+import http from 'node:http';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import axe from 'axe-core';
+import { Webhook } from 'standardwebhooks';
+import { until } from '../lib/network.mjs';
+import { longVariant } from '../lib/skip.mjs';
 import { fact, launch, NEEDS_BROWSER, open } from './console/browser.mjs';
 import { CHANNEL, Workplace } from './console/harness.mjs';
-import { cutOff, MARKUP, tell } from './console/story.mjs';
+import { cutOff, endorseAlone, MARKUP, revokeEve, stopCustoms, tell } from './console/story.mjs';
 
 const workplace = new Workplace();
 after(() => workplace.close());
 
-const LOOKS = [
-    { colorScheme: 'light', viewport: { width: 1280, height: 800 } },
-    { colorScheme: 'dark', viewport: { width: 1280, height: 800 }, locale: 'zh-CN' },
-    { colorScheme: 'light', viewport: { width: 375, height: 800 }, locale: 'zh-CN' },
-    { colorScheme: 'dark', viewport: { width: 375, height: 800 } },
-];
+const { SCREENSHOTS } = process.env;
+const skipMatrix = !SCREENSHOTS && longVariant('every page in every theme, language and width');
+
+const look = (colorScheme, width, locale) => ({
+    colorScheme,
+    viewport: { width, height: 800 },
+    locale,
+});
+
+/** A receiver of webhooks. It answers each path with the status in `statuses`, or else with 200. */
+async function receive(context) {
+    const statuses = {};
+    const received = [];
+    const server = http.createServer(async (request, response) => {
+        const body = Buffer.concat(await request.toArray()).toString();
+        const status = statuses[request.url] ?? 200;
+        received.push({ status, body, headers: request.headers });
+        response.writeHead(status).end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    context.after(() => server.close());
+    return { url: `http://127.0.0.1:${server.address().port}`, statuses, received };
+}
 
 test('the pages', NEEDS_BROWSER, async (context) => {
-    const { api, winner, loser } = await tell(workplace);
+    const receiver = await receive(context);
+    const { api, clerk, network, winner, loser } = await tell(workplace, {
+        orderers: skipMatrix ? 1 : 3,
+        receiver: `${receiver.url}/`,
+    });
+    const home = `/channels/${CHANNEL}`;
     const browser = await launch();
     context.after(() => browser.close());
     const page = await open(browser, api);
@@ -52,6 +79,30 @@ test('the pages', NEEDS_BROWSER, async (context) => {
     const shows = (text, within = main) => within.getByText(text).first().waitFor();
     const lines = (locator) =>
         locator.allInnerTexts().then((texts) => texts.map((text) => text.trim()));
+    const press = (name, within = main) =>
+        within.getByRole('button', { name, exact: true }).click();
+    const heading = (name) => main.getByRole('heading', { name, exact: true }).waitFor();
+    const column = async (name) => {
+        const number = (await lines(main.locator('th'))).indexOf(name) + 1;
+        return lines(main.locator(`tbody td:nth-child(${number})`));
+    };
+    const download = async (name) => {
+        const [file] = await Promise.all([page.waitForEvent('download'), follow(name)]);
+        const saved = await file.path();
+        return { name: file.suggestedFilename(), saved, text: fs.readFileSync(saved, 'utf8') };
+    };
+    /** A picture of a state that no address leads to. */
+    const picture = (name) =>
+        SCREENSHOTS &&
+        page.screenshot({ path: path.join(SCREENSHOTS, `${name}.png`), fullPage: true });
+    async function filter(fields) {
+        for (const [label, value] of Object.entries(fields)) {
+            const field = main.getByLabel(label).first();
+            const isChoice = await field.evaluate((element) => element.matches('select'));
+            await (isChoice ? field.selectOption(value) : field.fill(value));
+        }
+        await Promise.all([page.waitForEvent('load'), press('Filter')]);
+    }
     async function search(text) {
         await page.keyboard.press('/');
         await page.keyboard.type(text);
@@ -94,11 +145,17 @@ test('the pages', NEEDS_BROWSER, async (context) => {
 
     await context.test('why did this transaction fail, and which one won?', async () => {
         await go('Transactions');
-        await main.getByLabel('Result').selectOption('Invalid');
-        await main.getByRole('button', { name: 'Filter' }).click();
-        await page.waitForURL(/valid=false/);
+        await filter({ Result: 'Invalid' });
         await follow(`${loser.slice(0, 10)}…`);
         await shows('a key that it read was changed before it was committed');
+        const writes = card('Writes without effect');
+        assert.match(await writes.getByRole('listitem').first().innerText(), /"Owner": "cleo"/);
+        assert.deepEqual(await lines(writes.locator('.badge')), [
+            'Not written',
+            'Not deleted',
+            'Not written',
+        ]);
+        assert.doesNotMatch(await writes.innerText(), /AA==/);
         await main.getByText('The transaction that won').getByRole('link').click();
         await shows(winner);
     });
@@ -115,8 +172,7 @@ test('the pages', NEEDS_BROWSER, async (context) => {
             '"Owner": "Tomoko",',
         ]);
         await main.getByText('Limit the time').click();
-        await main.getByLabel('Until').fill('2020-01-01T00:00');
-        await main.getByRole('button', { name: 'Filter' }).click();
+        await filter({ Until: '2020-01-01T00:00' });
         await shows('The key did not change in this time.');
     });
 
@@ -125,12 +181,10 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         await main.getByLabel('Selector').fill('{"Size": {"$gt": 10}}');
         await main.getByRole('button', { name: 'Find' }).click();
         await page.waitForURL(/selector=/);
-        assert.deepEqual(await lines(main.locator('tbody td:first-child')), ['asset5', 'asset6']);
-        const [download] = await Promise.all([page.waitForEvent('download'), follow('CSV')]);
-        assert.deepEqual(
-            fs.readFileSync(await download.path(), 'utf8').match(/(?<=^"asset","",")\w+/gm),
-            ['asset5', 'asset6'],
-        );
+        assert.deepEqual(await column('Key'), ['asset5', 'asset6']);
+        assert.deepEqual(await column('Owner'), ['Adriana', 'Michel']);
+        const { text } = await download('CSV');
+        assert.deepEqual(text.match(/(?<=^"asset","",")\w+/gm), ['asset5', 'asset6']);
     });
 
     await context.test('whose certificate expires first?', async () => {
@@ -182,15 +236,223 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         },
     );
 
-    const home = `/channels/${CHANNEL}`;
-    const { block, creator } = await api.get(`/transactions/${winner}`);
+    await context.test('which transactions were made between two times?', async () => {
+        const [first, last] = await Promise.all(
+            [winner, loser].map((id) => api.get(`/transactions/${id}`)),
+        );
+        const end = new Date(Date.parse(last.time) + 1).toISOString();
+        // As a browser writes them, without zeros at the end.
+        const local = (time) => time.replace(/(:00)?\.?0*Z$/, '');
+        await go('Transactions');
+        await filter({ From: local(first.time), Until: local(end) });
+        const expected = [loser, winner].map((id) => `${id.slice(0, 10)}…`);
+        assert.deepEqual(await column('Transaction'), expected);
+        assert.deepEqual((await download('CSV')).text.match(/[0-9a-f]{64}/g), [loser, winner]);
+    });
+
+    await context.test('which transactions called this function?', async () => {
+        await go('Transactions');
+        await filter({ Function: 'TransferAsset' });
+        assert.deepEqual(
+            await column('Call'),
+            ['cleo', 'bert', 'ada'].map((owner) => `asset TransferAsset(asset1, ${owner})`),
+        );
+    });
+
+    await context.test('which transactions did this organization make?', async () => {
+        await go('Transactions');
+        await filter({ Organization: 'Org2MSP', Contract: 'asset' });
+        assert.deepEqual(await column('Creator'), Array(2).fill('bert@org2 Org2MSP'));
+    });
+
+    await context.test('is this user revoked, and whom did this update revoke?', async () => {
+        await revokeEve(workplace);
+        await until('the update is indexed', async () => {
+            const { items } = await api.get('/identities', { prefix: 'eve' });
+            return items[0].standing === 'revoked';
+        });
+        await search('eve@');
+        await follow('eve@org1');
+        await heading('Revoked');
+        await main.getByRole('link', { name: 'The config update of block' }).click();
+        const changed = card('What this version changed').getByRole('listitem');
+        assert.match(
+            await changed.filter({ hasText: 'Serial number' }).first().innerText(),
+            /^Revoked\s+eve@org1/,
+        );
+        await go('Identities');
+        const revoked = main.locator('tbody tr', { hasText: 'Revoked' });
+        await revoked.waitFor();
+        assert.deepEqual(await lines(revoked.getByRole('link', { name: '@' })), ['eve@org1']);
+        await go('Transactions');
+        const update = main.locator('tbody tr', { hasText: 'Config update' }).first();
+        assert.match(await update.innerText(), /admin@org1/i);
+        assert.doesNotMatch(await update.innerText(), /orderer0/);
+    });
+
+    await context.test("what did this contract's commit define?", async () => {
+        await go('Transactions');
+        const row = main.locator('tbody tr', { hasText: 'Commit of customs 2.4' });
+        await row.getByRole('link').first().click();
+        const defined = card('Definition');
+        assert.match(
+            await fact(defined, 'Version').innerText(),
+            /^2\.4 · Sequence 1 Needs a first/,
+        );
+        assert.match(
+            await fact(defined, 'Endorsement policy').innerText(),
+            /^AND\('Org1MSP.peer', ?'Org2MSP.peer'\)$/,
+        );
+        assert.match(await fact(defined, 'Collections').innerText(), /^duties /);
+        await picture('definition');
+    });
+
+    await context.test('a form makes the init call', async () => {
+        await page.goto(`${home}/contracts/customs?function=InitLedger`);
+        await press('Submit a transaction');
+        await heading('Refused');
+        await main.getByLabel('This is the init call').check();
+        await picture('init-refused');
+        await press('Submit a transaction');
+        await heading('Committed');
+    });
+
+    const unendorsed = await endorseAlone(network, api);
+    await context.test('whose endorsement was missing?', async () => {
+        await search(unendorsed);
+        assert.equal(await fact(main, 'Not endorsed by').innerText(), 'Org2MSP');
+    });
+
+    await context.test('why was this call refused?', async () => {
+        const body = { function: 'TransferAsset', arguments: ['asset99', 'ada'] };
+        await clerk.request('/contracts/asset/submit', {}, { body });
+        await go('Audit log');
+        await filter({ Result: 'Refused' });
+        assert.deepEqual(await column('Result'), ['Refused', 'Refused']);
+        assert.match((await column('Call'))[0], /the asset asset99 does not exist/);
+    });
+
+    await context.test('what is the private value of this key?', async () => {
+        await go('State');
+        await follow('asset / prices');
+        await main.getByLabel('Key in the collection').fill('asset1');
+        await press('Open');
+        assert.match(await fact(main, 'Value').innerText(), /"price": 320/);
+        const refused = await clerk.fetch(page.url().slice(api.url.length));
+        assert.equal(refused.status, 403);
+        assert.doesNotMatch(await refused.text(), /price&quot;/);
+    });
+
+    await context.test('a form offers no Submit for a read, and only what a role may', async () => {
+        const other = await open(browser, clerk);
+        const buttons = async (query) => {
+            await other.goto(`${home}/contracts/${query}`);
+            return lines(other.locator('#call button'));
+        };
+        assert.deepEqual(await buttons('customs'), []);
+        assert.deepEqual(await buttons('asset?function=DeleteAsset'), []);
+        assert.deepEqual(await buttons('asset?function=ReadAsset'), ['Query']);
+        assert.deepEqual(await buttons('asset'), ['Query', 'Submit a transaction']);
+        assert.deepEqual(await lines(other.locator('#call .primary')), ['Query']);
+        assert.deepEqual(await lines(other.locator('#call nav code')), [
+            'ReadAsset',
+            'TransferAsset',
+        ]);
+        await other.getByLabel('Function', { exact: true }).fill('ReadAsset');
+        await other.getByLabel('Arguments').fill('asset1');
+        await press('Submit a transaction', other);
+        await shows('this function only reads', other);
+        assert.deepEqual(await lines(other.locator('#call button')), ['Query']);
+        assert.equal(await other.getByRole('link', { name: 'Webhooks' }).count(), 0);
+        await other.context().close();
+    });
+
+    await context.test('documents are columns, in which no word is broken', async () => {
+        await page.goto(`${home}/state?type=blob&prefix=SH-`);
+        assert.deepEqual(await column('kilograms'), ['19200', '8640.5', '2400']);
+        assert.deepEqual(await column('destination.city'), ['Hamburg', 'Bremerhaven', 'Köln']);
+        const broken = await main.locator('tbody').evaluate((table) => {
+            const texts = document.createTreeWalker(table, NodeFilter.SHOW_TEXT);
+            const found = [];
+            while (texts.nextNode()) {
+                for (const word of texts.currentNode.data.matchAll(/\w+/g)) {
+                    const range = new Range();
+                    range.setStart(texts.currentNode, word.index);
+                    range.setEnd(texts.currentNode, word.index + word[0].length);
+                    found.push(...(range.getClientRects().length > 1 ? [word[0]] : []));
+                }
+            }
+            return found;
+        });
+        assert.deepEqual(broken, []);
+    });
+
+    await context.test('which events of this name were there?', async () => {
+        await go('Events');
+        await filter({ Event: 'TransferAsset' });
+        assert.deepEqual(await column('Owner'), ['bert', 'ada']);
+        const { name, text } = await download('CSV');
+        assert.equal(name, 'events.csv');
+        assert.deepEqual(text.match(/(?<=Owner"":"")\w+/g), ['bert', 'ada']);
+    });
+
+    await context.test("a transaction's proof is a file that verifies", async () => {
+        await search(winner);
+        const { saved } = await download('Proof');
+        const genesis = path.join(workplace.dir, `channels/${CHANNEL}.block`);
+        const verified = await workplace.weft('verify-proof', saved, '--genesis', genesis);
+        assert.match(verified, new RegExp(winner));
+    });
+
+    await context.test('a webhook is created, stops, is resumed and deleted', async () => {
+        const hook = (name) => main.getByRole('listitem').filter({ hasText: `/${name}` });
+        receiver.statuses['/erp'] = 410;
+        await go('Webhooks');
+        await main.getByLabel('URL').fill(`${receiver.url}/erp`);
+        await main.getByLabel('Event', { exact: true }).fill('TransferAsset');
+        await main.getByLabel('Starts at block').fill('0');
+        await press('Create');
+        const secret = await main.locator('#secret').innerText();
+        await shows('Stopped', hook('erp'));
+        assert.match(await fact(hook('erp'), 'Last failure').innerText(), /410/);
+        await picture('webhook-created');
+        await page.reload();
+        assert.doesNotMatch(await page.content(), /whsec_/);
+        receiver.statuses['/erp'] = 200;
+        await press('Resume');
+        const { body, headers } = await until('a delivery', () =>
+            receiver.received.find((one) => one.status === 200),
+        );
+        assert.match(JSON.stringify(new Webhook(secret).verify(body, headers)), /TransferAsset/);
+        const [{ id }] = (await api.get('/webhooks')).items;
+        const withoutToken = await page.request.post(`${home}/webhooks`, {
+            form: { mode: 'delete', webhook: id },
+        });
+        assert.equal(withoutToken.status(), 403);
+        await hook('erp').getByText('Delete', { exact: true }).click();
+        await press('Delete it for good');
+        await shows('No webhooks');
+        for (const [name, status] of Object.entries({ erp: 200, archive: 410 })) {
+            receiver.statuses[`/${name}`] = status;
+            const wanted = { url: `${receiver.url}/${name}`, kind: 'events', fromBlock: 0 };
+            await api.request('/webhooks', {}, { body: wanted });
+        }
+    });
+
+    const eve = (await api.get('/identities', { prefix: 'eve' })).items[0];
+    const { block } = await api.get(`/transactions/${winner}`);
     const pages = {
         overview: home,
         blocks: `${home}/blocks`,
         block: `${home}/blocks/${block}`,
         transactions: `${home}/transactions`,
         transaction: `${home}/transactions/${loser}`,
+        endorsement: `${home}/transactions/${unendorsed}`,
+        events: `${home}/events`,
+        webhooks: `${home}/webhooks`,
         state: `${home}/state`,
+        documents: `${home}/state?type=blob`,
+        collection: `${home}/state?chaincode=asset&collection=prices`,
         'composite-keys': `${home}/state?type=owner~id`,
         key: `${home}/key?chaincode=asset&key=asset1`,
         contracts: `${home}/contracts`,
@@ -198,7 +460,7 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         config: `${home}/config`,
         certificates: `${home}/certificates`,
         identities: `${home}/identities`,
-        identity: `${home}/identities/${creator.id}`,
+        identity: `${home}/identities/${eve.id}`,
         audit: `${home}/audit`,
         search: `${home}/search?q=ad`,
         empty: `${home}/state?prefix=none`,
@@ -241,49 +503,80 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         await other.context().close();
     });
 
-    await context.test(
-        'axe finds nothing serious, and no page is wider than its screen',
-        async () => {
-            const found = [];
-            for (const look of LOOKS) {
-                const other = await open(browser, api, look);
-                const { width } = look.viewport;
-                for (const [name, route] of Object.entries(pages)) {
-                    const title = `${name}-${look.colorScheme}-${width}`;
-                    assert.equal(
-                        (await other.goto(route)).status(),
-                        name === 'problem' ? 404 : 200,
-                        title,
-                    );
-                    if (process.env.SCREENSHOTS) {
-                        await other.screenshot({
-                            path: path.join(process.env.SCREENSHOTS, `${title}.png`),
-                            fullPage: true,
-                        });
-                    }
-                    if (
-                        (await other.evaluate(() => document.documentElement.scrollWidth)) > width
-                    ) {
-                        found.push(`${title}: too wide`);
-                    }
-                    // Each theme and each width is checked once.
-                    if (!look.locale) {
-                        const { violations } = await other.evaluate(
-                            `${axe.source}; axe.run({ resultTypes: ['violations'] })`,
-                        );
-                        const serious = violations.filter((one) =>
-                            ['serious', 'critical'].includes(one.impact),
-                        );
-                        found.push(
-                            ...serious.map((one) => `${title}: ${one.id} at ${one.nodes[0].html}`),
-                        );
-                    }
-                }
-                await other.context().close();
+    /** Opens pages. Gives those that are too wide, and what axe finds on the `audited` ones. */
+    async function inspect(options, names, audited) {
+        const other = await open(browser, api, options);
+        const { width } = options.viewport;
+        const found = [];
+        for (const name of names) {
+            const title = `${name}-${options.colorScheme}-${width}`;
+            await other.goto(pages[name]);
+            if (SCREENSHOTS) {
+                const file = path.join(SCREENSHOTS, `${title}.png`);
+                await other.screenshot({ path: file, fullPage: true });
             }
-            assert.deepEqual(found, []);
-        },
-    );
+            if ((await other.evaluate(() => document.documentElement.scrollWidth)) > width) {
+                found.push(`${title}: too wide`);
+            }
+            if (audited.includes(name)) {
+                const { violations } = await other.evaluate(
+                    `${axe.source}; axe.run({ resultTypes: ['violations'] })`,
+                );
+                const serious = violations.filter((one) =>
+                    ['serious', 'critical'].includes(one.impact),
+                );
+                found.push(...serious.map((one) => `${title}: ${one.id} at ${one.nodes[0].html}`));
+            }
+        }
+        await other.context().close();
+        return found;
+    }
+
+    await context.test('every page is there in Chinese', async () => {
+        for (const [name, route] of Object.entries(pages)) {
+            const response = await api.fetch(route, { headers: { 'accept-language': 'zh-CN' } });
+            assert.equal(response.status, name === 'problem' ? 404 : 200, name);
+            assert.match(await response.text(), /<html lang="zh-Hans"/, name);
+        }
+    });
+
+    await context.test('forms and wide tables fit a phone, and axe passes them', async () => {
+        const audited = ['contract', 'webhooks', 'documents'];
+        const wide = ['overview', 'transactions', 'endorsement', 'events', 'config', 'audit'];
+        const names = skipMatrix ? [...audited, ...wide] : Object.keys(pages);
+        assert.deepEqual(await inspect(look('light', 375, 'zh-CN'), names, audited), []);
+    });
+
+    await context.test('so does every page, in both themes', { skip: skipMatrix }, async () => {
+        const names = Object.keys(pages);
+        const audited = process.env.WEFT_LONG === '1' ? names : [];
+        const found = [
+            await inspect(look('light', 1280), names, audited),
+            await inspect(look('dark', 1280, 'zh-CN'), names, []),
+            await inspect(look('dark', 375), names, audited),
+        ];
+        assert.deepEqual(found.flat(), []);
+    });
+
+    await context.test('is this contract running?', async (inner) => {
+        const status = (name) => main.locator('tbody tr', { hasText: name }).locator('td').nth(1);
+        await go('Contracts');
+        assert.equal(await status('customs').innerText(), 'Running');
+        await stopCustoms(workplace, network, inner);
+        await go('Overview');
+        await shows('The contract customs is not running, so its calls fail.');
+        await picture('overview-stopped');
+        await go('Contracts');
+        assert.equal(await status('customs').innerText(), 'Not running');
+        await page.goto(`${home}/contracts/customs`);
+        await shows('Not running', card('Where it runs'));
+        await main.getByLabel('Function', { exact: true }).fill('DeleteAsset');
+        await main.getByLabel('Arguments').fill('asset3');
+        await press('Submit a transaction');
+        await heading('Not done');
+        await picture('contract-stopped');
+        assert.deepEqual(faults, []);
+    });
 
     await context.test('which peer is behind?', async (inner) => {
         await cutOff(workplace, inner);

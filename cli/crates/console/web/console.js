@@ -18,7 +18,8 @@ function isFollowing() {
 }
 
 /**
- * Replaces a part, unless the reader is selecting text in it or moving through it by keyboard.
+ * Replaces a part, unless the reader is selecting text in it, moving through it by keyboard, or has
+ * unfolded something in it.
  * @param {Element} part
  * @param {Document} fresh
  */
@@ -26,7 +27,8 @@ function replace(part, fresh) {
     const next = fresh.getElementById(part.id);
     const selection = getSelection();
     const isSelected = selection?.isCollapsed === false && selection.containsNode(part, true);
-    if (next && !isSelected && !part.querySelector(':focus-visible') && !next.isEqualNode(part)) {
+    const isInUse = part.matches(':focus-visible, :has(:focus-visible, details[open])');
+    if (next && !isSelected && !isInUse && !next.isEqualNode(part)) {
         part.replaceWith(next);
     }
 }
@@ -83,6 +85,11 @@ if (toggle) {
         setInterval(refresh, POLL_MS);
     }
     connect();
+}
+
+// A reload would post the form again, and create a second webhook.
+if (document.querySelector('[data-once]')) {
+    history.replaceState(null, '', location.href);
 }
 
 document.addEventListener('keydown', (event) => {

@@ -34,6 +34,22 @@ Name: 名称
 Size: 大小
 Result: 结果
 History: 历史
+Events: 事件
+Webhooks: Webhook
+Status: 状况
+Not known: 未知
+From (UTC): 开始时间（UTC）
+Until (UTC): 结束时间（UTC）
+None matches these filters.: 没有符合筛选条件的内容。
+CSV (partial): CSV（不完整）
+The index is incomplete: 索引不完整
+This is another ledger: 这是另一个账本
+It is not known whether blocks are missing.: 无法确定是否缺少区块。
+The index has other blocks than the peers. These pages do not show the ledger that the network has now.: 索引中的区块与对等节点的不同。这些页面显示的不是网络当前的账本。
+"The newest blocks are not indexed yet. Blocks left: {count}.": 最新的区块尚未索引，还剩 {count} 个。
+"These blocks are missing, so lists may lack entries and values may be stale:": 缺少以下区块，列表可能不全，值可能已过时：
+Nothing in the indexed blocks: 已索引的区块中没有相关内容
+The blocks that the index lacks may have some.: 索引缺少的区块中可能有。
 
 # Login and errors
 Log in: 登录
@@ -64,6 +80,7 @@ Too many requests: 请求过于频繁
 The console failed: 控制台出错
 A service does not answer: 服务没有响应
 The transaction is not committed yet: 交易尚未提交到账本
+The index is of another ledger: 索引属于另一个账本
 
 # Overview
 Healthy: 运行正常
@@ -102,6 +119,13 @@ height {height}: 高度 {height}
 No orderer is known: 没有已知的排序节点
 No peer is known: 没有已知的对等节点
 Latest transactions: 最新交易
+The index is of another ledger than the peers have.: 索引所属的账本与对等节点的不同。
+Too few orderers are up, so no transaction can be committed.: 在线的排序节点不足，交易无法提交。
+The contract {name} is not running, so its calls fail.: 合约 {name} 未运行，调用会失败。
+The contract {name} is not running at every peer.: 合约 {name} 在部分对等节点上未运行。
+"Transactions of {name} cannot be endorsed. No peer of these organizations runs it:": "{name} 的交易无法获得背书。以下组织没有运行它的对等节点："
+The channel no longer accepts the certificate of {name}.: 通道不再接受 {name} 的证书。
+"Webhooks that fail: {count}.": 有 {count} 个 Webhook 投递失败。
 
 # Blocks and transactions
 Block: 区块
@@ -155,6 +179,27 @@ A range: 范围
 The same value was written again.: 再次写入了相同的值。
 Binary data, shown in base64.: 二进制数据，以 base64 显示。
 Only the beginning is shown; the API has the whole value.: 仅显示开头部分，完整的值可通过 API 获取。
+Approval of {name} {version}: 批准 {name} {version}
+Commit of {name} {version}: 提交 {name} {version}
+First config: 初始配置
+Ordered by: 排序节点
+Proof: 证明
+"{creator} approved {name} {version}": "{creator} 批准了 {name} {version}"
+"{creator} committed {name} {version}": "{creator} 提交了 {name} {version}"
+Definition: 定义
+Package: 链码包
+The records that it read and wrote: 它读写的记录
+Why the endorsements were not enough: 背书为何不足
+Not endorsed by: 缺少背书
+Did not count: 未计入的背书
+Collection: 私有数据集合
+Writes without effect: 未生效的写入
+Not written: 未写入
+Not deleted: 未删除
+Not purged: 未清除
+Policy not set: 策略未设置
+Keys without a value, such as index entries: 没有值的键（如索引项）
+The value before it is not known.: 此前的值未知。
 
 # Validation codes
 its writes took effect: 其写入已生效
@@ -194,7 +239,6 @@ Last changed: 最后修改时间
 Last changed by: 最后修改的交易
 The state is incomplete: 状态不完整
 "Keys that are not listed, because the peer lacked their private values:": 因对等节点缺少其私有数据而未列出的键：
-"No peer had these blocks, so keys that they wrote are missing or stale:": 所有对等节点都没有以下区块，它们写入的键缺失或已过时：
 Kinds of keys: 键的类型
 All keys: 所有键
 Simple keys: 简单键
@@ -209,9 +253,13 @@ Try a shorter prefix, another selector, or another kind of keys.: 请尝试更�
 No keys: 没有键
 Keys appear here when a transaction writes them.: 交易写入键之后，它们会显示在这里。
 Limit the time: 限定时间范围
-From: 开始时间
-Until: 结束时间
 The key did not change in this time.: 该键在这段时间内没有变化。
+No value: 无值
+"{count} more": 另有 {count} 项
+Key in the collection: 集合中的键
+Open: 打开
+These values are private: 这些值是私有数据
+No role of yours names this collection.: 您的角色均未包含此集合。
 
 # Contracts
 Version: 版本
@@ -245,7 +293,24 @@ Transient data: 瞬态数据
 NAME=VALUE on each line. It is in no transaction and no log.: 每行一个 NAME=VALUE。这些数据不会进入交易或日志。
 Query: 查询
 Submit a transaction: 提交交易
-Your role is read-only, so you cannot call functions.: 您的角色为只读，不能调用函数。
+No role of yours may call this contract.: 您的角色均无权调用此合约。
+No role of yours may call this function.: 您的角色均无权调用此函数。
+Only reads: 只读
+A query changes nothing on the ledger.: 查询不会改变账本。
+A transaction puts its arguments and its result into a block, which every member reads and keeps. Submit only to change something.: 交易的参数和返回值会写入区块，所有成员都能读取并保存。仅在需要修改数据时才提交。
+This is the init call: 这是初始化调用
+Each version of this contract needs one before any other call.: 此合约的每个版本都需先初始化，才能进行其他调用。
+Not done: 未执行
+The outcome is unknown: 结果未知
+Nothing was changed. The same call will be refused again, unless its cause changes.: 没有任何改动。原因不消除，相同的调用仍会被拒绝。
+Nothing was changed. You can send it again.: 没有任何改动，可以重新发送。
+"It may still be committed. Send this form again unchanged, with any transient data: it will not run twice.": 交易仍可能被提交。请原样重新发送此表单（包括瞬态数据），它不会执行两次。
+Where it runs: 运行位置
+Running: 运行中
+Partly running: 部分运行
+Not running: 未运行
+Not installed: 未安装
+The peers have not been asked yet.: 尚未询问对等节点。
 
 # Config
 Version {sequence}, from block {block}: 版本 {sequence}，来自区块 {block}
@@ -324,6 +389,46 @@ Organization: 组织
 Serial number: 序列号
 Certificate: 证书
 This identity has only endorsed or signed.: 此身份只做过背书或签名。
+Issued for: 签发的有效期
+Issued by {name}: 由 {name} 签发
+Revoked: 已吊销
+No longer revoked: 已取消吊销
+Not valid yet: 尚未生效
+No longer a member: 已不是成员
+Not trusted: 不受信任
+Its CA, {name}, is revoked.: 其 CA（{name}）已被吊销。
+The channel accepts nothing new from this certificate. Its earlier transactions stay as they are.: 通道不再接受此证书的新请求。此前的交易保持不变。
+The config update of block {block}: 区块 {block} 的配置更新
+Serial numbers that the index has not seen, such as those of TLS certificates: 索引中未出现过的序列号（如 TLS 证书的序列号）
+
+# Events and webhooks
+What contracts have announced in valid transactions.: 合约在有效交易中发出的事件。
+Data: 数据
+No events: 没有事件
+The console posts events or blocks to these addresses, signed and in order.: 控制台按顺序向这些地址推送带签名的事件或区块。
+The webhook is created: Webhook 已创建
+"Its receiver verifies the signatures with this secret. Copy it now: it is not shown again.": 接收方用此密钥验证签名。请立即复制，它不会再次显示。
+Active: 正常
+Failing: 投递失败
+Stopped: 已停止
+Resume: 恢复
+Delete: 删除
+Delete it for good: 永久删除
+Posts: 推送内容
+Goes on at block: 下一个待推送区块
+Created by: 创建者
+Last failure: 最近一次失败
+Nothing is posted until you resume it. It then goes on where it stopped.: 恢复之前不会推送任何内容。恢复后从停止处继续。
+The console keeps trying.: 控制台会继续重试。
+No webhooks: 没有 Webhook
+A webhook tells another system of each event or block.: Webhook 会把每个事件或区块通知给其他系统。
+New webhook: 新建 Webhook
+at or below {urls}: 须为 {urls} 或其下级路径
+Starts at block: 起始区块
+The next one: 下一个区块
+Create: 创建
+No address is allowed yet. The console's operator lists them in the setting webhooks.allow.: 尚未允许任何地址。控制台的运维人员可在 webhooks.allow 设置中列出。
+Resumed a webhook: 恢复了 Webhook
 
 # Audit log and search
 What people and tokens have submitted through this console.: 用户和令牌通过此控制台提交的内容。
@@ -331,7 +436,6 @@ Person: 用户
 Created a webhook: 创建了 Webhook
 Deleted a webhook: 删除了 Webhook
 Refused: 被拒绝
-Pending: 待定
 Done: 完成
 No entries: 没有记录
 Nothing has been submitted through this console.: 尚未通过此控制台提交任何内容。

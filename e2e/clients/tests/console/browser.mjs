@@ -16,12 +16,16 @@ export function launch() {
     return chromium.launch({ executablePath: CHROMIUM });
 }
 
-/** A page in a browser of its own, logged in by the console's link. */
+/** A page in a browser of its own, logged in by the console's link, or else as its form does it. */
 export async function open(browser, api, options = {}) {
     const context = await browser.newContext({ baseURL: api.url, ...options });
     context.setDefaultTimeout(20_000);
     const page = await context.newPage();
     await page.goto(api.token ? `/login?token=${api.token}` : '/');
+    if (api.token && page.url().includes('/login')) {
+        await context.request.post('/login', { form: { token: api.token }, maxRedirects: 0 });
+        await page.goto('/');
+    }
     return page;
 }
 

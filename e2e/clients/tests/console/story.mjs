@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
 import protos from '@hyperledger/fabric-protos';
-import { Network } from '../../lib/network.mjs';
+import { Network, until } from '../../lib/network.mjs';
 import { weft } from '../../lib/weft.mjs';
 import { asset, CHANNEL, object, organization, race } from './harness.mjs';
 
@@ -15,9 +15,30 @@ const { common, msp } = protos;
 
 export const MARKUP = '"><img src=x onerror=alert(1)></code><script>alert(2)</script>{{ 7*7 }}';
 
-const manifest = (batch) => [
-    object('LedgerNetwork', 'demo', { ordering: { replicas: 3 } }),
-    organization('org1'),
+const shipment = (number, product, kilograms, city, note) => ({
+    lot: `L-2026-0${number}`,
+    product,
+    kilograms,
+    status: note ? 'held at customs' : 'in transit',
+    destination: { city, country: 'DE' },
+    note,
+});
+
+const SHIPMENTS = {
+    'SH-1001': shipment(41, 'Arabica beans, washed', 19200, 'Hamburg'),
+    'SH-1002': shipment(41, 'Arabica beans, natural', 8640.5, 'Bremerhaven'),
+    'SH-1003': shipment(
+        57,
+        'Cocoa butter',
+        2400,
+        'Köln',
+        'The phytosanitary certificate names another container than the bill of lading does.',
+    ),
+};
+
+const manifest = (orderers, batch) => [
+    object('LedgerNetwork', 'demo', { ordering: { replicas: orderers } }),
+    organization('org1', { users: [{ name: 'ada' }, { name: 'eve' }] }),
     organization('org2', {
         certificates: { duration: '960h', renewBefore: '240h' },
         users: [{ name: 'bert' }],
@@ -27,17 +48,55 @@ const manifest = (batch) => [
         endorsementPolicy: "OR('Org1MSP.peer', 'Org2MSP.peer')",
         indexes: [{ name: 'byOwner', fields: ['Owner'] }],
     }),
+    object('Chaincode', 'customs', {
+        channelRef: CHANNEL,
+        version: '2.4',
+        command: ['asset-contract'],
+        endorsementPolicy: "AND('Org1MSP.peer', 'Org2MSP.peer')",
+        initRequired: true,
+        collections: [{ name: 'duties', organizations: ['org1', 'org2'] }],
+    }),
 ];
 
 /** Plays the story, and gives a console on it with the ids of its transactions. */
-export async function tell(workplace) {
-    await workplace.up(manifest());
-    await workplace.up(manifest({ maxMessageCount: 123 }));
+export async function tell(workplace, { orderers, receiver }) {
+    await workplace.up(manifest(orderers));
+    await workplace.up(manifest(orderers, { maxMessageCount: 123 }));
     const network = new Network(workplace.dir);
-    const api = await workplace.start(['--collection', 'asset/prices'], {
+    const tokens = { owner: crypto.randomUUID().repeat(2), clerk: crypto.randomUUID().repeat(2) };
+    const running = await workplace.start(['--collection', 'asset/prices'], {
         pendingUpdates: 'pending',
+        webhooks: { allow: [receiver] },
+        tokens: Object.fromEntries(
+            Object.entries(tokens).map(([name, token]) => [name, workplace.file(name, token)]),
+        ),
+        roles: [
+            {
+                name: 'owner',
+                tokens: ['owner'],
+                channels: [CHANNEL],
+                collections: ['asset/prices'],
+                allow: ['Query', 'Submit', 'Audit', 'Webhooks'],
+                identity: 'ada',
+            },
+            {
+                name: 'clerk',
+                tokens: ['clerk'],
+                channels: [CHANNEL],
+                allow: ['Query', 'Submit'],
+                contracts: ['asset/ReadAsset', 'asset/TransferAsset'],
+                identity: 'ada',
+            },
+        ],
     });
+    const api = running.as(tokens.owner);
+    await until('the console knows the channel', () => api.get(''));
     await api.submit('InitLedger');
+    await Promise.all(
+        Object.entries(SHIPMENTS).map(([id, one]) => api.submit('Put', [id, JSON.stringify(one)])),
+    );
+    const byEve = ['--chaincode', 'asset', '--org', 'org1', '--user', 'eve'];
+    await workplace.weft('invoke', ...byEve, 'CreateAsset', 'asset7', 'teal', '8', 'eve', '950');
     await api.submit('PutPrivate', ['prices', 'asset1'], {
         transient: { value: '{"price": 320}' },
     });
@@ -55,7 +114,35 @@ export async function tell(workplace) {
         await signAlone(network, (await api.get('/config')).tree),
     );
     await api.reaches(conflict.height + 1);
-    return { api, ...conflict };
+    return { api, clerk: running.as(tokens.clerk), network, ...conflict };
+}
+
+export function revokeEve(workplace) {
+    return weft(['identity', 'revoke', '--dir', workplace.dir, 'org1', 'eve']);
+}
+
+/** Sends a call of `customs` that only Org1 has endorsed, and gives its id. */
+export async function endorseAlone(network, api) {
+    const proposal = network.contract('customs').newProposal('TransferAsset', {
+        arguments: ['asset2', 'ada'],
+        endorsingOrganizations: ['Org1MSP'],
+    });
+    const status = await (await (await proposal.endorse()).submit()).getStatus();
+    await api.reaches(Number(status.blockNumber) + 1);
+    return status.transactionId;
+}
+
+/** Ends the processes of `customs`. The supervisor, which would start them again, is paused. */
+export async function stopCustoms(workplace, network, context) {
+    const { supervisor } = await network.status();
+    const state = JSON.parse(fs.readFileSync(path.join(workplace.dir, 'state.json'), 'utf8'));
+    process.kill(supervisor.pid, 'SIGSTOP');
+    context.after(() => process.kill(supervisor.pid, 'SIGCONT'));
+    for (const [name, { pid }] of Object.entries(state.processes)) {
+        if (name.includes('customs')) {
+            process.kill(pid, 'SIGKILL');
+        }
+    }
 }
 
 /** Cuts the peer of org2 off from all other nodes. It still answers, and gets no blocks. */

@@ -38,8 +38,22 @@ pub(super) fn listing(value: &Data) -> Listing {
     Listing::new(lines.take(SHOWN_LINES + 1).collect(), [None, Some(value)])
 }
 
+/// What a write did, if there is something to see. After an unknown value it is the new one alone.
+pub(super) fn change(
+    before: Option<&Data>,
+    after: Option<&Data>,
+    is_put: bool,
+    is_before_unknown: bool,
+) -> Option<Listing> {
+    match after {
+        _ if is_before_unknown => after.map(listing),
+        None if is_put || before.is_none() => None,
+        _ => Some(difference(before, after)),
+    }
+}
+
 /// What changed from one value to the next; `None` is no value.
-pub(super) fn difference(before: Option<&Data>, after: Option<&Data>) -> Listing {
+fn difference(before: Option<&Data>, after: Option<&Data>) -> Listing {
     let [old, new] = [before, after].map(text_of);
     if let Some(same) = after.filter(|_| old == new) {
         let is_unchanged = before.is_some_and(|before| raw(before) == raw(same));
@@ -78,6 +92,18 @@ impl Listing {
             is_unchanged: false,
         }
     }
+}
+
+/// Whether a value is only there because a key must have one, as that of an index entry.
+pub(super) fn is_blank(value: &Data) -> bool {
+    value.text.as_deref() == Some("") || value.base64.as_deref() == Some("AA==")
+}
+
+/// JSON with a space after each comma and colon, where a line may break.
+pub(super) fn one_line(json: &str) -> String {
+    let indented = indent(json);
+    let lines = indented.lines().map(str::trim_start);
+    lines.flat_map(|line| [line, if line.ends_with(',') { " " } else { "" }]).collect()
 }
 
 fn raw(value: &Data) -> &str {
@@ -197,6 +223,13 @@ mod tests {
     fn deep_json_is_not_indented_to_megabytes() {
         let json = format!("{}{}0{}", "[".repeat(120), "0,".repeat(30_000), "]".repeat(120));
         assert!(text_of(Some(&Data::of(json.as_bytes()))).len() < 1024 * 1024);
+    }
+
+    #[test]
+    fn a_value_after_an_unknown_one_is_not_shown_as_added() {
+        let value = Data::of(b"red");
+        let kind = |is_unknown| change(None, Some(&value), true, is_unknown).unwrap().lines[0].kind;
+        assert_eq!([kind(false), kind(true)], ["added", "same"]);
     }
 
     #[test]

@@ -15,82 +15,70 @@ use weft_index::read::Page;
 use super::display;
 use crate::app::App;
 use crate::operations::parameters::{Answer, MAX_LIMIT};
-use crate::operations::{certificates, config, contracts, ledger, overview, state};
+use crate::operations::{certificates, config, contracts, identities, ledger, overview, state};
 use crate::problem::Problem;
 use crate::scope::Scope;
 
 /// Excel reads UTF-8 only after it.
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
-/// Each table's path, and its columns: fields of the API's items.
-pub(super) fn routes() -> [(&'static str, MethodRouter<Arc<App>>); 11] {
+type Route = (String, MethodRouter<Arc<App>>);
+
+/// Each table's name, and its columns: fields of the API's items.
+pub(super) fn routes() -> [Route; 12] {
     [
-        (
-            "/blocks.csv",
-            table(
-                ledger::blocks,
-                "number time transactions invalid size isConfig hash previousHash",
-            ),
+        table(
+            "blocks",
+            ledger::blocks,
+            "number time transactions invalid size isConfig hash previousHash",
         ),
-        (
-            "/transactions.csv",
-            table(
-                ledger::transactions,
-                "block position id time code creator.mspId creator.name chaincode function arguments",
-            ),
+        table(
+            "transactions",
+            ledger::transactions,
+            "block position id time code creator.mspId creator.name chaincode function arguments",
         ),
-        (
-            "/keys.csv",
-            table(
-                state::keys,
-                "chaincode collection key privateKey parts value block position time",
-            ),
+        table("events", ledger::events, "block position transactionId time chaincode name payload"),
+        table(
+            "keys",
+            state::keys,
+            "chaincode collection key privateKey parts value block position time",
         ),
-        (
-            "/history.csv",
-            table(
-                state::history,
-                "block position transactionId time creator.mspId creator.name function operation value",
-            ),
+        table(
+            "history",
+            state::history,
+            "block position transactionId time creator.mspId creator.name function operation value",
         ),
-        (
-            "/identities.csv",
-            table(ledger::identities, "name mspId units notBefore notAfter serial id"),
+        table(
+            "identities",
+            identities::identities,
+            "name mspId units notBefore notAfter serial id standing",
         ),
-        (
-            "/certificates.csv",
-            table(
-                certificates::certificates,
-                "name mspId usage notBefore notAfter daysLeft serial",
-            ),
+        table(
+            "certificates",
+            certificates::certificates,
+            "name mspId usage notBefore notAfter daysLeft serial standing",
         ),
-        (
-            "/contracts.csv",
-            table(
-                contracts::contracts,
-                "name definition.version definition.sequence definition.endorsementPolicy definition.approved definition.missing proposed",
-            ),
+        table(
+            "contracts",
+            contracts::contracts,
+            "name definition.version definition.sequence definition.endorsementPolicy definition.approved definition.missing proposed running",
         ),
-        ("/configs.csv", table(config::versions, "sequence block time signers")),
-        ("/differences.csv", table(config::differences, "path before after")),
-        (
-            "/nodes.csv",
-            table(
-                overview::nodes,
-                "name kind mspId address state height blocksBehind isLeader error",
-            ),
+        table("configs", config::versions, "sequence block time signers"),
+        table("differences", config::differences, "path before after"),
+        table(
+            "nodes",
+            overview::nodes,
+            "name kind mspId address state height blocksBehind isLeader error",
         ),
-        (
-            "/audit.csv",
-            table(
-                ledger::audit,
-                "number time person action target identity function arguments transactionId outcome",
-            ),
+        table(
+            "audit",
+            ledger::audit,
+            "number time person action target identity function arguments transactionId outcome detail",
         ),
     ]
 }
 
-fn table<P, T, F>(list: fn(Scope, P) -> F, columns: &'static str) -> MethodRouter<Arc<App>>
+fn table<P, T, F>(name: &'static str, list: fn(Scope, P) -> F, columns: &'static str) -> Route
 where
     P: DeserializeOwned + Send + 'static,
     T: Serialize + Send + 'static,
@@ -108,10 +96,17 @@ where
         scope.set("cursor", page.next.as_deref().unwrap_or_default());
         Answer::Ok((bytes, page.next.map(|_| scope)))
     };
-    get(move |scope: Scope| async move {
+    let download = get(move |scope: Scope| async move {
         let permit = scope.open_stream()?;
+        let file = if scope.is_partial { format!("{name}-partial") } else { name.to_owned() };
+        let may_meet_gap = !scope.is_partial && !scope.shortfall().await?.gaps.is_empty();
         // A problem of the first page gets its own status. A later one breaks the download.
         let (first, next) = rows(scope).await?;
+        // A list fails only at the page that meets a gap, and by then a part would be saved.
+        let mut ahead = next.clone().filter(|_| may_meet_gap);
+        while let Some(scope) = ahead {
+            ahead = rows(scope).await?.1;
+        }
         let head = [
             BYTE_ORDER_MARK.into(),
             write([columns.split(' ').map(str::to_owned).collect()])?,
@@ -126,13 +121,14 @@ where
                 .map_err(|problem| problem.detail)
         });
         let headers = [
-            (header::CONTENT_TYPE, "text/csv; charset=utf-8"),
-            (header::CONTENT_DISPOSITION, "attachment"),
+            (header::CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),
+            (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{file}.csv\"")),
         ];
         Answer::Ok(
             (headers, Body::from_stream(stream::iter([Ok(head)]).chain(rest))).into_response(),
         )
-    })
+    });
+    (format!("/{name}.csv"), download)
 }
 
 fn write(rows: impl IntoIterator<Item = Vec<String>>) -> Answer<Vec<u8>> {

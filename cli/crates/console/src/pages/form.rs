@@ -1,25 +1,23 @@
 //! A contract's page, and its form that calls a function.
 
 use axum::body::Bytes;
-use axum::extract::rejection::BytesRejection;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use serde_json::{Value, json};
+use weft_api::ConsolePermission::{Query, Submit};
 
 use super::display;
+use super::fields::{Body, Fields};
 use super::frame::Frame;
 use super::views::attempt;
 use crate::operations::calls::{self, IDEMPOTENCY_KEY};
 use crate::operations::contracts::{self, OneContract};
 use crate::operations::input::{Argument, Call};
-use crate::operations::metadata;
+use crate::operations::metadata::{self, Function};
 use crate::operations::parameters::Answer;
 use crate::problem::Problem;
 use crate::scope::Scope;
 use crate::sessions::random_text;
-
-/// The fields of a form, in their order.
-struct Fields(Vec<(String, String)>);
 
 pub(super) async fn show(mut scope: Scope) -> Answer<Value> {
     scope.take("function");
@@ -27,79 +25,94 @@ pub(super) async fn show(mut scope: Scope) -> Answer<Value> {
     let (contract, functions, indexes) = tokio::join!(
         contracts::contract(scope.clone(), wanted.clone()),
         metadata::functions(scope.clone(), wanted.clone()),
-        contracts::indexes(scope.clone(), wanted),
+        contracts::indexes(scope.clone(), wanted.clone()),
     );
+    let functions = functions.map(|page| page.items).unwrap_or_default();
+    let chaincode = wanted.chaincode.as_str();
+    let offer = |function: &Function| {
+        let may_query = scope.grant.may(Query, chaincode, &function.name);
+        let may_submit =
+            !function.is_read_only && scope.grant.may(Submit, chaincode, &function.name);
+        json!({"function": function, "mayQuery": may_query, "maySubmit": may_submit})
+    };
+    let any = json!({
+        "mayQuery": scope.grant.may_some(Query, chaincode),
+        "maySubmit": scope.grant.may_some(Submit, chaincode),
+    });
     // With it, a form that is sent twice makes one transaction.
     let key = random_text().map_err(Problem::internal)?;
-    Ok(
-        json!({"contract": contract?, "functions": attempt(functions), "indexes": attempt(indexes), "key": key}),
-    )
+    Ok(json!({
+        "contract": contract?, "offers": functions.iter().map(offer).collect::<Vec<_>>(),
+        "any": any, "indexes": attempt(indexes), "key": key,
+    }))
 }
 
-pub(super) async fn send(
-    frame: Frame,
-    mut scope: Scope,
-    body: Result<Bytes, BytesRejection>,
-) -> Answer<Response> {
-    let body = body.map_err(|error| Problem::bad_request(error.body_text()))?;
-    let fields = Fields(form_urlencoded::parse(&body).into_owned().collect());
-    scope.visitor.check_csrf(Some(fields.one("csrf").as_bytes()))?;
-    let mut content = show(scope.clone()).await?;
+pub(super) async fn send(frame: Frame, mut scope: Scope, body: Body) -> Answer<Response> {
+    let fields = Fields::read(&scope, body)?;
     scope.take("function");
-    let outcome = match fields.one("mode") {
-        "submit" => {
-            scope.headers.extend(
-                HeaderValue::from_str(fields.one("key"))
-                    .map(|key| (HeaderName::from_static(IDEMPOTENCY_KEY), key)),
-            );
-            let receipt = calls::submit(scope.clone(), scope.parse()?, fields.call()?).await;
-            receipt.map(|receipt| json!({"result": display::listing(&receipt.result), "transactionId": receipt.transaction_id}))
-        }
-        _ => {
-            let evaluation = calls::query(scope.clone(), scope.parse()?, fields.call()?).await;
-            evaluation.map(|evaluation| json!({ "result": display::listing(&evaluation.result) }))
-        }
+    let wanted: OneContract = scope.parse()?;
+    let is_submit = fields.one("mode") == "submit";
+    let outcome = match is_submit {
+        true => submit(scope.clone(), wanted.clone(), &fields).await.map_err(Problem::not_done),
+        false => query(scope.clone(), wanted.clone(), &fields).await,
     };
     let status = outcome.as_ref().map_or_else(Problem::status, |_| StatusCode::OK);
+    scope.is_partial = true;
+    // What came of the call is told also when no peer is left to describe the contract.
+    let mut content = show(scope.clone()).await.unwrap_or_else(
+        |problem| json!({"contract": {"name": wanted.chaincode}, "undescribed": problem}),
+    );
     content["outcome"] = attempt(outcome);
+    // Sending the form again must ask about this transaction, not make another.
+    if content["outcome"]["problem"]["outcome"] == "unknown" {
+        content["key"] = fields.one("key").into();
+    }
     // Transient data is not shown again.
     let lines: Vec<&str> = fields.one("lines").lines().collect();
-    content["sent"] = json!({"function": fields.one("function"), "arguments": fields.all("argument").collect::<Vec<_>>(), "lines": lines.join("\n")});
-    Ok(frame.render("contract", status, content))
+    content["sent"] = json!({
+        "function": fields.one("function"), "arguments": fields.all("argument").collect::<Vec<_>>(),
+        "lines": lines.join("\n"), "isInit": fields.filled("init").is_some(),
+    });
+    Ok(super::render(&frame, &scope, "contract", status, content).await)
 }
 
-impl Fields {
-    fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
-        self.0.iter().filter(move |(found, _)| found == name).map(|(_, value)| value.as_str())
-    }
+async fn query(scope: Scope, contract: OneContract, fields: &Fields) -> Answer<Value> {
+    let evaluation = calls::query(scope, contract, call(fields)?).await?;
+    Ok(json!({ "result": display::listing(&evaluation.result) }))
+}
 
-    fn one<'a>(&'a self, name: &'a str) -> &'a str {
-        self.all(name).next().unwrap_or_default()
+async fn submit(mut scope: Scope, contract: OneContract, fields: &Fields) -> Answer<Value> {
+    let call = call(fields)?;
+    // A name that is typed had Submit beside it before the page knew the function.
+    let known = metadata::function(&scope, &contract.chaincode, &call.function).await;
+    if known.is_ok_and(|function| function.is_read_only) {
+        return Err(Problem::bad_request(
+            "this function only reads, so it is not submitted: query it",
+        ));
     }
+    let key = HeaderValue::from_str(fields.one("key"));
+    scope.headers.extend(key.map(|key| (HeaderName::from_static(IDEMPOTENCY_KEY), key)));
+    let receipt = calls::submit(scope, contract, call).await?;
+    let result = display::listing(&receipt.result);
+    Ok(json!({"result": result, "transactionId": receipt.transaction_id}))
+}
 
-    /// A function with known parameters has a field for each; another has one line for each.
-    fn call(&self) -> Answer<Call> {
-        let argument = |text: &str| Argument(Bytes::copy_from_slice(text.as_bytes()));
-        let entry = |line: &str| {
-            let (name, value) = line
-                .split_once('=')
-                .ok_or_else(|| Problem::bad_request("write transient data as NAME=VALUE"))?;
-            Ok((name.trim().to_owned(), argument(value)))
-        };
-        Ok(Call {
-            function: self.one("function").trim().to_owned(),
-            arguments: self
-                .all("argument")
-                .chain(self.one("lines").lines())
-                .map(argument)
-                .collect(),
-            transient: self
-                .one("transient")
-                .lines()
-                .filter(|line| !line.trim().is_empty())
-                .map(entry)
-                .collect::<Answer<_>>()?,
-            endorsers: Vec::new(),
-        })
-    }
+/// A function with known parameters has a field for each; another has one line for each.
+fn call(fields: &Fields) -> Answer<Call> {
+    let argument = |text: &str| Argument(Bytes::copy_from_slice(text.as_bytes()));
+    let entry = |line: &str| {
+        let (name, value) = line
+            .split_once('=')
+            .ok_or_else(|| Problem::bad_request("write transient data as NAME=VALUE"))?;
+        Ok((name.trim().to_owned(), argument(value)))
+    };
+    let arguments = fields.all("argument").chain(fields.one("lines").lines());
+    let transient = fields.one("transient").lines().filter(|line| !line.trim().is_empty());
+    Ok(Call {
+        function: fields.one("function").trim().to_owned(),
+        arguments: arguments.map(argument).collect(),
+        transient: transient.map(entry).collect::<Answer<_>>()?,
+        init: fields.filled("init").is_some(),
+        ..Call::default()
+    })
 }

@@ -2,15 +2,20 @@
 //! `web/`. A page shows the answers of operations. It works without the script, which only keeps it
 //! current.
 
+mod columns;
 mod display;
 mod export;
+mod fields;
 mod form;
 mod frame;
+pub(crate) mod fuzzing;
 mod language;
 mod plot;
 mod proposals;
 mod templates;
+mod transactions;
 mod views;
+mod webhooks;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,8 +42,11 @@ pub(crate) fn router() -> Router<Arc<App>> {
         ("", page("overview", views::overview)),
         ("/blocks", page("blocks", views::blocks)),
         ("/blocks/{block}", page("block", views::block)),
-        ("/transactions", page("transactions", views::transactions)),
-        ("/transactions/{transaction}", page("transaction", views::transaction)),
+        ("/transactions", page("transactions", transactions::all)),
+        ("/transactions/{transaction}", page("transaction", transactions::one)),
+        ("/transactions/{transaction}/proof", get(transactions::proof)),
+        ("/events", page("events", views::events)),
+        ("/webhooks", page("webhooks", webhooks::show).post(webhooks::send)),
         ("/state", page("state", views::state)),
         ("/key", page("key", views::key)),
         ("/contracts", page("contracts", views::contracts)),
@@ -51,7 +59,8 @@ pub(crate) fn router() -> Router<Arc<App>> {
         ("/search", page("search", views::search)),
     ];
     let router = Router::new().route("/", get(home)).route("/preferences", get(prefer));
-    let routes = of_channel.into_iter().chain(export::routes());
+    let routes = of_channel.map(|(path, handler)| (path.to_owned(), handler));
+    let routes = routes.into_iter().chain(export::routes());
     routes.fold(router, |router, (path, handler)| {
         router.route(&format!("/channels/{{channel}}{path}"), handler)
     })
@@ -85,12 +94,31 @@ where
     get(move |frame: Frame, mut scope: Scope| async move {
         // A form sends its empty fields too.
         scope.parameters.retain(|(_, value)| !value.is_empty());
-        let content = view(scope).await?;
-        Answer::Ok(match content["redirect"].as_str() {
+        scope.is_partial = true;
+        let (template, status, content) = match view(scope.clone()).await {
+            Ok(content) => (template, StatusCode::OK, content),
+            Err(problem) => ("problem", problem.status(), json!({ "problem": problem })),
+        };
+        match content["redirect"].as_str() {
             Some(target) => Redirect::to(target).into_response(),
-            None => frame.render(template, StatusCode::OK, content),
-        })
+            None => render(&frame, &scope, template, status, content).await,
+        }
     })
+}
+
+/// A page of a channel shows what the index has, below a banner with what it lacks.
+async fn render(
+    frame: &Frame,
+    scope: &Scope,
+    template: &str,
+    status: StatusCode,
+    mut content: Value,
+) -> Response {
+    match scope.shortfall().await {
+        Ok(shortfall) if shortfall.is_none() => {}
+        found => content["shortfall"] = views::attempt(found),
+    }
+    frame.render(template, status, content)
 }
 
 async fn home(State(app): State<Arc<App>>, visitor: Visitor, frame: Frame) -> Response {

@@ -27,9 +27,9 @@ macro_rules! templates {
 }
 
 const TEMPLATES: &[(&str, &str)] = templates!(
-    "audit" "block" "blocks" "certificates" "config" "contract" "contracts" "home" "icons" "identities"
-    "identity" "key" "layout" "login" "overview" "parts" "problem" "proposals" "proposals-hint" "search"
-    "state" "transaction" "transactions"
+    "audit" "block" "blocks" "certificates" "config" "contract" "contracts" "events" "home" "icons"
+    "identities" "identity" "key" "layout" "login" "overview" "parts" "problem" "proposals" "proposals-hint"
+    "search" "state" "transaction" "transactions" "webhooks"
 );
 
 /// One for each language.
@@ -131,6 +131,8 @@ fn cut(text: &str, count: usize) -> String {
 mod tests {
     use std::collections::BTreeSet;
 
+    use serde_json::json;
+
     use super::*;
     use crate::problem::Kind::*;
 
@@ -158,6 +160,7 @@ mod tests {
             Internal,
             Unavailable,
             Incomplete,
+            OtherLedger,
             Pending,
         ];
         TEMPLATES
@@ -189,6 +192,48 @@ mod tests {
         for (name, source) in TEMPLATES {
             ENVIRONMENTS["en"].get_template(name).unwrap();
             assert!(!source.contains("safe") && !source.contains("autoescape"), "{name}");
+        }
+    }
+
+    fn page(name: &str, mut content: serde_json::Value) -> String {
+        content["frame"] = json!({"channel": "trade", "path": "/", "query": {}, "may": []});
+        render(name, "en", &content).unwrap()
+    }
+
+    #[test]
+    fn a_page_of_an_incomplete_index_says_so_and_never_that_there_is_nothing() {
+        let gaps = json!({"gaps": [{"firstBlock": 3, "lastBlock": 9}]});
+        for (shortfall, banner) in [
+            (gaps, "3–9"),
+            (json!({"blocksBehind": 1200}), "Blocks left: 1,200."),
+            (json!({"isOtherLedger": true}), "This is another ledger"),
+        ] {
+            for name in ["blocks", "transactions", "events", "identities"] {
+                let mut content = json!({"list": {"items": []}, "spaces": [], "organizations": []});
+                let whole = page(name, content.clone());
+                assert!(whole.contains(&format!("No {name}")) && !whole.contains("partial"));
+                content["shortfall"] = shortfall.clone();
+                let part = page(name, content);
+                for text in [banner, "CSV (partial)", "partial=true", "Nothing in the indexed"] {
+                    assert!(part.contains(text), "{name}: no {text}");
+                }
+                assert!(!part.contains(&format!("No {name}")), "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_failed_submit_says_what_came_of_it_also_without_a_peer() {
+        for (outcome, title) in [
+            ("refused", "Refused"),
+            ("not-done", "Not done"),
+            ("unknown", "The outcome is unknown"),
+        ] {
+            let problem = json!({"title": "Not found", "detail": "why", "outcome": outcome});
+            let content = json!({"contract": {"name": "shop"}, "outcome": {"problem": problem}});
+            let html = page("contract", content);
+            assert!(html.contains(&format!("<h2>{title}</h2>")), "{html}");
+            assert_eq!(html.contains("Nothing was changed"), outcome != "unknown");
         }
     }
 

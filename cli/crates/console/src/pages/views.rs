@@ -1,27 +1,27 @@
 //! The content of each page: the answers of operations, and what only a page needs of them.
 
+use std::mem::take;
+
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use weft_index::read::{Change, Paging, Period, Space};
-use weft_index::{Key, Time};
+use weft_index::{IndexError, Key, Reader, Time};
 
-use super::{display, plot, proposals};
+use super::{columns, display, plot, proposals, transactions};
 use crate::app::now;
 use crate::operations::parameters::{Answer, Nothing};
 use crate::operations::{
-    certificates, config, contracts, ledger, overview, pending, search, state,
+    certificates, config, contracts, identities, ledger, overview, pending, search, state,
 };
-use crate::problem::{Kind, Problem};
+use crate::problem::Problem;
 use crate::scope::{Scope, query_of};
 
 const RECENT_TRANSACTIONS: u16 = 6;
 const CHANGES_OF_A_PAGE: u16 = 20;
-/// A transaction's page compares this many of its writes; it lists the keys of the others.
-const COMPARED_WRITES: usize = 50;
 
 /// Runs an operation with the page's parameters.
-async fn run<P: DeserializeOwned, T, F: Future<Output = Answer<T>>>(
+pub(super) async fn run<P: DeserializeOwned, T, F: Future<Output = Answer<T>>>(
     scope: &Scope,
     operation: fn(Scope, P) -> F,
 ) -> Answer<T> {
@@ -47,8 +47,7 @@ pub(super) async fn overview(scope: Scope) -> Answer<Value> {
     let periods = run(&scope, overview::activity).await?.items;
     let [rate, latency, invalid] = plot::plots(&periods, window.period_seconds());
     let recent =
-        run(&with(&scope, [("limit", RECENT_TRANSACTIONS.to_string())]), ledger::transactions)
-            .await?;
+        transactions::list(&with(&scope, [("limit", RECENT_TRANSACTIONS.to_string())])).await?;
     let config = config::config(scope.clone(), config::AtBlock { block: None }).await.ok();
     let health = overview::health(scope.clone(), Nothing {}).await?;
     let channel = overview::channel(scope.clone(), Nothing {}).await?;
@@ -71,61 +70,44 @@ pub(super) async fn block(mut scope: Scope) -> Answer<Value> {
     let block = ledger::block(scope.clone(), ledger::OneBlock { block }).await?;
     scope.set("block", block.block.number);
     Ok(
-        json!({"list": run(&scope, ledger::transactions).await?, "block": block, "height": scope.channel.height()}),
+        json!({"list": transactions::list(&scope).await?, "block": block, "height": scope.channel.height()}),
     )
 }
 
-pub(super) async fn transactions(scope: Scope) -> Answer<Value> {
-    let list = run(&scope, ledger::transactions).await?;
-    let creator = scope.parse::<ledger::Transactions>()?.creator.unwrap_or_default();
-    let (spaces, creator) =
-        scope.read(move |reader| Ok((reader.spaces()?, reader.identity(&creator)?))).await?;
-    Ok(json!({"list": list, "spaces": spaces, "creator": creator}))
-}
-
-pub(super) async fn transaction(scope: Scope) -> Answer<Value> {
-    let mut found = run(&scope, ledger::transaction).await?;
-    let mut writes = Vec::new();
-    for mut write in std::mem::take(&mut found.writes) {
-        let before = write.before.take();
-        let value = write.value.take();
-        let is_compared = writes.len() < COMPARED_WRITES
-            && (value.is_some() || (before.is_some() && write.operation != "put"));
-        let listing = is_compared.then(|| display::difference(before.as_ref(), value.as_ref()));
-        writes.push(json!({"write": write, "listing": listing, "isNew": before.is_none() && value.is_some()}));
-    }
-    let response = found.response.take().filter(|data| data.text.as_deref() != Some(""));
-    let payload = found.event.as_ref().map(|event| display::listing(&event.payload));
-    Ok(
-        json!({"writes": writes, "response": response.as_ref().map(display::listing), "payload": payload, "transaction": found}),
-    )
+pub(super) async fn events(scope: Scope) -> Answer<Value> {
+    let mut list = run(&scope, ledger::events).await?;
+    let payloads: Vec<_> = list.items.iter_mut().map(|one| take(&mut one.payload)).collect();
+    let spaces = scope.read(|reader| reader.spaces()).await?;
+    Ok(json!({"list": list, "table": columns::table(&payloads), "spaces": spaces}))
 }
 
 /// Without parameters it shows the simple keys of the first contract.
 pub(super) async fn state(mut scope: Scope) -> Answer<Value> {
-    let (spaces, checkpoint) =
-        scope.read(|reader| Ok((reader.spaces()?, reader.checkpoint()?))).await?;
+    let spaces = scope.read(|reader| reader.spaces()).await?;
     let first = spaces.iter().find(|space| !space.chaincode.starts_with('_')).or(spaces.first());
     let Some(chaincode) = scope.take("chaincode").or(first.map(|space| space.chaincode.clone()))
     else {
-        return Ok(json!({"spaces": spaces, "gaps": checkpoint.gaps}));
+        return Ok(json!({ "spaces": spaces }));
     };
     scope.set("chaincode", &chaincode);
     let wanted: state::Keys = scope.parse()?;
     let space = Space { chaincode, collection: wanted.collection };
+    let is_withheld = space.collection.as_ref().is_some_and(|collection| {
+        !scope.grant.collections.contains(&format!("{}/{collection}", space.chaincode))
+    });
     let namespace = scope.read(move |reader| reader.namespace(space)).await?;
     if wanted.r#type.is_none() && wanted.simple.is_none() && namespace.has_simple_keys {
         scope.set("simple", true);
     }
-    if !checkpoint.gaps.is_empty() {
-        scope.set("partial", true);
-    }
-    let list = attempt(run(&scope, state::keys).await);
+    let mut list = run(&scope, state::keys).await;
+    let entries = list.iter_mut().flat_map(|page| &mut page.items);
+    let values: Vec<_> = entries.map(|entry| take(&mut entry.value)).collect();
     let shown: serde_json::Map<String, Value> =
         scope.parameters.into_iter().map(|(name, value)| (name, value.into())).collect();
-    Ok(
-        json!({"spaces": spaces, "gaps": checkpoint.gaps, "namespace": namespace, "list": list, "shown": shown}),
-    )
+    Ok(json!({
+        "spaces": spaces, "namespace": namespace, "isWithheld": is_withheld, "list": attempt(list),
+        "table": columns::table(&values), "shown": shown,
+    }))
 }
 
 pub(super) async fn key(mut scope: Scope) -> Answer<Value> {
@@ -136,39 +118,46 @@ pub(super) async fn key(mut scope: Scope) -> Answer<Value> {
         return Ok(json!({ "redirect": format!("/channels/{}/key?{query}", scope.channel.id) }));
     }
     scope.set("limit", CHANGES_OF_A_PAGE);
-    scope.set("partial", true);
     let wanted: state::History = scope.parse()?;
     let history = run(&scope, state::history).await?;
     let space = Space { chaincode: wanted.chaincode, collection: wanted.collection };
+    let private_key = wanted.private_key.clone();
+    let stored = state::resolve_key(&scope, &space, wanted.key, wanted.private_key).await?;
     let content = scope.read(move |reader| {
-        let current = reader.key(&space, &wanted.key)?;
-        let last = reader.history(&space, &wanted.key, Period::default(), &Paging::first(1))?.items.pop();
-        let mut changes = Vec::new();
-        for mut change in history.items {
-            let before = reader.change_before(&space, &wanted.key, change.at)?.and_then(|earlier| earlier.value);
-            let value = change.value.take();
-            let is_compared = value.is_some() || (before.is_some() && change.operation != "put");
-            let listing = is_compared.then(|| display::difference(before.as_ref(), value.as_ref()));
-            changes.push(json!({"change": change, "listing": listing}));
-        }
+        let current = reader.key(&space, &stored)?;
+        let last = reader.history(&space, &stored, Period::default(), &Paging::first(1))?.items.pop();
+        let changes = history.items.into_iter().map(|one| change(reader, &space, &stored, one));
+        let changes = changes.collect::<Result<Vec<_>, _>>()?;
         let value = current.as_ref().map(|entry| display::listing(&entry.value));
-        let key = current.map_or_else(|| Key::new(&space.chaincode, space.collection.as_deref(), &wanted.key), |entry| entry.key);
+        let gone = Key { private_key, ..Key::new(&space.chaincode, space.collection.as_deref(), &stored) };
+        let key = current.map_or(gone, |entry| entry.key);
         let last = last.map(|change| Change { value: None, ..change });
-        let gaps = reader.checkpoint()?.gaps;
-        Ok(json!({"key": key, "value": value, "last": last, "changes": changes, "gaps": gaps, "list": {"next": history.next}}))
+        Ok(json!({"key": key, "value": value, "last": last, "changes": changes, "list": {"next": history.next}}))
     });
     let content = content.await?;
-    if !content["last"].is_null() {
-        return Ok(content);
+    match content["last"].is_null() {
+        true => Err(scope.missing("key").await),
+        false => Ok(content),
     }
-    let Some(gap) = content["gaps"].get(0) else {
-        return Err(Problem::not_found("key in the index"));
-    };
-    let detail = format!(
-        "no peer had blocks {} to {}, which may have written this key: ask the contract",
-        gap["firstBlock"], gap["lastBlock"]
-    );
-    Err(Problem::new(Kind::Incomplete, detail))
+}
+
+/// A change of a key, compared with the one before.
+fn change(
+    reader: &mut Reader<'_>,
+    space: &Space,
+    key: &str,
+    mut change: Change,
+) -> Result<Value, IndexError> {
+    let earlier = reader.change_before(space, key, change.at)?;
+    let earlier_block = earlier.as_ref().map(|earlier| earlier.at.block);
+    let is_withheld = |earlier: &Change| earlier.operation == "put" && earlier.value.is_none();
+    let is_before_unknown = earlier.as_ref().is_some_and(is_withheld)
+        || reader.gap_between(&space.chaincode, earlier_block, change.at.block)?;
+    let before = earlier.and_then(|earlier| earlier.value);
+    let value = change.value.take();
+    let is_put = change.operation == "put";
+    let listing = display::change(before.as_ref(), value.as_ref(), is_put, is_before_unknown);
+    Ok(json!({"change": change, "listing": listing, "isBeforeUnknown": is_before_unknown}))
 }
 
 pub(super) async fn contracts(scope: Scope) -> Answer<Value> {
@@ -188,8 +177,7 @@ pub(super) async fn config(mut scope: Scope) -> Answer<Value> {
         .transpose()
         .map_err(|_| Problem::bad_request("parameter block: it must be a number"))?;
     let mut shown = config::config(scope.clone(), config::AtBlock { block }).await?;
-    let yaml =
-        serde_yaml::to_string(&std::mem::take(&mut shown.tree)).map_err(Problem::internal)?;
+    let yaml = serde_yaml::to_string(&take(&mut shown.tree)).map_err(Problem::internal)?;
     let differences =
         config::differences(scope.clone(), config::Between { from, to: Some(shown.block) }).await?;
     let versions = run(&scope, config::versions).await?;
@@ -225,16 +213,16 @@ pub(super) async fn certificates(scope: Scope) -> Answer<Value> {
 }
 
 pub(super) async fn identities(scope: Scope) -> Answer<Value> {
-    Ok(json!({ "list": run(&scope, ledger::identities).await? }))
+    Ok(json!({ "list": run(&scope, identities::identities).await? }))
 }
 
 pub(super) async fn identity(scope: Scope) -> Answer<Value> {
-    let identity = run(&scope, ledger::identity).await?;
-    let parameters =
-        [("creator", identity.signer.id.clone()), ("limit", RECENT_TRANSACTIONS.to_string())];
-    Ok(
-        json!({"list": run(&with(&scope, parameters), ledger::transactions).await?, "identity": identity}),
-    )
+    let identity = run(&scope, identities::identity).await?;
+    let parameters = [
+        ("creator", identity.identity.signer.id.clone()),
+        ("limit", RECENT_TRANSACTIONS.to_string()),
+    ];
+    Ok(json!({"list": transactions::list(&with(&scope, parameters)).await?, "identity": identity}))
 }
 
 pub(super) async fn audit(scope: Scope) -> Answer<Value> {
@@ -254,7 +242,7 @@ pub(super) async fn search(mut scope: Scope) -> Answer<Value> {
         ([], [transaction], 0) => Some(format!("transactions/{}", transaction.at)),
         _ => None,
     };
-    Ok(
-        json!({"redirect": only.map(|path| format!("/channels/{}/{path}", scope.channel.id)), "found": found}),
-    )
+    let redirect = only.map(|path| format!("/channels/{}/{path}", scope.channel.id));
+    let transactions = transactions::rows(&scope, found.transactions.clone()).await?;
+    Ok(json!({"redirect": redirect, "found": found, "transactions": transactions}))
 }
