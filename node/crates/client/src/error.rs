@@ -8,8 +8,7 @@ use weft_rpc::tls::HandshakeFailure;
 use weft_types::transaction::AssembleError;
 use weft_types::{SignError, TxId, ValidationCode};
 
-/// A gateway's detail for an endorser whose answer differs (Fabric: `internal/pkg/gateway`).
-const MISMATCH: &str = "ProposalResponsePayloads do not match";
+use crate::refusal::{self, MISMATCH};
 
 /// A failed call. The texts begin with what happened, in the words of the contract or the node.
 #[derive(Debug, thiserror::Error)]
@@ -169,17 +168,22 @@ impl ClientError {
     }
 
     /// The words with which a contract or a peer refused a call, without the node and the method.
-    /// `None` if the call got no answer, or may succeed later.
+    /// `None` if the call got no answer, or may succeed later, as when an endorser or the contract's
+    /// process is down.
     pub fn refusal(&self) -> Option<&str> {
         use tonic::Code::{Cancelled, DeadlineExceeded};
         match self {
             _ if self.can_retry() => None,
             ClientError::Proposal { message, .. } => Some(message),
-            ClientError::Rpc { status, endorsers, .. } => {
+            ClientError::Rpc { status, endorsers, method, .. } => {
                 // A status with a source was made here, of a failure of the connection.
                 let is_answer = std::error::Error::source(status.as_ref()).is_none()
                     && !matches!(status.code(), Cancelled | DeadlineExceeded);
-                let message = endorsers.first().map_or(status.message(), |first| &first.message);
+                let messages = endorsers.iter().map(|endorser| endorser.message.as_str());
+                let message = match *method {
+                    "endorse" | "evaluate" => refusal::among(status, messages)?,
+                    _ => endorsers.first().map_or(status.message(), |first| &first.message),
+                };
                 is_answer.then(|| contract_words(message))
             }
             _ => None,

@@ -27,6 +27,7 @@ mod operations;
 mod orderer;
 mod participation;
 mod peer;
+mod refusal;
 mod snapshots;
 mod state;
 mod streams;
