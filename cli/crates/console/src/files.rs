@@ -24,7 +24,7 @@ pub fn read_settings(path: &Path) -> Result<Settings, ConsoleError> {
 
 fn paths(settings: &mut Settings) -> Vec<&mut PathBuf> {
     let mut paths: Vec<&mut PathBuf> = settings.tokens.values_mut().collect();
-    let mut pairs: Vec<_> = settings.tls.iter_mut().collect();
+    let mut pairs: Vec<_> = settings.tls.iter_mut().chain(&mut settings.database.tls).collect();
     for Identity { cert, key, tls } in
         settings.identities.values_mut().chain(&mut settings.identity)
     {

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::container::ResourceRequirements;
 use crate::patterns::{
-    CHANNEL_ID, CHANNEL_IDS, COLLECTION_PATH, HOST_NAME, IMAGE, OBJECT_NAME, QUANTITY, URL,
-    URL_PATH, USER_NAME,
+    CHANNEL_ID, CHANNEL_IDS, COLLECTION_PATH, FUNCTION_PATH, HOST_NAME, IMAGE, OBJECT_NAME,
+    QUANTITY, URL, URL_PATH, USER_NAME,
 };
 use crate::references::SecretRef;
 use crate::rules::{by_name, quantities, rule};
@@ -16,7 +16,12 @@ use crate::rules::{by_name, quantities, rule};
 #[serde(rename_all = "camelCase")]
 #[schemars(deny_unknown_fields)]
 #[schemars(transform = rule("has(self.oidc) || (has(self.tokens) && size(self.tokens) > 0)", "a console needs a login: set oidc or tokens"))]
+#[schemars(transform = rule("!has(self.replicas) || self.replicas == 1 || has(self.database)", "several replicas need a PostgreSQL database: set database"))]
 pub struct ConsoleSpec {
+    /// Its pods; 1 when absent. Several need a `database`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 5))]
+    pub replicas: Option<u16>,
     /// The address at which people open it, such as `https://ledger.example`. `oidc` needs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = URL), length(max = 300))]
@@ -25,6 +30,10 @@ pub struct ConsoleSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20), inner(regex(pattern = HOST_NAME), length(max = 253)))]
     pub hosts: Vec<String>,
+    /// Origins whose pages may call the API with a token, such as `https://app.example`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 20), inner(regex(pattern = URL), length(max = 300)))]
+    pub origins: Vec<String>,
     /// The organization's user that reads the ledger; `admin` when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = USER_NAME), length(max = 40))]
@@ -40,6 +49,10 @@ pub struct ConsoleSpec {
     /// A PostgreSQL database for the index and the audit log; SQLite on a volume when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<ConsoleDatabase>,
+    /// Deletes a channel's index if the peers have another ledger, and indexes theirs. The audit log
+    /// stays.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replace_other_ledger: Option<bool>,
     /// The volume with the index and the audit log. A console with a `database` has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<ConsoleStorage>,
@@ -103,6 +116,9 @@ pub struct ConsoleDatabase {
     /// Secret with `ca.crt`, the CAs of the server's certificate; the public ones when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_secret_ref: Option<SecretRef>,
+    /// Secret with `tls.crt` and `tls.key`, for a server that asks for a client certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls_secret_ref: Option<SecretRef>,
 }
 
 impl ConsoleDatabase {
@@ -142,7 +158,7 @@ pub struct ConsoleOidc {
     /// Secret with `ca.crt`, the CAs of the provider's certificate; the public ones when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_secret_ref: Option<SecretRef>,
-    /// Scopes besides `openid`; `email` and `profile` when absent.
+    /// Scopes besides `openid`. When absent: `email`, `profile`, and `groups` if the provider lists it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 20), inner(length(min = 1, max = 253)))]
     pub scopes: Option<Vec<String>>,
@@ -150,10 +166,15 @@ pub struct ConsoleOidc {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub name_claim: Option<String>,
-    /// The claim that lists a person's groups; `groups` when absent.
+    /// The claim that lists a person's groups, or a path such as `realm_access.roles`; `groups` when
+    /// absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub groups_claim: Option<String>,
+    /// Accepts an address that the provider does not mark as verified. Set it only if nobody can
+    /// choose their own address there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trust_unverified_email: Option<bool>,
 }
 
 impl ConsoleOidc {
@@ -223,6 +244,11 @@ pub struct ConsoleRole {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 10))]
     pub allow: Vec<ConsolePermission>,
+    /// Limits `Query` and `Submit` to these, each as `CHAINCODE` or `CHAINCODE/FUNCTION`; all when
+    /// absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 200), inner(regex(pattern = FUNCTION_PATH), length(max = 512)))]
+    pub contracts: Option<Vec<String>>,
     /// The ledger identity that signs its calls, which `Query` and `Submit` need. In a manifest, a
     /// user of the organization.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -259,10 +285,15 @@ pub struct ConsoleLimits {
     /// Event streams and exports that are open at once. One person or token gets a share of them.
     #[schemars(range(min = 1))]
     pub streams: u32,
+    /// Seconds after which it closes an idle connection; 620 when absent. It must be above the idle
+    /// time of a load balancer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 86400))]
+    pub idle_seconds: Option<u32>,
 }
 
 impl Default for ConsoleLimits {
     fn default() -> Self {
-        Self { body_bytes: 1024 * 1024, requests_per_second: 50, streams: 256 }
+        Self { body_bytes: 1024 * 1024, requests_per_second: 50, streams: 256, idle_seconds: None }
     }
 }

@@ -83,6 +83,9 @@ pub const CHANNEL_IDS: &str = "^([*]|[a-z][a-z0-9.-]*)$";
 /// A chaincode and one of its collections, which may be implicit.
 pub const COLLECTION_PATH: &str = "^[A-Za-z0-9_-]+/[A-Za-z0-9._-]+$";
 
+/// A chaincode, or one of its functions.
+pub const FUNCTION_PATH: &str = "^[A-Za-z0-9_-]+(/.+)?$";
+
 /// Id of a proposal.
 pub const PROPOSAL_ID: &str = "^[a-z2-7]{32}$";
 
@@ -96,6 +99,7 @@ const WORDS: &[(&str, &str)] = &[
     (HOST_NAME, "a host name, without a port"),
     (CHANNEL_ID, "a channel id: a-z, 0-9, dots and dashes, the first a letter"),
     (CHANNEL_IDS, "a channel id, or *"),
+    (FUNCTION_PATH, "CHAINCODE or CHAINCODE/FUNCTION, such as asset/CreateAsset"),
     (COLLECTION_PATH, "CHAINCODE/COLLECTION, such as asset/prices"),
     (
         ARCHIVE_CLAIM,

@@ -28,6 +28,12 @@ pub struct Settings {
     /// Further names that the `Host` header may have, besides those of loopback.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub hosts: Vec<String>,
+    /// Origins whose pages may call the API with a token, such as `https://app.example`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub origins: Vec<String>,
+    /// `host:port` at which `/metrics` needs no login.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub metrics_listen: Option<String>,
     /// Serves HTTPS with this certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tls: Option<KeyPair>,
@@ -42,6 +48,9 @@ pub struct Settings {
     pub identities: BTreeMap<String, Identity>,
     /// Where the index is.
     pub database: Database,
+    /// Deletes a channel's index if the peers have another ledger, and indexes theirs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replace_other_ledger: Option<bool>,
     /// The channels to follow; all of the organization's peers when empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub channels: Vec<String>,
@@ -104,6 +113,9 @@ pub struct Database {
     /// The CAs of PostgreSQL's certificate; the public ones when absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
+    /// The certificate for a PostgreSQL server that asks for one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tls: Option<KeyPair>,
 }
 
 /// An OpenID Connect provider, and the console as its client.
@@ -120,15 +132,20 @@ pub struct Oidc {
     /// The CAs of the provider's certificate; the public ones when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
-    /// Scopes besides `openid`; `email` and `profile` when absent.
+    /// Scopes besides `openid`. When absent: `email`, `profile`, and `groups` if the provider lists it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scopes: Option<Vec<String>>,
     /// The claim that names a person; `email` when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name_claim: Option<String>,
-    /// The claim that lists a person's groups; `groups` when absent.
+    /// The claim that lists a person's groups, or a path such as `realm_access.roles`; `groups` when
+    /// absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups_claim: Option<String>,
+    /// Accepts an address that the provider does not mark as verified. Set it only if nobody can
+    /// choose their own address there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trust_unverified_email: Option<bool>,
 }
 
 /// Where webhooks may go.
@@ -161,6 +178,9 @@ impl Settings {
         if self.database.path.is_some() && self.database.url_file.is_some() {
             faults.push("database has both path and urlFile: keep one".to_owned());
         }
+        if self.limits.idle_seconds == Some(0) {
+            faults.push("limits.idleSeconds must be at least 1".to_owned());
+        }
         for collection in self.collections.iter().filter(|name| split_collection(name).is_none()) {
             faults.push(format!("collection {collection:?} must be CHAINCODE/COLLECTION"));
         }
@@ -185,6 +205,10 @@ impl Settings {
         }
         if self.oidc.is_none() && !(role.people.is_empty() && role.groups.is_empty()) {
             faults.push("names people or groups, which need oidc".to_owned());
+        }
+        let is_malformed = |name: &&String| name.split('/').take(2).any(str::is_empty);
+        for name in role.contracts.iter().flatten().filter(is_malformed) {
+            faults.push(format!("names {name:?}, which must be CHAINCODE or CHAINCODE/FUNCTION"));
         }
         for token in role.tokens.iter().filter(|name| !self.tokens.contains_key(*name)) {
             faults.push(format!("names the unknown token {token:?}"));

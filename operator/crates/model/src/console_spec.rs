@@ -15,14 +15,15 @@ impl Settings {
         identity: impl Fn(&str) -> Identity,
     ) -> Settings {
         let ca = |secret: Option<&SecretRef>| secret.map(|secret| file(secret, ConsoleSpec::CA));
-        let tls = spec.tls_secret_ref.as_ref().map(|secret| KeyPair {
+        let pair = |secret: &SecretRef| KeyPair {
             cert: file(secret, ConsoleSpec::TLS_CERT),
             key: file(secret, ConsoleSpec::TLS_KEY),
-        });
+        };
         let database = spec.database.as_ref().map(|database| Database {
             path: None,
             url_file: Some(file(&database.secret_ref, ConsoleDatabase::URL)),
             ca: ca(database.ca_secret_ref.as_ref()),
+            tls: database.tls_secret_ref.as_ref().map(pair),
         });
         let oidc = spec.oidc.as_ref().map(|oidc| Oidc {
             issuer: oidc.issuer.clone(),
@@ -35,6 +36,7 @@ impl Settings {
             scopes: oidc.scopes.clone(),
             name_claim: oidc.name_claim.clone(),
             groups_claim: oidc.groups_claim.clone(),
+            trust_unverified_email: oidc.trust_unverified_email,
         });
         let webhooks = spec.webhooks.as_ref().map(|webhooks| Webhooks {
             allow: webhooks.allow.clone(),
@@ -46,7 +48,9 @@ impl Settings {
         Settings {
             url: spec.url.clone(),
             hosts: spec.hosts.clone(),
-            tls,
+            origins: spec.origins.clone(),
+            tls: spec.tls_secret_ref.as_ref().map(pair),
+            replace_other_ledger: spec.replace_other_ledger,
             identity: Some(identity(spec.reader())),
             identities: spec.signers().map(|user| (user.to_owned(), identity(user))).collect(),
             database: database.unwrap_or_default(),
