@@ -15,6 +15,7 @@ const READERS: usize = 4;
 pub struct Index {
     readers: Pool,
     writer: Pool,
+    is_shared: bool,
 }
 
 impl Index {
@@ -23,10 +24,16 @@ impl Index {
     /// # Errors
     /// When the database cannot be reached, or has a newer schema.
     pub async fn open(location: Location) -> Result<Self, IndexError> {
+        let is_shared = !matches!(location, Location::Sqlite(_));
         let readers = Pool::new(location.clone(), Purpose::Read, READERS)?;
         let writer = Pool::new(location, Purpose::Write, 1)?;
         writer.run(schema::migrate).await?;
-        Ok(Self { readers, writer })
+        Ok(Self { readers, writer, is_shared })
+    }
+
+    /// Whether other consoles may use the same database.
+    pub fn is_shared(&self) -> bool {
+        self.is_shared
     }
 
     /// Runs queries on one channel. They see no private value unless [`Reader::showing`] allows it.
@@ -56,6 +63,16 @@ impl Index {
     /// When the database fails, or the batch does not continue the stored checkpoint.
     pub async fn commit(&self, batch: Batch) -> Result<(), IndexError> {
         self.write(move |connection| write::commit(connection, batch)).await
+    }
+
+    /// Deletes all that came from a channel's ledger, so that another one can be indexed. The audit
+    /// log stays, and the channel's webhooks begin again with the first block.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn forget(&self, channel: &str) -> Result<(), IndexError> {
+        let channel = channel.to_owned();
+        self.write(move |connection| write::forget(connection, &channel)).await
     }
 
     /// Erases the private keys and values of a collection that were written before a block.

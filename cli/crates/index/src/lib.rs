@@ -13,22 +13,30 @@
 //! A ledger's content is hostile. It reaches SQL only as parameters, in a form that both databases
 //! accept, so that no transaction can stop the index.
 
+pub mod backup;
 mod chain;
 mod data;
 mod error;
 mod index;
+mod leases;
 mod pool;
 pub mod read;
 pub mod records;
+mod replay;
 mod schema;
+mod scratch;
+mod sessions;
 mod sql;
 mod text;
 mod write;
 
-pub use chain::{Chain, ChainError, Verified};
+pub use chain::{Chain, ChainError, Span, Verified};
 pub use data::{Data, Key, Position, Time};
 pub use error::IndexError;
 pub use index::Index;
+pub use leases::Lease;
 pub use read::Reader;
-pub use sql::Location;
+pub use replay::{Replay, ReplayError};
+pub use sessions::{SessionLimits, StoredSession};
+pub use sql::{Environment, Location, PostgresError, PostgresServer, TlsSettings};
 pub use write::{Arrival, Batch, identity_id};

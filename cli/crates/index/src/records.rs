@@ -15,12 +15,20 @@ use crate::text;
 /// The outcome of a transaction that is sent, or about to be, and not known to be committed.
 pub const PENDING: &str = "PENDING";
 
+/// The outcome of a call that a contract, a node or the console refused.
+pub const REFUSED: &str = "REFUSED";
+/// The outcome of a call that made no transaction because of an outage.
+pub const NOT_DONE: &str = "NOT_DONE";
+
+/// The state of a webhook whose receiver wants no more.
+const GONE: &str = "gone";
+
 const SELECT_WEBHOOKS: &str = "SELECT id, person, url, kind, chaincode, event, secret, next_block,
-    next_position, failure FROM console_webhooks WHERE channel = ?";
+    next_position, failure, state FROM console_webhooks WHERE channel = ?";
 
 /// Changes of the console's records.
 pub struct Records<'a> {
-    connection: &'a mut Connection,
+    pub(crate) connection: &'a mut Connection,
 }
 
 /// Something that a person did.
@@ -32,7 +40,7 @@ pub struct Action {
     pub channel: String,
     /// Who.
     pub person: String,
-    /// `submit`, `create-webhook` or `delete-webhook`.
+    /// `submit`, `create-webhook`, `resume-webhook` or `delete-webhook`.
     pub action: &'static str,
     /// The chaincode, or the webhook's URL.
     pub target: String,
@@ -42,6 +50,8 @@ pub struct Action {
     pub input: Vec<Bytes>,
     /// What came of it so far.
     pub outcome: String,
+    /// Why it was refused, or not done.
+    pub detail: Option<String>,
     /// The signed transaction.
     pub submission: Option<Submission>,
 }
@@ -53,7 +63,7 @@ pub struct Submission {
     pub tx_id: String,
     /// A hash of the person and the request's idempotency key, if it has one.
     pub idempotency_key: Option<String>,
-    /// A keyed hash of that request.
+    /// Keyed hashes of the forms of that request, with spaces between them.
     pub request_hash: Option<String>,
     /// The encoded envelope, until its outcome is known.
     pub envelope: Option<Vec<u8>>,
@@ -66,6 +76,8 @@ pub struct Submission {
 pub struct Stored {
     /// Its number in the audit log.
     pub number: u64,
+    /// Its channel.
+    pub channel: String,
     /// [`PENDING`], or its validation code.
     pub outcome: String,
     /// Its block, once it is committed.
@@ -84,7 +96,7 @@ pub struct AuditEntry {
     pub time: Time,
     /// Who did it: a person's name, or `token:NAME`.
     pub person: String,
-    /// `submit`, `create-webhook` or `delete-webhook`.
+    /// `submit`, `create-webhook`, `resume-webhook` or `delete-webhook`.
     pub action: String,
     /// The chaincode, or the webhook's URL.
     pub target: String,
@@ -96,9 +108,12 @@ pub struct AuditEntry {
     pub arguments: Vec<Data>,
     /// The transaction.
     pub transaction_id: Option<String>,
-    /// A validation code, `REFUSED` if no peer endorsed it, `PENDING` if it is not known to be
+    /// A validation code, `REFUSED`, `NOT_DONE` after an outage, `PENDING` if it is not known to be
     /// committed, or `DONE`.
     pub outcome: String,
+    /// Why it was refused, or not done.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
 }
 
 /// A webhook.
@@ -118,6 +133,8 @@ pub struct Webhook {
     pub next: Position,
     /// Why its last attempt failed.
     pub failure: Option<String>,
+    /// Whether its receiver has said that it wants no more.
+    pub is_stopped: bool,
 }
 
 impl<'a> Records<'a> {
@@ -134,10 +151,10 @@ impl<'a> Records<'a> {
         let submission = action.submission.unwrap_or_default();
         let sql = Sql::new(
             "INSERT INTO console_audit (time, channel, person, action, target, identity, function,
-             arguments, tx_id, outcome, idempotency_key, request_hash, envelope, result)
-             VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING RETURNING number",
+             arguments, tx_id, outcome, idempotency_key, request_hash, envelope, result, detail)
+             VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING RETURNING number",
         );
-        let cells: [Cell; 14] = [
+        let cells: [Cell; 15] = [
             action.time.into(),
             action.channel.into(),
             text::escape(&action.person).into(),
@@ -152,6 +169,7 @@ impl<'a> Records<'a> {
             submission.request_hash.into(),
             submission.envelope.into(),
             submission.result.into(),
+            action.detail.as_deref().map(text::escape).into(),
         ];
         Ok(self
             .connection
@@ -167,13 +185,23 @@ impl<'a> Records<'a> {
         self.connection.execute(sql.bind(code).bind(block).bind(number)).map(drop)
     }
 
+    /// Records why the ledger does not have a submission, and frees its idempotency key.
+    pub fn abandon(&mut self, number: u64, outcome: &str, detail: &str) -> Result<(), IndexError> {
+        let sql = Sql::new(
+            "UPDATE console_audit SET outcome = ?, detail = ?, idempotency_key = NULL, envelope = NULL
+             WHERE number = ?",
+        );
+        self.connection.execute(sql.bind(outcome).bind(text::escape(detail)).bind(number)).map(drop)
+    }
+
     /// Adds a webhook.
     pub fn add_webhook(&mut self, channel: &str, hook: Webhook) -> Result<(), IndexError> {
         let kind = if hook.events.is_some() { "events" } else { "blocks" };
         let EventFilter { chaincode, name } = hook.events.unwrap_or_default();
         let [chaincode, name] = [chaincode, name].map(|text| text.as_deref().map(text::escape));
-        let sql =
-            Sql::new("INSERT INTO console_webhooks VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, NULL)");
+        let sql = Sql::new(
+            "INSERT INTO console_webhooks VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, NULL, NULL)",
+        );
         let sql = sql.bind(hook.id).bind(channel).bind(text::escape(&hook.person)).bind(hook.url);
         let sql = sql.bind(kind).bind(chaincode).bind(name).bind(hook.secret);
         self.connection.execute(sql.bind(hook.next.block).bind(hook.next.position)).map(drop)
@@ -193,6 +221,13 @@ impl<'a> Records<'a> {
         self.connection.execute(sql).map(drop)
     }
 
+    /// Stops a webhook for a reason, or resumes it without one. Its checkpoint stays.
+    pub fn stop_webhook(&mut self, id: &str, reason: Option<&str>) -> Result<(), IndexError> {
+        let sql = Sql::new("UPDATE console_webhooks SET state = ?, failure = ? WHERE id = ?");
+        let sql = sql.bind(reason.map(|_| GONE)).bind(reason.map(Cell::name)).bind(id);
+        self.connection.execute(sql).map(drop)
+    }
+
     /// Deletes a webhook.
     pub fn delete_webhook(&mut self, id: &str) -> Result<(), IndexError> {
         self.connection
@@ -203,31 +238,32 @@ impl<'a> Records<'a> {
 
 impl Reader<'_> {
     /// The audit log, newest first. An entry that was left pending shows what the ledger has.
-    pub fn audit(&mut self, paging: &Paging) -> Result<Page<AuditEntry>, IndexError> {
+    pub fn audit(
+        &mut self,
+        outcome: Option<&str>,
+        paging: &Paging,
+    ) -> Result<Page<AuditEntry>, IndexError> {
         let sql = self.sql(
-            "SELECT number, time, person, action, target, identity, function, arguments, tx_id, outcome
-             FROM console_audit WHERE channel = ?",
+            "SELECT * FROM (SELECT number, time, person, action, target, identity, function, arguments,
+             tx_id, CASE WHEN outcome = 'PENDING' THEN coalesce((SELECT t.code FROM transactions t
+             WHERE t.channel = a.channel AND t.tx_id = a.tx_id ORDER BY t.valid DESC, t.block, t.position
+             LIMIT 1), outcome) ELSE outcome END AS shown, detail FROM console_audit a WHERE channel = ?)
+             entries WHERE TRUE",
         );
+        let sql = sql.when("AND shown = ?", outcome.map(Cell::name));
         let sql = sql.when("AND number < ?", paging.number()?).then("ORDER BY number DESC");
-        let mut page = self.page(sql, paging.limit, audit_entry)?;
-        for entry in page.items.iter_mut().filter(|entry| entry.outcome == PENDING) {
-            if let Some(committed) =
-                self.transaction(entry.transaction_id.as_deref().unwrap_or_default())?
-            {
-                entry.outcome = committed.code;
-            }
-        }
-        Ok(page)
+        self.page(sql, paging.limit, audit_entry)
     }
 
     /// The submission with an idempotency key.
     pub fn submission(&mut self, idempotency_key: &str) -> Result<Option<Stored>, IndexError> {
         let sql = Sql::new(
-            "SELECT number, outcome, block, tx_id, idempotency_key, request_hash, envelope, result
+            "SELECT number, channel, outcome, block, tx_id, idempotency_key, request_hash, envelope, result
              FROM console_audit WHERE idempotency_key = ?",
         );
         Ok(self.connection.first(sql.bind(idempotency_key))?.map(|mut row| Stored {
             number: row.number(),
+            channel: row.text(),
             outcome: row.text(),
             block: row.maybe_number(),
             submission: Submission {
@@ -258,6 +294,7 @@ impl Reader<'_> {
                 secret,
                 next: row.position(),
                 failure: row.maybe_name(),
+                is_stopped: row.text() == GONE,
             }
         })
     }
@@ -275,6 +312,7 @@ fn audit_entry(row: &mut Row) -> (AuditEntry, String) {
         arguments: row.arguments(),
         transaction_id: row.maybe_name(),
         outcome: row.text(),
+        detail: row.maybe_name(),
     };
     let cursor = entry.number.to_string();
     (entry, cursor)

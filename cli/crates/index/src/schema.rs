@@ -7,7 +7,10 @@ use crate::error::IndexError;
 use crate::sql::{Connection, Sql};
 
 /// The script at place `n` turns version `n` into `n + 1`. A released script never changes.
-const MIGRATIONS: &[&str] = &[include_str!("schema.sql")];
+const MIGRATIONS: &[&str] = &[include_str!("schema.sql"), include_str!("schema_2.sql")];
+
+/// Stands in a script for the days from 1970 to a transaction, which each database writes differently.
+const DAY_OF_TRANSACTION: &str = "day_of(t.time)";
 
 /// A number of our own among PostgreSQL's advisory locks: "weft" in ASCII.
 const MIGRATION_LOCK: i64 = 0x7765_6674;
@@ -52,13 +55,15 @@ fn for_sqlite(script: &str) -> String {
         (" JSON", " TEXT"),
         (" TIMESTAMPTZ", " TEXT"),
         (" BYTEA", " BLOB"),
+        (DAY_OF_TRANSACTION, "unixepoch(t.time) / 86400"),
     ];
     types.iter().fold(script.to_owned(), |script, (from, to)| script.replace(from, to))
 }
 
 /// Keys sort by their bytes, as on the ledger, whatever the database's locale is.
 fn for_postgres(script: &str) -> String {
-    script.replace(" TEXT", r#" TEXT COLLATE "C""#)
+    let day = "CAST(floor(extract(epoch FROM t.time) / 86400) AS BIGINT)";
+    script.replace(" TEXT", r#" TEXT COLLATE "C""#).replace(DAY_OF_TRANSACTION, day)
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
+mod backfill;
 mod chain;
 mod content;
+mod filters;
 mod ledger;

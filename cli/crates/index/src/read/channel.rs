@@ -28,7 +28,7 @@ pub struct Checkpoint {
     pub transactions: u64,
     /// The invalid ones among them.
     pub invalid: u64,
-    /// Blocks that no peer had. Keys that they last wrote are missing or stale.
+    /// Blocks that no node has given yet. Keys that they last wrote are missing or stale.
     pub gaps: Vec<Gap>,
 }
 
@@ -92,11 +92,7 @@ impl Reader<'_> {
     pub fn checkpoint(&mut self) -> Result<Checkpoint, IndexError> {
         let sql = self.sql("SELECT height, transactions, invalid FROM channels WHERE channel = ?");
         let Some(mut row) = self.connection.first(sql)? else { return Ok(Checkpoint::default()) };
-        let sql = self
-            .sql("SELECT first_block, last_block FROM gaps WHERE channel = ? ORDER BY first_block");
-        let gaps = self
-            .connection
-            .all(sql, |row| Gap { first_block: row.number(), last_block: row.number() })?;
+        let gaps = self.gaps()?;
         Ok(Checkpoint {
             height: row.number(),
             transactions: row.number(),
@@ -107,7 +103,7 @@ impl Reader<'_> {
 
     /// The gaps in which keys of a contract may have been written: those after its first definition.
     pub fn gaps_of(&mut self, chaincode: &str) -> Result<Vec<Gap>, IndexError> {
-        let mut gaps = self.checkpoint()?.gaps;
+        let mut gaps = self.gaps()?;
         if gaps.is_empty() {
             return Ok(gaps);
         }
@@ -119,6 +115,12 @@ impl Reader<'_> {
         Ok(gaps)
     }
 
+    /// The number of the next block.
+    pub fn height(&mut self) -> Result<u64, IndexError> {
+        let sql = self.sql("SELECT height FROM channels WHERE channel = ?");
+        Ok(self.connection.first(sql)?.map_or(0, |mut row| row.number()))
+    }
+
     /// The end of the indexed chain, which the next block must continue.
     pub fn chain(&mut self) -> Result<Chain, IndexError> {
         let sql =
@@ -128,7 +130,7 @@ impl Reader<'_> {
         let last_hash = row.maybe_text().map(hex::decode).transpose();
         let last_hash = last_hash.or(Err(IndexError::Damaged { what: "a checkpoint" }))?;
         let config = row.maybe_number().map(|block| self.config_at(block)).transpose()?.flatten();
-        Ok(Chain { height, last_hash: last_hash.map(Into::into), config })
+        Ok(Chain { height, last_hash: last_hash.map(Into::into), config, span: None })
     }
 
     /// The newest indexed config at or before a block, with the number of its own block.

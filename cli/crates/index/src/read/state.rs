@@ -15,6 +15,8 @@ pub(super) const SELECT_STATE: &str = "SELECT key, chaincode, collection, key, f
 
 /// The most types of composite keys that are listed.
 const MAX_KEY_TYPES: usize = 50;
+/// The most keys without a type that are passed over in search of types.
+const MAX_UNTYPED_KEYS: usize = 200;
 /// The stored form of U+0000, and the least stored key that does not start with it.
 const SEPARATOR: &str = "\u{1}\u{1}";
 const FIRST_SIMPLE_KEY: &str = "\u{1}\u{2}";
@@ -156,7 +158,10 @@ impl Reader<'_> {
     pub fn namespace(&mut self, space: Space) -> Result<Namespace, IndexError> {
         let mut key_types = Vec::new();
         let mut from = SEPARATOR.to_owned();
-        while key_types.len() < MAX_KEY_TYPES {
+        for _ in 0..MAX_KEY_TYPES + MAX_UNTYPED_KEYS {
+            if key_types.len() == MAX_KEY_TYPES {
+                break;
+            }
             let Some(stored) = self.first_key_from(&space, &from)? else { break };
             let key = text::restore(stored.clone());
             let Some(rest) = key.strip_prefix('\0') else { break };
@@ -165,8 +170,8 @@ impl Reader<'_> {
                     key_types.push(name.to_owned());
                     text::escape(&format!("\0{name}\u{1}"))
                 }
-                // No contract API makes such a key. The types after it stay unlisted.
-                None => break,
+                // No contract API makes such a key, and it has no type.
+                None => format!("{stored}\u{1}"),
             };
         }
         let has_simple_keys = self.first_key_from(&space, FIRST_SIMPLE_KEY)?.is_some();

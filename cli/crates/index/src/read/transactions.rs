@@ -8,10 +8,10 @@ use super::conflict::Conflict;
 use super::events::Event;
 use super::identities::Signer;
 use super::reader::{Page, Paging, Reader};
-use super::state::Space;
+use super::state::{Period, Space};
 use crate::data::{Data, Key, Position, Time};
 use crate::error::IndexError;
-use crate::sql::{Cell, Row, Sql};
+use crate::sql::{Cell, RESULT_BYTES, Row, Sql};
 
 const SELECT: &str = "SELECT t.block, t.position, t.tx_id, t.type, t.time, t.valid, t.code,
     i.identity, i.msp_id, i.name, t.chaincode, t.function, t.arguments FROM transactions t
@@ -123,6 +123,9 @@ pub struct Write {
     /// The value before the transaction, if the index has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub before: Option<Data>,
+    /// Whether blocks that are not indexed may have written it before. `before` is then absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_before_unknown: bool,
 }
 
 /// Which transactions are wanted.
@@ -136,6 +139,21 @@ pub struct TransactionFilter {
     pub creator: Option<String>,
     /// The valid ones, or the invalid ones.
     pub valid: Option<bool>,
+    /// Those of one function.
+    pub function: Option<String>,
+    /// Those that one organization's identities made, by its MSP id.
+    pub organization: Option<String>,
+    /// Those of a period, by their creators' clocks.
+    pub period: Period,
+}
+
+impl TransactionFilter {
+    /// Whether no index of `transactions` serves it.
+    fn needs_spans(&self) -> bool {
+        let has_period = self.period.from.is_some() || self.period.until.is_some();
+        self.block.is_none()
+            && (has_period || self.function.is_some() || self.organization.is_some())
+    }
 }
 
 impl Transaction {
@@ -153,6 +171,12 @@ impl Transaction {
             arguments: row.arguments(),
         }
     }
+
+    fn argument_bytes(&self) -> usize {
+        let texts =
+            self.arguments.iter().filter_map(|one| one.text.as_ref().or(one.base64.as_ref()));
+        texts.map(String::len).sum()
+    }
 }
 
 impl Reader<'_> {
@@ -162,7 +186,45 @@ impl Reader<'_> {
         filter: &TransactionFilter,
         paging: &Paging,
     ) -> Result<Page<Transaction>, IndexError> {
-        let sql = self.sql(SELECT).when("AND t.block = ?", filter.block);
+        let before = paging.position()?;
+        if !filter.needs_spans() {
+            return self.matching(self.sql(SELECT), filter, before, paging.limit);
+        }
+        let mut items: Vec<Transaction> = Vec::new();
+        let mut unread = Some(before.map_or(u64::MAX, |at| at.block));
+        while let Some(last_block) = unread.take() {
+            for blocks in self.spans(filter, last_block)? {
+                let sql = self.sql(SELECT).then("AND t.block >= ? AND t.block <= ?");
+                let sql = sql.bind(*blocks.start()).bind(*blocks.end());
+                // With two upper bounds, a database may start at the greater.
+                let before = before.filter(|at| at.block <= *blocks.end());
+                // One more, which shows that a next page exists.
+                let page = self.matching(sql, filter, before, paging.limit + 1 - items.len())?;
+                items.extend(page.items);
+                let bytes: usize = items.iter().map(Transaction::argument_bytes).sum();
+                if page.next.is_some() || items.len() > paging.limit || bytes >= RESULT_BYTES {
+                    items.truncate(paging.limit);
+                    return Ok(Page { next: items.last().map(|last| last.at.to_string()), items });
+                }
+                unread = blocks.start().checked_sub(1);
+            }
+        }
+        Ok(Page { items, next: None })
+    }
+
+    /// The rows of `select` that match a filter and come before a place, newest first.
+    fn matching(
+        &mut self,
+        select: Sql,
+        filter: &TransactionFilter,
+        before: Option<Position>,
+        limit: usize,
+    ) -> Result<Page<Transaction>, IndexError> {
+        let sql = select.when("AND t.block = ?", filter.block);
+        let sql = sql.when("AND t.function = ?", filter.function.as_deref().map(Cell::name));
+        let sql = sql.when("AND i.msp_id = ?", filter.organization.as_deref().map(Cell::name));
+        let sql = sql.when("AND t.time >= ?", filter.period.from);
+        let sql = sql.when("AND t.time < ?", filter.period.until);
         let sql = sql.when("AND t.chaincode = ?", filter.chaincode.as_deref().map(Cell::name));
         let sql = sql.when("AND t.creator = ?", filter.creator.as_deref().map(Cell::name));
         let sql = match filter.valid {
@@ -171,8 +233,8 @@ impl Reader<'_> {
             Some(true) => sql.then("AND t.valid"),
             None => sql,
         };
-        let sql = sql.when_at("AND (t.block, t.position) < (?, ?)", paging.position()?);
-        self.page(sql.then("ORDER BY t.block DESC, t.position DESC"), paging.limit, |row| {
+        let sql = sql.when_at("AND (t.block, t.position) < (?, ?)", before);
+        self.page(sql.then("ORDER BY t.block DESC, t.position DESC"), limit, |row| {
             let transaction = Transaction::read(row);
             let cursor = transaction.at.to_string();
             (transaction, cursor)
@@ -283,8 +345,9 @@ impl Reader<'_> {
             let operation = row.text();
             let value_hash = row.maybe_text();
             let value = row.value().filter(|_| shown.has_key(&key));
-            Write { key, operation, value_hash, value, before: None }
+            Write { key, operation, value_hash, value, before: None, is_before_unknown: false }
         })?;
+        let has_gaps = !self.gaps()?.is_empty();
         let mut bytes = 0;
         for (number, write) in writes.items.iter_mut().enumerate() {
             if bytes > MAX_BEFORE_BYTES {
@@ -294,7 +357,11 @@ impl Reader<'_> {
             }
             if write.operation != "policy" {
                 let before = self.change_before(&Space::of(&write.key), &write.key.key, at)?;
-                write.before = before.and_then(|change| change.value);
+                let changed_in = before.as_ref().map(|change| change.at.block);
+                write.is_before_unknown =
+                    has_gaps && self.gap_between(&write.key.chaincode, changed_in, at.block)?;
+                write.before =
+                    before.filter(|_| !write.is_before_unknown).and_then(|one| one.value);
             }
             let before =
                 write.before.iter().filter_map(|data| data.text.as_ref().or(data.base64.as_ref()));
