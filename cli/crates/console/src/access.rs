@@ -24,8 +24,71 @@ pub(crate) enum Person {
 pub(crate) struct Grant {
     /// The collections whose private values the person may read.
     pub collections: Vec<String>,
-    /// Each permission, with the identity of the first role that gives it.
-    pub permissions: BTreeMap<ConsolePermission, Option<String>>,
+    /// Each permission, with the roles that give it, in their order.
+    pub permissions: BTreeMap<ConsolePermission, Vec<Right>>,
+}
+
+/// One role's part in a permission.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Right {
+    /// The identity that signs its calls.
+    pub identity: Option<String>,
+    /// `CHAINCODE` or `CHAINCODE/FUNCTION`; `None` for all.
+    contracts: Option<Vec<String>>,
+}
+
+impl Right {
+    /// The functions that it has of a contract; `None` stands for all of them.
+    fn functions<'a>(&'a self, chaincode: &'a str) -> impl Iterator<Item = Option<&'a str>> {
+        let listed =
+            self.contracts.iter().flatten().filter_map(move |name| match name.split_once('/') {
+                Some((contract, function)) => (contract == chaincode).then_some(Some(function)),
+                None => (name == chaincode).then_some(None),
+            });
+        listed.chain(self.contracts.is_none().then_some(None))
+    }
+}
+
+impl Grant {
+    /// The first right that allows a call.
+    pub(crate) fn right<'a>(
+        &'a self,
+        permission: ConsolePermission,
+        chaincode: &'a str,
+        function: &str,
+    ) -> Option<&'a Right> {
+        let covers = |name: Option<&str>| name.is_none_or(|name| name == function);
+        self.rights(permission).find(|right| right.functions(chaincode).any(covers))
+    }
+
+    pub(crate) fn may(
+        &self,
+        permission: ConsolePermission,
+        chaincode: &str,
+        function: &str,
+    ) -> bool {
+        self.right(permission, chaincode, function).is_some()
+    }
+
+    /// Whether it allows any function of a contract.
+    pub(crate) fn may_some(&self, permission: ConsolePermission, chaincode: &str) -> bool {
+        self.rights(permission).any(|right| right.functions(chaincode).next().is_some())
+    }
+
+    /// Whether a role names this very function.
+    pub(crate) fn names(
+        &self,
+        permission: ConsolePermission,
+        chaincode: &str,
+        function: &str,
+    ) -> bool {
+        self.rights(permission)
+            .any(|right| right.functions(chaincode).any(|name| name == Some(function)))
+    }
+
+    fn rights(&self, permission: ConsolePermission) -> impl Iterator<Item = &Right> {
+        self.permissions.get(&permission).into_iter().flatten()
+    }
 }
 
 impl Person {
@@ -44,7 +107,12 @@ impl Person {
             Self::Owner => true,
             Self::Token { name } => role.tokens.contains(name),
             Self::Login { name, groups } => {
-                role.people.contains(name) || role.groups.iter().any(|group| groups.contains(group))
+                // Providers differ in the case of an address; other names are exact.
+                let is_named = |person: &String| {
+                    person == name || (person.contains('@') && person.eq_ignore_ascii_case(name))
+                };
+                role.people.iter().any(is_named)
+                    || role.groups.iter().any(|group| groups.contains(group))
             }
         }
     }
@@ -58,7 +126,9 @@ impl Person {
             let grant = sum.get_or_insert_default();
             grant.collections.extend(role.collections.iter().cloned());
             for permission in &role.allow {
-                grant.permissions.entry(*permission).or_insert_with(|| role.identity.clone());
+                let right =
+                    Right { identity: role.identity.clone(), contracts: role.contracts.clone() };
+                grant.permissions.entry(*permission).or_default().push(right);
             }
         }
         sum
@@ -91,11 +161,29 @@ mod tests {
     fn roles_add_up_on_their_own_channels() {
         let ada = login("ada", &["staff"]);
         let grant = ada.grant(&roles(), "supply").unwrap();
-        let expected = [(Query, Some("app".to_owned())), (Submit, Some("shop".to_owned()))];
-        assert_eq!(grant.permissions, expected.into());
+        let signer = |permission| grant.right(permission, "asset", "Put")?.identity.as_deref();
+        assert_eq!([Query, Submit].map(signer), [Some("app"), Some("shop")]);
         assert_eq!(grant.collections, ["asset/prices"]);
         assert_eq!(ada.grant(&roles(), "audit"), Some(Grant::default()));
         assert_eq!(login("ada", &[]).grant(&roles(), "audit"), None);
+    }
+
+    #[test]
+    fn a_role_is_limited_to_its_contracts_and_functions() {
+        let yaml = "
+            - {name: a, people: [ada@example.com], channels: ['*'], allow: [Submit], identity: shop,
+               contracts: [asset/Put, orders]}
+            - {name: b, people: [ada@example.com], channels: ['*'], allow: [Query], contracts: []}";
+        let roles: Vec<ConsoleRole> = serde_yaml::from_str(yaml).unwrap();
+        let grant = login("Ada@Example.com", &[]).grant(&roles, "supply").unwrap();
+        assert!(grant.may(Submit, "asset", "Put") && grant.may(Submit, "orders", "Any"));
+        for (chaincode, function) in
+            [("asset", "put"), ("asset", "X:Put"), ("asset/Put", ""), ("coin", "Put")]
+        {
+            assert!(!grant.may(Submit, chaincode, function), "{chaincode} {function}");
+        }
+        assert!(grant.names(Submit, "asset", "Put") && !grant.names(Submit, "orders", "Any"));
+        assert!(grant.may_some(Submit, "asset") && !grant.may_some(Query, "asset"));
     }
 
     #[test]

@@ -27,6 +27,7 @@ pub(crate) enum Kind {
     Internal,
     Unavailable,
     Incomplete,
+    OtherLedger,
     Pending,
 }
 
@@ -50,9 +51,22 @@ impl Kind {
             Self::Internal => (500, "internal", "The console failed"),
             Self::Unavailable => (503, "unavailable", "A service does not answer"),
             Self::Incomplete => (503, "incomplete", "The state is incomplete"),
+            Self::OtherLedger => (503, "other-ledger", "The index is of another ledger"),
             Self::Pending => (504, "pending", "The transaction is not committed yet"),
         }
     }
+}
+
+/// What came of a submit that failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Outcome {
+    /// The call was rejected, and changed nothing. Repeating it does not help.
+    Refused,
+    /// It changed nothing, and never will. It may succeed if it is made again.
+    NotDone,
+    /// It may be committed, now or later. Repeat it only with the same idempotency key.
+    Unknown,
 }
 
 /// Why a request failed.
@@ -73,13 +87,17 @@ pub(crate) struct Problem {
     /// The validation code of an invalid transaction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code: Option<Box<str>>,
+    /// What came of a submit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<Outcome>,
 }
 
 impl Problem {
     pub(crate) fn new(kind: Kind, detail: impl Into<String>) -> Self {
         let (status, name, title) = kind.describe();
         let r#type = format!("urn:weft:problem:{name}");
-        Self { r#type, title, status, detail: detail.into(), transaction_id: None, code: None }
+        let detail = detail.into();
+        Self { r#type, title, status, detail, transaction_id: None, code: None, outcome: None }
     }
 
     pub(crate) fn bad_request(detail: impl Into<String>) -> Self {
@@ -102,6 +120,26 @@ impl Problem {
 
     pub(crate) fn of_transaction(self, id: &str) -> Self {
         Self { transaction_id: Some(id.to_owned()), ..self }
+    }
+
+    /// The problem of a submit that sent no transaction, unless it has an outcome already.
+    pub(crate) fn not_done(self) -> Self {
+        let is_final = self.status().is_client_error() && !matches!(self.status, 401 | 409 | 429);
+        let outcome = if is_final { Outcome::Refused } else { Outcome::NotDone };
+        Self { outcome: self.outcome.or(Some(outcome)), ..self }
+    }
+
+    /// The problem of a submit whose transaction may be committed. No status calls that a refusal.
+    pub(crate) fn unknown(self) -> Self {
+        let is_refusal = self.status().is_client_error();
+        let problem = match is_refusal {
+            true => Self {
+                transaction_id: self.transaction_id,
+                ..Self::new(Kind::Unavailable, self.detail)
+            },
+            false => self,
+        };
+        Self { outcome: Some(Outcome::Unknown), ..problem }
     }
 
     pub(crate) fn status(&self) -> StatusCode {

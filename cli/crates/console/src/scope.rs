@@ -32,6 +32,8 @@ pub(crate) struct Scope {
     pub headers: HeaderMap,
     /// The parameters of the path, other than the channel, and of the query.
     pub parameters: Vec<(String, String)>,
+    /// Whether the caller accepts an answer that missing blocks may change.
+    pub is_partial: bool,
 }
 
 impl FromRequestParts<Arc<App>> for Visitor {
@@ -57,6 +59,10 @@ impl FromRequestParts<Arc<App>> for Scope {
         let found = grant.zip(app.channels.read().get(&id).cloned());
         let (grant, channel) = found.ok_or_else(|| no_channel(app, &visitor))?;
         parameters.extend(query_of(parts.uri.query()));
+        let partial = parameters.extract_if(.., |(name, _)| name == "partial").last();
+        let is_partial = partial.map_or(Ok(false), |(_, value)| value.parse());
+        let is_partial = is_partial
+            .map_err(|_| Problem::bad_request("parameter partial: write true or false"))?;
         let headers = parts.headers.clone();
         Ok(Self {
             app: app.clone(),
@@ -66,6 +72,7 @@ impl FromRequestParts<Arc<App>> for Scope {
             grant,
             headers,
             parameters,
+            is_partial,
         })
     }
 }
@@ -118,8 +125,9 @@ impl Scope {
         self.parameters.extract_if(.., |(other, _)| other == name).last().map(|(_, value)| value)
     }
 
-    /// Queries the channel's index, with the private values that the person may read.
-    pub(crate) async fn read<T: Send + 'static>(
+    /// Queries the channel's index, with the private values that the person may read. Unlike
+    /// [`Scope::read`], it does not ask whether the index is current.
+    pub(crate) async fn read_unchecked<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Reader<'_>) -> Result<T, IndexError> + Send + 'static,
     ) -> Result<T, Problem> {
@@ -131,15 +139,28 @@ impl Scope {
             .await?)
     }
 
-    /// Checks a permission, and returns the identity that goes with it.
-    pub(crate) fn require(&self, permission: ConsolePermission) -> Result<&Actor, Problem> {
+    /// Checks a permission.
+    pub(crate) fn require(&self, permission: ConsolePermission) -> Result<(), Problem> {
+        if self.grant.permissions.contains_key(&permission) {
+            return Ok(());
+        }
+        let detail = format!("no role of yours allows {permission:?} on this channel");
+        Err(Problem::new(Kind::Forbidden, detail))
+    }
+
+    /// Checks the permission for a call, and returns the identity that signs it.
+    pub(crate) fn caller(
+        &self,
+        permission: ConsolePermission,
+        [chaincode, function]: [&str; 2],
+    ) -> Result<&Actor, Problem> {
+        self.require(permission)?;
         let refusal = || {
-            Problem::new(
-                Kind::Forbidden,
-                format!("no role of yours allows {permission:?} on this channel"),
-            )
+            let detail =
+                format!("no role of yours allows {permission:?} of {function:?} of {chaincode:?}");
+            Problem::new(Kind::Forbidden, detail)
         };
-        match self.grant.permissions.get(&permission).ok_or_else(refusal)? {
+        match &self.grant.right(permission, chaincode, function).ok_or_else(refusal)?.identity {
             Some(name) => self.network.callers.get(name).ok_or_else(refusal),
             None => Ok(&self.network.reader),
         }

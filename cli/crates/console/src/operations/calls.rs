@@ -10,17 +10,15 @@ use weft_index::Data;
 use weft_types::ValidationCode;
 
 use super::contracts::OneContract;
+use super::idempotency::Key;
+pub(crate) use super::idempotency::{IDEMPOTENCY_KEY, MAX_KEY_BYTES};
 use super::input::{Call, TypedCall};
-use super::metadata;
 use super::parameters::Answer;
-use super::submission::{self, CALL_TIMEOUT};
-use crate::problem::{Kind, Problem};
+use super::request::{Input, Request, unless_undefined};
+use super::submission::{CALL_TIMEOUT, Submit};
+use crate::problem::{Kind, Outcome, Problem};
 use crate::scope::Scope;
 
-pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
-pub(crate) const MAX_KEY_BYTES: usize = 255;
-/// They answer about other channels too, and administer peers.
-const SYSTEM_CHAINCODES: [&str; 6] = ["_lifecycle", "cscc", "escc", "lscc", "qscc", "vscc"];
 /// How long a receipt waits for the index, so that the next request finds the transaction.
 const INDEX_PATIENCE: Duration = Duration::from_secs(2);
 
@@ -57,13 +55,15 @@ pub(crate) async fn query(
     OneContract { chaincode }: OneContract,
     call: Call,
 ) -> Answer<Evaluation> {
-    let actor = scope.require(ConsolePermission::Query)?;
-    let call = &of_client(&scope, chaincode, call).await?;
-    let id = &scope.channel.id;
-    let result = scope.ask(actor, CALL_TIMEOUT, |peer| async move {
-        peer.gateway(id).evaluate(call.clone()).await
-    });
-    Ok(Evaluation { result: Data::of(&result.await?) })
+    evaluate(&scope, chaincode, Input::Ordered(call)).await
+}
+
+pub(crate) async fn query_typed(
+    scope: Scope,
+    OneFunction { chaincode, function }: OneFunction,
+    call: TypedCall,
+) -> Answer<Evaluation> {
+    evaluate(&scope, chaincode, Input::Named { function, call }).await
 }
 
 pub(crate) async fn submit(
@@ -71,22 +71,58 @@ pub(crate) async fn submit(
     OneContract { chaincode }: OneContract,
     call: Call,
 ) -> Answer<Receipt> {
-    scope.require(ConsolePermission::Submit)?;
-    let call = of_client(&scope, chaincode, call).await?;
-    let key = scope.headers.get(IDEMPOTENCY_KEY).map(|value| value.as_bytes().to_vec());
-    if key.as_ref().is_some_and(|key| key.is_empty() || key.len() > MAX_KEY_BYTES) {
-        return Err(Problem::bad_request(format!(
-            "an Idempotency-Key has 1 to {MAX_KEY_BYTES} bytes"
-        )));
-    }
-    let mut heights = scope.channel.height.subscribe();
+    transact(scope, chaincode, Input::Ordered(call)).await
+}
+
+pub(crate) async fn submit_typed(
+    scope: Scope,
+    OneFunction { chaincode, function }: OneFunction,
+    call: TypedCall,
+) -> Answer<Receipt> {
+    transact(scope, chaincode, Input::Named { function, call }).await
+}
+
+async fn evaluate(scope: &Scope, chaincode: String, input: Input) -> Answer<Evaluation> {
+    let request = Request::new(chaincode, input)?;
+    let actor = scope.caller(ConsolePermission::Query, request.names())?;
+    let resolved = request.resolve(scope).await?;
+    let call = &resolved.call;
+    let id = &scope.channel.id;
+    let asked = scope.ask(actor, CALL_TIMEOUT, |peer| async move {
+        peer.gateway(id).evaluate(call.clone()).await
+    });
+    let result = match asked.await {
+        Ok(result) => result,
+        Err(problem) => return Err(unless_undefined(scope, &request.chaincode, problem).await),
+    };
+    resolved.confirm(scope).await?;
+    Ok(Evaluation { result: Data::of(&result) })
+}
+
+async fn transact(scope: Scope, chaincode: String, input: Input) -> Answer<Receipt> {
     // A task of its own, so that the outcome is recorded although the client has gone.
     let submitting = tokio::spawn(async move {
-        submission::submit(&scope, scope.require(ConsolePermission::Submit)?, call, key.as_deref())
-            .await
+        let answer = commit(&scope, chaincode, input).await.map_err(Problem::not_done);
+        let outcome = match answer.as_ref().map_err(|problem| problem.outcome) {
+            Ok(_) => "committed",
+            Err(Some(Outcome::Refused)) => "refused",
+            Err(Some(Outcome::NotDone)) => "not-done",
+            Err(Some(Outcome::Unknown) | None) => "unknown",
+        };
+        scope.app.metrics.count_submit(scope.channel.id.as_str(), outcome);
+        answer
     });
-    let stored = submitting.await.map_err(Problem::internal)??;
+    submitting.await.map_err(|error| Problem::internal(error).unknown())?
+}
+
+async fn commit(scope: &Scope, chaincode: String, input: Input) -> Answer<Receipt> {
+    let request = Request::new(chaincode, input)?;
+    let actor = scope.caller(ConsolePermission::Submit, request.names())?;
+    let stored = Submit { scope, actor, request, key: Key::of(scope)? }.run().await?;
     let block = stored.block.unwrap_or_default();
+    // Later requests then wait for this block, or fail: none misses the caller's own write.
+    scope.channel.note_ledger_height(block + 1);
+    let mut heights = scope.channel.height.subscribe();
     let _ = tokio::time::timeout(INDEX_PATIENCE, heights.wait_for(|height| *height > block)).await;
     let transaction_id = stored.submission.tx_id;
     match ValidationCode::from_str_name(&stored.outcome)
@@ -101,63 +137,4 @@ pub(crate) async fn submit(
             Err(Problem { code: Some(stored.outcome.into()), ..problem })
         }
     }
-}
-
-pub(crate) async fn query_typed(
-    scope: Scope,
-    wanted: OneFunction,
-    call: TypedCall,
-) -> Answer<Evaluation> {
-    scope.require(ConsolePermission::Query)?;
-    let call = untyped(&scope, &wanted, call).await?;
-    query(scope, OneContract { chaincode: wanted.chaincode }, call).await
-}
-
-pub(crate) async fn submit_typed(
-    scope: Scope,
-    wanted: OneFunction,
-    call: TypedCall,
-) -> Answer<Receipt> {
-    scope.require(ConsolePermission::Submit)?;
-    let call = untyped(&scope, &wanted, call).await?;
-    submit(scope, OneContract { chaincode: wanted.chaincode }, call).await
-}
-
-async fn untyped(scope: &Scope, wanted: &OneFunction, call: TypedCall) -> Answer<Call> {
-    let function = metadata::function(scope, &wanted.chaincode, &wanted.function).await?;
-    call.into_call(function).map_err(Problem::bad_request)
-}
-
-async fn of_client(scope: &Scope, chaincode: String, call: Call) -> Answer<weft_client::Call> {
-    if SYSTEM_CHAINCODES.contains(&chaincode.as_str()) {
-        return Err(Problem::new(Kind::Forbidden, "the console calls no system chaincode"));
-    }
-    check_endorsers(scope, &call.endorsers).await?;
-    let arguments = call.arguments.into_iter().map(|argument| argument.0);
-    Ok(weft_client::Call {
-        chaincode,
-        args: std::iter::once(call.function.into()).chain(arguments).collect(),
-        transient: call.transient.into_iter().map(|(name, value)| (name, value.0)).collect(),
-        is_init: false,
-        organizations: call.endorsers,
-    })
-}
-
-/// A peer reports an organization that is no member as unavailable, which would invite a retry.
-async fn check_endorsers(scope: &Scope, endorsers: &[String]) -> Answer<()> {
-    if endorsers.is_empty() {
-        return Ok(());
-    }
-    let Some((_, config)) = scope.read(|reader| reader.config_at(u64::MAX)).await? else {
-        return Ok(());
-    };
-    let members = config.application().into_iter().flat_map(|application| application.msp_ids());
-    let members: Vec<&str> = members.map(|id| id.as_str()).collect();
-    if endorsers.iter().all(|id| members.contains(&id.as_str())) {
-        return Ok(());
-    }
-    Err(Problem::bad_request(format!(
-        "endorsers must be among the members: {}",
-        members.join(", ")
-    )))
 }

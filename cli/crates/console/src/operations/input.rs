@@ -15,7 +15,7 @@ use serde_json::value::RawValue;
 use super::metadata::{Function, Parameter};
 
 /// A call of any function.
-#[derive(Default, Deserialize, JsonSchema)]
+#[derive(Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Call {
     /// The function.
@@ -29,10 +29,13 @@ pub(crate) struct Call {
     /// The MSP ids of the organizations that run it; the peer chooses when absent.
     #[serde(default)]
     pub endorsers: Vec<String>,
+    /// Whether this is the first call, which a contract's definition may require.
+    #[serde(default)]
+    pub init: bool,
 }
 
 /// A call of a function that the contract's metadata describes.
-#[derive(Deserialize, JsonSchema)]
+#[derive(Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct TypedCall {
     /// The arguments by their names. The contract's own OpenAPI document has their types.
@@ -45,9 +48,13 @@ pub(crate) struct TypedCall {
     /// The MSP ids of the organizations that run it; the peer chooses when absent.
     #[serde(default)]
     pub endorsers: Vec<String>,
+    /// Whether this is the first call, which a contract's definition may require.
+    #[serde(default)]
+    pub init: bool,
 }
 
 /// Bytes for a contract.
+#[derive(Clone)]
 pub(crate) struct Argument(pub Bytes);
 
 #[derive(Deserialize)]
@@ -93,7 +100,7 @@ impl JsonSchema for Argument {
 
 impl TypedCall {
     /// Puts the arguments into the function's order.
-    pub(super) fn into_call(mut self, function: Function) -> Result<Call, String> {
+    pub(super) fn into_call(mut self, function: &Function) -> Result<Call, String> {
         let mut arguments = Vec::new();
         for parameter in &function.parameters {
             let name = &parameter.name;
@@ -106,10 +113,11 @@ impl TypedCall {
         match self.arguments.keys().next() {
             Some(name) => Err(format!("the metadata of {} has no parameter {name}", function.name)),
             None => Ok(Call {
-                function: function.name,
+                function: function.name.clone(),
                 arguments,
                 transient: self.transient,
                 endorsers: self.endorsers,
+                init: self.init,
             }),
         }
     }
@@ -161,7 +169,7 @@ mod tests {
             Function { name: "Put".to_owned(), description: None, is_read_only: false, parameters };
         let call: TypedCall =
             serde_json::from_str(&format!(r#"{{"arguments": {arguments}}}"#)).unwrap();
-        Ok(call.into_call(function)?.arguments.into_iter().map(|argument| argument.0).collect())
+        Ok(call.into_call(&function)?.arguments.into_iter().map(|argument| argument.0).collect())
     }
 
     #[test]

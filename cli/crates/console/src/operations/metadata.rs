@@ -1,5 +1,7 @@
 //! The functions that a contract publishes in its metadata, as Fabric's contract APIs and
 //! `weft-contract` do. Metadata is the contract's own word: anything in it may be absent or wrong.
+//!
+//! It is never kept: new code can run under the same definition, and nothing announces it.
 
 use std::sync::Arc;
 
@@ -54,14 +56,15 @@ pub(crate) async fn function(scope: &Scope, chaincode: &str, name: &str) -> Answ
     found.ok_or_else(|| Problem::not_found("function in the contract's metadata"))
 }
 
+/// Whether the metadata marks a function as a query, by any name that a contract API takes for it.
+pub(super) async fn is_read_only(scope: &Scope, chaincode: &str, name: &str) -> Answer<bool> {
+    let plain = |name: &str| name.rsplit(':').next().unwrap_or_default().to_lowercase();
+    let all = functions_of(&*read(scope, chaincode).await?);
+    Ok(all.iter().any(|function| function.is_read_only && plain(&function.name) == plain(name)))
+}
+
 /// A contract's metadata; `null` if it publishes none.
 pub(crate) async fn read(scope: &Scope, chaincode: &str) -> Answer<Arc<Value>> {
-    let sequence =
-        committed(scope, chaincode).await?.ok_or_else(|| Problem::not_found("contract"))?.sequence;
-    let kept = scope.channel.metadata.lock().get(chaincode).cloned();
-    if let Some((_, metadata)) = kept.filter(|(read_under, _)| *read_under == sequence) {
-        return Ok(metadata);
-    }
     let id = &scope.channel.id;
     let evaluate = |peer: weft_client::Peer| async move {
         match peer.gateway(id).evaluate(Call::new(chaincode, GET_METADATA, [""; 0])).await {
@@ -69,16 +72,12 @@ pub(crate) async fn read(scope: &Scope, chaincode: &str) -> Answer<Arc<Value>> {
             answer => answer.map(Some),
         }
     };
-    let answer = scope.ask(&scope.network.reader, ANSWER_TIMEOUT, evaluate).await?;
-    let answer = answer.filter(|bytes| bytes.len() <= MAX_METADATA_BYTES);
-    // A refusal is not kept: the contract may only be starting.
-    let Some(metadata) =
-        answer.and_then(|bytes| serde_json::from_slice(&bytes).ok()).map(Arc::<Value>::new)
-    else {
-        return Ok(Arc::default());
-    };
-    scope.channel.metadata.lock().insert(chaincode.to_owned(), (sequence, metadata.clone()));
-    Ok(metadata)
+    let answer = scope.ask(&scope.network.reader, ANSWER_TIMEOUT, evaluate).await;
+    if !matches!(answer, Ok(Some(_))) && committed(scope, chaincode).await?.is_none() {
+        return Err(Problem::not_found("contract"));
+    }
+    let answer = answer?.filter(|bytes| bytes.len() <= MAX_METADATA_BYTES);
+    Ok(Arc::new(answer.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()))
 }
 
 pub(crate) fn functions_of(metadata: &Value) -> Vec<Function> {

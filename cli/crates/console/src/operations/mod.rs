@@ -4,17 +4,28 @@
 
 pub(crate) mod calls;
 pub(crate) mod certificates;
+pub(crate) mod completeness;
 pub(crate) mod config;
 pub(crate) mod contracts;
 mod difference;
+mod disclosure;
+pub(crate) mod fuzzing;
+mod endorsement;
+pub(crate) mod explanation;
+mod idempotency;
+pub(crate) mod identities;
 pub(crate) mod input;
 pub(crate) mod ledger;
 pub(crate) mod metadata;
 pub(crate) mod overview;
 pub(crate) mod parameters;
 pub(crate) mod pending;
+pub(crate) mod proof;
 pub(crate) mod proposals;
+mod request;
+mod revocations;
 pub(crate) mod search;
+mod standing;
 pub(crate) mod state;
 mod submission;
 pub(crate) mod webhooks;

@@ -2,174 +2,255 @@
 //!
 //! The signed transaction is in the audit log before it is sent. A repeated request finds it there and
 //! sends the same bytes, if it is not committed yet; the ledger accepts one transaction of an id.
+//!
+//! Every problem says what came of the call. It is unknown from the moment that a transaction may have
+//! been sent, by this request or by another with its key.
 
 use std::time::Duration;
 
-use aws_lc_rs::hmac;
 use prost::Message as _;
-use weft_client::{Call, Peer};
-use weft_crypto::sha256;
-use weft_index::records::{Action, PENDING, Stored, Submission};
+use weft_client::{Call, ClientError, Peer, Submitted};
+use weft_index::records::{Action, NOT_DONE, PENDING, REFUSED, Stored, Submission};
 use weft_protos::common::Envelope;
-use weft_types::{TxId, ValidationCode};
+use weft_types::{Signer as _, TxId, ValidationCode};
 
+use super::disclosure;
+use super::idempotency::{self, Key};
 use super::parameters::Answer;
+use super::request::{Request, Resolved, unless_undefined};
 use crate::app::now;
-use crate::network::Actor;
-use crate::problem::{Kind, Problem};
+use crate::network::{Actor, within};
+use crate::problem::{Kind, Outcome, Problem};
 use crate::scope::Scope;
 
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(35);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a repeated request waits for the first one's commit before it sends the transaction again.
 const REPEAT_PATIENCE: Duration = Duration::from_secs(3);
+/// The most characters of a reason in the audit log.
+const MAX_REASON_CHARS: usize = 2000;
+/// A shorter transient value is too likely a part of other words.
+const MIN_HIDDEN_BYTES: usize = 3;
 
-/// Returns the transaction once it is committed, valid or not.
-pub(super) async fn submit(
-    scope: &Scope,
-    actor: &Actor,
-    call: Call,
-    key: Option<&[u8]>,
-) -> Answer<Stored> {
-    let person = scope.visitor.person.name();
-    let idempotency_key = key.map(|key| sha256(&framed([person.as_bytes(), key])).to_string());
-    let request_hash = key.map(|key| request_hash(key, scope.channel.id.as_str(), &call));
-    let known = Submission { idempotency_key, request_hash, ..Submission::default() };
-    if let Some(stored) = find(scope, &known).await? {
-        return resume(scope, actor, stored).await;
-    }
-    let action = Action {
-        time: now(),
-        channel: scope.channel.id.to_string(),
-        person,
-        action: "submit",
-        target: call.chaincode.clone(),
-        identity: actor.signer.certificate().subject_cn().map(str::to_owned),
-        input: call.args.clone(),
-        outcome: "REFUSED".to_owned(),
-        submission: None,
-    };
-    let id = &scope.channel.id;
-    let call = &call;
-    let endorse = |peer: Peer| async move { peer.gateway(id).endorse(call.clone()).await };
-    let (envelope, endorsed) = match scope.ask(actor, CALL_TIMEOUT, endorse).await {
-        Ok(endorsed) => endorsed,
-        Err(problem) => {
-            return scope
-                .app
-                .index
-                .record(|records| records.log(action))
-                .await
-                .map(|_| Err(problem))?;
+pub(super) struct Submit<'a> {
+    pub scope: &'a Scope,
+    pub actor: &'a Actor,
+    pub request: Request,
+    pub key: Option<Key>,
+}
+
+impl Submit<'_> {
+    /// Returns the transaction once it is committed, valid or not.
+    pub(super) async fn run(&self) -> Answer<Stored> {
+        if let Some(stored) = self.earlier().await? {
+            return self.resume(stored).await;
         }
-    };
-    let submission = Submission {
-        tx_id: endorsed.tx_id.to_string(),
-        envelope: Some(envelope.encode_to_vec()),
-        result: endorsed.result.to_vec(),
-        ..known.clone()
-    };
-    let action =
-        Action { outcome: PENDING.to_owned(), submission: Some(submission.clone()), ..action };
-    match scope.app.index.record(|records| records.log(action)).await? {
-        Some(number) => {
-            send(
-                scope,
-                actor,
-                Stored { number, outcome: PENDING.to_owned(), block: None, submission },
-            )
+        let resolved = match self.request.resolve(self.scope).await {
+            Ok(resolved) => resolved,
+            Err(problem) => return self.fail(problem, None).await,
+        };
+        let (envelope, endorsed) = match self.endorse(&resolved).await {
+            Ok(endorsed) => endorsed,
+            Err(problem) => return self.fail(problem, Some(&resolved.call)).await,
+        };
+        let hashes =
+            |key: &Key| format!("{} {}", key.hash_call(&resolved.call), self.request.hash(key));
+        let submission = Submission {
+            tx_id: endorsed.tx_id.to_string(),
+            idempotency_key: self.key.as_ref().map(|key| key.id.clone()),
+            request_hash: self.key.as_ref().map(hashes),
+            envelope: Some(envelope.encode_to_vec()),
+            result: endorsed.result.to_vec(),
+        };
+        let action =
+            Action { submission: Some(submission.clone()), ..self.action(&resolved.call, PENDING) };
+        let channel = action.channel.clone();
+        let logged = self.scope.app.index.record(|records| records.log(action)).await;
+        match logged.map_err(|error| self.without_log(error.into()))? {
+            Some(number) => {
+                let outcome = PENDING.to_owned();
+                self.send(Stored { number, channel, outcome, block: None, submission }, true).await
+            }
+            // Another request with this key was faster. Its transaction counts, and this one is dropped.
+            None => {
+                let detail = "another request with this key has failed; repeat it";
+                self.fail(Problem::new(Kind::Unavailable, detail), None).await
+            }
+        }
+    }
+
+    /// The submission of an earlier request with the same key.
+    async fn earlier(&self) -> Answer<Option<Stored>> {
+        let Some(key) = &self.key else { return Ok(None) };
+        let found =
+            key.submission(self.scope).await.map_err(|problem| self.without_log(problem))?;
+        let Some(stored) = found else { return Ok(None) };
+        let hashes = stored.submission.request_hash.clone().unwrap_or_default();
+        let is_known = |hash: String| hashes.split(' ').any(|known| known == hash);
+        if is_known(self.request.hash(key)) {
+            return Ok(Some(stored));
+        }
+        // The same call may have been written in another way.
+        match self.request.resolve(self.scope).await {
+            Ok(resolved) if is_known(key.hash_call(&resolved.call)) => Ok(Some(stored)),
+            Err(problem) if problem.status().is_server_error() => Err(problem.unknown()),
+            _ => Err(idempotency::reused()),
+        }
+    }
+
+    /// Without the audit log, nobody knows whether a key has a transaction.
+    fn without_log(&self, problem: Problem) -> Problem {
+        match self.key.is_some() && problem.outcome.is_none() && problem.status().is_server_error()
+        {
+            true => problem.unknown(),
+            false => problem.not_done(),
+        }
+    }
+
+    async fn endorse(&self, resolved: &Resolved) -> Answer<(Envelope, Submitted)> {
+        let Self { scope, actor, request, .. } = self;
+        let id = &scope.channel.id;
+        let call = &resolved.call;
+        let endorse = |peer: Peer| async move { peer.gateway(id).endorse(call.clone()).await };
+        let (envelope, endorsed) = match scope.ask(actor, CALL_TIMEOUT, endorse).await {
+            Ok(endorsed) => endorsed,
+            Err(problem) => return Err(unless_undefined(scope, &call.chaincode, problem).await),
+        };
+        resolved.confirm(scope).await?;
+        let suite = actor.signer.suite();
+        disclosure::check(scope, request.names(), (&envelope, &endorsed.result), suite).await?;
+        Ok((envelope, endorsed))
+    }
+
+    /// Ends a request that has no transaction of its own. A twin with its key may have made one
+    /// meanwhile, and be the very reason that the contract refused: then that one counts.
+    async fn fail(&self, problem: Problem, call: Option<&Call>) -> Answer<Stored> {
+        if let Some(stored) = self.earlier().await? {
+            return self.resume(stored).await;
+        }
+        let problem = problem.not_done();
+        if let Some(call) = call {
+            let outcome =
+                if problem.outcome == Some(Outcome::Refused) { REFUSED } else { NOT_DONE };
+            let action = Action {
+                detail: Some(reason(&problem.detail, call)),
+                ..self.action(call, outcome)
+            };
+            let logged = self.scope.app.index.record(|records| records.log(action)).await;
+            logged.map_err(|error| Problem::from(error).not_done())?;
+        }
+        Err(problem)
+    }
+
+    fn action(&self, call: &Call, outcome: &str) -> Action {
+        Action {
+            time: now(),
+            channel: self.scope.channel.id.to_string(),
+            person: self.scope.visitor.person.name(),
+            action: "submit",
+            target: call.chaincode.clone(),
+            identity: self.actor.signer.certificate().subject_cn().map(str::to_owned),
+            input: call.args.clone(),
+            outcome: outcome.to_owned(),
+            ..Action::default()
+        }
+    }
+
+    async fn resume(&self, stored: Stored) -> Answer<Stored> {
+        if stored.outcome != PENDING {
+            return Ok(stored);
+        }
+        match self.settle(stored.clone(), REPEAT_PATIENCE).await {
+            Err(_) => self.send(stored, false).await,
+            settled => settled,
+        }
+    }
+
+    /// `is_first` if nothing has sent these bytes yet: only then does a refusal settle the outcome.
+    async fn send(&self, stored: Stored, mut is_first: bool) -> Answer<Stored> {
+        let Submission { tx_id: text, envelope, .. } = &stored.submission;
+        let unknown = |problem: Problem| problem.unknown().of_transaction(text);
+        let envelope = Envelope::decode(envelope.as_deref().unwrap_or_default());
+        let envelope = envelope.map_err(|error| unknown(Problem::internal(error)))?;
+        let tx_id = TxId::from_hex(text).map_err(|error| unknown(Problem::internal(error)))?;
+        let mut failure =
+            Problem::new(Kind::Unavailable, "the profile has no peer of this channel");
+        for node in self.scope.channel.peers(&self.scope.network, true) {
+            let Some(peer) = self.actor.peer(node) else { continue };
+            let gateway = peer.gateway(&self.scope.channel.id);
+            match within(CALL_TIMEOUT, &node.name, gateway.send(envelope.clone(), &tx_id)).await {
+                Ok(()) => return self.settle(stored.clone(), COMMIT_TIMEOUT).await,
+                Err(error) if is_first && error.refusal().is_some() => {
+                    return Err(self.abandon(stored.number, error).await.of_transaction(text));
+                }
+                Err(error) => failure = error.into(),
+            }
+            is_first = false;
+        }
+        Err(unknown(failure))
+    }
+
+    /// Records that the orderers refused a transaction.
+    async fn abandon(&self, number: u64, error: ClientError) -> Problem {
+        let problem = Problem::from(error);
+        let detail = problem.detail.clone();
+        match self
+            .scope
+            .app
+            .index
+            .record(move |records| records.abandon(number, REFUSED, &detail))
             .await
-        }
-        // Another request with this key was faster. Its transaction counts, and this one is dropped.
-        None => {
-            resume(
-                scope,
-                actor,
-                find(scope, &known).await?.ok_or_else(|| Problem::not_found("submission"))?,
-            )
-            .await
+        {
+            Ok(()) => problem.not_done(),
+            // The entry stays pending, so a repeated request would send it again.
+            Err(error) => Problem::from(error).unknown(),
         }
     }
-}
 
-async fn find(scope: &Scope, wanted: &Submission) -> Answer<Option<Stored>> {
-    let Some(key) = wanted.idempotency_key.clone() else { return Ok(None) };
-    match scope.read(move |reader| reader.submission(&key)).await? {
-        Some(stored) if stored.submission.request_hash != wanted.request_hash => {
-            Err(Problem::new(Kind::KeyReused, "use a new key for a different call"))
+    /// Waits for the commit, and records it.
+    async fn settle(&self, stored: Stored, limit: Duration) -> Answer<Stored> {
+        let Self { scope, actor, .. } = self;
+        let text = &stored.submission.tx_id;
+        let tx_id = &TxId::from_hex(text).map_err(|error| Problem::internal(error).unknown())?;
+        let id = &scope.channel.id;
+        let status = scope
+            .ask(actor, limit, |peer| async move { peer.gateway(id).commit_status(tx_id).await });
+        let Ok(Ok((code, block))) = tokio::time::timeout(limit, status).await else {
+            let detail = "it may still be committed: look it up, or repeat the request with its Idempotency-Key";
+            return Err(Problem::new(Kind::Pending, detail).unknown().of_transaction(text));
+        };
+        let code = ValidationCode::as_str_name(&code);
+        let number = stored.number;
+        // The caller must learn the outcome even if the log cannot take it. The entry then stays pending.
+        if let Err(error) =
+            scope.app.index.record(move |records| records.settle(number, code, block)).await
+        {
+            tracing::warn!(
+                error = weft_base::report(&error),
+                "failed to record a commit in the audit log"
+            );
         }
-        found => Ok(found),
+        Ok(Stored { outcome: code.to_owned(), block: Some(block), ..stored })
     }
 }
 
-async fn resume(scope: &Scope, actor: &Actor, stored: Stored) -> Answer<Stored> {
-    if stored.outcome != PENDING {
-        return Ok(stored);
+/// A contract's message for the audit log, without the transient data that it may quote.
+fn reason(message: &str, call: &Call) -> String {
+    let values = call.transient.values().filter(|value| value.len() >= MIN_HIDDEN_BYTES);
+    let texts = values.filter_map(|value| std::str::from_utf8(value).ok());
+    let hidden =
+        texts.fold(message.to_owned(), |text, value| text.replace(value, "(transient data)"));
+    hidden.chars().take(MAX_REASON_CHARS).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reason_quotes_no_transient_data() {
+        let call = Call::new("asset", "Bid", ["a1"]).with_transient("price", "1250");
+        assert_eq!(reason("1250 is too low for a1", &call), "(transient data) is too low for a1");
+        assert_eq!(reason(&"é".repeat(3000), &call).chars().count(), MAX_REASON_CHARS);
     }
-    match settle(scope, actor, stored.clone(), REPEAT_PATIENCE).await {
-        Err(_) => send(scope, actor, stored).await,
-        settled => settled,
-    }
-}
-
-async fn send(scope: &Scope, actor: &Actor, stored: Stored) -> Answer<Stored> {
-    let Submission { tx_id: text, envelope, .. } = &stored.submission;
-    let envelope =
-        &Envelope::decode(envelope.as_deref().unwrap_or_default()).map_err(Problem::internal)?;
-    let tx_id = &TxId::from_hex(text).map_err(Problem::internal)?;
-    let id = &scope.channel.id;
-    let sent = scope.ask(actor, CALL_TIMEOUT, |peer| async move {
-        peer.gateway(id).send(envelope.clone(), tx_id).await
-    });
-    sent.await.map_err(|problem| problem.of_transaction(text))?;
-    settle(scope, actor, stored, COMMIT_TIMEOUT).await
-}
-
-/// Waits for the commit, and records it.
-async fn settle(scope: &Scope, actor: &Actor, stored: Stored, limit: Duration) -> Answer<Stored> {
-    let text = &stored.submission.tx_id;
-    let tx_id = &TxId::from_hex(text).map_err(Problem::internal)?;
-    let id = &scope.channel.id;
-    let status =
-        scope.ask(actor, limit, |peer| async move { peer.gateway(id).commit_status(tx_id).await });
-    let Ok(Ok((code, block))) = tokio::time::timeout(limit, status).await else {
-        let detail =
-            "it may still be committed: look it up, or repeat the request with its Idempotency-Key";
-        return Err(Problem::new(Kind::Pending, detail).of_transaction(text));
-    };
-    let code = ValidationCode::as_str_name(&code);
-    let number = stored.number;
-    // The caller must learn the outcome even if the log cannot take it. The entry then stays pending.
-    if let Err(error) =
-        scope.app.index.record(move |records| records.settle(number, code, block)).await
-    {
-        tracing::warn!(
-            error = weft_base::report(&error),
-            "failed to record a commit in the audit log"
-        );
-    }
-    Ok(Stored { outcome: code.to_owned(), block: Some(block), ..stored })
-}
-
-/// It is keyed by the idempotency key, which is not stored, so that nobody can guess transient data by it.
-fn request_hash(key: &[u8], channel: &str, call: &Call) -> String {
-    let transient = call.transient.iter().flat_map(|(name, value)| [name.as_bytes(), value]);
-    let lists = [
-        framed([channel.as_bytes(), call.chaincode.as_bytes()]),
-        framed(call.args.iter().map(AsRef::as_ref)),
-        framed(transient),
-        framed(call.organizations.iter().map(String::as_bytes)),
-    ];
-    hex::encode(hmac::sign(
-        &hmac::Key::new(hmac::HMAC_SHA256, key),
-        &framed(lists.iter().map(Vec::as_slice)),
-    ))
-}
-
-/// Each part after its length, so that different lists give different bytes.
-fn framed<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> Vec<u8> {
-    parts
-        .into_iter()
-        .flat_map(|part| [&(part.len() as u64).to_be_bytes()[..], part].concat())
-        .collect()
 }
