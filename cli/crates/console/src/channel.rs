@@ -1,7 +1,7 @@
 //! What the tasks of one channel and its requests share.
 
-use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use schemars::JsonSchema;
@@ -14,6 +14,10 @@ use weft_types::ChannelId;
 use crate::network::Network;
 use crate::problem::Problem;
 use crate::profile::Node;
+use crate::running::Contracts;
+
+/// After this long, a peer's lower height replaces a greater one: the ledger may have been restored.
+const HEIGHT_LIFETIME: Duration = Duration::from_secs(30);
 
 /// The open proposals that a peer knows.
 #[derive(Clone)]
@@ -36,9 +40,17 @@ pub(crate) struct Channel {
     pub viewed: Notify,
     /// The open proposals, or why no peer gave them; `None` until the peers were asked.
     pub proposals: watch::Sender<Option<Result<KnownProposals, Problem>>>,
+    /// Where the contracts run; `None` until the peers were asked.
+    pub contracts: watch::Sender<Option<Arc<Contracts>>>,
     pub webhooks_changed: Notify,
-    /// The metadata of each contract, with the sequence of the definition that it was read under.
-    pub metadata: Mutex<HashMap<String, (i64, Arc<serde_json::Value>)>>,
+    /// Whether this replica holds its lease.
+    pub is_held: watch::Sender<bool>,
+    /// Whether the organization's peers have another ledger than the index.
+    pub is_other_ledger: watch::Sender<bool>,
+    /// Counts the times that the index was replaced by that of another ledger.
+    pub ledger_changes: watch::Sender<u64>,
+    /// The greatest height that a peer of the organization has reported lately, and when.
+    ledger_height: Mutex<Option<(u64, Instant)>>,
 }
 
 /// The nodes of a channel at one moment.
@@ -47,6 +59,10 @@ pub(crate) struct Survey {
     pub nodes: Vec<NodeStatus>,
     /// The height of the index before the nodes were asked.
     pub indexed_before: u64,
+    /// When the first node was asked.
+    pub started: Option<Instant>,
+    /// Under BFT, how many consenters must answer, and how many there are.
+    pub quorum: Option<(usize, usize)>,
 }
 
 /// A peer or an orderer of a channel.
@@ -71,7 +87,7 @@ pub(crate) struct NodeStatus {
     pub is_leader: Option<bool>,
     /// Whether the console asks it directly. Other peers are known by gossip.
     pub is_asked: bool,
-    /// Why it does not answer.
+    /// Why it does not answer; or that an orderer answers, and orders nothing.
     pub error: Option<String>,
     /// The certificate that it serves in TLS, or with which it gossips.
     #[serde(skip)]
@@ -109,13 +125,36 @@ impl Channel {
             survey: watch::Sender::new(None),
             viewed: Notify::new(),
             proposals: watch::Sender::new(None),
+            contracts: watch::Sender::new(None),
             webhooks_changed: Notify::new(),
-            metadata: Mutex::default(),
+            is_held: watch::Sender::new(false),
+            is_other_ledger: watch::Sender::new(false),
+            ledger_changes: watch::Sender::new(0),
+            ledger_height: Mutex::default(),
         }
     }
 
     pub(crate) fn height(&self) -> u64 {
         *self.height.borrow()
+    }
+
+    /// Takes note of the height of one of the organization's peers.
+    pub(crate) fn note_ledger_height(&self, height: u64) {
+        let mut known = self.ledger_height.lock();
+        if known.is_none_or(|(greatest, at)| height >= greatest || at.elapsed() > HEIGHT_LIFETIME) {
+            *known = Some((height, Instant::now()));
+        }
+    }
+
+    /// Takes note that the index was replaced by that of another ledger.
+    pub(crate) fn note_replacement(&self) {
+        *self.ledger_height.lock() = None;
+        self.ledger_changes.send_modify(|count| *count += 1);
+    }
+
+    /// The height that the index should have, as far as the console knows.
+    pub(crate) fn ledger_height(&self) -> u64 {
+        self.ledger_height.lock().map_or(0, |(height, _)| height)
     }
 
     pub(crate) fn survey(&self) -> Arc<Survey> {

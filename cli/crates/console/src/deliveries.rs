@@ -1,15 +1,15 @@
 //! Posts webhooks: each item at least once and in order, signed as Standard Webhooks describes. The
-//! checkpoint moves only after a receiver has answered with success.
+//! checkpoint moves only after a receiver has answered with success, and never across a gap.
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use reqwest::Client;
-use reqwest::header::CONTENT_TYPE;
+use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
+use reqwest::{Client, Response, StatusCode};
 use tokio::task::{AbortHandle, JoinSet};
 use weft_base::{Backoff, report};
 use weft_index::Position;
@@ -17,22 +17,33 @@ use weft_index::records::Webhook;
 
 use crate::app::{App, now};
 use crate::channel::Channel;
-use crate::feed::{Feed, Item};
+use crate::feed::{Feed, FeedError, Item};
 use crate::outbound;
 
 /// Pauses between attempts to post an event.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(300));
+/// The longest pause that a receiver can ask for.
+const MAX_RETRY_AFTER: Duration = Duration::from_secs(24 * 3600);
+/// How often the webhooks are read again, because another replica may have changed them, and otherwise.
+const SHARED_INTERVAL: Duration = Duration::from_secs(2);
+const OWN_INTERVAL: Duration = Duration::from_secs(30);
+/// A webhook without new items stores how far it has looked this often.
+const IDLE_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Keeps one task running for each of the channel's webhooks.
 pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>, client: Client) {
     let mut tasks = JoinSet::new();
     let mut running: HashMap<String, AbortHandle> = HashMap::new();
+    let interval = if app.index.is_shared() { SHARED_INTERVAL } else { OWN_INTERVAL };
     loop {
-        let Ok(hooks) = app.index.read(channel.id.as_str(), |reader| reader.webhooks()).await
+        // Before the read, which then shows whether such a webhook is stopped.
+        running.retain(|_, task| !task.is_finished());
+        let Ok(mut hooks) = app.index.read(channel.id.as_str(), |reader| reader.webhooks()).await
         else {
             tokio::time::sleep(BACKOFF.first).await;
             continue;
         };
+        hooks.retain(|hook| !hook.is_stopped);
         running
             .extract_if(|id, _| !hooks.iter().any(|hook| hook.id == *id))
             .for_each(|(_, task)| task.abort());
@@ -50,7 +61,7 @@ pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>, client: Client) {
                 )
             });
         }
-        channel.webhooks_changed.notified().await;
+        let _ = tokio::time::timeout(interval, channel.webhooks_changed.notified()).await;
     }
 }
 
@@ -61,32 +72,87 @@ struct Sender {
     hook: Webhook,
 }
 
+/// Why an item was not delivered.
+struct Failure {
+    reason: String,
+    /// The pause that the receiver asks for.
+    retry_after: Duration,
+    /// Whether the receiver wants no more.
+    is_gone: bool,
+}
+
+impl Failure {
+    fn new(reason: String) -> Self {
+        Self { reason, retry_after: Duration::ZERO, is_gone: false }
+    }
+
+    fn of(response: &Response) -> Self {
+        let asked = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
+        Self {
+            reason: format!("the receiver answered {}", response.status()),
+            retry_after: asked
+                .and_then(|text| retry_after(text, SystemTime::now()))
+                .unwrap_or_default(),
+            is_gone: response.status() == StatusCode::GONE,
+        }
+    }
+}
+
 impl Sender {
+    /// Ends when the receiver wants no more.
     async fn run(self) {
         let mut checkpoint = self.hook.next;
         let mut feed =
             Feed::new(self.app.index.clone(), &self.channel, self.hook.events.clone(), checkpoint);
+        let mut stored_failure = self.hook.failure.clone();
         loop {
-            let Ok(item) = feed.next().await else {
-                tokio::time::sleep(BACKOFF.first).await;
-                continue;
+            let (next, failure) = match tokio::time::timeout(IDLE_INTERVAL, feed.next()).await {
+                Ok(Ok(item)) if self.deliver(&item, checkpoint).await => (item.following, None),
+                Ok(Ok(_)) => return,
+                Ok(Err(FeedError::Index(_))) => {
+                    tokio::time::sleep(BACKOFF.first).await;
+                    continue;
+                }
+                Ok(Err(gap @ FeedError::Gap(_))) => (checkpoint, Some(gap.to_string())),
+                Err(_) => (feed.passed().unwrap_or(checkpoint), None),
             };
-            let mut pause = BACKOFF.first;
-            while let Err(failure) = self.post(&item).await {
-                tracing::warn!(webhook = self.hook.id, failure, "failed to post a webhook");
-                self.store(checkpoint, Some(failure)).await;
-                tokio::time::sleep(pause).await;
-                pause = BACKOFF.after(pause);
+            if (next, &failure) != (checkpoint, &stored_failure) {
+                self.store(next, failure.clone()).await;
             }
-            checkpoint = item.following;
-            self.store(checkpoint, None).await;
+            if failure.is_some() {
+                tokio::time::sleep(BACKOFF.first).await;
+            }
+            checkpoint = next;
+            stored_failure = failure;
         }
     }
 
-    async fn post(&self, item: &Item) -> Result<(), String> {
+    /// Posts an item until the receiver takes it; `false` if it wants no more.
+    async fn deliver(&self, item: &Item, checkpoint: Position) -> bool {
+        let mut pause = BACKOFF.first;
+        while let Err(Failure { reason, retry_after, is_gone }) = self.post(item).await {
+            tracing::warn!(webhook = self.hook.id, failure = reason, "failed to post a webhook");
+            if is_gone && self.stop(reason.clone()).await {
+                return false;
+            }
+            self.store(checkpoint, Some(reason)).await;
+            tokio::time::sleep(pause.max(retry_after)).await;
+            pause = BACKOFF.after(pause);
+        }
+        true
+    }
+
+    /// Whether the database has taken it.
+    async fn stop(&self, reason: String) -> bool {
+        let id = self.hook.id.clone();
+        self.app.index.record(move |records| records.stop_webhook(&id, Some(&reason))).await.is_ok()
+    }
+
+    async fn post(&self, item: &Item) -> Result<(), Failure> {
         // The operator may have taken the address off the list since the webhook was created.
         let url = outbound::allowed(&self.hook.url, &self.app.settings.webhooks.allow);
-        let url = url.ok_or("its URL is not among webhooks.allow")?;
+        let url =
+            url.ok_or_else(|| Failure::new("its URL is not among webhooks.allow".to_owned()))?;
         let id = format!("{}_{}", self.hook.id, item.id.replace('.', "_"));
         let timestamp = now().millis() / 1000;
         let body = format!(
@@ -99,9 +165,9 @@ impl Sender {
         let request = request.header("webhook-id", id).header("webhook-timestamp", timestamp);
         match request.body(body).send().await {
             Ok(response) if response.status().is_success() => Ok(()),
-            Ok(response) => Err(format!("the receiver answered {}", response.status())),
+            Ok(response) => Err(Failure::of(&response)),
             // A URL may have a secret in its query.
-            Err(error) => Err(report(&error.without_url())),
+            Err(error) => Err(Failure::new(report(&error.without_url()))),
         }
     }
 
@@ -122,10 +188,32 @@ impl Sender {
     }
 }
 
+/// The pause that `Retry-After` asks for: seconds, or a date (RFC 9110, 10.2.3).
+fn retry_after(text: &str, now: SystemTime) -> Option<Duration> {
+    let until_date = || httpdate::parse_http_date(text).ok()?.duration_since(now).ok();
+    let pause = text.trim().parse().ok().map(Duration::from_secs).or_else(until_date)?;
+    Some(pause.min(MAX_RETRY_AFTER))
+}
+
 fn sign(secret: &[u8], id: &str, timestamp: i64, body: &str) -> String {
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret);
     format!(
         "v1,{}",
         STANDARD.encode(hmac::sign(&key, format!("{id}.{timestamp}.{body}").as_bytes()))
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_receiver_asks_for_seconds_or_a_date() {
+        let now = httpdate::parse_http_date("Sun, 01 Mar 2026 08:00:00 GMT").unwrap();
+        let seconds = |text| retry_after(text, now).map(|pause| pause.as_secs());
+        assert_eq!(seconds("120"), Some(120));
+        assert_eq!(seconds("Sun, 01 Mar 2026 08:01:30 GMT"), Some(90));
+        assert_eq!(seconds("99999999999"), Some(MAX_RETRY_AFTER.as_secs()));
+        assert_eq!(["Sun, 01 Mar 2026 07:00:00 GMT", "-1", "soon"].map(seconds), [None; 3]);
+    }
 }

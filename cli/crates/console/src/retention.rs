@@ -21,12 +21,13 @@ pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
         tracing::warn!(channel = %channel.id, error, "failed to erase private values");
         tokio::time::sleep(INTERVAL).await;
     }
-    let mut done_at = 0;
-    while !app.settings.collections.is_empty() {
-        let height = channel.height();
+    // It also changes when a gap is filled, which may bring expired values.
+    let mut heights = channel.height.subscribe();
+    heights.mark_changed();
+    while !app.settings.collections.is_empty() && heights.changed().await.is_ok() {
         // The follower reports what is wrong with the peers or the database.
-        if height > done_at && erase_expired(&app, &channel, height).await.is_ok() {
-            done_at = height;
+        if erase_expired(&app, &channel, channel.height()).await.is_err() {
+            heights.mark_changed();
         }
         tokio::time::sleep(INTERVAL).await;
     }
@@ -43,7 +44,7 @@ async fn erase_unnamed(app: &App, channel: &Channel) -> Result<(), Cause> {
     Ok(())
 }
 
-async fn erase_expired(app: &App, channel: &Channel, height: u64) -> Result<(), Cause> {
+pub(crate) async fn erase_expired(app: &App, channel: &Channel, height: u64) -> Result<(), Cause> {
     let network = app.network();
     let peers = channel.peers(&network, false);
     let peer =

@@ -4,14 +4,13 @@
 
 import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
-import { once } from 'node:events';
 import fs from 'node:fs';
-import http from 'node:http';
 import path from 'node:path';
 import { Webhook } from 'standardwebhooks';
 import { unique, until } from '../../lib/network.mjs';
 import { here, run } from '../../lib/weft.mjs';
 import { race } from './harness.mjs';
+import { listen } from './receiver.mjs';
 
 const FUZZING = 'schemathesis finds no fault';
 const LARGE = '18446744073709551615';
@@ -294,6 +293,53 @@ const TESTS = {
         );
     },
 
+    async 'a stream that is cut before its first event resumes where it began'({ api }) {
+        const route = 'events?name=CreateAsset';
+        const response = await api.fetch(`/api/v1/channels/${api.channel}/streams/${route}`);
+        const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+        const [, id] = /^id: (.*)$/m.exec((await reader.read()).value);
+        await reader.cancel();
+        const { transactionId } = await create(api);
+        const [event] = await api.events(route, 1, { 'last-event-id': id });
+        assert.equal(event.data.transactionId, transactionId);
+    },
+
+    async 'transactions are found by function, organization and time'({ api }) {
+        const all = await api.all('/transactions', { limit: 1000 });
+        const [from, until] = [all.at(4).time, all.at(1).time].toSorted();
+        const cases = [
+            [{ function: 'CreateAsset' }, (one) => one.function === 'CreateAsset'],
+            [{ organization: 'Org1MSP' }, (one) => one.creator?.mspId === 'Org1MSP'],
+            [{ from, until, valid: true }, (one) => one.time >= from && one.time < until && one.valid],
+        ];
+        for (const [filter, matches] of cases) {
+            assert.ok(all.some(matches));
+            assert.deepEqual(await api.all('/transactions', { ...filter, limit: 7 }), all.filter(matches));
+        }
+        assert.deepEqual(await api.get('/transactions', { organization: 'Nobody' }), { items: [] });
+    },
+
+    async 'a webhook waits as Retry-After says, and stops at 410 until it is resumed'({ api, receiver }) {
+        const fromBlock = (await api.get('')).height - 2;
+        const body = { url: `${receiver.url}/hooks/gone`, kind: 'blocks', fromBlock };
+        Object.assign(receiver, { status: 503, headers: { 'retry-after': '2' } });
+        const { id } = await api.get('/webhooks', {}, { body });
+        const stored = async () => (await api.all('/webhooks')).find((hook) => hook.id === id);
+        await until('it is posted', () => receiver.requests.length === 1);
+        receiver.status = 410;
+        await until('it is stopped', async () => (await stored()).isStopped);
+        const [first, second, ...more] = receiver.requests.splice(0);
+        assert.ok(second.time - first.time >= 2000);
+        assert.deepEqual(more, []);
+        Object.assign(receiver, { status: 204, headers: {} });
+        await api.get(`/webhooks/${id}/resume`, {}, { body: {} });
+        const { height } = await api.get('');
+        await until('all is posted', async () => (await stored()).next.block === height);
+        assert.equal(JSON.parse(receiver.requests[0].body).data.number, fromBlock);
+        await api.get(`/webhooks/${id}`, {}, { method: 'DELETE' });
+        receiver.requests.length = 0;
+    },
+
     async 'a webhook is signed, retried, and goes on after a kill'(world) {
         const { receiver } = world;
         const wanted = { url: `${receiver.url}/hooks/erp`, kind: 'events', event: 'CreateAsset' };
@@ -523,23 +569,3 @@ const TESTS = {
         }
     },
 };
-
-/** A receiver of webhooks, which answers with its `status`. */
-async function listen() {
-    const receiver = { status: 204, requests: [] };
-    const server = http.createServer(async (request, response) => {
-        const body = Buffer.concat(await request.toArray()).toString();
-        receiver.requests.push({
-            url: request.url,
-            headers: request.headers,
-            body,
-            status: receiver.status,
-        });
-        response.writeHead(receiver.status, { location: '/elsewhere' }).end();
-    });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    return Object.assign(receiver, {
-        url: `http://127.0.0.1:${server.address().port}`,
-        close: () => server.close(),
-    });
-}

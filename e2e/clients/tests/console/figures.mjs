@@ -87,6 +87,16 @@ async function pagesOf({ api, height }) {
         transactions: (one) => `/transactions?cursor=${one.block}.0`,
         'transactions of a contract': () => '/transactions?chaincode=_lifecycle',
         'invalid transactions': () => '/transactions?valid=false',
+        'transactions of a function': (one) => `/transactions?function=${one.function}`,
+        'transactions of a rare function': () => '/transactions?function=CommitChaincodeDefinition',
+        'transactions of an organization': (one) =>
+            `/transactions?organization=Org1MSP&cursor=${one.block}.0`,
+        'transactions of a rare organization': () => '/transactions?organization=OrdererMSP',
+        'transactions of one second': (one) =>
+            `/transactions?from=${one.time}&until=${new Date(Date.parse(one.time) + 1000).toISOString()}`,
+        'filters that match nothing together': () =>
+            '/transactions?chaincode=asset&function=CommitChaincodeDefinition&organization=Org1MSP&from=2020-01-01',
+        events: () => '/events',
         transaction: (one) => `/transactions/${one.id}`,
         state: (one) =>
             `/state?${query({ type: 'blob', prefix: one.key.parts?.[1].slice(0, -2) ?? '' })}`,

@@ -1,15 +1,15 @@
-//! Blocks, transactions, events, identities and the audit log.
+//! Blocks, transactions, events and the audit log.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 use weft_api::ConsolePermission;
 use weft_index::read::{
-    Block, BlockDetail, Event, EventFilter, Identity, Page, Transaction, TransactionDetail,
-    TransactionFilter,
+    Block, BlockDetail, Event, EventFilter, Page, Transaction, TransactionDetail, TransactionFilter,
 };
 use weft_index::records::AuditEntry;
 
-use super::parameters::{Answer, Limit, List, paging};
+use super::completeness::Shortfall;
+use super::parameters::{Answer, Limit, List, paging, period};
 use crate::problem::Problem;
 use crate::scope::Scope;
 
@@ -31,6 +31,15 @@ pub(crate) struct Transactions {
     pub creator: Option<String>,
     /// Only the valid ones, or the invalid ones.
     pub valid: Option<bool>,
+    /// Only those that called this function.
+    pub function: Option<String>,
+    /// Only those that identities of the organization with this MSP id made.
+    pub organization: Option<String>,
+    /// Only those from this time on, by their creators' clocks: RFC 3339, or a date or a time
+    /// without a zone, in UTC.
+    pub from: Option<String>,
+    /// Only those before this time.
+    pub until: Option<String>,
     pub limit: Option<Limit>,
     /// `next` of the page before.
     pub cursor: Option<String>,
@@ -57,61 +66,76 @@ pub(crate) struct Events {
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Identities {
-    /// Only those whose names start with this.
-    pub prefix: Option<String>,
+pub(crate) struct Audit {
+    /// Only entries with this outcome, such as `REFUSED`.
+    pub outcome: Option<String>,
     pub limit: Option<Limit>,
     /// `next` of the page before.
     pub cursor: Option<String>,
 }
 
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct OneIdentity {
-    /// Its id.
-    pub identity: String,
-}
-
 pub(crate) async fn blocks(scope: Scope, List { limit, cursor }: List) -> Answer<Page<Block>> {
-    scope.read(move |reader| reader.blocks(&paging(limit, cursor))).await
+    let paging = paging(limit, cursor.clone());
+    let found = scope.read(move |reader| reader.with_gaps(None, |reader| reader.blocks(&paging)));
+    scope.end_at_gap(found.await?, cursor.as_deref(), |block| {
+        (block.number, block.number.to_string())
+    })
 }
 
 pub(crate) async fn block(scope: Scope, OneBlock { block }: OneBlock) -> Answer<BlockDetail> {
-    let found = scope.read(move |reader| reader.block(&block)).await?;
-    found.ok_or_else(|| Problem::not_found("block in the index"))
+    let number = block.parse::<u64>().ok();
+    match scope.find(move |reader| reader.block(&block)).await? {
+        Some(found) => Ok(found),
+        None => Err(missing_in(&scope, number, "block").await),
+    }
 }
 
 pub(crate) async fn transactions(scope: Scope, wanted: Transactions) -> Answer<Page<Transaction>> {
-    let Transactions { block, chaincode, creator, valid, limit, cursor } = wanted;
-    let filter = TransactionFilter { block, chaincode, creator, valid };
-    scope.read(move |reader| reader.transactions(&filter, &paging(limit, cursor))).await
+    let Transactions { block, chaincode, creator, valid, function, organization, cursor, .. } =
+        wanted;
+    let period = period(wanted.from, wanted.until)?;
+    let filter =
+        TransactionFilter { block, chaincode, creator, valid, function, organization, period };
+    let paging = paging(wanted.limit, cursor.clone());
+    let found = scope.read(move |reader| {
+        reader
+            .with_gaps(filter.chaincode.as_deref(), |reader| reader.transactions(&filter, &paging))
+    });
+    let (page, mut gaps) = found.await?;
+    gaps.retain(|gap| block.is_none_or(|block| gap.contains(block)));
+    scope.end_at_gap((page, gaps), cursor.as_deref(), |one| (one.at.block, one.at.to_string()))
 }
 
 pub(crate) async fn transaction(scope: Scope, wanted: OneTransaction) -> Answer<TransactionDetail> {
-    let found = scope.read(move |reader| reader.transaction_detail(&wanted.transaction)).await?;
-    found.ok_or_else(|| Problem::not_found("transaction in the index"))
+    let block = wanted.transaction.parse::<weft_index::Position>().ok().map(|at| at.block);
+    match scope.find(move |reader| reader.transaction_detail(&wanted.transaction)).await? {
+        Some(found) => Ok(found),
+        None => Err(missing_in(&scope, block, "transaction").await),
+    }
 }
 
 pub(crate) async fn events(scope: Scope, wanted: Events) -> Answer<Page<Event>> {
     let Events { chaincode, name, limit, cursor } = wanted;
-    scope
-        .read(move |reader| reader.events(&EventFilter { chaincode, name }, &paging(limit, cursor)))
-        .await
+    let filter = EventFilter { chaincode, name };
+    let paging = paging(limit, cursor.clone());
+    let found = scope.read(move |reader| {
+        reader.with_gaps(filter.chaincode.as_deref(), |reader| reader.events(&filter, &paging))
+    });
+    scope.end_at_gap(found.await?, cursor.as_deref(), |one| (one.at.block, one.at.to_string()))
 }
 
-pub(crate) async fn identities(scope: Scope, wanted: Identities) -> Answer<Page<Identity>> {
-    let Identities { prefix, limit, cursor } = wanted;
-    scope
-        .read(move |reader| reader.identities(&prefix.unwrap_or_default(), &paging(limit, cursor)))
-        .await
-}
-
-pub(crate) async fn identity(scope: Scope, wanted: OneIdentity) -> Answer<Identity> {
-    let found = scope.read(move |reader| reader.identity(&wanted.identity)).await?;
-    found.ok_or_else(|| Problem::not_found("identity"))
-}
-
-pub(crate) async fn audit(scope: Scope, List { limit, cursor }: List) -> Answer<Page<AuditEntry>> {
+pub(crate) async fn audit(scope: Scope, wanted: Audit) -> Answer<Page<AuditEntry>> {
     scope.require(ConsolePermission::Audit)?;
-    scope.read(move |reader| reader.audit(&paging(limit, cursor))).await
+    let outcome = wanted.outcome.map(|outcome| outcome.to_uppercase());
+    let paging = paging(wanted.limit, wanted.cursor);
+    scope.read_unchecked(move |reader| reader.audit(outcome.as_deref(), &paging)).await
+}
+
+/// The error for something that the index lacks. If its block is known, other gaps do not hide it.
+async fn missing_in(scope: &Scope, block: Option<u64>, what: &str) -> Problem {
+    let hiding = |mut shortfall: Shortfall| {
+        shortfall.gaps.retain(|gap| block.is_none_or(|block| gap.contains(block)));
+        shortfall.problem().unwrap_or_else(|| Problem::not_found(&format!("{what} in the index")))
+    };
+    scope.shortfall().await.map_or_else(|problem| problem, hiding)
 }

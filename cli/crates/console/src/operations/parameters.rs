@@ -2,7 +2,8 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use weft_index::read::{Page, Paging};
+use weft_index::Time;
+use weft_index::read::{Page, Paging, Period};
 
 use crate::problem::Problem;
 
@@ -50,4 +51,25 @@ pub(crate) fn paging(limit: Option<Limit>, cursor: Option<String>) -> Paging {
 /// A short list as its only page.
 pub(crate) fn whole<T>(items: Vec<T>) -> Page<T> {
     Page { items, next: None }
+}
+
+/// The period between the parameters `from` and `until`.
+pub(crate) fn period(from: Option<String>, until: Option<String>) -> Answer<Period> {
+    let period = Period { from: time("from", from)?, until: time("until", until)? };
+    match period.from.zip(period.until) {
+        Some((from, until)) if until < from => Err(Problem::bad_request("until is before from")),
+        _ => Ok(period),
+    }
+}
+
+/// RFC 3339, or what a browser's fields for dates and times send.
+fn time(name: &str, text: Option<String>) -> Answer<Option<Time>> {
+    let Some(text) = text else { return Ok(None) };
+    let parsed = ["", "Z", ":00Z", "T00:00:00Z"]
+        .iter()
+        .find_map(|rest| Time::parse(&format!("{text}{rest}")));
+    let fault = || {
+        Problem::bad_request(format!("parameter {name}: write a time such as 2026-03-01T08:00:00Z"))
+    };
+    parsed.map(Some).ok_or_else(fault)
 }

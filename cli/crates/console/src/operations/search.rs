@@ -6,6 +6,7 @@ use weft_index::read::{Block, Identity, KeyFilter, Paging, Space, Transaction};
 use weft_index::{IndexError, Key, Position, Reader};
 
 use super::parameters::Answer;
+use super::state;
 use crate::scope::Scope;
 
 /// Most results of one kind.
@@ -19,7 +20,7 @@ const KEY_RANGES: usize = 100;
 #[serde(deny_unknown_fields)]
 pub(crate) struct Search {
     /// A block's number or hash; the start of a transaction id, a key or an identity's name; or the
-    /// start of a composite key's first attribute.
+    /// start of a composite key's first attribute; a whole private key that you may read.
     pub q: String,
 }
 
@@ -33,10 +34,16 @@ pub(crate) struct Found {
 }
 
 pub(crate) async fn search(scope: Scope, Search { q }: Search) -> Answer<Found> {
-    scope.read(move |reader| find(reader, q.trim())).await
+    let key_hash = state::hash_of_key(&scope, q.trim());
+    let found = scope
+        .read(move |reader| reader.with_gaps(None, |reader| find(reader, q.trim(), &key_hash)));
+    let (found, gaps) = found.await?;
+    scope.allow_gap(gaps.first().copied())?;
+    Ok(found)
 }
 
-fn find(reader: &mut Reader<'_>, text: &str) -> Result<Found, IndexError> {
+/// `key_hash` is what a collection would have for `text` as its key.
+fn find(reader: &mut Reader<'_>, text: &str, key_hash: &str) -> Result<Found, IndexError> {
     let mut found = Found::default();
     if text.is_empty() {
         return Ok(found);
@@ -50,11 +57,11 @@ fn find(reader: &mut Reader<'_>, text: &str) -> Result<Found, IndexError> {
     }
     found.identities = reader.identities(text, &Paging::first(RESULTS))?.items;
     found.identities.extend(reader.identity(&hash)?);
-    found.keys = keys(reader, text)?;
+    found.keys = keys(reader, text, key_hash)?;
     Ok(found)
 }
 
-fn keys(reader: &mut Reader<'_>, text: &str) -> Result<Vec<Key>, IndexError> {
+fn keys(reader: &mut Reader<'_>, text: &str, key_hash: &str) -> Result<Vec<Key>, IndexError> {
     let spaces: Vec<Space> = reader.spaces()?.into_iter().take(KEY_RANGES).collect();
     let mut keys = Vec::new();
     let mut ranges: Vec<(Space, String)> =
@@ -63,6 +70,12 @@ fn keys(reader: &mut Reader<'_>, text: &str) -> Result<Vec<Key>, IndexError> {
         // Exact keys come first. A deleted one has only its history.
         if reader.change_before(&space, text, Position::start_of(u64::MAX))?.is_some() {
             keys.push(Key::new(&space.chaincode, space.collection.as_deref(), text));
+        }
+        if space.collection.is_some()
+            && reader.change_before(&space, key_hash, Position::start_of(u64::MAX))?.is_some()
+        {
+            let key = Key::new(&space.chaincode, space.collection.as_deref(), key_hash);
+            keys.push(Key { private_key: Some(text.to_owned()), ..key });
         }
         let types = reader.namespace(space.clone())?.key_types;
         ranges.extend(types.iter().map(|name| (space.clone(), format!("\0{name}\0{text}"))));

@@ -3,15 +3,15 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use weft_index::Time;
 use weft_index::read::{Change, Entry, Gap, KeyFilter, Namespace, Page, Paging, Period, Space};
+use weft_types::Signer as _;
 
-use super::parameters::{Answer, Limit, Nothing, paging, whole};
+use super::parameters::{Answer, Limit, Nothing, paging, period, whole};
 use crate::problem::{Kind, Problem};
 use crate::scope::Scope;
 
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct Keys {
     /// The contract.
     pub chaincode: String,
@@ -26,50 +26,53 @@ pub(crate) struct Keys {
     /// Only values that match this selector, such as `{"owner":"ada"}`. A page examines up to 20,000
     /// keys, so it may be empty and still have a `next`.
     pub selector: Option<String>,
-    /// Answers also if the index has a gap that may change the answer.
-    pub partial: Option<bool>,
     pub limit: Option<Limit>,
     /// `next` of the page before.
     pub cursor: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct OneKey {
     /// The contract.
     pub chaincode: String,
     /// One of its collections; its public state when absent.
     pub collection: Option<String>,
     /// The key, with `%00` for the separators of a composite key. In a collection, the key's hash.
-    pub key: String,
-    /// Answers also if the index has a gap that may change the answer.
-    pub partial: Option<bool>,
+    pub key: Option<String>,
+    /// In place of `key`, the private key itself. It needs a role that names the collection.
+    pub private_key: Option<String>,
 }
 
 #[derive(Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) struct History {
     /// The contract.
     pub chaincode: String,
     /// One of its collections; its public state when absent.
     pub collection: Option<String>,
     /// The key, with `%00` for the separators of a composite key. In a collection, the key's hash.
-    pub key: String,
+    pub key: Option<String>,
+    /// In place of `key`, the private key itself. It needs a role that names the collection.
+    pub private_key: Option<String>,
     /// Only changes from this time on: RFC 3339, or a date or a time without a zone, in UTC.
     pub from: Option<String>,
     /// Only changes before this time.
     pub until: Option<String>,
-    /// Answers also if the index has a gap that may change the answer.
-    pub partial: Option<bool>,
     pub limit: Option<Limit>,
     /// `next` of the page before.
     pub cursor: Option<String>,
 }
 
 pub(crate) async fn namespaces(scope: Scope, _: Nothing) -> Answer<Page<Namespace>> {
-    let all = scope
-        .read(|reader| reader.spaces()?.into_iter().map(|space| reader.namespace(space)).collect());
-    Ok(whole(all.await?))
+    let found = scope.read(|reader| {
+        reader.with_gaps(None, |reader| {
+            reader.spaces()?.into_iter().map(|space| reader.namespace(space)).collect()
+        })
+    });
+    let (all, gaps) = found.await?;
+    scope.allow_gap(gaps.first().copied())?;
+    Ok(whole(all))
 }
 
 pub(crate) async fn keys(scope: Scope, wanted: Keys) -> Answer<Page<Entry>> {
@@ -79,34 +82,41 @@ pub(crate) async fn keys(scope: Scope, wanted: Keys) -> Answer<Page<Entry>> {
     let filter = KeyFilter { prefix, only_simple: wanted.simple == Some(true) };
     let paging = paging(wanted.limit, wanted.cursor);
     let found = scope.read(move |reader| {
-        let page = match &wanted.selector {
-            Some(selector) => reader.select(&space, &filter, selector, &paging)?,
-            None => reader.keys(&space, &filter, &paging)?,
-        };
-        Ok((page, reader.gaps_of(&space.chaincode)?))
+        reader.with_gaps(Some(&space.chaincode), |reader| match &wanted.selector {
+            Some(selector) => reader.select(&space, &filter, selector, &paging),
+            None => reader.keys(&space, &filter, &paging),
+        })
     });
     let (page, gaps) = found.await?;
-    check_gaps(&gaps, None, wanted.partial)?;
+    scope.allow_gap(gap_after(&gaps, None))?;
     Ok(page)
 }
 
-pub(crate) async fn key(
-    scope: Scope,
-    OneKey { chaincode, collection, key, partial }: OneKey,
-) -> Answer<Entry> {
-    let space = Space { chaincode, collection };
-    let found = scope.read(move |reader| {
-        let entry = reader.key(&space, &key)?;
-        let last_change = match &entry {
-            Some(_) => None,
-            None => reader.history(&space, &key, Period::default(), &Paging::first(1))?.items.pop(),
-        };
-        Ok((entry, last_change, reader.gaps_of(&space.chaincode)?))
-    });
-    let (entry, last_change, gaps) = found.await?;
+pub(crate) async fn key(scope: Scope, wanted: OneKey) -> Answer<Entry> {
+    let space = Space { chaincode: wanted.chaincode, collection: wanted.collection };
+    let key = resolve_key(&scope, &space, wanted.key, wanted.private_key).await?;
+    let look_up = move |reader: &mut weft_index::Reader<'_>| {
+        reader.with_gaps(Some(&space.chaincode), |reader| {
+            let entry = reader.key(&space, &key)?;
+            let last_change = match &entry {
+                Some(_) => None,
+                None => {
+                    reader.history(&space, &key, Period::default(), &Paging::first(1))?.items.pop()
+                }
+            };
+            Ok((entry, last_change))
+        })
+    };
+    let mut found = scope.read(look_up.clone()).await?;
+    if found.0.0.is_none() {
+        scope.await_newest().await;
+        found = scope.read(look_up).await?;
+    }
+    let ((entry, last_change), gaps) = found;
     let changed_at = last_change.as_ref().map(|change| change.at);
     let written_at = entry.as_ref().map(|entry| entry.at).or(changed_at);
-    check_gaps(&gaps, written_at.map(|at| at.block), partial)?;
+    let gap = gap_after(&gaps, written_at.map(|at| at.block));
+    scope.allow_gap(gap)?;
     match (entry, last_change.and_then(|change| change.value_hash)) {
         (Some(entry), _) => Ok(entry),
         (None, Some(hash)) => {
@@ -116,51 +126,59 @@ pub(crate) async fn key(
             );
             Err(Problem::new(Kind::NotFound, detail))
         }
+        (None, None) if scope.is_partial => Err(Problem::not_found("key in the index")),
         (None, None) => Err(Problem::not_found("key")),
     }
 }
 
 pub(crate) async fn history(scope: Scope, wanted: History) -> Answer<Page<Change>> {
-    let period = Period { from: time("from", wanted.from)?, until: time("until", wanted.until)? };
+    let period = period(wanted.from, wanted.until)?;
     let space = Space { chaincode: wanted.chaincode, collection: wanted.collection };
+    let key = resolve_key(&scope, &space, wanted.key, wanted.private_key).await?;
     let paging = paging(wanted.limit, wanted.cursor);
     let found = scope.read(move |reader| {
-        let page = reader.history(&space, &wanted.key, period, &paging)?;
-        Ok((page, reader.gaps_of(&space.chaincode)?))
+        reader.with_gaps(Some(&space.chaincode), |reader| {
+            reader.history(&space, &key, period, &paging)
+        })
     });
     let (page, gaps) = found.await?;
     // The last page also says that nothing came before it.
     let oldest = page.next.as_ref().and(page.items.last());
-    check_gaps(&gaps, oldest.map(|change| change.at.block), wanted.partial)?;
+    scope.allow_gap(gap_after(&gaps, oldest.map(|change| change.at.block)))?;
     Ok(page)
 }
 
-/// Checks an answer that depends on the blocks from `first_block` on; on all, without one. The gaps
-/// must be read after the answer.
-fn check_gaps(gaps: &[Gap], first_block: Option<u64>, partial: Option<bool>) -> Answer<()> {
-    let matters = |gap: &&Gap| first_block.is_none_or(|first| gap.last_block > first);
-    match gaps.iter().find(matters) {
-        Some(Gap { first_block, last_block }) if partial != Some(true) => {
-            let detail = format!(
-                "no peer had blocks {first_block} to {last_block}, which may change the answer: ask \
-                 the contract, or add partial=true"
-            );
-            Err(Problem::new(Kind::Incomplete, detail))
+/// The stored form of a key that one of two parameters names.
+pub(crate) async fn resolve_key(
+    scope: &Scope,
+    space: &Space,
+    key: Option<String>,
+    private_key: Option<String>,
+) -> Answer<String> {
+    match (key, private_key, &space.collection) {
+        (Some(key), None, _) => Ok(key),
+        (None, Some(key), Some(collection)) => {
+            if !scope.grant.collections.contains(&format!("{}/{collection}", space.chaincode)) {
+                let detail =
+                    "no role of yours names this collection, or the console does not index it";
+                return Err(Problem::new(Kind::Forbidden, detail));
+            }
+            Ok(hash_of_key(scope, &key))
         }
-        _ => Ok(()),
+        (None, Some(_), None) => Err(Problem::bad_request("parameter privateKey needs collection")),
+        _ => Err(Problem::bad_request("give one of the parameters key and privateKey")),
     }
 }
 
-/// RFC 3339, or what a browser's fields for dates and times send.
-fn time(name: &str, text: Option<String>) -> Answer<Option<Time>> {
-    let Some(text) = text else { return Ok(None) };
-    let parsed = ["", "Z", ":00Z", "T00:00:00Z"]
-        .iter()
-        .find_map(|rest| Time::parse(&format!("{text}{rest}")));
-    let fault = || {
-        Problem::bad_request(format!("parameter {name}: write a time such as 2026-03-01T08:00:00Z"))
-    };
-    parsed.map(Some).ok_or_else(fault)
+/// A channel's members all use its suite, so the console's identity tells the hash function.
+pub(super) fn hash_of_key(scope: &Scope, private_key: &str) -> String {
+    scope.network.reader.signer.suite().hash(private_key.as_bytes()).to_string()
+}
+
+/// A gap that may change an answer which depends on the blocks from `first_block` on; on all, without
+/// one.
+fn gap_after(gaps: &[Gap], first_block: Option<u64>) -> Option<Gap> {
+    gaps.iter().copied().find(|gap| first_block.is_none_or(|first| gap.last_block > first))
 }
 
 #[cfg(test)]
@@ -171,11 +189,9 @@ mod tests {
     fn only_what_was_written_after_the_last_gap_is_certain() {
         let gaps = [Gap { first_block: 0, last_block: 4 }, Gap { first_block: 8, last_block: 9 }];
         for first_block in [None, Some(5), Some(7)] {
-            let problem = check_gaps(&gaps, first_block, None).unwrap_err();
-            assert_eq!(problem.r#type, "urn:weft:problem:incomplete", "{first_block:?}");
-            assert!(check_gaps(&gaps, first_block, Some(true)).is_ok());
+            assert!(gap_after(&gaps, first_block).is_some(), "{first_block:?}");
         }
-        assert!(check_gaps(&gaps, Some(10), None).is_ok());
-        assert!(check_gaps(&[], None, None).is_ok());
+        assert_eq!(gap_after(&gaps, Some(10)), None);
+        assert_eq!(gap_after(&[], None), None);
     }
 }

@@ -1,4 +1,4 @@
-//! Creates, lists and deletes webhooks. `deliveries` posts them.
+//! Creates, lists, resumes and deletes webhooks. `deliveries` posts them.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -69,6 +69,8 @@ pub(crate) struct Webhook {
     pub next: Position,
     /// Why its last attempt failed.
     pub failure: Option<String>,
+    /// Whether its receiver has answered 410 Gone. It posts nothing until it is resumed.
+    pub is_stopped: bool,
     /// The key of its signatures. Only the answer to its creation has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
@@ -78,8 +80,20 @@ impl From<records::Webhook> for Webhook {
     fn from(stored: records::Webhook) -> Self {
         let kind = if stored.events.is_some() { Posts::Events } else { Posts::Blocks };
         let EventFilter { chaincode, name: event } = stored.events.unwrap_or_default();
-        let records::Webhook { id, url, person: created_by, next, failure, .. } = stored;
-        Self { id, url, kind, chaincode, event, created_by, next, failure, secret: None }
+        let records::Webhook { id, url, person: created_by, next, failure, is_stopped, .. } =
+            stored;
+        Self {
+            id,
+            url,
+            kind,
+            chaincode,
+            event,
+            created_by,
+            next,
+            failure,
+            is_stopped,
+            secret: None,
+        }
     }
 }
 
@@ -108,6 +122,10 @@ pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answ
     let url = url.ok_or_else(|| {
         Problem::new(Kind::Forbidden, "the URL is not among the console's webhooks.allow")
     })?;
+    let from_block = match wanted.from_block {
+        Some(block) => block,
+        None => scope.next_block().await,
+    };
     let filter = EventFilter { chaincode: wanted.chaincode, name: wanted.event };
     let hook = records::Webhook {
         id: hex::encode(random_bytes::<8>().map_err(Problem::internal)?),
@@ -115,8 +133,9 @@ pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answ
         url: url.into(),
         events: (wanted.kind == Posts::Events).then_some(filter),
         secret: random_bytes::<32>().map_err(Problem::internal)?.to_vec(),
-        next: Position::start_of(wanted.from_block.unwrap_or(scope.channel.height())),
+        next: Position::start_of(from_block),
         failure: None,
+        is_stopped: false,
     };
     let answer = Webhook {
         secret: Some(format!("whsec_{}", STANDARD.encode(&hook.secret))),
@@ -128,6 +147,25 @@ pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answ
     })
     .await?;
     Ok(answer)
+}
+
+/// It goes on from its checkpoint, so nothing is lost.
+pub(crate) async fn resume(
+    scope: Scope,
+    OneWebhook { webhook: id }: OneWebhook,
+    _: Nothing,
+) -> Answer<Webhook> {
+    let hook = stored(&scope).await?.into_iter().find(|hook| hook.id == id);
+    let hook = hook.ok_or_else(|| Problem::not_found("webhook"))?;
+    if !hook.is_stopped {
+        return Ok(hook.into());
+    }
+    let action = action(&scope, "resume-webhook", &hook.url);
+    change(scope, move |records| {
+        records.stop_webhook(&id, None).and_then(|()| records.log(action))
+    })
+    .await?;
+    Ok(records::Webhook { failure: None, is_stopped: false, ..hook }.into())
 }
 
 pub(crate) async fn delete(
@@ -144,7 +182,7 @@ pub(crate) async fn delete(
 
 async fn stored(scope: &Scope) -> Answer<Vec<records::Webhook>> {
     scope.require(ConsolePermission::Webhooks)?;
-    scope.read(|reader| reader.webhooks()).await
+    scope.read_unchecked(|reader| reader.webhooks()).await
 }
 
 /// In a task of its own, so that the deliveries learn of the change although the client has gone.
