@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use weft_base::shares::Shares;
 use weft_index::{Index, Time};
 use weft_model::console::Settings;
 
 use crate::access::Person;
 use crate::channel::Channel;
+use crate::metrics::Metrics;
 use crate::network::Network;
 use crate::rate::Rate;
 use crate::sessions::Sessions;
@@ -21,6 +22,10 @@ pub(crate) struct App {
     pub index: Index,
     pub network: RwLock<Arc<Network>>,
     pub channels: RwLock<BTreeMap<String, Arc<Channel>>>,
+    pub channel_added: Notify,
+    /// Tells this console from others on the same database.
+    pub replica: String,
+    pub metrics: Metrics,
     /// Why no peer lists its channels.
     pub failure: Mutex<Option<String>>,
     pub sessions: Arc<Sessions>,

@@ -8,7 +8,7 @@ use axum::extract::DefaultBodyLimit;
 use axum::routing::get;
 use axum::{Router, middleware};
 use parking_lot::{Mutex, RwLock};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use weft_api::ConsoleRole;
 use weft_base::address::HostPort;
@@ -22,16 +22,22 @@ use weft_rpc::tls::{ReloadingTls, TlsFiles, WatchGuard};
 use crate::app::App;
 use crate::error::ConsoleError;
 use crate::login::{self, Provider};
+use crate::metrics::{self, Metrics};
 use crate::network::{Description, Network, ProfileSource};
 use crate::problem::{Kind, Problem};
 use crate::rate::Rate;
 use crate::sessions::{Sessions, random_text};
 use crate::supervise::Supervisor;
-use crate::{api, files, guard, outbound, pages};
+use crate::{api, database, guard, leases, outbound, pages};
 
 /// Behind a proxy all connections come from one address.
 const CONNECTIONS: usize = 4096;
-const HEADER_TIMEOUT: Duration = Duration::from_secs(20);
+/// Above the idle time of common load balancers, which fail a request if the server closes first.
+const IDLE_SECONDS: u32 = 620;
+/// How long open requests may take at shutdown: a submit waits 30 seconds for its commit.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(35);
+const METRICS_CONNECTIONS: usize = 64;
+const METRICS_TIMEOUT: Duration = Duration::from_secs(20);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 const TLS_RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -95,7 +101,7 @@ impl Console {
                 }
             }
         }
-        let location = location(&settings, database_url)?;
+        let location = database::location(&settings, database_url)?;
         let lasting = Paused {
             settings,
             source: Arc::new(profile),
@@ -127,6 +133,9 @@ impl Console {
             index: index.map_err(ConsoleError::step(opening))?,
             network: RwLock::new(Arc::new(network)),
             channels: RwLock::default(),
+            channel_added: Notify::new(),
+            replica: random_text().map_err(ConsoleError::step("make the replica's name"))?,
+            metrics: Metrics::new().map_err(ConsoleError::step("set up the metrics"))?,
             failure: Mutex::default(),
             sessions: lasting.sessions.clone(),
             rate: Mutex::new(Rate::new(settings.limits.requests_per_second)),
@@ -134,9 +143,18 @@ impl Console {
             is_stopping: watch::Sender::new(false),
             settings,
         });
+        leases::join(&app).await.map_err(ConsoleError::step("join the other replicas"))?;
+        app.sessions.settle(&app).await.map_err(ConsoleError::step("find the sessions"))?;
         let router = router(&app, provider);
         let source = lasting.source.clone();
         let mut supervisor = Supervisor { app, source, client, tasks: JoinSet::new() };
+        supervisor.tasks.spawn(crate::sessions::recheck(supervisor.app.clone()));
+        supervisor.tasks.spawn(leases::keep(supervisor.app.clone()));
+        if let Some(server) = listen_for_metrics(&supervisor.app.settings).await? {
+            let router = Router::new().route("/metrics", get(metrics::of_all));
+            let router = router.with_state(supervisor.app.clone());
+            supervisor.tasks.spawn(server.serve(router, std::future::pending()));
+        }
         supervisor.find_channels().await;
         Ok(Self { server, router, supervisor, lasting, _reloading: reloading })
     }
@@ -166,7 +184,7 @@ impl Console {
         paused
     }
 
-    async fn serve_until(self, shutdown: impl Future<Output = ()> + Send) -> Paused {
+    async fn serve_until(mut self, shutdown: impl Future<Output = ()> + Send) -> Paused {
         let app = self.supervisor.app.clone();
         let shutdown = async {
             shutdown.await;
@@ -176,8 +194,10 @@ impl Console {
             () = self.server.serve(self.router, shutdown) => {}
             () = self.supervisor.run() => {}
         }
-        if let Ok(Err(error)) = tokio::time::timeout(SHUTDOWN_TIMEOUT, app.index.flush()).await {
-            tracing::warn!(error = weft_base::report(&error), "failed to flush the index");
+        self.supervisor.tasks.shutdown().await;
+        let closing = async { leases::leave(&app).await.and(app.index.flush().await) };
+        if let Ok(Err(error)) = tokio::time::timeout(SHUTDOWN_TIMEOUT, closing).await {
+            tracing::warn!(error = weft_base::report(&error), "failed to close the index");
         }
         self.lasting
     }
@@ -199,6 +219,7 @@ impl Paused {
 
 fn check(settings: &Settings) -> Result<(), ConsoleError> {
     let mut faults = settings.faults();
+    faults.extend(crate::origins::faults(settings));
     let has_path = |url: &String| outbound::parse(url).is_none_or(|url| url.path() != "/");
     if settings.url.as_ref().is_some_and(has_path) {
         faults.push("url must be like https://ledger.example, without a path".to_owned());
@@ -238,12 +259,26 @@ async fn listen(settings: &Settings) -> Result<(HttpsServer, Option<WatchGuard>)
     let listen = ListenOptions {
         max_connections: CONNECTIONS,
         stranger_connections: CONNECTIONS,
-        handshake_timeout: HEADER_TIMEOUT,
+        handshake_timeout: Duration::from_secs(
+            settings.limits.idle_seconds.unwrap_or(IDLE_SECONDS).into(),
+        ),
     };
-    let options = HttpsOptions { listen, shutdown_timeout: SHUTDOWN_TIMEOUT };
+    let options = HttpsOptions { listen, shutdown_timeout: DRAIN_TIMEOUT };
     let server =
         HttpsServer::bind(&address, options, security).await.map_err(ConsoleError::Listen)?;
     Ok((server, tls.map(|tls| tls.watch(TLS_RELOAD_INTERVAL))))
+}
+
+async fn listen_for_metrics(settings: &Settings) -> Result<Option<HttpsServer>, ConsoleError> {
+    let Some(address) = &settings.metrics_listen else { return Ok(None) };
+    let listen = ListenOptions {
+        max_connections: METRICS_CONNECTIONS,
+        stranger_connections: METRICS_CONNECTIONS,
+        handshake_timeout: METRICS_TIMEOUT,
+    };
+    let options = HttpsOptions { listen, shutdown_timeout: SHUTDOWN_TIMEOUT };
+    let bound = HttpsServer::bind(address, options, Security::Plain).await;
+    bound.map(Some).map_err(ConsoleError::step("listen for requests of metrics"))
 }
 
 fn url_of(settings: &Settings, bound: SocketAddr) -> String {
@@ -255,22 +290,11 @@ fn url_of(settings: &Settings, bound: SocketAddr) -> String {
     }
 }
 
-fn location(settings: &Settings, url: Option<String>) -> Result<Location, ConsoleError> {
-    let database = &settings.database;
-    let of_file = || database.url_file.as_deref().map(files::secret).transpose();
-    match (url.map_or_else(of_file, |url| Ok(Some(url)))?, &database.path) {
-        (Some(url), _) => {
-            Ok(Location::Postgres { url, roots: files::roots(database.ca.as_deref())? })
-        }
-        (None, Some(path)) => Ok(Location::Sqlite(path.clone())),
-        (None, None) => Err(ConsoleError::Settings("the settings name no database".to_owned())),
-    }
-}
-
 fn router(app: &Arc<App>, provider: Option<Provider>) -> Router {
     let guarded = api::router()
         .merge(pages::router())
         .merge(login::router(provider))
+        .route("/metrics", get(metrics::of_visitor))
         .route("/channels/{channel}/live", get(api::heights))
         .fallback(async || Problem::not_found("page or route"))
         .method_not_allowed_fallback(async || {

@@ -16,7 +16,7 @@ use crate::channel::Channel;
 use crate::error::ConsoleError;
 use crate::network::{Description, Network, ProfileSource, within};
 use crate::status::{proposals, survey};
-use crate::{deliveries, follow, retention};
+use crate::{follow, leases};
 
 const INTERVAL: Duration = Duration::from_secs(10);
 /// The same while there is no channel yet.
@@ -33,7 +33,7 @@ pub(crate) struct Supervisor {
 }
 
 impl Supervisor {
-    pub(crate) async fn run(mut self) {
+    pub(crate) async fn run(&mut self) {
         let mut reported = None;
         loop {
             let has_channels = !self.app.channels.read().is_empty();
@@ -69,16 +69,20 @@ impl Supervisor {
     }
 
     pub(crate) async fn find_channels(&mut self) {
+        let mut found = Vec::new();
         for name in self.wanted_channels().await {
             let is_new = !self.app.channels.read().contains_key(&name);
             let Some(id) = ChannelId::new(&name).ok().filter(|_| is_new) else { continue };
             match self.app.index.read(&name, |reader| reader.checkpoint()).await {
-                Ok(checkpoint) => self.start(Arc::new(Channel::new(id, checkpoint.height))),
+                Ok(checkpoint) => found.push(Arc::new(Channel::new(id, checkpoint.height))),
                 Err(error) => {
                     warn!(channel = %id, error = report(&error), "failed to read a checkpoint")
                 }
             }
         }
+        // Before the first answer: the index may be of another ledger, or far behind.
+        join_all(found.iter().map(|channel| follow::compare(&self.app, channel))).await;
+        found.into_iter().for_each(|channel| self.start(channel));
     }
 
     /// The channels of the settings. Without any: the indexed ones, and the channels of the own peers,
@@ -115,10 +119,10 @@ impl Supervisor {
         let app = &self.app;
         info!(channel = %channel.id, height = channel.height(), "following a channel");
         app.channels.write().insert(channel.id.to_string(), channel.clone());
-        self.tasks.spawn(follow::run(app.clone(), channel.clone()));
+        channel.is_held.send_replace(!app.index.is_shared());
+        app.channel_added.notify_one();
         self.tasks.spawn(survey::run(app.clone(), channel.clone()));
         self.tasks.spawn(proposals::run(app.clone(), channel.clone()));
-        self.tasks.spawn(retention::run(app.clone(), channel.clone()));
-        self.tasks.spawn(deliveries::run(app.clone(), channel, self.client.clone()));
+        self.tasks.spawn(leases::work(app.clone(), channel, self.client.clone()));
     }
 }
