@@ -71,7 +71,7 @@ use weft_types::ChannelId;
 pub fn main() -> ExitCode {
     let called = std::env::args_os().next();
     let name = called.map_or(Name::Weft, |program| Name::of(Path::new(&program)));
-    start(name, async |cli| run(cli, name).await.map_err(network::point_to_network_above))
+    start(name, async |cli| run(cli, name).await.map_err(network::point_to_nearby_network))
 }
 
 /// Reads the command line, awaits `run` and turns its result into the exit code. Files that the

@@ -199,7 +199,7 @@ fn is_running(dir: &Path) -> bool {
 }
 
 /// Replaces the advice to start a network where a parent directory or the named project has one.
-pub(super) fn point_to_network_above(error: CommandError) -> CommandError {
+pub(super) fn point_to_nearby_network(error: CommandError) -> CommandError {
     let cause = match error.downcast_ref::<CheckpointError>() {
         Some(CheckpointError::Network(cause)) => Some(&**cause),
         _ => error.downcast_ref::<LocalError>(),
@@ -414,7 +414,7 @@ mod tests {
         let project = tempfile::tempdir().unwrap();
         let advice = || {
             let folder = project.path().join("contract/src/.weft");
-            point_to_network_above(LocalError::NoNetwork { folder }.into()).to_string()
+            point_to_nearby_network(LocalError::NoNetwork { folder }.into()).to_string()
         };
         assert!(advice().contains("start one with"), "{}", advice());
 
@@ -425,7 +425,7 @@ mod tests {
         assert!(advice().ends_with(&expected), "{}", advice());
 
         let missing = LocalError::NoNetwork { folder: project.path().to_owned() };
-        let said = point_to_network_above(CheckpointError::from(missing).into()).to_string();
+        let said = point_to_nearby_network(CheckpointError::from(missing).into()).to_string();
         assert!(said.ends_with(&expected.replace("add", "use")), "{said}");
     }
 }
