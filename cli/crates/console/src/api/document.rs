@@ -4,6 +4,7 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
+use super::portable;
 use crate::operations::calls::{IDEMPOTENCY_KEY, MAX_KEY_BYTES};
 use crate::problem::{self, Problem};
 
@@ -72,14 +73,21 @@ impl Document {
         let mut schemas = more_schemas;
         schemas.extend(self.inputs.take_definitions(true));
         schemas.extend(self.outputs.take_definitions(true));
-        json!({
+        let mut document = json!({
             "openapi": "3.1.0",
             "info": {"title": title, "version": env!("CARGO_PKG_VERSION")},
             "security": [{"token": []}],
             "paths": self.paths,
             "components": {"schemas": schemas, "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}}},
-        })
+        });
+        portable::rewrite(&mut document);
+        document
     }
+}
+
+/// The `$ref` of a component.
+pub(super) fn reference(name: &str) -> String {
+    format!("#{SCHEMAS}/{name}")
 }
 
 pub(super) fn body(schema: Value) -> Value {

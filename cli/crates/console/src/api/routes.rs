@@ -24,6 +24,7 @@ use crate::scope::Scope;
 use crate::sessions::Visitor;
 
 const CSRF_HEADER: &str = "x-csrf-token";
+const PARTIAL: &str = "partial";
 
 /// What a request states: its parameters, or its body.
 pub(super) trait Input: DeserializeOwned + JsonSchema + Send + 'static {}
@@ -65,14 +66,14 @@ impl Routes {
         self.add::<P>(("get", path), [id, summary], (JSON, answer), routing::get(handler));
     }
 
-    pub(super) fn stream<P: Input>(
+    pub(super) fn stream<P: Input, F: Work<Response>>(
         &mut self,
         path: &str,
         id: &str,
         summary: &str,
-        run: fn(Scope, P) -> Answer<Response>,
+        run: fn(Scope, P) -> F,
     ) {
-        let handler = move |scope: Scope| async move { run(scope.clone(), scope.parse()?) };
+        let handler = move |scope: Scope| async move { run(scope.clone(), scope.parse()?).await };
         let answer = ("text/event-stream", json!({"type": "string"}));
         let operation = self.add::<P>(("get", path), [id, summary], answer, routing::get(handler));
         let description = "The id of the last event received; the stream continues after it.";
@@ -89,17 +90,22 @@ impl Routes {
         summary: &str,
         run: fn(Scope, P, B) -> F,
     ) {
-        let handler = move |scope: Scope, body: Result<Bytes, BytesRejection>| async move {
-            check_csrf(&scope)?;
-            let body = read_body(&scope, body)?;
-            run(scope.clone(), scope.parse()?, body).await.map(Json)
+        let is_submit = id.starts_with("submit");
+        let handler = move |scope: Answer<Scope>, body: Result<Bytes, BytesRejection>| async move {
+            let read = scope.and_then(|scope| {
+                check_csrf(&scope)?;
+                Ok((read_body(&scope, body)?, scope.parse()?, scope))
+            });
+            let (body, parameters, scope) =
+                read.map_err(|problem| if is_submit { problem.not_done() } else { problem })?;
+            run(scope, parameters, body).await.map(Json)
         };
         let body = document::body(self.document.input::<B>());
         let answer = self.document.output::<T>();
         let operation =
             self.add::<P>(("post", path), [id, summary], (JSON, answer), routing::post(handler));
         operation["requestBody"] = body;
-        if id.starts_with("submit") {
+        if is_submit {
             push_parameter(operation, document::idempotency_key());
         }
     }
@@ -121,9 +127,14 @@ impl Routes {
 
     /// The routes, and that of their document.
     pub(super) fn into_router(self) -> Router<Arc<App>> {
-        let document = Bytes::from(self.document.finish("Weft console", Map::new()).to_string());
+        let (router, document) = self.finish();
+        let document = Bytes::from(document.to_string());
         let serve = move |_: Visitor| async move { ([(header::CONTENT_TYPE, JSON)], document) };
-        self.router.route(&format!("{ROOT}/openapi.json"), routing::get(serve))
+        router.route(&format!("{ROOT}/openapi.json"), routing::get(serve))
+    }
+
+    pub(super) fn finish(self) -> (Router<Arc<App>>, Value) {
+        (self.router, self.document.finish("Weft console", Map::new()))
     }
 
     fn add<P: Input>(
@@ -138,12 +149,24 @@ impl Routes {
         let mut parameters = vec![
             json!({"name": "channel", "in": "path", "required": true, "schema": {"type": "string"}}),
         ];
-        parameters.extend(self.document.parameters::<P>(&path));
+        let mut stated = self.document.parameters::<P>(&path);
+        if method == "get" {
+            // `Scope` takes it, so no operation's type has it.
+            stated.retain(|parameter| parameter["name"] != PARTIAL);
+            let place = stated.partition_point(|other| other["name"].as_str() < Some(PARTIAL));
+            stated.insert(place, partial());
+        }
+        parameters.extend(stated);
         let operation = self.document.add((method, &path), id, answer);
         operation["summary"] = summary.into();
         operation["parameters"] = parameters.into();
         operation
     }
+}
+
+fn partial() -> Value {
+    let description = "Answers also if the index lacks blocks that may change the answer, or is of another ledger.";
+    json!({"name": PARTIAL, "in": "query", "required": false, "description": description, "schema": {"type": "boolean"}})
 }
 
 fn push_parameter(operation: &mut Value, parameter: Value) {
