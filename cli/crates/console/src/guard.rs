@@ -4,17 +4,16 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use axum::extract::{Request, State};
-use axum::http::uri::Authority;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
+use axum::http::{HeaderName, HeaderValue, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use weft_model::console::Settings;
 use weft_rpc::listen::PeerInfo;
 
 use crate::app::App;
-use crate::outbound;
+use crate::origins::{self, Source};
 use crate::pages::{self, Frame};
 use crate::problem::{Kind, Problem};
+use crate::upload::Upload;
 
 /// Pages load only the console's own files, and run no inline script or style.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
@@ -35,23 +34,30 @@ pub(crate) async fn guard(
     mut request: Request,
     next: Next,
 ) -> Response {
-    let mut response = match check_source(&app.settings, request.headers()) {
+    let upload = Upload::of(&mut request);
+    let is_api = request.uri().path().starts_with("/api/");
+    let mut response = match origins::source(&app.settings, request.headers(), is_api) {
         // No page: another site's script may be reading the answer.
         Err(problem) => problem.into_response(),
-        Ok(()) => {
-            let admitted = admit(&app, &mut request);
-            let frame =
-                (!request.uri().path().starts_with("/api/")).then(|| Frame::of(&app, &request));
-            let response = match admitted {
-                Ok(()) => next.run(request).await,
-                Err(problem) => problem.into_response(),
+        Ok(Source::Own) => answer(&app, request, next, is_api).await,
+        Ok(Source::Listed(origin)) => {
+            // Such a page acts with a token of its own, never with the person's session.
+            request.headers_mut().remove(header::COOKIE);
+            let mut response = match origins::preflight(request.method(), request.headers()) {
+                Some(allowed) => allowed,
+                None => answer(&app, request, next, is_api).await,
             };
-            match frame.zip(response.extensions().get::<Problem>()) {
-                Some((frame, problem)) => pages::problem(&frame, problem),
-                None => response,
-            }
+            origins::expose(&mut response, origin);
+            response
         }
     };
+    if is_api {
+        response.headers_mut().append(header::VARY, HeaderValue::from_static("origin"));
+    }
+    if let Some(upload) = upload {
+        upload.discard_rest();
+    }
+    app.metrics.count_request(response.status());
     for (name, value) in HEADERS {
         response
             .headers_mut()
@@ -61,45 +67,33 @@ pub(crate) async fn guard(
     response
 }
 
-/// Refuses a name that another site has pointed at this address, and requests of another site's pages.
-fn check_source(settings: &Settings, headers: &HeaderMap) -> Result<(), Problem> {
-    let url = settings.url.as_deref().and_then(outbound::parse);
-    let authority =
-        headers.get(header::HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
-    let is_ours = |authority: &Authority| {
-        let mut names = settings
-            .hosts
-            .iter()
-            .map(String::as_str)
-            .chain(url.as_ref().and_then(|url| url.host_str()));
-        outbound::is_loopback(authority.host())
-            || names.any(|name| name.eq_ignore_ascii_case(authority.host()))
-    };
-    let Some(authority) = authority.filter(is_ours) else {
-        return Err(Problem::new(
-            Kind::Forbidden,
-            "the Host is not the console's; its settings name the hosts",
-        ));
-    };
-    let Some(origin) = headers.get(header::ORIGIN) else { return Ok(()) };
-    let origin = origin.to_str().unwrap_or_default();
-    let is_same = origin.split_once("://").is_some_and(|(_, rest)| authority == rest);
-    if is_same || url.is_some_and(|url| url.origin().ascii_serialization() == origin) {
-        return Ok(());
+async fn answer(app: &App, mut request: Request, next: Next, is_api: bool) -> Response {
+    // The limits come first, so that an unknown cookie costs a query only at its address's rate.
+    let mut admitted = check_limits(app, &request);
+    if admitted.is_ok() {
+        admitted = app.sessions.refresh(&app.index, request.headers()).await;
     }
-    Err(Problem::new(Kind::Forbidden, "the request comes from a page of another origin"))
+    if let Some(visitor) = app.sessions.visitor(request.headers()) {
+        request.extensions_mut().insert(visitor);
+    }
+    // A scraper would follow a redirect, and take the login page for metrics.
+    let is_page = !is_api && request.uri().path() != "/metrics";
+    let frame = is_page.then(|| Frame::of(app, &request));
+    let response = match admitted {
+        Ok(()) => next.run(request).await,
+        Err(problem) => problem.into_response(),
+    };
+    match frame.zip(response.extensions().get::<Problem>()) {
+        Some((frame, problem)) => pages::problem(&frame, problem),
+        None => response,
+    }
 }
 
-/// Finds out who is asking, and applies the limits.
-fn admit(app: &App, request: &mut Request) -> Result<(), Problem> {
+fn check_limits(app: &App, request: &Request) -> Result<(), Problem> {
     let visitor = app.sessions.visitor(request.headers());
     let address = request.extensions().get::<PeerInfo>().map(|client| client.remote.ip());
     let caller = visitor
-        .as_ref()
         .map_or_else(|| format!("{address:?}"), |visitor| format!(" {}", visitor.person.name()));
-    if let Some(visitor) = visitor {
-        request.extensions_mut().insert(visitor);
-    }
     let limits = app.settings.limits;
     if !app.rate.lock().admits(caller, Instant::now()) {
         return Err(Problem::new(

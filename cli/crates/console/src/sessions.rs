@@ -1,24 +1,41 @@
-//! Recognizes people by their tokens and session cookies. Only hashes of both are kept, in memory.
+//! Recognizes people by their tokens and session cookies. Only hashes of both are kept.
+//!
+//! Sessions are in memory. Replicas on one PostgreSQL database keep them there, and memory has a copy
+//! of those that this replica has seen.
 
 use std::collections::HashMap;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::http::{HeaderMap, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use parking_lot::Mutex;
-use weft_crypto::{Digest, RandomError, sha256};
+use tokio::sync::Semaphore;
+use weft_crypto::{RandomError, sha256};
+use weft_index::{Index, IndexError, SessionLimits, StoredSession, Time};
 use weft_model::console::Settings;
 
 use crate::access::Person;
+use crate::app::{App, now};
 use crate::error::ConsoleError;
 use crate::files;
+use crate::problem::{Kind, Problem};
 
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);
 /// A person's oldest session ends when there are more.
 const SESSIONS_OF_A_PERSON: usize = 20;
 const MAX_SESSIONS: usize = 20_000;
 const MIN_TOKEN_CHARS: usize = 32;
+/// The length of [`random_text`].
+const RANDOM_CHARS: usize = 43;
+/// How soon a stream learns that its session has ended at another replica.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a copy counts while the database does not confirm it.
+const COPY_LIFETIME: Duration = Duration::from_secs(60);
+/// How long a request waits for the database if there is a copy, and if there is none.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Who makes a request, and how that is known.
 #[derive(Clone, Debug)]
@@ -29,19 +46,32 @@ pub(crate) struct Visitor {
 }
 
 pub(crate) struct Sessions {
-    /// Browsers share cookies between the ports of a host, so the name has the port.
-    cookie: String,
+    port: u16,
     is_secure: bool,
-    tokens: Mutex<HashMap<Digest, Person>>,
-    open: Mutex<HashMap<Digest, Session>>,
+    /// Known once the index is open.
+    realm: OnceLock<Realm>,
+    /// By their hashes.
+    tokens: Mutex<HashMap<String, Person>>,
+    /// By their ids.
+    open: Mutex<HashMap<String, Session>>,
+    /// Anybody can send an unknown cookie, so those together get one connection of the database.
+    strangers: Semaphore,
+}
+
+/// What replicas have in common, and other consoles do not.
+#[derive(Default)]
+struct Realm {
+    /// Browsers share cookies between the ports of a host, so each console needs its own name.
+    cookie: String,
+    /// The settings that decide who a person is. Under others, a session does not count.
+    login: String,
+    is_shared: bool,
 }
 
 struct Session {
-    person: Person,
-    csrf: String,
-    started: Instant,
-    /// The token that opened it. The session ends when that is revoked.
-    token: Option<Digest>,
+    stored: StoredSession,
+    /// When the database last had it.
+    confirmed: Instant,
 }
 
 /// 256 random bits as text.
@@ -57,20 +87,73 @@ pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
     pairs.find(|(found, _)| *found == name).map(|(_, value)| value)
 }
 
+fn bearer(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then_some(token)
+}
+
+fn hash(secret: &str) -> String {
+    sha256(secret.trim().as_bytes()).to_string()
+}
+
+/// The start of the oldest session that still lasts.
+fn earliest_start() -> Time {
+    Time::from_millis(now().millis() - LIFETIME.as_millis() as i64)
+}
+
+/// Drops the copies of sessions that have ended at another replica. A request asks for itself, but
+/// an open stream does not.
+pub(crate) async fn recheck(app: Arc<App>) {
+    while app.sessions.realm().is_shared {
+        tokio::time::sleep(RECHECK_INTERVAL).await;
+        if let Err(error) = app.sessions.confirm_all(&app.index).await {
+            tracing::debug!(error = weft_base::report(&error), "failed to confirm the sessions");
+        }
+    }
+}
+
 impl Sessions {
     pub(crate) fn new(port: u16, is_secure: bool) -> Self {
-        // The prefix keeps other hosts of the domain from setting the cookie.
-        let prefix = if is_secure { "__Host-" } else { "" };
         Self {
-            cookie: format!("{prefix}weft-{port}"),
+            port,
             is_secure,
+            realm: OnceLock::new(),
             tokens: Mutex::default(),
             open: Mutex::default(),
+            strangers: Semaphore::new(1),
         }
     }
 
+    /// Decides, at the first call, where sessions are kept and what their cookie is called.
+    pub(crate) async fn settle(&self, app: &App) -> Result<(), IndexError> {
+        // Without a login each process has its own token, so there is nothing to share.
+        let is_shared = app.index.is_shared() && app.settings.has_login();
+        let network = app.network();
+        let console = if is_shared {
+            let store = app.index.read("", |reader| reader.session_store_id()).await?;
+            format!("{store} {}", network.profile().msp_id)
+        } else {
+            // Pods of different organizations and networks have the same port.
+            format!("{} {}", self.port, network.reader.signer.certificate().pem())
+        };
+        let login = app.settings.oidc.as_ref().map(|oidc| {
+            let claims = [&oidc.name_claim, &oidc.groups_claim];
+            let is_trusting = oidc.trust_unverified_email == Some(true);
+            serde_json::json!([oidc.issuer, oidc.client_id, claims, is_trusting]).to_string()
+        });
+        // The prefix keeps other hosts of the domain from setting the cookie.
+        let prefix = if self.is_secure { "__Host-" } else { "" };
+        let cookie = format!("{prefix}weft-{:.12}", hash(&console));
+        self.realm.get_or_init(|| Realm { cookie, login: login.unwrap_or_default(), is_shared });
+        Ok(())
+    }
+
+    fn realm(&self) -> &Realm {
+        self.realm.get_or_init(Realm::default)
+    }
+
     pub(crate) fn set_owner_token(&self, token: &str) {
-        *self.tokens.lock() = HashMap::from([(sha256(token.as_bytes()), Person::Owner)]);
+        *self.tokens.lock() = HashMap::from([(hash(token), Person::Owner)]);
     }
 
     /// Reads the API tokens. One whose file is gone or unfit stops working, and is the error.
@@ -78,7 +161,7 @@ impl Sessions {
         let mut tokens = HashMap::new();
         let mut outcome = Ok(());
         for (name, path) in &settings.tokens {
-            let hash = files::secret(path).and_then(|token| match sha256(token.as_bytes()) {
+            let hash = files::secret(path).and_then(|token| match hash(&token) {
                 _ if token.len() < MIN_TOKEN_CHARS => {
                     let fault = format!("a token needs {MIN_TOKEN_CHARS} characters; `openssl rand -hex 32` makes one");
                     Err(ConsoleError::file(path)(fault))
@@ -95,63 +178,149 @@ impl Sessions {
         outcome
     }
 
-    /// Who sends these headers. A bearer token decides alone.
+    /// Who sends these headers. A bearer token decides alone. It reads only memory.
     pub(crate) fn visitor(&self, headers: &HeaderMap) -> Option<Visitor> {
-        let authorization =
-            headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
-        if let Some((scheme, token)) = authorization.and_then(|value| value.split_once(' '))
-            && scheme.eq_ignore_ascii_case("bearer")
-        {
-            let person = self.tokens.lock().get(&sha256(token.trim().as_bytes()))?.clone();
+        if let Some(token) = bearer(headers) {
+            let person = self.tokens.lock().get(&hash(token))?.clone();
             return Some(Visitor { person, csrf: None });
         }
+        let id = self.id_in(headers)?;
         let open = self.open.lock();
-        let session = open.get(&sha256(cookie(headers, &self.cookie)?.as_bytes()))?;
-        let is_revoked =
-            session.token.is_some_and(|token| !self.tokens.lock().contains_key(&token));
-        let visitor = Visitor { person: session.person.clone(), csrf: Some(session.csrf.clone()) };
-        (session.started.elapsed() < LIFETIME && !is_revoked).then_some(visitor)
+        let Session { stored, confirmed } = open.get(&id)?;
+        let is_stale = self.realm().is_shared && confirmed.elapsed() > COPY_LIFETIME;
+        let person = match &stored.token {
+            // The session ends when its token is revoked.
+            Some(token) => self.tokens.lock().get(token)?.clone(),
+            None => Person::Login { name: stored.name.clone(), groups: stored.groups.clone() },
+        };
+        let visitor = Visitor { person, csrf: Some(stored.csrf.clone()) };
+        (stored.started >= earliest_start() && !is_stale).then_some(visitor)
+    }
+
+    /// Brings the copy of these headers' session up to date, if replicas share it.
+    pub(crate) async fn refresh(&self, index: &Index, headers: &HeaderMap) -> Result<(), Problem> {
+        let is_needed = self.realm().is_shared && bearer(headers).is_none();
+        let Some(id) = self.id_in(headers).filter(|_| is_needed) else { return Ok(()) };
+        let has_copy = self.visitor(headers).is_some();
+        let lookup = async {
+            let _turn = if has_copy { None } else { self.strangers.acquire().await.ok() };
+            let id = id.clone();
+            index.read("", move |reader| reader.session(&id)).await
+        };
+        let patience = if has_copy { CONFIRM_TIMEOUT } else { LOOKUP_TIMEOUT };
+        match tokio::time::timeout(patience, lookup).await {
+            Ok(Ok(Some(stored))) => {
+                self.open.lock().insert(id, Session { stored, confirmed: Instant::now() });
+            }
+            Ok(Ok(None)) => drop(self.open.lock().remove(&id)),
+            _ if has_copy => {}
+            Ok(Err(error)) => return Err(error.into()),
+            Err(_) => {
+                let detail = "the database, which has the sessions, does not answer";
+                return Err(Problem::new(Kind::Unavailable, detail));
+            }
+        }
+        Ok(())
+    }
+
+    async fn confirm_all(&self, index: &Index) -> Result<(), IndexError> {
+        let asked_at = Instant::now();
+        let ids: Vec<String> = self.open.lock().keys().cloned().collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let found = index.read("", move |reader| reader.sessions_among(&ids)).await?;
+        let since = earliest_start();
+        self.open.lock().retain(|id, session| {
+            if found.contains(id) {
+                session.confirmed = session.confirmed.max(asked_at);
+            }
+            session.confirmed >= asked_at && session.stored.started >= since
+        });
+        Ok(())
     }
 
     /// Opens a session for the holder of a token, and returns its `Set-Cookie`.
-    pub(crate) fn open_by_token(&self, token: &str) -> Result<Option<String>, RandomError> {
-        let hash = sha256(token.trim().as_bytes());
-        let person = self.tokens.lock().get(&hash).cloned();
-        person.map(|person| self.open(person, Some(hash))).transpose()
+    pub(crate) async fn open_by_token(
+        &self,
+        index: &Index,
+        token: &str,
+    ) -> Result<Option<String>, Problem> {
+        let token = hash(token);
+        let Some(person) = self.tokens.lock().get(&token).cloned() else { return Ok(None) };
+        self.open(index, person, Some(token)).await.map(Some)
     }
 
-    /// Opens a session, and returns its `Set-Cookie`.
-    pub(crate) fn open(
+    /// Opens a session, and returns its `Set-Cookie`. `token` is the hash of the one that opens it.
+    pub(crate) async fn open(
         &self,
+        index: &Index,
         person: Person,
-        token: Option<Digest>,
-    ) -> Result<String, RandomError> {
-        let id = random_text()?;
-        let session = Session { person, csrf: random_text()?, started: Instant::now(), token };
+        token: Option<String>,
+    ) -> Result<String, Problem> {
+        let secret = random_text().map_err(Problem::internal)?;
+        let stored = StoredSession {
+            id: self.id_of(&secret),
+            name: person.name(),
+            groups: if let Person::Login { groups, .. } = person { groups } else { Vec::new() },
+            csrf: random_text().map_err(Problem::internal)?,
+            token,
+            started: now(),
+        };
+        let limits = SessionLimits {
+            since: earliest_start(),
+            of_a_person: SESSIONS_OF_A_PERSON,
+            in_all: MAX_SESSIONS,
+        };
+        if self.realm().is_shared {
+            let stored = stored.clone();
+            index.record(move |records| records.add_session(stored, limits)).await?;
+        }
+        self.keep(stored, limits);
+        Ok(self.set_cookie(&self.realm().cookie, &secret, LIFETIME))
+    }
+
+    fn keep(&self, stored: StoredSession, limits: SessionLimits) {
         let mut open = self.open.lock();
-        open.retain(|_, other| other.started.elapsed() < LIFETIME);
-        let is_full = open.len() >= MAX_SESSIONS;
-        let rivals: Vec<_> =
-            open.iter().filter(|(_, other)| is_full || other.person == session.person).collect();
-        let oldest = rivals.iter().min_by_key(|(_, other)| other.started).map(|(hash, _)| **hash);
-        if let Some(oldest) = oldest.filter(|_| rivals.len() >= SESSIONS_OF_A_PERSON) {
+        open.retain(|_, other| other.stored.started >= limits.since);
+        let is_full = open.len() >= limits.in_all;
+        let others = open.values().map(|other| &other.stored);
+        let rivals: Vec<_> = others.filter(|other| is_full || other.name == stored.name).collect();
+        let oldest = rivals.iter().min_by_key(|other| other.started).map(|other| other.id.clone());
+        if let Some(oldest) = oldest.filter(|_| rivals.len() >= limits.of_a_person) {
             open.remove(&oldest);
         }
-        open.insert(sha256(id.as_bytes()), session);
-        Ok(self.set_cookie(&self.cookie, &id, LIFETIME))
+        open.insert(stored.id.clone(), Session { stored, confirmed: Instant::now() });
     }
 
     /// Ends the session of these headers, and returns the `Set-Cookie` that removes its cookie.
-    pub(crate) fn close(&self, headers: &HeaderMap) -> String {
-        if let Some(id) = cookie(headers, &self.cookie) {
-            self.open.lock().remove(&sha256(id.as_bytes()));
+    pub(crate) async fn close(
+        &self,
+        index: &Index,
+        headers: &HeaderMap,
+    ) -> Result<String, Problem> {
+        if let Some(id) = self.id_in(headers) {
+            if self.realm().is_shared {
+                let id = id.clone();
+                index.record(move |records| records.delete_session(&id)).await?;
+            }
+            self.open.lock().remove(&id);
         }
-        self.set_cookie(&self.cookie, "", Duration::ZERO)
+        Ok(self.set_cookie(&self.realm().cookie, "", Duration::ZERO))
+    }
+
+    fn id_in(&self, headers: &HeaderMap) -> Option<String> {
+        let secret = cookie(headers, &self.realm().cookie)?;
+        (secret.len() == RANDOM_CHARS).then(|| self.id_of(secret))
+    }
+
+    fn id_of(&self, secret: &str) -> String {
+        hash(&format!("{secret} {}", self.realm().login))
     }
 
     /// The name of the cookie that a login at a provider keeps meanwhile.
     pub(crate) fn login_cookie(&self) -> String {
-        format!("{}-login", self.cookie)
+        format!("{}-login", self.realm().cookie)
     }
 
     /// A `Set-Cookie` that scripts cannot read and that other sites' forms do not send.

@@ -1,5 +1,6 @@
 //! Logging in and out: by a token, or at an OpenID Connect provider.
 
+pub(crate) mod claims;
 mod oidc;
 
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use serde_json::json;
 use weft_base::report;
 
 pub(crate) use self::oidc::Provider;
+use self::oidc::{GroupsScope, OidcError};
 use crate::app::App;
 use crate::operations::parameters::Answer;
 use crate::pages::{Frame, local_path};
@@ -24,6 +26,8 @@ use crate::sessions::{Visitor, cookie, random_text};
 
 /// The time that a person has at the provider.
 const LOGIN_TIME: Duration = Duration::from_secs(600);
+/// Ends the login's cookie once the provider has refused a scope.
+const WITHOUT_GROUPS: &str = ".plain";
 
 pub(crate) fn router(provider: Option<Provider>) -> Router<Arc<App>> {
     let router =
@@ -45,7 +49,7 @@ struct Fields {
 /// Only a console without a login takes a token in a URL: it lasts as long as the process.
 async fn show(State(app): State<Arc<App>>, frame: Frame) -> Answer<Response> {
     match frame.parameter("token").filter(|_| !app.settings.has_login()) {
-        Some(token) => open(&app, &frame, token, "/"),
+        Some(token) => open(&app, &frame, token, "/").await,
         None => Ok(form(&app, &frame, frame.parameter("back").unwrap_or("/"), false)),
     }
 }
@@ -56,11 +60,11 @@ async fn by_token(
     fields: Result<Form<Fields>, FormRejection>,
 ) -> Answer<Response> {
     let Form(fields) = fields.map_err(|error| Problem::bad_request(error.body_text()))?;
-    open(&app, &frame, &fields.token, &fields.back)
+    open(&app, &frame, &fields.token, &fields.back).await
 }
 
-fn open(app: &App, frame: &Frame, token: &str, back: &str) -> Answer<Response> {
-    Ok(match app.sessions.open_by_token(token).map_err(Problem::internal)? {
+async fn open(app: &App, frame: &Frame, token: &str, back: &str) -> Answer<Response> {
+    Ok(match app.sessions.open_by_token(&app.index, token).await? {
         Some(cookie) => {
             ([(header::SET_COOKIE, cookie)], Redirect::to(local_path(back))).into_response()
         }
@@ -90,24 +94,34 @@ async fn log_out(
     fields: Result<Form<Fields>, FormRejection>,
 ) -> Answer<Response> {
     visitor.check_csrf(fields.as_ref().ok().map(|fields| fields.csrf.as_bytes()))?;
-    Ok(([(header::SET_COOKIE, app.sessions.close(&headers))], Redirect::to("/login"))
-        .into_response())
+    let cookie = app.sessions.close(&app.index, &headers).await?;
+    Ok(([(header::SET_COOKIE, cookie)], Redirect::to("/login")).into_response())
 }
 
-/// The browser keeps a random seed, from which state, nonce and verifier follow. The console keeps
-/// nothing for a person who is not logged in.
 async fn begin(
     State(app): State<Arc<App>>,
     Extension(provider): Extension<Arc<Provider>>,
     frame: Frame,
 ) -> Answer<Response> {
+    let back = frame.parameter("back").unwrap_or("/");
+    send_to_provider(&app, &provider, back, GroupsScope::IfListed).await
+}
+
+/// The browser keeps a random seed, from which state, nonce and verifier follow. The console keeps
+/// nothing for a person who is not logged in, so any replica can finish the login.
+async fn send_to_provider(
+    app: &App,
+    provider: &Provider,
+    back: &str,
+    groups: GroupsScope,
+) -> Answer<Response> {
     let seed = random_text().map_err(Problem::internal)?;
     let url = provider
-        .authorization_url(&seed)
+        .authorization_url(&seed, groups)
         .await
         .map_err(|error| failed(Kind::Unavailable, &error))?;
-    let kept =
-        format!("{seed}.{}", hex::encode(local_path(frame.parameter("back").unwrap_or("/"))));
+    let mark = if groups == GroupsScope::Never { WITHOUT_GROUPS } else { "" };
+    let kept = format!("{seed}.{}{mark}", hex::encode(local_path(back)));
     let cookie = app.sessions.set_cookie(&app.sessions.login_cookie(), &kept, LOGIN_TIME);
     Ok(([(header::SET_COOKIE, cookie)], Redirect::to(url.as_str())).into_response())
 }
@@ -128,6 +142,12 @@ async fn finish(
         )
     };
     let (seed, back) = kept.ok_or_else(expired)?;
+    let is_second_try = back.ends_with(WITHOUT_GROUPS);
+    let back = hex::decode(back.trim_end_matches(WITHOUT_GROUPS)).unwrap_or_default();
+    let back = String::from_utf8(back).unwrap_or_default();
+    if frame.parameter("error") == Some("invalid_scope") && !is_second_try {
+        return send_to_provider(&app, &provider, &back, GroupsScope::Never).await;
+    }
     let Some(code) = frame.parameter("code") else {
         let reason =
             frame.parameter("error_description").or(frame.parameter("error")).unwrap_or_default();
@@ -136,18 +156,28 @@ async fn finish(
             format!("the provider refused the login: {reason}"),
         ));
     };
-    let person =
-        provider.person(code, seed).await.map_err(|error| failed(Kind::Forbidden, &error))?;
-    tracing::info!(person = person.name(), "logged in");
-    let session = app.sessions.open(person, None).map_err(Problem::internal)?;
+    let found = provider.person(code, seed).await.map_err(|error| {
+        failed(if error.is_outage() { Kind::Unavailable } else { Kind::Forbidden }, &error)
+    })?;
+    let person = found.person.name();
+    if !app.settings.roles.iter().any(|role| found.person.has(role)) {
+        let reason = found.explain();
+        tracing::warn!(person, reason, "a person has no role");
+        let mut problem = Problem::new(Kind::Forbidden, reason);
+        problem.title = "You have no role";
+        return Err(problem);
+    }
+    for doubt in &found.doubts {
+        tracing::warn!(person, doubt, "a person may lack roles");
+    }
+    let session = app.sessions.open(&app.index, found.person, None).await?;
+    tracing::info!(person, "logged in");
     let cookies = [session, app.sessions.set_cookie(&name, "", Duration::ZERO)]
         .map(|cookie| (header::SET_COOKIE, cookie));
-    let back =
-        hex::decode(back).ok().and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or_default();
     Ok((AppendHeaders(cookies), Redirect::to(local_path(&back))).into_response())
 }
 
-fn failed(kind: Kind, error: &oidc::OidcError) -> Problem {
+fn failed(kind: Kind, error: &OidcError) -> Problem {
     tracing::warn!(error = report(error), "a login failed");
     Problem::new(kind, error.to_string())
 }

@@ -2,23 +2,32 @@
 //! (OpenID Connect Core 1.0, section 3.1; RFC 7636). The provider's document and keys are read for each
 //! login, so that new keys work at once.
 
+use std::time::Duration;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{AlgorithmFamily, DecodingKey, Validation};
-use reqwest::{Client, RequestBuilder, Url};
+use reqwest::header::RETRY_AFTER;
+use reqwest::{Client, RequestBuilder, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use weft_base::report;
 use weft_crypto::sha256;
 use weft_model::console::Oidc;
 
-use crate::access::{Person, TOKEN_PREFIX};
+use super::claims::{Claims, Nobody, Recognized};
 use crate::error::{Cause, ConsoleError};
 use crate::{files, outbound};
 
 pub(super) const CALLBACK: &str = "/login/callback";
 const MAX_ANSWER_BYTES: usize = 1024 * 1024;
+const GROUPS_SCOPE: &str = "groups";
+/// How often a busy UserInfo endpoint is asked again, while the person waits.
+const RETRIES: usize = 2;
+const DEFAULT_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(3);
 
 /// A login fails.
 #[derive(Debug, thiserror::Error)]
@@ -31,6 +40,23 @@ pub(super) enum OidcError {
     },
     #[error("the provider's answer is refused: {0}")]
     Refused(String),
+}
+
+/// The provider answers with an error.
+#[derive(Debug, thiserror::Error)]
+#[error("it answered {status}: {code}")]
+struct Declined {
+    status: StatusCode,
+    code: Value,
+    retry_after: Option<Duration>,
+}
+
+/// Whether a login asks for the scope `groups` although the settings do not name it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum GroupsScope {
+    IfListed,
+    /// Keycloak lists all scopes of a realm, also those that it refuses to this client.
+    Never,
 }
 
 pub(crate) struct Provider {
@@ -46,6 +72,7 @@ struct Discovery {
     token_endpoint: String,
     jwks_uri: String,
     userinfo_endpoint: Option<String>,
+    scopes_supported: Option<Vec<String>>,
     token_endpoint_auth_methods_supported: Option<Vec<String>>,
 }
 
@@ -79,15 +106,22 @@ impl Provider {
         })
     }
 
-    pub(super) async fn authorization_url(&self, seed: &str) -> Result<Url, OidcError> {
-        let endpoint = self.discover().await?.authorization_endpoint;
-        let mut url = outbound::parse(&endpoint)
+    pub(super) async fn authorization_url(
+        &self,
+        seed: &str,
+        groups: GroupsScope,
+    ) -> Result<Url, OidcError> {
+        let discovery = self.discover().await?;
+        let mut url = outbound::parse(&discovery.authorization_endpoint)
             .ok_or_else(|| refused("its authorization_endpoint is no URL"))?;
-        let scopes = self
-            .settings
-            .scopes
-            .as_ref()
-            .map_or("email profile".to_owned(), |scopes| scopes.join(" "));
+        let is_listed = discovery.scopes_supported.iter().flatten().any(|one| one == GROUPS_SCOPE);
+        let scopes = match &self.settings.scopes {
+            Some(scopes) => scopes.join(" "),
+            None if is_listed && groups == GroupsScope::IfListed => {
+                format!("email profile {GROUPS_SCOPE}")
+            }
+            None => "email profile".to_owned(),
+        };
         url.query_pairs_mut().extend_pairs([
             ("response_type", "code"),
             ("client_id", &self.settings.client_id),
@@ -105,35 +139,57 @@ impl Provider {
     }
 
     /// Redeems a code, and returns the person whom it stands for.
-    pub(super) async fn person(&self, code: &str, seed: &str) -> Result<Person, OidcError> {
+    pub(super) async fn person(&self, code: &str, seed: &str) -> Result<Recognized, OidcError> {
         let discovery = self.discover().await?;
         let tokens: Tokens = read("a token", self.token_request(&discovery, code, seed)?).await?;
-        let keys: Keys = read("its keys", self.client.get(&discovery.jwks_uri)).await?;
-        let mut claims =
-            verify(&tokens.id_token, &keys.keys, &discovery.issuer, &self.settings.client_id)?;
-        if claims["nonce"] != derive("nonce", seed) {
+        let Keys { keys } = read("its keys", self.client.get(&discovery.jwks_uri)).await?;
+        let client_id = self.settings.client_id.as_str();
+        let id_token = verify(&tokens.id_token, &keys, &discovery.issuer, client_id)?;
+        if id_token["nonce"] != derive("nonce", seed) {
             return Err(refused("the ID token is of another login"));
         }
-        let name_claim = self.settings.name_claim.as_deref().unwrap_or("email");
-        let groups_claim = self.settings.groups_claim.as_deref().unwrap_or("groups");
+        let subject = id_token["sub"].clone();
+        let mut claims = Claims { id_token, ..Claims::default() };
+        let Some(token) = tokens.access_token.filter(|_| !claims.are_complete(&self.settings))
+        else {
+            return claims.recognize(&self.settings).map_err(refused);
+        };
+        // Most providers' access tokens are opaque, or meant for another service.
+        let is_ours = |stated: &Value| stated["azp"] == client_id && stated["sub"] == subject;
+        let signed = signed_claims(&token, &keys, &discovery.issuer, None);
+        claims.access_token = signed.ok().filter(is_ours).unwrap_or_default();
         // In this flow a provider may state the claims of scopes only at its UserInfo endpoint.
-        let is_complete = claims.get(name_claim).is_some() && claims.get(groups_claim).is_some();
-        if let Some((endpoint, token)) =
-            discovery.userinfo_endpoint.zip(tokens.access_token).filter(|_| !is_complete)
-        {
-            match read::<Value>("the person's claims", self.client.get(endpoint).bearer_auth(token))
-                .await
-            {
-                Ok(Value::Object(more)) if more.get("sub") == claims.get("sub") => {
-                    for (name, value) in more {
-                        claims.as_object_mut().map(|claims| claims.entry(name).or_insert(value));
-                    }
+        let mut failure = None;
+        if let Some(endpoint) = &discovery.userinfo_endpoint {
+            match self.user_info(endpoint, &token).await {
+                Ok(stated) if stated["sub"] == subject => claims.user_info = stated,
+                Ok(_) => claims.user_info_failure = Some("it is about another person".to_owned()),
+                Err(error) => {
+                    tracing::warn!(error = report(&error), "UserInfo failed");
+                    claims.user_info_failure = Some(match error.declined() {
+                        Some(declined) => format!("it answered {}", declined.status),
+                        None => "the console's log has the cause".to_owned(),
+                    });
+                    failure = Some(error);
                 }
-                Err(error) if claims.get(name_claim).is_none() => return Err(error),
-                _ => {}
             }
         }
-        person_of(&claims, name_claim, groups_claim)
+        claims.recognize(&self.settings).map_err(|nobody| match (nobody, failure) {
+            (Nobody::Unnamed { .. }, Some(failure)) => failure,
+            (nobody, _) => refused(nobody),
+        })
+    }
+
+    async fn user_info(&self, endpoint: &str, token: &str) -> Result<Value, OidcError> {
+        let ask = || read("the person's claims", self.client.get(endpoint).bearer_auth(token));
+        let mut answer = ask().await;
+        for _ in 0..RETRIES {
+            let declined = answer.as_ref().err().and_then(OidcError::declined);
+            let Some(pause) = declined.and_then(Declined::pause) else { break };
+            tokio::time::sleep(pause).await;
+            answer = ask().await;
+        }
+        answer
     }
 
     async fn discover(&self) -> Result<Discovery, OidcError> {
@@ -178,6 +234,32 @@ impl Provider {
     }
 }
 
+impl OidcError {
+    /// Whether the provider is down or busy, so that a later login may work.
+    pub(super) fn is_outage(&self) -> bool {
+        matches!(self, Self::Provider { .. }) && self.declined().is_none_or(Declined::is_busy)
+    }
+
+    fn declined(&self) -> Option<&Declined> {
+        match self {
+            Self::Provider { source, .. } => source.downcast_ref(),
+            Self::Refused(_) => None,
+        }
+    }
+}
+
+impl Declined {
+    fn is_busy(&self) -> bool {
+        self.status == StatusCode::TOO_MANY_REQUESTS || self.status.is_server_error()
+    }
+
+    /// The time after which to ask again; `None` if that is of no use, or too long for a person.
+    fn pause(&self) -> Option<Duration> {
+        let pause = self.retry_after.unwrap_or(DEFAULT_PAUSE);
+        (self.is_busy() && pause <= MAX_PAUSE).then_some(pause)
+    }
+}
+
 pub(super) fn state(seed: &str) -> String {
     derive("state", seed)
 }
@@ -202,7 +284,14 @@ async fn read<T: DeserializeOwned>(
         }
         if !response.status().is_success() {
             let error = serde_json::from_slice::<Value>(&body).unwrap_or_default();
-            return Err(format!("it answered {}: {}", response.status(), error["error"]).into());
+            let seconds = response.headers().get(RETRY_AFTER);
+            let seconds = seconds.and_then(|value| value.to_str().ok()?.parse().ok());
+            return Err(Declined {
+                status: response.status(),
+                code: error["error"].clone(),
+                retry_after: seconds.map(Duration::from_secs),
+            }
+            .into());
         }
         Ok::<T, Cause>(serde_json::from_slice(&body)?)
     };
@@ -211,6 +300,18 @@ async fn read<T: DeserializeOwned>(
 
 /// The claims of an ID token that one of the provider's public keys has signed for this client.
 fn verify(token: &str, keys: &[Value], issuer: &str, client_id: &str) -> Result<Value, OidcError> {
+    let claims = signed_claims(token, keys, issuer, Some(client_id))?;
+    let is_for_us = claims.get("azp").is_none_or(|party| party == client_id);
+    is_for_us.then_some(claims).ok_or_else(|| refused("the ID token was issued to another client"))
+}
+
+/// The claims of a current token of the provider; for any audience, if none is given.
+fn signed_claims(
+    token: &str,
+    keys: &[Value],
+    issuer: &str,
+    audience: Option<&str>,
+) -> Result<Value, OidcError> {
     let header = jsonwebtoken::decode_header(token).map_err(refused)?;
     let keys = keys.iter().filter_map(|key| Jwk::deserialize(key).ok());
     let named = keys.filter(|key| header.kid.is_none() || key.common.key_id == header.kid);
@@ -221,32 +322,20 @@ fn verify(token: &str, keys: &[Value], issuer: &str, client_id: &str) -> Result<
     for key in public {
         let mut validation = Validation::new_for_family(key.family());
         validation.set_issuer(&[issuer]);
-        validation.set_audience(&[client_id]);
-        validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
+        match audience {
+            Some(audience) => {
+                validation.set_audience(&[audience]);
+                validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
+            }
+            None => {
+                validation.validate_aud = false;
+                validation.set_required_spec_claims(&["exp", "iss", "sub"]);
+            }
+        }
         outcome = outcome
             .or_else(|_| jsonwebtoken::decode::<Value>(token, &key, &validation).map_err(refused));
     }
-    let claims = outcome?.claims;
-    let is_for_us = claims.get("azp").is_none_or(|party| party == client_id);
-    is_for_us.then_some(claims).ok_or_else(|| refused("the ID token was issued to another client"))
-}
-
-fn person_of(claims: &Value, name_claim: &str, groups_claim: &str) -> Result<Person, OidcError> {
-    let name = claims[name_claim]
-        .as_str()
-        .filter(|name| !name.is_empty() && !name.starts_with(TOKEN_PREFIX));
-    let name = name.ok_or_else(|| refused(format!("it has no usable claim {name_claim}")))?;
-    if name_claim == "email"
-        && (claims["email_verified"] == false || claims["email_verified"] == "false")
-    {
-        return Err(refused("the email address is not verified"));
-    }
-    let groups =
-        claims[groups_claim].as_array().into_iter().flatten().chain([&claims[groups_claim]]);
-    Ok(Person::Login {
-        name: name.to_owned(),
-        groups: groups.filter_map(Value::as_str).map(str::to_owned).collect(),
-    })
+    Ok(outcome?.claims)
 }
 
 #[cfg(test)]
@@ -304,15 +393,5 @@ mod tests {
         let key = EncodingKey::from_secret(&secret).unwrap();
         let token = jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &key).unwrap();
         assert!(!passes(&token, json!({"kty": "oct", "k": URL_SAFE_NO_PAD.encode(secret)})));
-    }
-
-    #[test]
-    fn an_unverified_address_or_a_tokens_name_is_nobody() {
-        let person = |claims: Value| person_of(&claims, "email", "groups").ok();
-        let ada =
-            Person::Login { name: "ada@example.com".to_owned(), groups: vec!["staff".to_owned()] };
-        assert_eq!(person(json!({"email": "ada@example.com", "groups": "staff"})), Some(ada));
-        assert_eq!(person(json!({"email": "ada@example.com", "email_verified": false})), None);
-        assert_eq!(person(json!({"email": "token:ci"})), None);
     }
 }
