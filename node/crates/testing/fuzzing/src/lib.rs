@@ -15,6 +15,7 @@
 use std::alloc::System;
 
 use cap::Cap;
+use weft_console::fuzzing as console;
 
 mod backup;
 pub mod bft;
@@ -33,6 +34,7 @@ pub mod fixture;
 mod gm;
 mod gossip;
 mod grpc;
+pub mod index;
 mod membership;
 mod messages;
 mod participation;
@@ -59,6 +61,12 @@ pub const TARGETS: &[Target] = &[
     ("config_update", channel::config_update),
     ("configtx", files::configtx),
     ("consensus_step", consensus::step),
+    ("console_call", console::call),
+    ("console_claims", console::claims),
+    ("console_database", console::database_url),
+    ("console_headers", console::headers),
+    ("console_profile", console::connection_profile),
+    ("console_values", console::values),
     ("crl", certificates::crl),
     ("csr", certificates::csr),
     ("discovery", discovery::discovery),
@@ -66,6 +74,9 @@ pub const TARGETS: &[Target] = &[
     ("gm", gm::primitives),
     ("gossip", gossip::gossip),
     ("identity", certificates::identity),
+    ("index_block", index::block),
+    ("index_query", index::query),
+    ("index_records", index::records),
     ("kafka", engines::kafka),
     ("membership", membership::membership),
     ("msp", certificates::msp),

@@ -1,6 +1,7 @@
 //! Runs every target over its corpus, and makes the valid messages that corpora begin with.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
+mod console;
 mod decoders;
 mod streams;
 
