@@ -5,9 +5,10 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Network, until } from '../lib/network.mjs';
+import { Network, submit, until } from '../lib/network.mjs';
+import { run } from '../lib/weft.mjs';
 import { lacksPostgres, postgres, sqlite } from './console/databases.mjs';
-import { asset, smallNetwork, Workplace } from './console/harness.mjs';
+import { asset, race, smallNetwork, Workplace } from './console/harness.mjs';
 
 const workplace = new Workplace();
 after(() => workplace.close());
@@ -33,7 +34,7 @@ async function atPeer(name, database) {
         'profile.json',
         JSON.stringify({ ...profile, peers: { [name]: profile.peers[name] } }),
     );
-    return workplace.start(['--profile', file, '--database', workplace.file(database)]);
+    return workplace.start(['--profile', file, '--database', database.location]);
 }
 
 async function assertWhole(api, database) {
@@ -69,37 +70,140 @@ test('kills under load lose and repeat nothing', async (context) => {
     }
 });
 
-test('after a join by a snapshot it begins with the first block that the peer has', async () => {
+/** Transactions whose codes depend on versions, ranges, and private data that has expired. */
+async function transactOnState() {
+    const network = new Network(workplace.dir);
+    const contract = network.contract('asset');
+    const transientData = { value: '1' };
+    await submit(contract, 'PutPrivate', {
+        arguments: ['quotes', 'q'],
+        transientData,
+    });
+    const late = await contract
+        .newProposal('GetPrivateHash', { arguments: ['quotes', 'q'] })
+        .endorse();
+    await submit(contract, 'InitLedger');
+    await race(contract, ['TransferAsset', 'asset1', 'ada'], ['TransferAsset', 'asset1', 'bob']);
+    await race(contract, ['DeleteAsset', 'asset2'], ['GetAllAssets']);
+    await submit(contract, 'GetAllAssets');
+    assert.equal((await (await late.submit()).getStatus()).successful, false);
+    network.close();
+}
+
+/** An index of a peer that has every block. Its blocks did not arrive live, as those of a gap do not. */
+async function reference() {
+    const database = sqlite(workplace.file('reference.db'));
+    const api = await atPeer('peer0.org1', database);
+    await api.reaches(await height());
+    await api.stop();
+    return database;
+}
+
+/** Prints the rows that only one of two SQLite files has. A gap moves the bounds of spans. */
+const COMPARE = `
+import sqlite3, sys
+one, other = map(sqlite3.connect, sys.argv[1:])
+for (table,) in one.execute("SELECT name FROM sqlite_master WHERE type = 'table'").fetchall():
+    if table != 'call_spans' and not table.startswith('console_'):
+        rows = [set(each.execute(f'SELECT * FROM {table}')) for each in (one, other)]
+        for row in rows[0] ^ rows[1]:
+            print(table, row)`;
+
+/** What both databases show in the same way. */
+const OUTLINE = `
+    SELECT block, position, code FROM transactions UNION ALL SELECT block, position, key FROM state
+    UNION ALL SELECT first_block, 0, identity FROM identities UNION ALL SELECT block, sequence, '' FROM configs
+    UNION ALL SELECT config_block, invalid, last_hash FROM channels`;
+
+/** The index becomes that of a console which never had a gap. */
+async function assertFilled(api, database, whole) {
+    await until('the gaps are filled', async () => (await api.get('')).gaps.length === 0, 120_000);
+    if (database.name === whole.name) {
+        assert.equal(await run('python3', ['-c', COMPARE, database.location, whole.location]), '');
+        return;
+    }
+    const [found, expected] = await Promise.all([database, whole].map((one) => one.rows(OUTLINE)));
+    assert.deepEqual(found.sort(), expected.sort());
+}
+
+/** Stops nodes, and gives the function that lets each go on. */
+function pause(context, ...names) {
+    return names.map((name) => {
+        const pid = new Network(workplace.dir).pid(name);
+        const resume = () => process.kill(pid, 'SIGCONT');
+        process.kill(pid, 'SIGSTOP');
+        context.after(resume);
+        return resume;
+    });
+}
+
+const withSnapshotPeer = (node) => [
+    ...smallNetwork({ replicas: 2, join: { from: 'Snapshot' }, node }),
+    asset(),
+];
+
+test('the blocks before a snapshot are indexed, although none has followed it yet', async () => {
     await put('before');
-    const before = await height();
-    await workplace.up([...smallNetwork({ replicas: 2, join: { from: 'Snapshot' } }), asset()]);
-    const api = await atPeer('peer1.org1', 'snapshot.db');
-    await finds(api, 'gap');
+    await transactOnState();
+    await workplace.up(withSnapshotPeer());
+    const whole = await reference();
+    const codes = await whole.rows('SELECT DISTINCT code FROM transactions');
+    for (const code of ['MVCC_READ_CONFLICT', 'PHANTOM_READ_CONFLICT']) {
+        assert.ok(codes.flat().includes(code), `${codes}`);
+    }
+    const database = sqlite(workplace.file('at-snapshot.db'));
+    const api = await atPeer('peer1.org1', database);
+    await api.reaches(await height());
+    await assertFilled(api, database, whole);
     const { block } = await api.submit('Put', ['after', '1']);
-    const [gap] = (await api.get('')).gaps;
-    assert.ok(gap.firstBlock === 0 && gap.lastBlock >= before - 1, JSON.stringify(gap));
     assert.equal((await api.get(`/blocks/${block}`)).signaturesVerified, true);
+    await api.stop();
+});
+
+test('a gap is reported until a peer outside the profile gives its blocks', async (context) => {
+    const whole = await reference();
+    const blocks = await height();
+    const [resumePeer] = pause(context, 'peer0.org1', 'orderer0');
+    const database = sqlite(workplace.file('snapshot.db'));
+    const api = await atPeer('peer1.org1', database);
+    await api.reaches(blocks);
+    await finds(api, 'gap');
+    const [gap] = (await api.get('')).gaps;
+    assert.equal(gap.firstBlock, 0);
+    assert.equal((await api.get(`/blocks/${blocks - 1}`)).signaturesVerified, true);
     assert.equal((await api.get('/config')).members[0].mspId, 'Org1MSP');
     const chaincode = 'asset';
     const [earlier, later] = ['before', 'after'].map((name) => `\0blob\0${name}\0`);
-    assert.equal((await api.get('/key', { chaincode, key: later })).block, block);
+    assert.equal((await api.get('/key', { chaincode, key: later })).block, blocks - 1);
     for (const [route, query] of [
         ['/key', { chaincode, key: earlier }],
         ['/keys', { chaincode }],
         ['/history', { chaincode, key: later }],
+        ['/blocks', { cursor: gap.lastBlock + 1 }],
+        [`/blocks/${gap.lastBlock}`],
     ]) {
-        assert.equal((await api.request(route, query)).body.type, 'urn:weft:problem:incomplete');
+        const { body } = await api.request(route, query);
+        assert.equal(body.type, 'urn:weft:problem:incomplete', route);
     }
     assert.equal((await api.get('/keys', { chaincode, partial: true })).items[0].key, later);
-    for (const [key, status, notice] of [
-        [later, 200, /The state is incomplete/],
-        [earlier, 503, /no peer had blocks 0 to \d+/],
+    const page = (route, query) =>
+        api.fetch(`/channels/supply/${route}?${new URLSearchParams(query)}`);
+    for (const [route, query, status, notice] of [
+        ['key', { chaincode, key: later }, 200, /The index is incomplete/],
+        ['key', { chaincode, key: earlier }, 503, /no node has given blocks 0 to \d+/],
+        ['blocks', {}, 200, /The index is incomplete.*CSV \(partial\)/s],
+        ['transactions.csv', { limit: 1 }, 503, /no node has given blocks/],
     ]) {
-        const query = new URLSearchParams({ chaincode, key });
-        const page = await api.fetch(`/channels/supply/key?${query}`);
-        assert.equal(page.status, status);
-        assert.match(await page.text(), notice);
+        const response = await page(route, query);
+        assert.equal(response.status, status, route);
+        assert.match(await response.text(), notice);
     }
+    const partial = await page('transactions.csv', { partial: true });
+    assert.match(partial.headers.get('content-disposition'), /transactions-partial\.csv/);
+    await partial.text();
+    resumePeer();
+    await assertFilled(api, database, whole);
+    await api.get('/key', { chaincode, key: earlier });
     await api.stop();
 });
 
@@ -118,45 +222,82 @@ test('it changes to another peer when its peer hangs', async () => {
     await api.stop();
 });
 
-test('blocks that were pruned while it was away are a gap', async () => {
-    const first = await atPeer('peer0.org1', 'pruned.db');
+test('blocks that every peer has pruned come from the orderer', async (context) => {
+    const databases = [
+        sqlite(workplace.file('pruned.db')),
+        ...(lacksPostgres() ? [] : [await postgres()]),
+    ];
+    context.after(() => Promise.all(databases.map((database) => database.close())));
     const indexed = await height();
-    await first.reaches(indexed);
-    await first.stop();
+    for (const database of databases) {
+        const first = await atPeer('peer0.org1', database);
+        await first.reaches(indexed);
+        await first.stop();
+    }
+    await put('before');
     await workplace.weft('bench', '--transactions', '30', '--warm-up', '0', '--clients', '1');
-    const storage = { keep: { blocks: 5, withoutArchive: true } };
-    await workplace.up([
-        ...smallNetwork({ replicas: 2, join: { from: 'Snapshot' }, node: { storage } }),
-        asset(),
-    ]);
+    await put('before');
+    const whole = await reference();
+    await workplace.up(
+        withSnapshotPeer({
+            storage: { keep: { blocks: 5, withoutArchive: true } },
+        }),
+    );
     const isPruned = () =>
         workplace.weft('block', `${indexed}`).then(
             () => false,
             () => true,
         );
     await until('the peer has pruned', isPruned, 60_000);
-    const api = await atPeer('peer0.org1', 'pruned.db');
-    await api.submit('Put', ['later', '1']);
-    assert.equal((await api.get('')).gaps[0].firstBlock, indexed);
-    assert.match(
-        await (await api.fetch('/channels/supply/state')).text(),
-        /The state is incomplete/,
-    );
-    await api.stop();
+    for (const database of databases) {
+        const api = await atPeer('peer0.org1', database);
+        await api.reaches(await height());
+        await assertFilled(api, database, whole);
+        await api.stop();
+    }
 });
 
-test('pages stay while no peer answers, and another ledger is refused', async () => {
-    const database = ['--database', workplace.file('killed.db')];
+test('pages stay while no peer answers; another ledger is named, or replaces the index', async () => {
+    const [long, short] = ['killed.db', 'short.db'].map((name) => sqlite(workplace.file(name)));
+    const start = (database, settings) =>
+        workplace.start(['--database', database.location], settings);
     await workplace.weft('down');
-    const alone = await workplace.start(database);
+    const alone = await start(long);
     await finds(alone, 'no-peer');
     const { height: indexed } = await alone.get('');
     assert.equal((await alone.fetch('/channels/supply/transactions')).status, 200);
     assert.equal((await alone.request('/contracts')).status, 503);
     await alone.stop();
-    await workplace.weft('down', '--delete');
-    await workplace.up([...smallNetwork(), asset()]);
-    const api = await workplace.start(database);
-    await finds(api, 'index-ahead');
-    assert.equal((await api.get('')).height, indexed);
+    const makeAnew = async () => {
+        await workplace.weft('down', '--delete');
+        await workplace.up([...smallNetwork(), asset()]);
+    };
+    await makeAnew();
+    const lower = await start(long);
+    await finds(lower, 'other-ledger');
+    assert.equal((await lower.get('')).height, indexed);
+    await lower.stop();
+
+    const old = await start(short);
+    await old.submit('Put', ['old', '1']);
+    await old.stop();
+    await makeAnew();
+    await put('new');
+    const key = (api, name) =>
+        api.request('/key', { chaincode: 'asset', key: `\0blob\0${name}\0` });
+    // First of the same height, then higher by more than a peer's two newest hashes reach.
+    for (const more of [[], ['a', 'b', 'c']]) {
+        for (const name of more) {
+            await put(name);
+        }
+        const api = await start(short);
+        await finds(api, 'other-ledger');
+        assert.equal((await key(api, 'old')).body.type, 'urn:weft:problem:other-ledger');
+        await api.stop();
+    }
+    const api = await start(short, { replaceOtherLedger: true });
+    await until('it has the new ledger', async () => (await key(api, 'new')).status === 200);
+    assert.equal((await key(api, 'old')).status, 404);
+    await assertWhole(api, short);
+    assert.deepEqual(await short.rows('SELECT function FROM console_audit'), [['Put']]);
 });

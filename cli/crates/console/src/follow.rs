@@ -3,11 +3,14 @@
 //! Blocks are gathered while the batch before is being written. So a single block is written at once,
 //! and a backlog in large transactions. After any failure the stored checkpoint is read again.
 
+mod likeness;
+
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 use tracing::{info, warn};
 use weft_base::report;
 use weft_client::{ClientError, Peer, PeerBlocks};
@@ -16,9 +19,12 @@ use weft_index::{Arrival, Batch, Chain, ChainError, IndexError};
 use weft_protos::common::{BlockchainInfo, Status};
 use weft_types::seek::Position;
 
+use self::likeness::Likeness;
+pub(crate) use self::likeness::{compare, indexed_hash};
 use crate::app::{App, now};
 use crate::channel::Channel;
 use crate::error::Cause;
+use crate::fill::{self, Signals};
 use crate::network::{Network, within};
 use crate::profile::Node;
 
@@ -46,13 +52,13 @@ enum Stop {
     Index(IndexError),
     #[error("its ledger begins with block {first_block}")]
     Lacks { first_block: u64 },
-    #[error(
-        "its ledger height is {height}, below the index's: it is behind, or has another ledger"
-    )]
+    #[error("its ledger height is {height}, below the index's")]
     Behind { height: u64 },
+    #[error("it has another ledger than the index: block {number} differs")]
+    OtherLedger { number: u64 },
     #[error("another peer has more blocks")]
     Stalled,
-    #[error("the profile or a certificate has changed")]
+    #[error("the profile, a certificate or the checkpoint has changed")]
     Renewed,
 }
 
@@ -61,12 +67,25 @@ struct Follower {
     channel: Arc<Channel>,
     /// The commit that is under way.
     writing: Option<JoinHandle<Result<(), IndexError>>>,
+    /// The task that fills gaps. It ends when the follower is dropped.
+    filling: JoinSet<()>,
+    signals: Arc<Signals>,
 }
 
 pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
-    let mut follower = Follower { app, channel, writing: None };
+    let signals = Arc::default();
+    let mut follower = Follower { app, channel, writing: None, filling: JoinSet::new(), signals };
     let mut lacking_since = None;
     loop {
+        if let Err(reason) = follower.settle_ledger().await {
+            follower.report(Some(reason));
+            tokio::time::sleep(RETRY_TIME).await;
+            continue;
+        }
+        if follower.filling.is_empty() {
+            let Follower { app, channel, signals, .. } = &follower;
+            follower.filling.spawn(fill::run(app.clone(), channel.clone(), signals.clone()));
+        }
         let stops = follower.try_each_peer().await;
         let lacks = |(node, stop): &(Node, Stop)| match stop {
             Stop::Lacks { first_block } => Some((*first_block, node.clone())),
@@ -92,6 +111,41 @@ pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
 }
 
 impl Follower {
+    /// Nothing is added to the index of another ledger. It is deleted if the settings say so.
+    async fn settle_ledger(&mut self) -> Result<(), String> {
+        if self.signals.is_spliced.load(Ordering::SeqCst) {
+            // The newest blocks agree with the peers', so a comparison would not show it.
+            likeness::note(&self.channel, true);
+        } else if self.is_other_ledger() {
+            compare(&self.app, &self.channel).await;
+        }
+        if !self.is_other_ledger() {
+            return Ok(());
+        }
+        self.filling.shutdown().await;
+        if self.app.settings.replace_other_ledger != Some(true) {
+            let advice = "give the console another database, or set replaceOtherLedger";
+            return Err(format!("the peers have another ledger: {advice}"));
+        }
+        self.app.index.forget(self.channel.id.as_str()).await.map_err(|error| report(&error))?;
+        warn!(channel = %self.channel.id, "deleted the index of another ledger");
+        self.signals = Arc::default();
+        self.channel.height.send_replace(0);
+        self.channel.note_replacement();
+        self.channel.is_other_ledger.send_replace(false);
+        Ok(())
+    }
+
+    fn is_other_ledger(&self) -> bool {
+        *self.channel.is_other_ledger.borrow()
+    }
+
+    /// Whether the stream must be opened again.
+    fn is_outdated(&self, network: &Arc<Network>) -> bool {
+        !Arc::ptr_eq(network, &self.app.network())
+            || self.signals.is_outdated.load(Ordering::SeqCst)
+    }
+
     /// Why each peer failed; nothing if one gave blocks, and it is worth starting again.
     async fn try_each_peer(&mut self) -> Vec<(Node, Stop)> {
         let network = self.app.network();
@@ -102,7 +156,15 @@ impl Follower {
             let stop = self.finish_writing().await.err().unwrap_or(stop);
             let is_passing =
                 matches!(stop, Stop::Peer(_) | Stop::Stalled) && self.channel.height() > start;
-            if is_passing || matches!(stop, Stop::Renewed) {
+            let may_be_other = match &stop {
+                Stop::OtherLedger { .. } | Stop::Behind { .. } | Stop::Lacks { .. } => true,
+                Stop::Block(error) => error.is_broken_link(),
+                _ => false,
+            };
+            if may_be_other {
+                compare(&self.app, &self.channel).await;
+            }
+            if is_passing || matches!(stop, Stop::Renewed) || self.is_other_ledger() {
                 return Vec::new();
             }
             stops.push((node.clone(), stop));
@@ -134,11 +196,22 @@ impl Follower {
     async fn follow(&mut self, node: &Node) -> Result<Infallible, Stop> {
         let network = self.app.network();
         let id = self.channel.id.clone();
+        self.signals.is_outdated.store(false, Ordering::SeqCst);
+        if self.signals.is_spliced.load(Ordering::SeqCst) {
+            return Err(Stop::Renewed);
+        }
         let mut chain = self.stored_chain().await?;
         // A connection of its own: a backlog of blocks must not hold up the calls of requests.
         let peer = network.reader.dial(node).map_err(Stop::Connect)?;
         let info =
             within(ANSWER_TIMEOUT, &node.name, peer.chain_info(&id)).await.map_err(Stop::Peer)?;
+        let likeness = likeness::of_peer(&self.app, &self.channel, &peer, &info).await;
+        if let Likeness::Other(number) = likeness.map_err(Stop::Index)? {
+            return Err(Stop::OtherLedger { number });
+        }
+        if self.channel.peers(&network, true).contains(&node) {
+            self.channel.note_ledger_height(info.height);
+        }
         if info.height < chain.height {
             return Err(Stop::Behind { height: info.height });
         }
@@ -173,7 +246,7 @@ impl Follower {
                 () = tokio::time::sleep(IDLE_TIME) => self.on_idle(node, network, chain, opened_at)?,
             }
         };
-        while Arc::ptr_eq(network, &self.app.network()) {
+        while !self.is_outdated(network) {
             match self.gather(&mut blocks, chain, opened_at).await? {
                 batch if batch.is_empty() => self.on_idle(node, network, chain, opened_at)?,
                 batch => self.start_writing(batch).await?,
@@ -255,7 +328,7 @@ impl Follower {
         chain: &Chain,
         opened_at: u64,
     ) -> Result<(), Stop> {
-        if !Arc::ptr_eq(network, &self.app.network()) {
+        if self.is_outdated(network) {
             return Err(Stop::Renewed);
         }
         let survey = self.channel.survey();
@@ -288,7 +361,7 @@ impl Follower {
         oldest.ok().filter(|oldest| *oldest > wanted)
     }
 
-    /// Records that the blocks before `first_block` are lost to the index.
+    /// Records the blocks before `first_block` as a gap.
     async fn skip_to(&mut self, first_block: u64, node: &Node) -> Result<(), Stop> {
         let chain = self.stored_chain().await?;
         if chain.height >= first_block {
@@ -301,7 +374,8 @@ impl Follower {
         self.start_writing(batch).await?;
         self.finish_writing().await?;
         let missing = format!("{} to {}", chain.height, first_block - 1);
-        warn!(channel = %self.channel.id, missing, "no peer has these blocks; the index goes on without them");
+        warn!(channel = %self.channel.id, missing, "no peer of the profile has these blocks; the index goes on, and asks other nodes for them");
+        self.signals.gap_added.notify_one();
         Ok(())
     }
 

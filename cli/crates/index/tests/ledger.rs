@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rusqlite::types::Value;
 use weft_index::{Arrival, Batch, Chain, Index, IndexError, Location, Reader, Time};
 use weft_protos::common::{Block, Envelope};
 use weft_testkit::draft::{CHANNEL, Draft};
@@ -15,7 +16,7 @@ pub struct Ledger {
     pub index: Index,
     /// The collections whose values are stored. No value comes with a block.
     pub collections: Vec<String>,
-    _directory: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 impl Ledger {
@@ -24,7 +25,7 @@ impl Ledger {
         let directory = tempfile::tempdir().unwrap();
         let index = Index::open(Location::Sqlite(directory.path().join("index.db"))).await.unwrap();
         let blocks = vec![network.genesis(CHANNEL)];
-        Self { blocks, network, index, collections: Vec::new(), _directory: directory }
+        Self { blocks, network, index, collections: Vec::new(), directory }
     }
 
     pub fn draft(&self) -> Draft {
@@ -60,6 +61,24 @@ impl Ledger {
             batch.add(&chain.advance(block.clone()).unwrap(), &arrival);
         }
         batch
+    }
+
+    /// The result of any query, each row as text.
+    pub fn rows(&self, sql: &str) -> Vec<String> {
+        let connection =
+            rusqlite::Connection::open(self.directory.path().join("index.db")).unwrap();
+        let mut statement = connection.prepare(sql).unwrap();
+        let columns = statement.column_count();
+        let text = |value| match value {
+            Value::Text(text) => text,
+            Value::Integer(number) => number.to_string(),
+            other => format!("{other:?}"),
+        };
+        let rows = statement.query_map((), |row| {
+            let cells: Vec<_> = (0..columns).map(|column| text(row.get_unwrap(column))).collect();
+            Ok(cells.join(" | "))
+        });
+        rows.unwrap().map(Result::unwrap).collect()
     }
 
     pub async fn catch_up(&self) {

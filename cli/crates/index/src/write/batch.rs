@@ -7,6 +7,7 @@ use prost::Message as _;
 use weft_config::Bundle;
 
 use super::identity;
+use super::spans::CallSpans;
 use crate::chain::Chain;
 use crate::data::{Position, Time};
 use crate::sql::Cell;
@@ -51,6 +52,10 @@ pub struct Batch {
     pub(super) height: u64,
     pub(super) last_hash: Option<String>,
     pub(super) config_block: Option<u64>,
+    /// Whether `config_block` changes with it.
+    pub(super) changes_config: bool,
+    /// Whether its blocks are those of a gap.
+    pub(super) is_backfill: bool,
     pub(super) rows: BTreeMap<Table, Vec<Vec<Cell>>>,
     /// The last row of each key; `None` deletes it.
     pub(super) state: BTreeMap<StateKey, Option<Vec<Cell>>>,
@@ -59,7 +64,9 @@ pub struct Batch {
     /// The last approval by chaincode, sequence and organization.
     pub(super) approvals: BTreeMap<(String, i64, String), Vec<Cell>>,
     pub(super) activity: BTreeMap<i64, Counts>,
-    identities: HashMap<Vec<u8>, String>,
+    pub(super) spans: CallSpans,
+    /// The id and the stored MSP id of each serialized identity.
+    identities: HashMap<Vec<u8>, [String; 2]>,
     bytes: usize,
 }
 
@@ -71,16 +78,25 @@ impl Batch {
             from: chain.height,
             height: chain.height,
             last_hash: chain.last_hash.as_ref().map(hex::encode),
-            config_block: chain.config.as_ref().map(|(block, _)| *block),
+            config_block: None,
+            changes_config: false,
+            is_backfill: false,
             rows: BTreeMap::new(),
             state: BTreeMap::new(),
             namespaces: BTreeSet::new(),
             purges: Vec::new(),
             approvals: BTreeMap::new(),
             activity: BTreeMap::new(),
+            spans: CallSpans::default(),
             identities: HashMap::new(),
             bytes: 0,
         }
+    }
+
+    /// An empty batch for blocks of a gap, from the height of `chain` on. The caller must know that
+    /// they lead to the block after the gap.
+    pub fn backfill(channel: &str, chain: &Chain) -> Self {
+        Self { is_backfill: true, ..Self::new(channel, chain) }
     }
 
     /// A batch that records a gap: no peer has the blocks from `chain` up to `first_block`. `config`
@@ -95,7 +111,7 @@ impl Batch {
         batch.push(Table::Gaps, [chain.height.into(), first_block.saturating_sub(1).into()]);
         batch.height = first_block;
         batch.last_hash = None;
-        batch.config_block = None;
+        batch.changes_config = true;
         if let Some((block, bundle)) = config {
             batch.push_config(block, &bundle, None, &[]);
         }
@@ -154,17 +170,34 @@ impl Batch {
             [block.into(), sequence.into(), time.into(), signers.into(), config.into()],
         );
         self.config_block = Some(block);
+        self.changes_config = true;
     }
 
     /// The id of a serialized identity, which gets a row.
     pub(super) fn identity(&mut self, serialized: &Bytes) -> String {
-        if let Some(id) = self.identities.get(serialized.as_ref()) {
-            return id.clone();
+        let [id, _] = self.member(serialized);
+        id
+    }
+
+    /// As [`Batch::identity`], with the stored MSP id.
+    pub(super) fn member(&mut self, serialized: &Bytes) -> [String; 2] {
+        if let Some(known) = self.identities.get(serialized.as_ref()) {
+            return known.clone();
         }
         let id = identity::identity_id(serialized);
-        self.push(Table::Identities, identity::columns(&id, serialized, self.height));
+        let columns = identity::columns(&id, serialized, self.height);
+        let known = [id, text_of(&columns[1])];
+        self.push(Table::Identities, columns);
         // A copy, because the bytes keep their whole block in memory.
-        self.identities.insert(serialized.to_vec(), id.clone());
-        id
+        self.identities.insert(serialized.to_vec(), known.clone());
+        known
+    }
+}
+
+/// The text of a cell; empty for `NULL`.
+pub(super) fn text_of(cell: &Cell) -> String {
+    match cell {
+        Cell::Text(text) => text.clone(),
+        _ => String::new(),
     }
 }

@@ -18,8 +18,9 @@ use weft_types::block::metadata::{self, BlockSigner};
 use weft_types::transaction::ParsedTransaction;
 use weft_types::{ParsedEnvelope, ValidationCode, block};
 
-use super::batch::{ACTIVITY_SECONDS, Batch, Counts, Table};
+use super::batch::{ACTIVITY_SECONDS, Batch, Counts, Table, text_of};
 use super::rwset::{self, Origin, Private};
+use super::spans::Call;
 use crate::chain::Verified;
 use crate::data::{Data, Position, Time};
 use crate::sql::Cell;
@@ -122,7 +123,8 @@ impl Batch {
             is_valid: code == ValidationCode::Valid,
             suite: verified.suite,
         };
-        let creator = signed.map(|header| self.identity(header.creator()));
+        let member = signed.map(|header| self.member(header.creator()));
+        let (creator, msp_id) = member.map(|[id, msp_id]| (id, msp_id)).unzip();
         let endorsed = envelope.as_ref().filter(|_| kind == Some(HeaderType::EndorserTransaction));
         let call =
             endorsed.and_then(|one| ParsedTransaction::parse(origin.suite, &one.payload).ok());
@@ -132,6 +134,14 @@ impl Batch {
             Some(call) => self.add_call(&origin, &id, call, private),
             None => [const { Cell::Null }; 5],
         };
+        let [chaincode, _, function, ..] = &of_call;
+        let call = Call {
+            chaincode: text_of(chaincode),
+            function: text_of(function),
+            msp_id: msp_id.unwrap_or_default(),
+            is_valid: origin.is_valid,
+        };
+        self.spans.add(verified.span, call, at.block, origin.time);
         let columns = [
             Cell::name(&id),
             kind.map_or("UNKNOWN", |kind| kind.as_str_name()).into(),

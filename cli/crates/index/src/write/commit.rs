@@ -1,5 +1,6 @@
 //! Writes a batch. The caller has begun a transaction.
 
+use super::backfill;
 use super::batch::{Batch, Counts, StateKey, Table};
 use crate::data::Position;
 use crate::error::IndexError;
@@ -19,7 +20,7 @@ const APPROVALS: Insert = Insert {
     into: "INSERT INTO approvals",
     conflict: "ON CONFLICT (channel, chaincode, sequence, msp_id) DO UPDATE SET
         version = excluded.version, block = excluded.block, position = excluded.position,
-        definition = excluded.definition",
+        definition = excluded.definition WHERE excluded.block >= approvals.block",
 };
 const ACTIVITY: Insert = Insert {
     into: "INSERT INTO activity",
@@ -29,12 +30,39 @@ const ACTIVITY: Insert = Insert {
         latency_ms = activity.latency_ms + excluded.latency_ms",
 };
 
+/// A row without a time stands for a config whose block was in a gap.
+const CONFIGS: &str = "ON CONFLICT (channel, block) DO UPDATE SET
+    time = excluded.time, signers = excluded.signers WHERE configs.time IS NULL";
+const EARLIER_IDENTITIES: &str = "ON CONFLICT (channel, identity) DO UPDATE SET
+    first_block = excluded.first_block WHERE excluded.first_block < identities.first_block";
+
+/// Every table whose rows come from a ledger. The checkpoint is first, because it is the lock.
+const FORGET: [&str; 17] = [
+    "DELETE FROM channels",
+    "DELETE FROM gaps",
+    "DELETE FROM blocks",
+    "DELETE FROM block_signers",
+    "DELETE FROM transactions",
+    "DELETE FROM call_spans",
+    "DELETE FROM endorsements",
+    "DELETE FROM reads",
+    "DELETE FROM range_reads",
+    "DELETE FROM writes",
+    "DELETE FROM state",
+    "DELETE FROM namespaces",
+    "DELETE FROM events",
+    "DELETE FROM identities",
+    "DELETE FROM configs",
+    "DELETE FROM approvals",
+    "DELETE FROM activity",
+];
+
 const ERASE_WRITES: &str = "UPDATE writes
     SET full_key = NULL, value_json = NULL, value_text = NULL, value_bytes = NULL
     WHERE channel = ? AND chaincode = ? AND collection = ?";
 
 impl Table {
-    fn insert(self) -> Insert {
+    fn insert(self, is_backfill: bool) -> Insert {
         let (into, conflict) = match self {
             Self::Gaps => ("INSERT INTO gaps", ""),
             Self::Blocks => ("INSERT INTO blocks", ""),
@@ -45,19 +73,43 @@ impl Table {
             Self::RangeReads => ("INSERT INTO range_reads", ""),
             Self::Writes => ("INSERT INTO writes", ""),
             Self::Events => ("INSERT INTO events", ""),
+            Self::Identities if is_backfill => ("INSERT INTO identities", EARLIER_IDENTITIES),
             Self::Identities => ("INSERT INTO identities", KEEP_FIRST),
-            Self::Configs => ("INSERT INTO configs", KEEP_FIRST),
+            Self::Configs => ("INSERT INTO configs", CONFIGS),
         };
         Insert { into, conflict }
     }
 }
 
-pub(crate) fn commit(connection: &mut Connection, batch: Batch) -> Result<(), IndexError> {
-    move_checkpoint(connection, &batch)?;
+pub(crate) fn commit(connection: &mut Connection, mut batch: Batch) -> Result<(), IndexError> {
+    if !batch.is_backfill {
+        move_checkpoint(connection, &batch)?;
+        return write_rows(connection, batch);
+    }
+    backfill::claim(connection, &batch)?;
+    backfill::drop_outdated_state(connection, &mut batch)?;
+    let channel = batch.channel.clone();
+    let blocks = batch.from..batch.height;
+    write_rows(connection, batch)?;
+    backfill::erase_purged(connection, &channel, blocks)?;
+    backfill::settle_configs(connection, &channel)
+}
+
+/// Deletes all that came from a channel's ledger, and sets its webhooks back to the first block.
+pub(crate) fn forget(connection: &mut Connection, channel: &str) -> Result<(), IndexError> {
+    let webhooks = "UPDATE console_webhooks SET next_block = 0, next_position = 0";
+    for statement in FORGET.into_iter().chain([webhooks]) {
+        connection.execute(Sql::new(statement).then("WHERE channel = ?").bind(channel))?;
+    }
+    Ok(())
+}
+
+fn write_rows(connection: &mut Connection, batch: Batch) -> Result<(), IndexError> {
     let channel = batch.channel.as_str();
     for (table, rows) in batch.rows {
-        connection.insert(&table.insert(), &rows)?;
+        connection.insert(&table.insert(batch.is_backfill), &rows)?;
     }
+    batch.spans.write(connection, channel)?;
     let mut written = Vec::new();
     for (place, row) in batch.state {
         match row {
@@ -97,18 +149,25 @@ fn move_checkpoint(connection: &mut Connection, batch: &Batch) -> Result<(), Ind
             Sql::new("INSERT INTO channels VALUES (?, 0, NULL, NULL, 0, 0)").then(KEEP_FIRST);
         connection.execute(first.bind(channel))?;
     }
-    let mut total = Counts::default();
-    batch.activity.values().for_each(|counts| total.merge(*counts));
-    let update = Sql::new(
-        "UPDATE channels SET height = ?, last_hash = ?, config_block = ?,
-         transactions = transactions + ?, invalid = invalid + ? WHERE channel = ? AND height = ?",
-    );
-    let update = update.bind(batch.height).bind(batch.last_hash.clone()).bind(batch.config_block);
-    let update = update.bind(total.transactions).bind(total.invalid).bind(channel).bind(batch.from);
+    let update = add_totals(batch).then(", height = ?, last_hash = ?");
+    let update = update.bind(batch.height).bind(batch.last_hash.clone());
+    // Otherwise it stays, because a backfill may have found it meanwhile.
+    let update =
+        update.when(", config_block = ?", batch.changes_config.then_some(batch.config_block));
+    let update = update.then("WHERE channel = ? AND height = ?").bind(channel).bind(batch.from);
     match connection.execute(update)? {
         1 => Ok(()),
         _ => Err(IndexError::Overtaken { channel: channel.to_owned() }),
     }
+}
+
+/// The beginning of a statement that adds a batch's transactions to its channel's.
+pub(super) fn add_totals(batch: &Batch) -> Sql {
+    let mut total = Counts::default();
+    batch.activity.values().for_each(|counts| total.merge(*counts));
+    let sql =
+        Sql::new("UPDATE channels SET transactions = transactions + ?, invalid = invalid + ?");
+    sql.bind(total.transactions).bind(total.invalid)
 }
 
 fn delete(connection: &mut Connection, channel: &str, place: StateKey) -> Result<(), IndexError> {

@@ -1,13 +1,15 @@
 //! From verified blocks to rows ([`Batch`], pure), and from rows to the database.
 
+mod backfill;
 mod batch;
 mod block;
 mod commit;
 mod identity;
 mod rwset;
+mod spans;
 
 pub(crate) use batch::ACTIVITY_SECONDS;
 pub use batch::Batch;
 pub use block::Arrival;
-pub(crate) use commit::{commit, erase};
+pub(crate) use commit::{commit, erase, forget};
 pub use identity::identity_id;
