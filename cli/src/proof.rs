@@ -1,13 +1,14 @@
 //! `weft proof tx` and `weft verify-proof`: evidence that a transaction is in a ledger, for those who have
 //! none ([`weft_proof`]).
 
-mod gather;
 mod verify;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use weft_proof::Demand;
+use weft_console::Gatherer;
+use weft_model::text::report;
+use weft_proof::{Demand, Proof};
 
 pub use verify::{VerifyArgs, verify};
 
@@ -53,10 +54,24 @@ pub async fn run(
 ) -> Result<(), CommandError> {
     let reached = reach(&args.ask.about(args.channel)).await?;
     let demand = Demand { organizations: args.from, ..Demand::default() };
-    let proof = patiently("asking the peers", gather::proof(&reached, &args.id, &demand)).await?;
+    let proof = patiently("asking the peers", gather(&reached, &args.id, &demand)).await?;
     let json = format!("{}\n", serde_json::to_string_pretty(&proof.stamped())?);
     match &args.out {
         Some(path) => save(path, json.as_bytes(), true),
         None => put(&json),
     }
+}
+
+async fn gather(reached: &Reached, id: &str, demand: &Demand) -> Result<Proof, CommandError> {
+    let gatherer = Gatherer {
+        peer: &reached.peer(),
+        channel: &reached.channel,
+        msp_id: reached.signer.msp_id().as_str(),
+        describe: &|error| reached.error(error).to_string(),
+        on_absent: &|org, error| eprintln!("no statement of {org}: {}", report(error)),
+    };
+    let (proof, code) = gatherer.proof(id, demand).await?;
+    let signers = Vec::from_iter(proof.statements.iter().map(|one| one.msp_id.as_str())).join(", ");
+    eprintln!("{} in block {}, by the peers of {signers}", code.as_str_name(), proof.block.number);
+    Ok(proof)
 }

@@ -1,6 +1,9 @@
 //! The HTTP API. One table gives both the routes and the OpenAPI document.
 
+mod adopted;
 mod document;
+pub(crate) mod fuzzing;
+mod portable;
 mod routes;
 mod streams;
 mod typed;
@@ -12,8 +15,8 @@ use axum::Router;
 use self::routes::Routes;
 use crate::app::App;
 use crate::operations::{
-    calls, certificates, config, contracts, ledger, metadata, overview, pending, proposals, search,
-    state, webhooks,
+    calls, certificates, config, contracts, explanation, identities, ledger, metadata, overview,
+    pending, proof, proposals, search, state, webhooks,
 };
 
 pub(crate) use self::streams::heights;
@@ -53,7 +56,13 @@ fn table() -> Routes {
         "/transactions/{transaction}",
         "getTransaction",
         "A transaction, its reads and writes",
-        ledger::transaction,
+        explanation::transaction,
+    );
+    routes.get(
+        "/transactions/{transaction}/proof",
+        "getProof",
+        "A transaction's proof, for `weft verify-proof`",
+        proof::proof,
     );
     routes.get("/events", "listEvents", "Events of contracts, newest first", ledger::events);
     routes.stream(
@@ -79,8 +88,8 @@ fn table() -> Routes {
     routes.get("/key", "getKey", "The current value of a key", state::key);
     routes.get("/history", "getHistory", "The changes of a key, newest first", state::history);
 
-    routes.get("/identities", "listIdentities", "Identities, by name", ledger::identities);
-    routes.get("/identities/{identity}", "getIdentity", "An identity", ledger::identity);
+    routes.get("/identities", "listIdentities", "Identities, by name", identities::identities);
+    routes.get("/identities/{identity}", "getIdentity", "An identity", identities::identity);
     routes.get(
         "/certificates",
         "listCertificates",
@@ -165,6 +174,12 @@ fn table() -> Routes {
 
     routes.get("/webhooks", "listWebhooks", "Webhooks and their checkpoints", webhooks::list);
     routes.post("/webhooks", "createWebhook", "Create a webhook", webhooks::create);
+    routes.post(
+        "/webhooks/{webhook}/resume",
+        "resumeWebhook",
+        "Resume a webhook that its receiver has stopped",
+        webhooks::resume,
+    );
     routes.delete("/webhooks/{webhook}", "deleteWebhook", "Delete a webhook", webhooks::delete);
     routes.get("/audit", "listAuditEntries", "Who submitted what, newest first", ledger::audit);
     routes

@@ -7,10 +7,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use weft_config::inspect::{self, GroupView};
 use weft_config::{Bundle, ConsensusState, OrdererConfig};
-use weft_index::read::{ConfigVersion, Page};
+use weft_index::read::{ConfigVersion, Gap, Page};
+use weft_index::{IndexError, Reader};
 
 use super::difference::{self, Difference};
 use super::parameters::{Answer, List, paging, whole};
+use super::standing::holder;
 use crate::problem::Problem;
 use crate::scope::Scope;
 
@@ -111,7 +113,27 @@ pub(crate) async fn versions(
     scope: Scope,
     List { limit, cursor }: List,
 ) -> Answer<Page<ConfigVersion>> {
-    scope.read(move |reader| reader.configs(&paging(limit, cursor))).await
+    let paging = paging(limit, cursor.clone());
+    let list = move |reader: &mut Reader<'_>| {
+        let (page, gaps) = reader.with_gaps(None, |reader| reader.configs(&paging))?;
+        let mut hiding = Vec::new();
+        for gap in gaps {
+            hiding.extend(may_hide_config(reader, gap)?.then_some(gap));
+        }
+        Ok((page, hiding))
+    };
+    let place = |version: &ConfigVersion| (version.block, version.block.to_string());
+    scope.end_at_gap(scope.read(list).await?, cursor.as_deref(), place)
+}
+
+/// The configs before and after a gap tell by their sequences how many it has.
+fn may_hide_config(reader: &mut Reader<'_>, gap: Gap) -> Result<bool, IndexError> {
+    let Some((block, after)) = reader.config_at(gap.last_block)? else { return Ok(true) };
+    let before = gap.first_block.checked_sub(1).map(|block| reader.config_at(block));
+    let next = before.transpose()?.flatten().map_or(0, |(_, bundle)| bundle.sequence() + 1);
+    let is_indexed = gap.contains(block);
+    let has_more = after.sequence() + 1 > next + u64::from(is_indexed);
+    Ok(has_more || reader.config_gap(gap.last_block)?.is_some())
 }
 
 pub(crate) async fn differences(
@@ -119,17 +141,39 @@ pub(crate) async fn differences(
     Between { from, to }: Between,
 ) -> Answer<Page<Difference>> {
     let (block, after) = bundle_at(&scope, to).await?;
-    let from = from.unwrap_or(block.saturating_sub(1));
+    let limit = from.unwrap_or(block.saturating_sub(1));
+    let before = scope.read(move |reader| reader.config_at(limit)).await?.map(|(_, bundle)| bundle);
+    let is_previous = before.as_ref().is_some_and(|one| one.sequence() + 1 == after.sequence());
+    if from.is_some() {
+        allow_config_gap(&scope, limit).await?;
+    } else if after.sequence() > 0 && !is_previous {
+        let gaps = scope.read(|reader| reader.gaps()).await?;
+        scope.allow_gap(gaps.into_iter().rfind(|gap| gap.first_block < block))?;
+    }
     // The first indexed config has none before it.
-    let Some((_, before)) = scope.read(move |reader| reader.config_at(from)).await? else {
-        return Ok(whole(Vec::new()));
+    let Some(before) = before else { return Ok(whole(Vec::new())) };
+    let trees = [tree_of(&before)?, tree_of(&after)?];
+    let compare = move |reader: &mut Reader<'_>| {
+        let change = difference::Change::new([before, after], trees);
+        let known = reader.identities_with(&change.serials())?;
+        let known = known.iter().filter_map(|one| Some((one.signer.id.clone(), holder(one)?)));
+        Ok(whole(change.differences(&known.collect::<Vec<_>>())))
     };
-    Ok(whole(difference::between(&tree_of(&before)?, &tree_of(&after)?)))
+    scope.read(compare).await
 }
 
 pub(super) async fn bundle_at(scope: &Scope, block: Option<u64>) -> Answer<(u64, Bundle)> {
-    let found = scope.read(move |reader| reader.config_at(block.unwrap_or(u64::MAX))).await?;
-    found.ok_or_else(|| Problem::not_found("config in the index"))
+    let block = block.unwrap_or(u64::MAX);
+    allow_config_gap(scope, block).await?;
+    match scope.read(move |reader| reader.config_at(block)).await? {
+        Some(found) => Ok(found),
+        None => Err(scope.missing("config in the index").await),
+    }
+}
+
+/// Fails if a gap may hide the config that was in force after a block.
+pub(super) async fn allow_config_gap(scope: &Scope, block: u64) -> Answer<()> {
+    scope.allow_gap(scope.read(move |reader| reader.config_gap(block)).await?)
 }
 
 fn tree_of(bundle: &Bundle) -> Answer<GroupView> {

@@ -1,6 +1,7 @@
 //! Chaincode definitions, as a peer has them, and the approvals of their next sequences.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,19 +10,25 @@ use prost::Message as _;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use weft_client::lifecycle;
-use weft_index::read::Page;
+use weft_index::read::{Page, Space};
+use weft_index::{IndexError, Reader};
 use weft_msp::policy::application::{ApplicationPolicy, DEFAULT_ENDORSEMENT};
 use weft_msp::policy::dsl;
 use weft_protos::lifecycle::{QueryChaincodeDefinitionResult, QueryChaincodeDefinitionsResult};
 use weft_protos::names::LIFECYCLE;
 use weft_protos::peer::{CollectionConfigPackage, collection_config, collection_policy_config};
+use weft_validation::lifecycle::layout;
 
+use super::endorsement::describe;
 use super::parameters::{Answer, Nothing, whole};
 use crate::problem::Problem;
+use crate::running::{ContractAtPeer, Contracts, Running};
 use crate::scope::Scope;
 
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 const ASKED_AT_ONCE: usize = 8;
+/// How long the first request waits to learn where the contracts run.
+const FIRST_PROBE_TIMEOUT: Duration = Duration::from_secs(12);
 
 #[derive(Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -39,6 +46,10 @@ pub(crate) struct Contract {
     pub definition: Option<Definition>,
     /// The different definitions that organizations have approved for the next sequence.
     pub proposed: Vec<Definition>,
+    /// Whether its calls can be endorsed, as of up to 20 seconds ago.
+    pub running: Running,
+    /// How it is at each peer that was asked.
+    pub peers: Vec<ContractAtPeer>,
 }
 
 /// A chaincode definition.
@@ -71,6 +82,9 @@ pub(crate) struct Collection {
     pub members: String,
     /// The blocks after which its values expire; 0 for never.
     pub block_to_live: u64,
+    /// The endorsement policy of its keys, if it is not the contract's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub endorsement_policy: Option<String>,
 }
 
 /// An index of rich queries at a peer.
@@ -96,7 +110,10 @@ pub(crate) async fn contracts(scope: Scope, _: Nothing) -> Answer<Page<Contract>
     let defined = QueryChaincodeDefinitionsResult::decode(answer).map_err(Problem::internal)?;
     let mut names: BTreeSet<String> =
         defined.chaincode_definitions.into_iter().map(|one| one.name).collect();
-    names.extend(scope.read(|reader| reader.approved_chaincodes()).await?);
+    let approved = scope.read(|reader| reader.with_gaps(None, Reader::approved_chaincodes));
+    let (approved, gaps) = approved.await?;
+    scope.allow_gap(gaps.first().copied())?;
+    names.extend(approved);
     let asked: Vec<_> = names.into_iter().map(|name| find(scope.clone(), name)).collect();
     Ok(whole(futures::stream::iter(asked).buffered(ASKED_AT_ONCE).try_collect().await?))
 }
@@ -158,13 +175,34 @@ async fn find(scope: Scope, name: String) -> Answer<Contract> {
         Definition::new(parameters, found.approvals)
     });
     let next = definition.as_ref().map_or(1, |current| current.sequence + 1);
-    Ok(Contract { proposed: proposed(&scope, name.clone(), next).await?, name, definition })
+    let proposed = proposed(&scope, name.clone(), next).await?;
+    let found = running(&scope).await.get(&name).cloned().unwrap_or_default();
+    Ok(Contract { name, definition, proposed, running: found.running, peers: found.peers })
+}
+
+/// Where the contracts ran when the peers were last asked.
+pub(super) async fn running(scope: &Scope) -> Arc<Contracts> {
+    let mut results = scope.channel.contracts.subscribe();
+    let _ = tokio::time::timeout(FIRST_PROBE_TIMEOUT, results.wait_for(Option::is_some)).await;
+    results.borrow().clone().unwrap_or_default()
+}
+
+/// The block of a contract's last commit that the index has. The next sequence is approved after it.
+fn last_commit(reader: &mut Reader<'_>, name: &str) -> Result<Option<u64>, IndexError> {
+    let space = Space { chaincode: LIFECYCLE.to_owned(), collection: None };
+    let key = layout::field_key(layout::NAMESPACES, name, layout::SEQUENCE);
+    Ok(reader.key(&space, &key)?.map(|entry| entry.at.block))
 }
 
 /// The index knows what was approved, and a peer knows which approvals match it.
 async fn proposed(scope: &Scope, name: String, sequence: i64) -> Answer<Vec<Definition>> {
     let mut found: Vec<Definition> = Vec::new();
-    for approval in scope.read(move |reader| reader.approvals(&name, sequence)).await? {
+    let read = move |reader: &mut Reader<'_>| {
+        Ok((last_commit(reader, &name)?, reader.approvals(&name, sequence)?))
+    };
+    let ((commit, approvals), gaps) = scope.read(|reader| reader.with_gaps(None, read)).await?;
+    scope.allow_gap(gaps.into_iter().find(|gap| Some(gap.last_block) > commit))?;
+    for approval in approvals {
         if found.iter().any(|known| known.approved.contains(&approval.msp_id)) {
             continue;
         }
@@ -191,15 +229,10 @@ impl Definition {
             let matching = approvals.iter().filter(|(_, has_approved)| **has_approved == wanted);
             matching.map(|(msp_id, _)| msp_id.clone()).collect()
         };
-        let endorsement_policy = match ApplicationPolicy::decode(parameters.policy) {
-            Ok(ApplicationPolicy::Signature(policy)) => dsl::describe(&policy),
-            Ok(ApplicationPolicy::ChannelReference(path)) => path,
-            Err(_) => DEFAULT_ENDORSEMENT.to_owned(),
-        };
         Self {
             sequence: parameters.sequence,
             version: parameters.version,
-            endorsement_policy,
+            endorsement_policy: policy_text(parameters.policy),
             init_required: parameters.init_required,
             collections: collections(parameters.collections.unwrap_or_default()),
             approved: those(true),
@@ -208,13 +241,19 @@ impl Definition {
     }
 }
 
-fn collections(package: CollectionConfigPackage) -> Vec<Collection> {
+pub(super) fn policy_text(encoded: Bytes) -> String {
+    ApplicationPolicy::decode(encoded).map_or_else(|_| DEFAULT_ENDORSEMENT.to_owned(), describe)
+}
+
+pub(super) fn collections(package: CollectionConfigPackage) -> Vec<Collection> {
     let collection = |collection_config::Payload::StaticCollectionConfig(config)| {
         let policy = config.member_orgs_policy.and_then(|policy| policy.payload);
         let members = policy.map(|collection_policy_config::Payload::SignaturePolicy(policy)| {
             dsl::describe(&policy)
         });
+        let own = config.endorsement_policy.and_then(|own| ApplicationPolicy::try_from(own).ok());
         Collection {
+            endorsement_policy: own.map(describe),
             name: config.name,
             members: members.unwrap_or_default(),
             block_to_live: config.block_to_live,

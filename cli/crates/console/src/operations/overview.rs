@@ -6,8 +6,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use weft_index::read::{Activity, Checkpoint, Page};
 
-use super::certificates;
+use super::certificates::{self, Usage};
+use super::contracts;
 use super::parameters::{Answer, Nothing, whole};
+use super::revocations::name_of;
+use super::standing::Standing;
 use crate::access::Person;
 use crate::app::{App, now};
 use crate::channel::NodeStatus;
@@ -28,7 +31,7 @@ pub(crate) struct Channel {
     pub checkpoint: Checkpoint,
 }
 
-/// How a channel is. The nodes' answers are up to 10 seconds old.
+/// How a channel is. The nodes' answers are up to 10 seconds old, and the contracts' up to 20.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Health {
     /// The level of the most serious finding.
@@ -80,13 +83,13 @@ pub(crate) async fn channels(app: &App, person: &Person) -> Answer<Page<Channel>
 pub(crate) async fn channel(scope: Scope, _: Nothing) -> Answer<Channel> {
     Ok(Channel {
         name: scope.channel.id.to_string(),
-        checkpoint: scope.read(|reader| reader.checkpoint()).await?,
+        checkpoint: scope.read_unchecked(|reader| reader.checkpoint()).await?,
     })
 }
 
 pub(crate) async fn activity(scope: Scope, Recent { window }: Recent) -> Answer<Page<Activity>> {
     let seconds = window.unwrap_or_default().period_seconds();
-    Ok(whole(scope.read(move |reader| reader.activity(now(), seconds, PERIODS)).await?))
+    Ok(whole(scope.read_unchecked(move |reader| reader.activity(now(), seconds, PERIODS)).await?))
 }
 
 pub(crate) async fn nodes(scope: Scope, _: Nothing) -> Answer<Page<NodeStatus>> {
@@ -98,16 +101,32 @@ pub(crate) async fn nodes(scope: Scope, _: Nothing) -> Answer<Page<NodeStatus>> 
 
 pub(crate) async fn health(scope: Scope, _: Nothing) -> Answer<Health> {
     let nodes = nodes(scope.clone(), Nothing {}).await?.items;
+    let contracts = contracts::running(&scope).await;
     let survey = scope.channel.survey();
-    let checkpoint = scope.read(|reader| reader.checkpoint()).await?;
+    let (checkpoint, webhooks) =
+        scope.read_unchecked(|reader| Ok((reader.checkpoint()?, reader.webhooks()?))).await?;
     let recent = activity(scope.clone(), Recent { window: None }).await?.items;
-    let due = certificates::of_network(&scope).await?.into_iter().filter(|one| one.is_due);
+    let certificates = certificates::of_network(&scope).await?;
+    let due = certificates.iter().filter(|one| one.is_due);
+    let revoked = certificates.iter().filter(|one| {
+        let is_in_use = matches!(one.usage, Usage::Console | Usage::Node);
+        let standing = one.judgement.standing;
+        is_in_use
+            && matches!(standing, Standing::Revoked | Standing::NotMember | Standing::Untrusted)
+    });
+    let revoked = revoked.map(|one| (one.name.clone(), one.judgement.standing_reason.clone()));
+    let failing = webhooks.iter().filter(|hook| hook.failure.is_some() || hook.is_stopped);
     let findings = health::findings(Facts {
         survey: &survey,
         checkpoint: &checkpoint,
+        contracts: &contracts,
+        is_other_ledger: *scope.channel.is_other_ledger.borrow(),
         failure: scope.channel.failure.lock().clone(),
+        reader: name_of(scope.network.reader.signer.certificate()),
         recent: &recent,
-        due: due.map(|one| (one.name, one.days_left)).collect(),
+        due: due.map(|one| (one.name.clone(), one.days_left)).collect(),
+        revoked: revoked.collect(),
+        failing_webhooks: failing.count() as u64,
     });
     Ok(Health {
         level: findings.first().map_or(Level::Healthy, |worst| worst.level),

@@ -5,6 +5,7 @@ use serde::Serialize;
 use weft_index::read::{Activity, Checkpoint};
 
 use crate::channel::{NodeKind, NodeState, Survey};
+use crate::running::{Availability, Contracts, ProcessState, Running};
 
 /// The index counts as behind from this many blocks on.
 const INDEX_LAG_BLOCKS: u64 = 10;
@@ -47,8 +48,22 @@ pub(crate) enum Subject {
     ManyInvalid,
     /// The index has `count` more blocks to read.
     IndexBehind,
-    /// `count` blocks are not indexed, because no peer had them.
+    /// `count` blocks are not indexed, because no node has given them.
     Gap,
+    /// Orderers answer, and order nothing. With a `name`, only that one is without a leader.
+    NoQuorum,
+    /// The peers have another ledger than the index.
+    OtherLedger,
+    /// The contract `name` runs at no peer that was asked; `detail` says why.
+    ContractDown,
+    /// The contract `name` runs, but not at the organizations in `detail`, which its policy needs.
+    CannotEndorse,
+    /// The contract `name` has stopped at the peer in `detail`; the others suffice.
+    ContractStopped,
+    /// The channel no longer accepts the certificate `name` of the console or a node; `detail` says why.
+    CertificateRevoked,
+    /// The last delivery of `count` webhooks has failed.
+    WebhookFailing,
 }
 
 /// Something that is wrong, or worth knowing.
@@ -58,11 +73,11 @@ pub(crate) struct Finding {
     pub level: Level,
     /// What it is about.
     pub kind: Subject,
-    /// The node or the certificate.
+    /// The node, the contract or the certificate.
     pub name: Option<String>,
     /// A number that belongs to the kind.
     pub count: Option<u64>,
-    /// The error of a node or of the database.
+    /// The error of a node, a contract or the database.
     pub detail: Option<String>,
 }
 
@@ -70,12 +85,19 @@ pub(crate) struct Finding {
 pub(crate) struct Facts<'a> {
     pub survey: &'a Survey,
     pub checkpoint: &'a Checkpoint,
+    pub contracts: &'a Contracts,
+    pub is_other_ledger: bool,
+    /// The name of the identity with which the console asks.
+    pub reader: String,
     /// Why the index gets no blocks.
     pub failure: Option<String>,
     /// The last five minutes.
     pub recent: &'a [Activity],
     /// The certificates of CAs and nodes that are due, each with its days left; `None` has expired.
     pub due: Vec<(String, Option<u64>)>,
+    /// The certificates in use that the channel no longer accepts, each with the reason.
+    pub revoked: Vec<(String, Option<String>)>,
+    pub failing_webhooks: u64,
 }
 
 impl Finding {
@@ -90,11 +112,30 @@ impl Finding {
 
 /// The findings, the most serious first.
 pub(crate) fn findings(facts: Facts<'_>) -> Vec<Finding> {
+    if is_locked_out(facts.survey) {
+        let detail = "the nodes refuse it: it is revoked or expired, or may not read the channel";
+        return vec![Finding {
+            name: Some(facts.reader),
+            detail: Some(detail.to_owned()),
+            ..Finding::new(Level::Failing, Subject::CertificateRevoked)
+        }];
+    }
     let mut found = of_nodes(facts.survey);
     let has_peer = !found.iter().any(|finding| finding.kind == Subject::NoPeer);
-    found.extend(
-        of_index(&facts).into_iter().filter(|finding| has_peer || finding.kind == Subject::Gap),
-    );
+    let is_lasting =
+        |finding: &Finding| matches!(finding.kind, Subject::Gap | Subject::OtherLedger);
+    found.extend(of_index(&facts).into_iter().filter(|finding| has_peer || is_lasting(finding)));
+    if has_peer {
+        found.extend(of_contracts(facts.contracts));
+    }
+    for (name, detail) in facts.revoked {
+        let finding = Finding::new(Level::Degraded, Subject::CertificateRevoked);
+        found.push(Finding { name: Some(name), detail, ..finding });
+    }
+    if facts.failing_webhooks > 0 {
+        let count = facts.failing_webhooks;
+        found.push(Finding::counting(Level::Degraded, Subject::WebhookFailing, count));
+    }
     for (name, days) in facts.due {
         let kind =
             if days.is_some() { Subject::CertificateExpiring } else { Subject::CertificateExpired };
@@ -117,6 +158,17 @@ pub(crate) fn findings(facts: Facts<'_>) -> Vec<Finding> {
     found
 }
 
+/// Whether the nodes refuse the console's identity. It then never gets the block that revoked it.
+pub(crate) fn is_locked_out(survey: &Survey) -> bool {
+    let refusals = ["access denied", "identity expired", "FORBIDDEN"];
+    // A peer that refuses is not in the survey unless the profile lists it for the channel.
+    let has_peers = survey.asked_peers().next().is_some();
+    let telling = survey.nodes.iter().filter(|node| !has_peers || node.kind == NodeKind::Peer);
+    let mut errors = telling.filter_map(|node| node.error.as_ref());
+    !survey.asked_peers().any(|peer| peer.answers())
+        && errors.any(|error| refusals.iter().any(|part| error.contains(part)))
+}
+
 fn of_nodes(survey: &Survey) -> Vec<Finding> {
     let mut found = Vec::new();
     for (kind, subject) in
@@ -128,6 +180,7 @@ fn of_nodes(survey: &Survey) -> Vec<Finding> {
             found.push(Finding::new(Level::Failing, subject));
         }
     }
+    found.extend(of_quorum(survey));
     for node in &survey.nodes {
         let finding = match node.state {
             NodeState::Down => Finding {
@@ -144,7 +197,64 @@ fn of_nodes(survey: &Survey) -> Vec<Finding> {
     found
 }
 
-fn of_index(Facts { survey, checkpoint, failure, .. }: &Facts<'_>) -> Vec<Finding> {
+fn of_quorum(survey: &Survey) -> Vec<Finding> {
+    let orderers = || survey.nodes.iter().filter(|node| node.kind == NodeKind::Orderer);
+    let answering = orderers().filter(|node| node.answers()).count();
+    let down = orderers().filter(|node| node.state == NodeState::Down).count();
+    let leaderless: Vec<_> =
+        orderers().filter(|node| node.answers() && node.error.is_some()).collect();
+    // One that is down may be no consenter, unless the orderers are as many as those.
+    let are_too_few =
+        survey.quorum.is_some_and(|(needed, all)| orderers().count() == all && all - down < needed);
+    if answering > 0 && (are_too_few || leaderless.len() == answering) {
+        return vec![Finding::new(Level::Failing, Subject::NoQuorum)];
+    }
+    let alone = Finding::new(Level::Degraded, Subject::NoQuorum);
+    leaderless
+        .iter()
+        .map(|node| Finding { name: Some(node.name.clone()), ..alone.clone() })
+        .collect()
+}
+
+/// A channel fails with its last contract.
+fn of_contracts(contracts: &Contracts) -> Vec<Finding> {
+    let are_all_stopped = contracts.values().all(|one| one.running == Running::Stopped);
+    let level = if are_all_stopped { Level::Failing } else { Level::Degraded };
+    let mut found = Vec::new();
+    for (name, Availability { running, peers, lacking }) in contracts {
+        let mut note = |kind: Subject, detail: Option<String>| {
+            found.push(Finding { name: Some(name.clone()), detail, ..Finding::new(level, kind) });
+        };
+        let stopped = peers.iter().filter(|peer| peer.state == ProcessState::Stopped);
+        let stopped = stopped.filter(|peer| !peer.is_peer_down);
+        let may_run = peers
+            .iter()
+            .any(|peer| matches!(peer.state, ProcessState::Running | ProcessState::Unknown));
+        match running {
+            Running::Stopped if may_run => {
+                note(Subject::CannotEndorse, Some(Vec::from_iter(lacking.clone()).join(", ")));
+            }
+            Running::Stopped => {
+                note(Subject::ContractDown, stopped.chain(peers).find_map(|one| one.error.clone()));
+            }
+            Running::Partly => {
+                for peer in stopped {
+                    let error = peer.error.as_deref().unwrap_or_default();
+                    note(Subject::ContractStopped, Some(format!("{}: {error}", peer.name)));
+                }
+            }
+            Running::Running | Running::Unknown => {}
+        }
+    }
+    found
+}
+
+fn of_index(
+    Facts { survey, checkpoint, failure, is_other_ledger, .. }: &Facts<'_>,
+) -> Vec<Finding> {
+    if *is_other_ledger {
+        return vec![Finding::new(Level::Failing, Subject::OtherLedger)];
+    }
     let mut found = Vec::new();
     let greatest = survey.asked_peers().filter_map(|peer| peer.height).max();
     let all_answer = survey.asked_peers().all(|peer| peer.answers());
@@ -158,11 +268,103 @@ fn of_index(Facts { survey, checkpoint, failure, .. }: &Facts<'_>) -> Vec<Findin
     }
     let unread = greatest.unwrap_or_default().saturating_sub(checkpoint.height);
     if unread >= INDEX_LAG_BLOCKS {
-        found.push(Finding::counting(Level::Healthy, Subject::IndexBehind, unread));
+        found.push(Finding::counting(Level::Degraded, Subject::IndexBehind, unread));
     }
     let missing: u64 = checkpoint.gaps.iter().map(|gap| gap.last_block - gap.first_block + 1).sum();
     if missing > 0 {
-        found.push(Finding::counting(Level::Healthy, Subject::Gap, missing));
+        found.push(Finding::counting(Level::Degraded, Subject::Gap, missing));
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use Level::{Degraded, Failing};
+    use weft_index::read::Gap;
+
+    use super::*;
+    use crate::channel::NodeStatus;
+    use crate::running::tests::availability;
+
+    fn orderer(state: NodeState, error: Option<&str>) -> NodeStatus {
+        NodeStatus {
+            name: "orderer".to_owned(),
+            kind: NodeKind::Orderer,
+            msp_id: String::new(),
+            address: String::new(),
+            state,
+            height: None,
+            blocks_behind: 0,
+            is_leader: None,
+            is_asked: true,
+            error: error.map(str::to_owned),
+            certificate: None,
+        }
+    }
+
+    fn kinds(found: Vec<Finding>) -> Vec<(Level, Subject)> {
+        found.into_iter().map(|finding| (finding.level, finding.kind)).collect()
+    }
+
+    #[test]
+    fn a_channel_fails_with_its_last_contract() {
+        use ProcessState::{Running, Stopped};
+        let both = "AND('A.peer', 'B.peer')";
+        let of = |all: Vec<Availability>| {
+            kinds(of_contracts(&(0..).map(|name: u8| name.to_string()).zip(all).collect()))
+        };
+        let down = || availability(both, &[("A", Stopped), ("B", Stopped)]);
+        let fine = availability(both, &[("A", Running), ("B", Running)]);
+        assert_eq!(of(vec![down()]), [(Failing, Subject::ContractDown)]);
+        assert_eq!(of(vec![down(), fine]), [(Degraded, Subject::ContractDown)]);
+        let half = |policy| vec![availability(policy, &[("A", Running), ("B", Stopped)])];
+        assert_eq!(of(half(both)), [(Failing, Subject::CannotEndorse)]);
+        assert_eq!(of(half("OR('A.peer', 'B.peer')")), [(Degraded, Subject::ContractStopped)]);
+    }
+
+    #[test]
+    fn a_lost_quorum_is_told_from_orderers_that_are_down() {
+        let of = |nodes, quorum| kinds(of_quorum(&Survey { nodes, quorum, ..Survey::default() }));
+        let up = || orderer(NodeState::Up, None);
+        let down = || orderer(NodeState::Down, Some("refused"));
+        let alone = || orderer(NodeState::Up, Some("no leader"));
+        assert_eq!(of(vec![alone(), down(), down()], None), [(Failing, Subject::NoQuorum)]);
+        assert_eq!(of(vec![alone(), up(), up()], None), [(Degraded, Subject::NoQuorum)]);
+        assert_eq!(of(vec![up(), up(), up(), down()], Some((3, 4))), []);
+        let half = vec![up(), up(), down(), down()];
+        assert_eq!(of(half, Some((3, 4))), [(Failing, Subject::NoQuorum)]);
+    }
+
+    #[test]
+    fn a_peer_that_refuses_the_console_is_told_from_one_that_is_down() {
+        let of = |error| {
+            let peer = NodeStatus { kind: NodeKind::Peer, ..orderer(NodeState::Down, Some(error)) };
+            let nodes = vec![peer, orderer(NodeState::Down, Some("FORBIDDEN"))];
+            is_locked_out(&Survey { nodes, ..Survey::default() })
+        };
+        assert!(of("error validating proposal: access denied"));
+        assert!(!of("connection refused"));
+    }
+
+    #[test]
+    fn a_gap_another_ledger_and_a_failing_webhook_are_not_healthy() {
+        let gaps = vec![Gap { first_block: 0, last_block: 4 }];
+        let of = |is_other_ledger| {
+            kinds(findings(Facts {
+                survey: &Survey::default(),
+                checkpoint: &Checkpoint { gaps: gaps.clone(), ..Checkpoint::default() },
+                contracts: &Contracts::new(),
+                is_other_ledger,
+                reader: String::new(),
+                failure: None,
+                recent: &[],
+                due: Vec::new(),
+                revoked: Vec::new(),
+                failing_webhooks: 1,
+            }))
+        };
+        let webhook = (Degraded, Subject::WebhookFailing);
+        assert_eq!(of(false), [(Degraded, Subject::Gap), webhook]);
+        assert_eq!(of(true), [(Failing, Subject::OtherLedger), webhook]);
+    }
 }

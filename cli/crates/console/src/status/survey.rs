@@ -8,7 +8,7 @@ use futures::future::join_all;
 use prost::Message as _;
 use weft_base::report;
 use weft_client::{ClientError, Connection, Member, Operations, Orderer};
-use weft_config::{Bundle, Endpoint};
+use weft_config::{Bundle, Endpoint, consensus};
 use weft_crypto::Certificate;
 use weft_plan::exposition;
 use weft_protos::common::Status;
@@ -17,6 +17,7 @@ use weft_types::seek::Position;
 use weft_types::{ChannelId, MspId};
 
 use super::history::History;
+use super::probe;
 use crate::app::App;
 use crate::channel::{Channel, NodeKind, NodeState, NodeStatus, Survey};
 use crate::network::{Network, within};
@@ -45,13 +46,19 @@ struct Target {
 }
 
 pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
+    tokio::join!(ask_nodes(&app, &channel), probe::run(&app, &channel));
+}
+
+async fn ask_nodes(app: &App, channel: &Channel) {
     let mut history = History::default();
     let mut kept: Option<Targets> = None;
     loop {
+        let started = Some(Instant::now());
         let indexed_before = channel.height();
         let network = app.network();
         let config = app.index.read(channel.id.as_str(), |reader| reader.config_at(u64::MAX)).await;
         let config = config.ok().flatten();
+        let quorum = config.as_ref().and_then(|(_, bundle)| byzantine_quorum(bundle));
         let is_current = |targets: &Targets| {
             Arc::ptr_eq(&targets.network, &network)
                 && targets.config_block == config.as_ref().map(|(block, _)| *block)
@@ -62,7 +69,13 @@ pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
             .filter(is_current)
             .unwrap_or_else(|| Targets::new(network, &channel.id, config));
         let nodes = history.complete(targets.ask(&channel.id).await, Instant::now());
-        channel.survey.send_replace(Some(Arc::new(Survey { nodes, indexed_before })));
+        let survey = Survey { nodes, indexed_before, started, quorum };
+        let own_msp_id = &targets.network.profile().msp_id;
+        let own = survey.asked_peers().filter(|peer| peer.answers() && peer.msp_id == *own_msp_id);
+        if let Some(height) = own.filter_map(|peer| peer.height).max() {
+            channel.note_ledger_height(height);
+        }
+        channel.survey.send_replace(Some(Arc::new(survey)));
         kept = Some(targets);
         tokio::time::sleep(VIEWED_INTERVAL).await;
         let _ =
@@ -142,16 +155,32 @@ impl Target {
         orderer: &Orderer,
         channel: &ChannelId,
     ) -> Option<NodeStatus> {
-        let newest =
+        let mut newest =
             within(ANSWER_TIMEOUT, &self.node.name, orderer.block(channel, Position::Newest)).await;
         if self.is_in_profile
             && matches!(newest, Err(ClientError::Deliver { status: Status::NotFound, .. }))
         {
             return None;
         }
+        // An orderer without a leader serves no blocks, but it still gives their headers.
+        let has_no_leader =
+            matches!(newest, Err(ClientError::Deliver { status: Status::ServiceUnavailable, .. }));
+        if has_no_leader {
+            let header = orderer.header(channel, Position::Newest);
+            newest = within(ANSWER_TIMEOUT, &self.node.name, header).await.or(newest);
+        }
         let height = newest.map(|block| block.header.unwrap_or_default().number.saturating_add(1));
         let mut status = self.status(network, NodeKind::Orderer, height).await;
-        if let Some(address) = self.node.operations.as_ref().filter(|_| status.answers()) {
+        if !status.answers() {
+            return Some(status);
+        }
+        if has_no_leader {
+            status.error = Some("it knows no leader, so it orders nothing".to_owned());
+        }
+        let asked = within(ANSWER_TIMEOUT, &self.node.name, orderer.leads(channel)).await;
+        status.is_leader = asked.ok().flatten();
+        if let Some(address) = self.node.operations.as_ref().filter(|_| status.is_leader.is_none())
+        {
             let metrics = Operations::new(address, ANSWER_TIMEOUT).metrics().await;
             status.is_leader = metrics.ok().and_then(|text| leads(&text, channel.as_str()));
         }
@@ -192,7 +221,7 @@ impl Target {
     }
 }
 
-fn orderers_of(bundle: &Bundle) -> Vec<Node> {
+pub(crate) fn orderers_of(bundle: &Bundle) -> Vec<Node> {
     let organizations = bundle.orderer().into_iter().flat_map(|orderer| orderer.orgs.values());
     let roots =
         organizations.flat_map(|one| [one.org.tls_root_certs(), one.org.tls_intermediate_certs()]);
@@ -205,6 +234,14 @@ fn orderers_of(bundle: &Bundle) -> Vec<Node> {
         ..Node::default()
     };
     bundle.orderer_endpoints().into_iter().map(node).collect()
+}
+
+/// BFT orderers serve blocks also without a quorum, so they have to be counted.
+fn byzantine_quorum(bundle: &Bundle) -> Option<(usize, usize)> {
+    let config = bundle.orderer().filter(|config| config.consensus.name() == consensus::BFT)?;
+    let all = config.consenters.len();
+    let faulty = all.saturating_sub(1) / 3;
+    Some(((all + faulty + 1).div_ceil(2), all))
 }
 
 fn gossiped(member: Member) -> NodeStatus {
