@@ -77,3 +77,4 @@ mod status;
 mod version;
 mod voting;
 mod watching;
+mod who_leads;

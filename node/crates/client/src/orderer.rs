@@ -6,6 +6,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_stream::Stream;
 use weft_protos::common::{Block, Envelope};
+use weft_protos::link::Load;
+use weft_protos::link::routing_client::RoutingClient;
 use weft_protos::orderer::atomic_broadcast_client::AtomicBroadcastClient;
 use weft_protos::orderer::seek_info::SeekErrorResponse;
 use weft_rpc::clock::now;
@@ -125,6 +127,22 @@ impl Orderer {
         let index = weft_config::block::last_config_index(&newest)
             .map_err(|error| ClientError::answer(self.address(), error))?;
         self.block(channel, Position::Block(index)).await
+    }
+
+    /// Whether the orderer leads a channel. The connection has to show a member's TLS certificate.
+    /// `None` if the orderer does not say, as Fabric's and those of earlier releases.
+    ///
+    /// # Errors
+    /// [`ClientError::Rpc`], [`ClientError::Timeout`].
+    pub async fn leads(&self, channel: &ChannelId) -> Result<Option<bool>, ClientError> {
+        let mut rpc = RoutingClient::new(self.connection.channel());
+        let call = async {
+            match rpc.report(Load { channel: channel.to_string(), ..Load::default() }).await {
+                Err(status) if status.code() == tonic::Code::Unimplemented => Ok(None),
+                answer => answer.map(|route| route.metadata().get("weft-leads").cloned()),
+            }
+        };
+        Ok(self.within("ask for its role", call).await?.map(|leads| leads == "true"))
     }
 
     /// Sends an envelope to one orderer after the other until one accepts it, as long as a retry

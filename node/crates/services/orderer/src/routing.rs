@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
+use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use weft_crypto::Digest;
 use weft_ordering::consenters::Node;
@@ -25,6 +26,10 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A busy gateway reports five times a second, and each check of its certificate verifies signatures.
 const MEMBERSHIP_LIFETIME: Duration = Duration::from_secs(5);
+
+/// The header that says whether this orderer leads. A route does not: with BFT every orderer takes
+/// envelopes. Consoles read it here, as whoever reaches the operations port can change the log level.
+const LEADS: &str = "weft-leads";
 
 /// The clients that were found to be members of a channel, each by its TLS certificate's hash.
 struct RecentMembers {
@@ -85,7 +90,10 @@ impl Routing for RoutingService {
             is_known: true,
             leader_micros: u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX),
         });
-        Ok(Response::new(route.unwrap_or_default()))
+        let mut response = Response::new(route.unwrap_or_default());
+        let leads = if channel.status().leading { "true" } else { "false" };
+        response.metadata_mut().insert(LEADS, MetadataValue::from_static(leads));
+        Ok(response)
     }
 }
 
