@@ -1784,7 +1784,8 @@ spec:
                   replace:
                     description: |-
                       Restores no objects, and deletes these volumes to fill new ones: peers or CA servers by name,
-                      such as `org1-peer-1`, and `ordering` for all orderers together.
+                      such as `org1-peer-1`, and `ordering` for all orderers together. A console, such as
+                      `org1-console`, keeps its data and adds the backup's records.
                     items:
                       maxLength: 63
                       type: string

@@ -58,6 +58,7 @@ pub struct RestoreArgs {
     #[arg(required_unless_present = "accept_loss_at")]
     pub backup: Option<String>,
     /// DELETES these volumes and fills new ones: a peer or CA server, or `ordering` for all orderers.
+    /// A console keeps its data, and adds the backup's audit log, idempotency keys and webhooks.
     #[arg(long, value_name = "NODE", requires = "backup")]
     pub replace: Vec<String>,
     /// Go on although this member cannot be asked for later blocks. Transactions that only its nodes

@@ -13,6 +13,8 @@ use weft_e2e::cluster::{Fixture, Namespace, Shell, Stores, figures, operator};
 use weft_e2e::load::assert_all_there;
 use weft_objects::names::annotation;
 
+use crate::cluster_console::{APP, Console, counted, put_tokens};
+
 const PAGE: &str = "docs/operate/recovery.md";
 const SCHEDULE: &str = include_str!("../../examples/cluster/backup.yaml");
 const RESTORE: &str = include_str!("../../examples/cluster/restore.yaml");
@@ -124,7 +126,34 @@ async fn drill_of_the_whole_namespace() {
     shell.output("kubectl -n $NEW logs org1-ca-server-0 | grep 'imports its stores'").unwrap();
 }
 
-/// Orderers that pin each other's keys and addresses move, too.
+/// Gives `org1` a console with a webhook, which has nothing to post.
+async fn start_console(namespace: &Namespace) -> Console {
+    put_tokens(namespace).await;
+    let role = json!({"name": "app", "tokens": ["app"], "channels": ["*"], "identity": "user1",
+        "allow": ["Submit", "Webhooks", "Audit"]});
+    let console = json!({"storage": {"size": "1Gi"}, "roles": [role],
+        "tokens": [{"name": "app", "secretRef": {"name": "console-app"}}],
+        "webhooks": {"allow": ["http://127.0.0.1:7080"]}});
+    namespace.patch("Organization", "org1", json!({"spec": {"console": console}})).await.unwrap();
+    let console = Console::of(namespace).await;
+    let webhook = json!({"url": "http://127.0.0.1:7080/", "kind": "events", "event": "never"});
+    let created = console.post("/webhooks", "webhook", &webhook).await;
+    assert!(created.status < 300, "{created:?}");
+    console
+}
+
+/// A console's audit log, and the ids of its webhooks.
+async fn records(console: &Console) -> (Value, Vec<Value>) {
+    let list = async |name: &str| {
+        let path = format!("/api/v1/channels/{CHANNEL}/{name}");
+        console.get(APP, &path).await.unwrap()["items"].take()
+    };
+    let webhooks = list("webhooks").await;
+    let ids = webhooks.as_array().unwrap().iter().map(|webhook| webhook["id"].clone()).collect();
+    (list("audit").await, ids)
+}
+
+/// Orderers that pin each other's keys and addresses move, too. So do a console's records.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a cluster: make e2e"]
 async fn a_bft_network_is_restored_beside_itself() {
@@ -132,14 +161,23 @@ async fn a_bft_network_is_restored_beside_itself() {
     let Fixture { namespace, .. } = Fixture::own("bft-backup", &manifest).await.unwrap();
     let stores = Stores::start(namespace.cluster()).await.unwrap();
     namespace.put("org1", "before").await.unwrap();
+    let console = start_console(&namespace).await;
+    let transaction = console.count("once").await;
+    let recorded = records(&console).await;
+    assert_eq!((recorded.0.as_array().unwrap().len(), recorded.1.len()), (2, 1));
     take(&namespace, &stores.oci()).await;
     let copy = Namespace::new(namespace.cluster(), "bft-copy").await.unwrap();
+    put_tokens(&copy).await;
     namespace
         .shell()
         .unwrap()
         .run(&format!("kubectl weft restore first --into {}", copy.name()))
         .unwrap();
     copy.wait_all_ready(READY).await.unwrap();
+    let console = Console::of(&copy).await;
+    assert_eq!(records(&console).await, recorded);
+    assert_eq!(console.count("once").await, transaction);
+    assert_eq!(counted(&copy).await, "1");
     let tip = namespace.tip("org1", 0, CHANNEL).await.unwrap();
     copy.put("org1", "after").await.unwrap();
     copy.has("org1", "before").await.unwrap();

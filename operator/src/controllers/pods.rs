@@ -76,9 +76,21 @@ pub async fn replace_stuck(
     namespace: &str,
     set: &str,
 ) -> Result<(), ApplyError> {
-    let name = format!("{set}-0");
+    replace_if_stuck(context, namespace, set, &format!("{set}-0")).await
+}
+
+/// [`replace_stuck`] for any pod of the set.
+///
+/// # Errors
+/// [`ApplyError`].
+pub async fn replace_if_stuck(
+    context: &Context,
+    namespace: &str,
+    set: &str,
+    name: &str,
+) -> Result<(), ApplyError> {
     let seen = find(&context.stores.stateful_sets, namespace, set);
-    let seen = seen.zip(find(&context.stores.pods, namespace, &name));
+    let seen = seen.zip(find(&context.stores.pods, namespace, name));
     if !seen.is_some_and(|(set, pod)| is_stuck(&set, &pod)) {
         return Ok(());
     }
@@ -86,17 +98,23 @@ pub async fn replace_stuck(
     let Some(set) = context.applier.get::<StatefulSet>(namespace, set).await? else {
         return Ok(());
     };
-    context.applier.delete_if(namespace, &name, |pod: &Pod| is_stuck(&set, pod)).await
+    context.applier.delete_if(namespace, name, |pod: &Pod| is_stuck(&set, pod)).await
 }
 
 fn is_stuck(set: &StatefulSet, pod: &Pod) -> bool {
     let status =
         set.status.as_ref().filter(|one| one.observed_generation == set.metadata.generation);
     let wanted = status.and_then(|status| status.update_revision.as_ref());
-    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
     wanted.zip(pod.labels().get(REVISION)).is_some_and(|(wanted, has)| wanted != has)
         && pod.metadata.deletion_timestamp.is_none()
-        && !conditions.any(|one| one.type_ == "Ready" && one.status == "True")
+        && !is_serving(pod)
+}
+
+/// Whether a pod is ready, and is not being deleted.
+pub fn is_serving(pod: &Pod) -> bool {
+    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
+    pod.metadata.deletion_timestamp.is_none()
+        && conditions.any(|one| one.type_ == "Ready" && one.status == "True")
 }
 
 /// How many pods it should have.

@@ -19,10 +19,10 @@ use super::refusals::{message, settled};
 use super::runs::{SMALL, bring_about, condition};
 use crate::controllers::triggers::{self, Seen, Target};
 
-const CONSOLE: &str = "org1-console";
+pub(super) const CONSOLE: &str = "org1-console";
 const UPDATES: &str = "org1-console-updates";
 const CLAIM: &str = "PersistentVolumeClaim";
-const READY: &str = "ConsoleReady";
+pub(super) const READY: &str = "ConsoleReady";
 
 fn put_secret(server: &ApiServer, name: &str, keys: &[&str]) {
     let data: Value = keys.iter().map(|key| (*key, "")).collect();
@@ -31,7 +31,7 @@ fn put_secret(server: &ApiServer, name: &str, keys: &[&str]) {
     server.put(&secret, NAMESPACE);
 }
 
-async fn edit(server: &ApiServer, change: impl FnOnce(&mut Value)) {
+pub(super) async fn edit(server: &ApiServer, change: impl FnOnce(&mut Value)) {
     server.edit("Organization", NAMESPACE, "org1", |one| change(&mut one["spec"]));
     settled(server).await;
     start_pods(server);
@@ -53,17 +53,17 @@ fn console() -> Value {
     json!({"tokens": [{"name": "ci", "secretRef": {"name": "ci"}}], "roles": [role]})
 }
 
-async fn running() -> ApiServer {
+pub(super) async fn running() -> ApiServer {
     let server = without_console().await;
     edit(&server, |spec| spec["console"] = console()).await;
     server
 }
 
-fn get(server: &ApiServer, kind: &str, name: &str) -> Value {
+pub(super) fn get(server: &ApiServer, kind: &str, name: &str) -> Value {
     server.object(kind, NAMESPACE, name).unwrap_or_else(|| panic!("no {kind} {name}"))
 }
 
-fn template(server: &ApiServer) -> Value {
+pub(super) fn template(server: &ApiServer) -> Value {
     get(server, "StatefulSet", CONSOLE)["spec"]["template"].take()
 }
 
@@ -79,7 +79,7 @@ fn profile(server: &ApiServer) -> Value {
     serde_json::from_str(&text(server, "org1-console-profile", key::PROFILE)).unwrap()
 }
 
-fn reason(server: &ApiServer) -> String {
+pub(super) fn reason(server: &ApiServer) -> String {
     condition(server, "Organization", "org1", READY).1
 }
 
@@ -143,14 +143,86 @@ async fn a_console_runs_with_the_keys_that_it_needs_and_no_others() {
     let policy = &get(&server, "NetworkPolicy", "org1-console-orderers")["spec"];
     let own = get(&server, "NetworkPolicy", "basic-orderer");
     assert_eq!(policy["podSelector"], own["spec"]["podSelector"]);
-    for (index, port) in [7050, 8443].into_iter().enumerate() {
-        let rule = &policy["ingress"][index];
-        assert_eq!(rule["ports"][0]["port"], port);
-        assert_eq!(
-            rule["from"],
-            json!([{"podSelector": {"matchLabels": template["metadata"]["labels"]}}])
-        );
+    let from = json!([{"podSelector": {"matchLabels": template["metadata"]["labels"]}}]);
+    let only_grpc = json!([{"from": from, "ports": [{"port": 7050, "protocol": "TCP"}]}]);
+    assert_eq!(policy["ingress"], only_grpc, "at 8443 it could change the log level");
+}
+
+#[tokio::test]
+async fn a_console_admits_scrapers_and_the_operator_as_a_peer_does() {
+    let server = running().await;
+    let rule = |policy: &str, port: u16| {
+        let rules = get(&server, "NetworkPolicy", policy)["spec"]["ingress"].take();
+        list(&rules).iter().find(|rule| rule["ports"][0]["port"] == port).unwrap().clone()
+    };
+    let container = &template(&server)["spec"]["containers"][0];
+    for (name, port, variable) in [
+        ("metrics", 9443, "WEFT_CONSOLE_METRICS_LISTEN"),
+        ("backup", 7055, "WEFT_CONSOLE_BACKUP_LISTEN"),
+    ] {
+        assert_eq!(rule(CONSOLE, port), rule("org1-peer", port));
+        let declared = json!({"name": name, "containerPort": port, "protocol": "TCP"});
+        assert!(list(&container["ports"]).contains(&declared), "{name}");
+        let listen = json!({"name": variable, "value": format!("0.0.0.0:{port}")});
+        assert!(list(&container["env"]).contains(&listen), "{name}");
     }
+    assert_eq!(settings(&server).metrics_listen, None, "a released image would refuse it");
+}
+
+#[tokio::test]
+async fn two_replicas_are_spread_and_serve_while_one_is_replaced() {
+    let server = without_console().await;
+    put_secret(&server, "database", &["url"]);
+    put_secret(&server, "client", &["tls.crt", "tls.key"]);
+    edit(&server, |spec| {
+        spec["console"] = console();
+        spec["console"]["replicas"] = 2.into();
+        spec["console"]["database"] =
+            json!({"secretRef": {"name": "database"}, "tlsSecretRef": {"name": "client"}});
+    })
+    .await;
+    let set = get(&server, "StatefulSet", CONSOLE);
+    assert_eq!(set["spec"]["replicas"], 2);
+    assert!(settings(&server).database.tls.is_some());
+    assert_eq!(mounted(&server), needed(&server));
+    let template = template(&server);
+    assert_eq!(template_violations(&serde_json::from_value(template.clone()).unwrap()), [""; 0]);
+    let pod = &template["spec"];
+    let apart =
+        &pod["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"];
+    assert_eq!(apart[0]["podAffinityTerm"]["labelSelector"], set["spec"]["selector"]);
+    let budget = &get(&server, "PodDisruptionBudget", CONSOLE)["spec"];
+    assert_eq!(budget["selector"], set["spec"]["selector"]);
+    assert_eq!(budget["maxUnavailable"], 1);
+    let container = &pod["containers"][0];
+    assert_eq!(container["lifecycle"], json!({"preStop": {"sleep": {"seconds": 5}}}));
+    assert_eq!(pod["terminationGracePeriodSeconds"], 45);
+    assert!(list(&container["env"]).contains(&json!({"name": "TMPDIR", "value": "/var/lib/weft"})));
+    let writable = json!({"name": "data", "mountPath": "/var/lib/weft"});
+    assert!(list(&container["volumeMounts"]).contains(&writable));
+    assert!(list(&pod["volumes"]).contains(&json!({"name": "data", "emptyDir": {}})));
+
+    let report = async |ready: u32, updated: u32| {
+        let status = json!({"observedGeneration": set["metadata"]["generation"], "replicas": 2,
+            "readyReplicas": ready, "updatedReplicas": updated});
+        server.set_status("StatefulSet", NAMESPACE, CONSOLE, status);
+        settled(&server).await;
+        (reason(&server), message(&server, "Organization", "org1", READY))
+    };
+    let address = "http://org1-console.ledgers.svc:7080";
+    assert_eq!(report(2, 2).await, ("Serving".to_owned(), address.to_owned()));
+    let rolling = format!("{address}; of 2 pods, 1 ready and 1 up to date");
+    assert_eq!(report(1, 1).await, ("Serving".to_owned(), rolling));
+    assert_eq!(report(0, 2).await.0, "Starting");
+
+    let mut second = get(&server, "Pod", "org1-console-0");
+    second["metadata"] =
+        json!({"name": "org1-console-1", "labels": template["metadata"]["labels"]});
+    server.put(&second, NAMESPACE);
+    let crashed = json!({"name": "console", "ready": false, "restartCount": 3, "image": "",
+        "imageID": "", "lastState": {"terminated": {"exitCode": 1}}});
+    server.set_status("Pod", NAMESPACE, "org1-console-1", json!({"containerStatuses": [crashed]}));
+    assert_eq!(report(1, 1).await.0, "PodsNotRunning", "the new settings never take effect");
 }
 
 #[tokio::test]
@@ -190,7 +262,6 @@ async fn a_console_restarts_for_its_settings_and_not_for_its_profile() {
     let before = template(&server);
     let orderer = json!({
         "url": "grpcs://basic-orderer-0.ledgers.svc:7050",
-        "operationsUrl": "http://basic-orderer-0.ledgers.svc:8443",
         "tlsCACerts": {"pem": text(&server, "basic-orderer-msp", key::TLS_CA_CERTS)},
     });
     assert_eq!(profile(&server)["orderers"], json!({"basic-orderer-0": orderer}));

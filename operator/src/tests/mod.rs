@@ -4,6 +4,7 @@ mod access;
 mod backups;
 mod cas;
 mod console;
+mod console_backups;
 mod consortium;
 mod contracts;
 mod controllers;

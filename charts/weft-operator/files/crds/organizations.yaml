@@ -336,6 +336,19 @@ spec:
                         required:
                         - name
                         type: object
+                      tlsSecretRef:
+                        description: Secret with `tls.crt` and `tls.key`, for a server that asks for a client certificate.
+                        nullable: true
+                        properties:
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                        required:
+                        - name
+                        type: object
                     required:
                     - secretRef
                     type: object
@@ -362,6 +375,15 @@ spec:
                         format: int64
                         maximum: 4294967295.0
                         minimum: 1.0
+                        type: integer
+                      idleSeconds:
+                        description: |-
+                          Seconds after which it closes an idle connection; 620 when absent. It must be above the idle
+                          time of a load balancer.
+                        format: int64
+                        maximum: 86400.0
+                        minimum: 1.0
+                        nullable: true
                         type: integer
                       requestsPerSecond:
                         default: 50
@@ -414,7 +436,9 @@ spec:
                         - name
                         type: object
                       groupsClaim:
-                        description: The claim that lists a person's groups; `groups` when absent.
+                        description: |-
+                          The claim that lists a person's groups, or a path such as `realm_access.roles`; `groups` when
+                          absent.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -431,7 +455,7 @@ spec:
                         nullable: true
                         type: string
                       scopes:
-                        description: Scopes besides `openid`; `email` and `profile` when absent.
+                        description: 'Scopes besides `openid`. When absent: `email`, `profile`, and `groups` if the provider lists it.'
                         items:
                           maxLength: 253
                           minLength: 1
@@ -439,10 +463,37 @@ spec:
                         maxItems: 20
                         nullable: true
                         type: array
+                      trustUnverifiedEmail:
+                        description: |-
+                          Accepts an address that the provider does not mark as verified. Set it only if nobody can
+                          choose their own address there.
+                        nullable: true
+                        type: boolean
                     required:
                     - clientId
                     - issuer
                     type: object
+                  origins:
+                    description: Origins whose pages may call the API with a token, such as `https://app.example`.
+                    items:
+                      maxLength: 300
+                      pattern: ^https?://[A-Za-z0-9._-]+(:[0-9]{1,5})?$
+                      type: string
+                    maxItems: 20
+                    type: array
+                  replaceOtherLedger:
+                    description: |-
+                      Deletes a channel's index if the peers have another ledger, and indexes theirs. The audit log
+                      stays.
+                    nullable: true
+                    type: boolean
+                  replicas:
+                    description: Its pods; 1 when absent. Several need a `database`.
+                    format: uint16
+                    maximum: 5.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
                   resources:
                     description: CPU and memory requests and limits of the container.
                     nullable: true
@@ -514,6 +565,17 @@ spec:
                             pattern: ^[A-Za-z0-9_-]+/[A-Za-z0-9._-]+$
                             type: string
                           maxItems: 200
+                          type: array
+                        contracts:
+                          description: |-
+                            Limits `Query` and `Submit` to these, each as `CHAINCODE` or `CHAINCODE/FUNCTION`; all when
+                            absent.
+                          items:
+                            maxLength: 512
+                            pattern: ^[A-Za-z0-9_-]+(/.+)?$
+                            type: string
+                          maxItems: 200
+                          nullable: true
                           type: array
                         groups:
                           description: Groups whose members have it, by the groups claim of their login.
@@ -664,6 +726,8 @@ spec:
                 x-kubernetes-validations:
                 - message: 'a console needs a login: set oidc or tokens'
                   rule: has(self.oidc) || (has(self.tokens) && size(self.tokens) > 0)
+                - message: 'several replicas need a PostgreSQL database: set database'
+                  rule: '!has(self.replicas) || self.replicas == 1 || has(self.database)'
               deletionPolicy:
                 default: Retain
                 description: What happens to volumes and CA keys when this object is deleted.

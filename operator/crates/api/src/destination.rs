@@ -111,7 +111,8 @@ pub struct RestoreFrom {
     #[schemars(regex(pattern = BACKUP_ID), length(max = 100))]
     pub backup: Option<String>,
     /// Restores no objects, and deletes these volumes to fill new ones: peers or CA servers by name,
-    /// such as `org1-peer-1`, and `ordering` for all orderers together.
+    /// such as `org1-peer-1`, and `ordering` for all orderers together. A console, such as
+    /// `org1-console`, keeps its data and adds the backup's records.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(max = 63)), transform = set)]
     pub replace: Vec<String>,

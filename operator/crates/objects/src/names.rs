@@ -191,7 +191,9 @@ pub mod port {
     pub const CA_OPERATIONS: u16 = 9443;
     /// A console's pages and API.
     pub const CONSOLE: u16 = weft_model::console::PORT;
-    /// Where administrators copy the stores of a node or CA server.
+    /// A console's metrics.
+    pub const CONSOLE_METRICS: u16 = 9443;
+    /// Where administrators copy the stores of a node or CA server, and the operator a console's records.
     pub const BACKUP: u16 = 7055;
     /// Where a contract's program listens.
     pub const CHAINCODE: u16 = 9999;
@@ -306,6 +308,8 @@ pub mod path {
     pub const PROFILE: &str = "/etc/weft/profile";
     /// The pending config updates that a console shows.
     pub const UPDATES: &str = "/etc/weft/updates";
+    /// The certificate with which a console gives and takes its records.
+    pub const BACKUP_TLS: &str = "/etc/weft/backup";
     /// The volume of a node's archive.
     pub const ARCHIVE: &str = "/var/lib/weft-archive";
     /// The volume.
@@ -373,7 +377,8 @@ impl Group {
         format!("{}-ca-server", self.name())
     }
 
-    /// The Service, StatefulSet, settings, NetworkPolicy and volume of its console.
+    /// The Service, StatefulSet, settings, NetworkPolicy, budget and volume of its console, and
+    /// its copy in a backup.
     pub fn console(&self) -> String {
         format!("{}-console", self.name())
     }
@@ -391,6 +396,11 @@ impl Group {
     /// The NetworkPolicy that admits its console to the orderers.
     pub fn console_orderers(&self) -> String {
         format!("{}-orderers", self.console())
+    }
+
+    /// The Secret with which its console and the operator know each other.
+    pub fn console_backup_tls(&self) -> String {
+        format!("{}-backup-tls", self.console())
     }
 
     /// The ConfigMap with the MSP, without keys.

@@ -74,6 +74,10 @@ pub struct Record {
     /// The heights of the channels that other owners continue. No orderer here begins them again.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub ordered_elsewhere: BTreeMap<String, u64>,
+    /// The consoles that still await their records. They get them in [`Phase::Done`]: a console needs
+    /// Secrets that no backup has, and the network does not wait for those.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub consoles: BTreeSet<String>,
     /// Namespaces that the network was in before. Its old blocks name the nodes there.
     pub formerly: BTreeSet<String>,
 }
@@ -280,15 +284,20 @@ impl Record {
         // An edit of the request that is not noted yet may be the consent.
         let is_answered = self.needs_consent && self.is_of(from) && self.asked != asked(from);
         let problem = self.problem.as_ref().filter(|_| self.holds(from) && !is_answered);
+        let is_console_named = from?.replace.iter().any(|name| self.consoles.contains(name));
+        let consoles = self.consoles.iter();
+        let awaiting: String =
+            consoles.map(|name| format!("; {name} awaits its records")).collect();
         Some(match (self.phase_of(from)?, problem) {
-            (Phase::Done, _) => Finding::yes(
+            (Phase::Done, _) if !is_console_named => Finding::yes(
                 kind::RESTORED,
                 "Restored",
-                format!("is restored from backup {backup}"),
+                format!("is restored from backup {backup}{awaiting}"),
             ),
             (_, Some((Cause::Waiting, text))) if self.needs_consent => no(CONSENT_NEEDED, text),
             (_, Some((cause, text))) => no(cause.reason(), text),
             (Phase::Declined, None) => no(Cause::Refused.reason(), "it is declined"),
+            (Phase::Done, None) => no("Restoring", &format!("backup {backup} is read{awaiting}")),
             (Phase::Reading, None) => no("Restoring", "the backup is being read"),
             (Phase::Filling, None) => {
                 no("Restoring", &format!("volumes are being filled from backup {backup}"))

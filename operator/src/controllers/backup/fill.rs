@@ -162,15 +162,15 @@ async fn fill(
         feed(packages, sender, copies.import_packages(ReceiverStream::new(sent))).await?;
     }
     let (sender, sent) = mpsc::channel(1);
-    feed(records, sender, copies.import(ReceiverStream::new(sent))).await
+    feed(records, sender, copies.import(ReceiverStream::new(sent))).await.map(drop)
 }
 
-/// Sends records until the `import` that receives them has ended.
-async fn feed(
+/// Sends records until the `import` that receives them has ended, and returns whether it took them.
+pub(super) async fn feed(
     mut records: Records,
     sender: mpsc::Sender<backup::Record>,
     import: impl Future<Output = Result<bool, ClientError>>,
-) -> Result<(), BackupError> {
+) -> Result<bool, BackupError> {
     let send = async move {
         while let Some(record) = records.try_next().await? {
             if sender.send(record).await.is_err() {
@@ -182,6 +182,6 @@ async fn feed(
     };
     tokio::select! {
         failed = send => failed,
-        imported = import => Ok(imported.map(drop)?),
+        imported = import => Ok(imported?),
     }
 }

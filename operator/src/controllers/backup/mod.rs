@@ -4,6 +4,7 @@
 //! the user's key or credentials. So a reconciliation here lasts as long as its transfer. Each has a
 //! controller of its own, which delays no other, and may be ended at any moment.
 
+pub(crate) mod consoles;
 mod contents;
 mod destination;
 mod earlier;

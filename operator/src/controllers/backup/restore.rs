@@ -19,6 +19,7 @@ use weft_objects::restore::{Cause, Phase, Record, asked, filling};
 use weft_plan::facts::Observation;
 
 use super::LATE;
+use super::consoles;
 use super::contents::Contents;
 use super::error::BackupError;
 use super::fill;
@@ -79,7 +80,8 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
     record.note_request(from);
     let stepped = match (from, &snapshot.network, record.phase) {
         (.., Phase::Declined) => return Ok(LATE),
-        (None, ..) | (.., Phase::Done) => Ok(()),
+        (None, ..) => Ok(()),
+        (.., Phase::Done) if record.consoles.is_empty() => Ok(()),
         _ if snapshot.is_hibernated() => {
             Err(BackupError::Waiting("the network is hibernated".to_owned()))
         }
@@ -88,6 +90,7 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
             let restore = Restore { context, object, from, snapshot: &snapshot, network };
             match phase {
                 Phase::Reading => restore.read(&mut record).await,
+                Phase::Done => consoles::fill(restore, &mut record).await,
                 _ => fill::advance(restore, &mut record).await,
             }
         }
@@ -100,8 +103,9 @@ async fn advance(context: &Context, object: &LedgerNetwork) -> Result<Duration, 
     if record != snapshot.restore {
         context.applier.apply(&record.config_map(&namespace, &name), None).await?;
     }
+    let is_over = record.phase == Phase::Done && record.consoles.is_empty();
     Ok(match &record.problem {
-        _ if from.is_none() || record.phase == Phase::Done && record.holds(from) => LATE,
+        _ if from.is_none() || is_over && record.holds(from) => LATE,
         None => SOON,
         // Each attempt reads the whole backup.
         Some((Cause::Damaged, _)) => SOON * 300,
@@ -209,9 +213,11 @@ impl Restore<'_> {
 
 fn summary(id: &str, index: &Index<Contents>) -> Result<Summary, BackupError> {
     let contents = &index.contents;
+    let consoles = contents.organizations.iter().map(|one| consoles::name(&one.name_any()));
     Ok(Summary {
         id: id.to_owned(),
         copies: index.copies.keys().cloned().collect(),
+        consoles: consoles.filter(|name| index.copies.contains_key(name)).collect(),
         orderers: contents.network()?.ordering.replicas,
         heights: contents.heights.clone(),
         tips: contents.tips.clone(),

@@ -21,6 +21,7 @@ use weft_protos::backup::record::Kind;
 use weft_protos::backup::{End, Record};
 use weft_types::ChannelId;
 
+use super::consoles;
 use super::contents::Contents;
 use super::earlier::Earlier;
 use super::error::BackupError;
@@ -155,6 +156,14 @@ pub(super) async fn take(
             .contents
             .tips
             .insert(channel.to_string(), copies::tip(&access, node, channel, *height).await?);
+    }
+    // After the ledgers, so that the key of each transaction in them is known.
+    for console in consoles::of(context, &snapshot.namespace, &network.name) {
+        let copy = console.name();
+        let writer = || earlier.under(&copy, backup.writer(&index));
+        if let Some(segments) = console.write(writer, &mut lacks).await? {
+            index.copies.insert(copy, segments);
+        }
     }
     backup.finish(&index).await?;
     Ok((index, lacks))

@@ -2,11 +2,13 @@
 //! fault of the console holds back nothing else of the organization.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use k8s_openapi::ByteString;
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Secret, Service};
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Secret, Service};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::{Resource, ResourceExt};
 use prost::Message as _;
 use weft_api::{ChannelUpdate, ConsoleSpec, DeletionPolicy, Organization};
@@ -16,18 +18,19 @@ use weft_objects::credentials::SecretError;
 use weft_objects::group::{GroupSpec, Volume, is_blank};
 use weft_objects::identity::bundle;
 use weft_objects::names::{Group, component, port, service_host};
-use weft_objects::resources::console::{Console, Nodes, secrets};
+use weft_objects::resources::console::{Console, Duty, Nodes, backup_tls, secrets};
 use weft_objects::resources::labels::in_group;
+use weft_objects::restore::{Phase, Record};
 use weft_protos::common::{ConfigSignature, ConfigUpdateEnvelope};
 
 use crate::apply::{ApplyError, Refusals};
 use crate::controllers::context::Context;
 use crate::controllers::group::apply::Applied;
 use crate::controllers::group::objects::Objects;
-use crate::controllers::pods::{self, Workload, is_ready};
+use crate::controllers::pods::{self, Workload};
 use crate::controllers::report::{self, status_of};
 use crate::controllers::snapshot::Snapshot;
-use crate::controllers::stores::find;
+use crate::controllers::stores::{find, select};
 use crate::controllers::{endpoints, update};
 
 /// Makes the console what the spec says, and returns its condition: none without a console, or
@@ -61,7 +64,13 @@ pub(super) async fn remove(context: &Context, owner: &Organization) -> Result<()
     context.delete_where(namespace, |one: &StatefulSet| is_part(owner, one)).await?;
     context.delete_where(namespace, |one: &ConfigMap| is_part(owner, one)).await?;
     context.delete_where(namespace, |one: &NetworkPolicy| is_part(owner, one)).await?;
+    context.delete_where(namespace, |one: &Secret| is_part(owner, one)).await?;
     let had_console = !context.select(namespace, |one: &Service| is_part(owner, one)).is_empty();
+    if had_console {
+        let name = Group::Organization(owner.name_any()).console();
+        let is_its = |budget: &PodDisruptionBudget| is_part(owner, budget);
+        context.applier.delete_if(namespace, &name, is_its).await?;
+    }
     if had_console && owner.spec.deletion_policy == DeletionPolicy::Delete {
         context.delete_where(namespace, |one: &PersistentVolumeClaim| is_part(owner, one)).await?;
     }
@@ -101,26 +110,58 @@ async fn write(
             SecretError::Ours { .. } => no("InvalidSpec", error.to_string()),
         };
     }
-    let set = match console.stateful_set(&context.console_image, group.hibernated) {
+    let duty = match (group.hibernated, group.restore.consoles.contains(&name)) {
+        (true, _) => Duty::Hibernate,
+        (false, true) => Duty::AwaitRecords,
+        (false, false) => Duty::Serve,
+    };
+    let set = match console.stateful_set(&context.console_image, duty) {
         Ok(set) => set,
         Err(error) => return no("InvalidSpec", error.to_string()),
     };
     let size_refused = write_claim(context, &console).await?;
+    if find(&context.stores.secrets, &group.namespace, &group.group.console_backup_tls()).is_none()
+    {
+        match backup_tls::secret(&console, context.now()) {
+            // One that the cache does not show yet stays.
+            Ok(secret) => _ = context.applier.create(&secret).await?,
+            Err(error) => return no("Starting", weft_model::text::report(&error)),
+        }
+    }
     context.write(&console.settings()).await?;
     context.write(&set).await?;
-    pods::replace_stuck(context, &group.namespace, &name).await?;
+    context.applier.apply(&console.disruption_budget(), None).await?;
+    let is_its =
+        |pod: &Pod| in_group(pod, &group.network, Some(&group.owner.name), component::CONSOLE);
+    let pods = select(&context.stores.pods, &group.namespace, is_its);
+    for pod in &pods {
+        pods::replace_if_stuck(context, &group.namespace, &name, &pod.name_any()).await?;
+    }
 
-    if group.hibernated {
+    if duty == Duty::Hibernate {
         return Ok(None);
     }
-    if let Some(finding) = not_serving(context, &group.namespace, &name).await {
-        return Ok(Some(finding));
+    let progress = Progress::of(context, &set, pods).await;
+    if let Some(why) = progress.trouble {
+        return no("PodsNotRunning", why);
+    }
+    if duty == Duty::AwaitRecords {
+        return no("Restoring", awaiting(&group.restore));
+    }
+    let wanted = pods::replicas(&set);
+    // While one of several pods is replaced, the others serve.
+    if progress.ready == 0 || (wanted == 1 && !progress.is_complete) {
+        return no("Starting", format!("pod {name}-0 is not ready"));
     }
     if let Some(why) = size_refused {
         return no("Refused", why);
     }
     let host = service_host(&name, &group.namespace);
     let mut text = format!("{}://{host}:{}", console.scheme(), port::CONSOLE);
+    if !progress.is_complete {
+        let Progress { ready, updated, .. } = progress;
+        text += &format!("; of {wanted} pods, {ready} ready and {updated} up to date");
+    }
     if let Some(first) = omitted.first() {
         text +=
             &format!("; no room to show ChannelUpdate {first}{}", report::and_more(omitted.len()));
@@ -211,21 +252,37 @@ fn envelope(object: &ChannelUpdate) -> ConfigUpdateEnvelope {
     }
 }
 
-async fn not_serving(context: &Context, namespace: &str, name: &str) -> Option<Finding> {
-    let set = find(&context.stores.stateful_sets, namespace, name);
-    if set.as_deref().is_some_and(is_ready) {
-        return None;
+fn awaiting(restore: &Record) -> String {
+    let problem = restore.problem.as_ref().filter(|_| restore.phase == Phase::Done);
+    let why = problem.map(|(_, text)| format!(": {text}")).unwrap_or_default();
+    format!("serves once it has its records from backup {}{why}", restore.backup)
+}
+
+/// How far the pods of a console are.
+struct Progress {
+    ready: i32,
+    /// The pods with the present template.
+    updated: i32,
+    /// Whether all its pods are ready, with that template.
+    is_complete: bool,
+    /// What keeps a pod from running.
+    trouble: Option<String>,
+}
+
+impl Progress {
+    async fn of(context: &Context, wanted: &StatefulSet, pods: Vec<Arc<Pod>>) -> Self {
+        let namespace = &wanted.namespace().unwrap_or_default();
+        let name = &wanted.name_any();
+        let set = find(&context.stores.stateful_sets, namespace, name);
+        let status = set.as_ref().and_then(|set| set.status.clone()).unwrap_or_default();
+        let ready = status.ready_replicas.unwrap_or(0);
+        let updated = status.updated_replicas.unwrap_or(0);
+        let is_seen =
+            set.as_ref().is_some_and(|set| set.metadata.generation == status.observed_generation);
+        let is_complete = is_seen && [ready, updated] == [pods::replicas(wanted); 2];
+        let since = set.and_then(|set| set.metadata.creation_timestamp.clone());
+        let workload = Workload { namespace, maker: name, since, refused: None, pods };
+        let trouble = if is_complete { None } else { pods::trouble(context, &workload).await };
+        Self { ready, updated, is_complete, trouble }
     }
-    let pod = format!("{name}-0");
-    let workload = Workload {
-        namespace,
-        maker: name,
-        since: set.and_then(|set| set.metadata.creation_timestamp.clone()),
-        refused: None,
-        pods: Vec::from_iter(find(&context.stores.pods, namespace, &pod)),
-    };
-    Some(match pods::trouble(context, &workload).await {
-        Some(why) => Finding::no(kind::CONSOLE, "PodsNotRunning", why),
-        None => Finding::no(kind::CONSOLE, "Starting", format!("pod {pod} is not ready")),
-    })
 }

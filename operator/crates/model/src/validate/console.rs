@@ -29,6 +29,10 @@ impl Checker {
             let message = "a console with a database has no volume: remove it";
             self.problem(object, format!("{FIELD}.storage"), message);
         }
+        if spec.replicas.is_some_and(|replicas| replicas > 1) && spec.database.is_none() {
+            let message = "several replicas need a PostgreSQL database: set database";
+            self.problem(object, format!("{FIELD}.replicas"), message);
+        }
         let signers = spec.roles.iter().enumerate().filter_map(|(index, role)| {
             Some((format!("{FIELD}.roles[{index}].identity"), role.identity.as_deref()?))
         });

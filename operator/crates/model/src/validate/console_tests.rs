@@ -51,6 +51,17 @@ fn a_console_names_only_users_and_tokens_that_exist() {
 }
 
 #[test]
+fn several_replicas_need_a_database() {
+    assert_eq!(
+        problems("", &format!("{TOKENS}, replicas: 2")),
+        ["spec.console.replicas: several replicas need a PostgreSQL database: set database"]
+    );
+    for sound in ["replicas: 1", "replicas: 2, database: {secretRef: {name: db}}"] {
+        assert_eq!(problems("", &format!("{TOKENS}, {sound}")), Vec::<String>::new());
+    }
+}
+
+#[test]
 fn the_values_of_a_console_are_bounded() {
     for (value, expected) in [
         ("url: 'https://a.example/path'", "url: must be a URL without a path"),

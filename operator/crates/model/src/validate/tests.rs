@@ -367,6 +367,11 @@ fn every_rule_of_the_schemas_holds_without_an_api_server() {
         ("at must be set", "[org1, org2]", "[org1, org2]\n  decisions: [{remove: Org2MSP}]"),
         ("a console needs a login", "mspId: Org2MSP", "mspId: Org2MSP\n  console: {}"),
         (
+            "several replicas need",
+            "mspId: Org2MSP",
+            "mspId: Org2MSP\n  console: {replicas: 2, tokens: [{name: a, secretRef: {name: a}}]}",
+        ),
+        (
             "a console reads from",
             "kind: Channel",
             "kind: Organization\nmetadata: {name: org3}\nspec: {networkRef: basic, mspId: Org3MSP, \

@@ -12,7 +12,9 @@ use k8s_openapi::api::core::v1::{
     ConfigMap, PersistentVolumeClaim, PodTemplateSpec, Service, ServiceSpec,
 };
 use k8s_openapi::api::networking::v1::NetworkPolicy;
+use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use weft_api::{ConsoleSpec, NodeSpec, StorageSpec};
 use weft_model::console::Settings;
 use weft_settings::LogFormat;
@@ -20,14 +22,16 @@ use weft_types::MspId;
 
 use super::group::NodeGroup;
 use super::labels::{self, Labels};
-use super::network_policy::{allow, here, ingress, open};
+use super::network_policy::{allow, copies, here, ingress, open, operations};
 use super::{ResourceError, hash, meta, node, options, selector, service_port};
 use crate::names::{Group, annotation, key, path, port, service_hosts};
 
+pub mod backup_tls;
 mod pod;
 mod profile;
 pub mod secrets;
 
+pub use pod::{Duty, awaits_records};
 pub use profile::Nodes;
 
 /// The most bytes of names and updates in the ConfigMap; the API server takes 1 MiB.
@@ -127,22 +131,34 @@ impl Console<'_> {
     }
 
     /// Its port is open to all, as it needs a login. The second policy adds to the orderers' own,
-    /// and admits it there; the peers' port is open to every pod.
+    /// and admits it to their gRPC port; the peers' is open to every pod.
     pub fn policies(&self) -> [NetworkPolicy; 2] {
         let network = &self.group.network;
         let orderers = labels::selector_for_group(&Group::Ordering(network.clone()), network);
-        let admit = |port| allow(port, vec![here(selector(self.labels()))]);
-        let at_orderers = vec![admit(port::ORDERER), admit(port::ORDERER_OPERATIONS)];
+        let at_orderers = vec![allow(port::ORDERER, vec![here(selector(self.labels()))])];
+        let own = vec![open(port::CONSOLE), allow(port::CONSOLE_METRICS, operations()), copies()];
         [
             NetworkPolicy {
                 metadata: self.meta(Group::console),
-                spec: Some(ingress(selector(self.labels()), vec![open(port::CONSOLE)])),
+                spec: Some(ingress(selector(self.labels()), own)),
             },
             NetworkPolicy {
                 metadata: self.meta(Group::console_orderers),
                 spec: Some(ingress(selector(orderers), at_orderers)),
             },
         ]
+    }
+
+    /// A drain takes its pods one by one.
+    pub fn disruption_budget(&self) -> PodDisruptionBudget {
+        let spec = PodDisruptionBudgetSpec {
+            max_unavailable: Some(IntOrString::Int(1)),
+            min_available: None,
+            selector: Some(selector(self.labels())),
+            // Otherwise a pod that crashes again and again blocks the drain of its machine.
+            unhealthy_pod_eviction_policy: Some("AlwaysAllow".to_owned()),
+        };
+        PodDisruptionBudget { metadata: self.meta(Group::console), spec: Some(spec), status: None }
     }
 
     /// The claim of its volume; none with PostgreSQL. It has no owner, because the audit log cannot
@@ -166,26 +182,27 @@ impl Console<'_> {
     ///
     /// # Errors
     /// [`ResourceError::Pod`] for an option that Kubernetes does not have.
-    pub fn stateful_set(
-        &self,
-        image: &str,
-        hibernated: bool,
-    ) -> Result<StatefulSet, ResourceError> {
+    pub fn stateful_set(&self, image: &str, duty: Duty) -> Result<StatefulSet, ResourceError> {
         let hash = (annotation::SETTINGS_HASH.to_owned(), node::settings_hash(&self.settings()));
         let metadata = ObjectMeta {
             labels: Some(self.labels()),
             annotations: Some([hash].into()),
             ..ObjectMeta::default()
         };
-        let pod = pod::spec(self.spec, self.node, &self.group.group, image, self.scheme());
+        let pod = pod::spec(self.spec, self.node, self.group, image, self.scheme(), duty);
         let mut template = PodTemplateSpec { metadata: Some(metadata), spec: Some(pod) };
         if let Some(pod) = &self.node.pod {
             options::set(&mut template, pod, &self.labels())?;
         }
+        let replicas = match duty {
+            Duty::Serve => self.spec.replicas.unwrap_or(1),
+            Duty::AwaitRecords => 1,
+            Duty::Hibernate => 0,
+        };
         let spec = StatefulSetSpec {
             // With `OrderedReady` a pod that never becomes ready keeps its faulty template.
             pod_management_policy: Some("Parallel".to_owned()),
-            replicas: Some(i32::from(!hibernated)),
+            replicas: Some(replicas.into()),
             revision_history_limit: Some(2),
             selector: selector(self.labels()),
             service_name: Some(self.group.group.console()),

@@ -11,7 +11,8 @@
 //! | peer 9443 | the operator; scrapers |
 //! | both 7055 | the operator |
 //!
-//! A [console](super::console) has a policy that opens 7050 and 8443 of the orderers to its pod.
+//! A [console](super::console) has a policy that opens 7050 of the orderers to its pods. It
+//! reaches no operations port, where it could change the log level.
 //!
 //! Where a group is reached from outside of the cluster, by its Services, a Gateway or public
 //! addresses, its gRPC port (7050, 7051) is open to everyone. Where a network has partners, 7050 is open

@@ -123,7 +123,8 @@ fn spec(node: &Node, options: &RunOptions) -> PodSpec {
         identity: Volume { secret: Some(secret), ..Volume::default() },
         more: ordering.into_iter().chain(credentials).chain(archive(node)).collect(),
     };
-    PodSpec { affinity: Some(apart(node)), ..program.pod() }
+    let group = labels::selector_for_group(&node.group, &node.network);
+    PodSpec { affinity: Some(apart(group)), ..program.pod() }
 }
 
 fn archive<'a>(node: &Node) -> impl Iterator<Item = (&'a str, &'a str, Volume)> {
@@ -222,10 +223,9 @@ fn copies(awaits_copy: bool) -> Vec<EnvVar> {
     [listen].into_iter().chain(awaits).map(variable).collect()
 }
 
-/// Nodes of a group run on different machines when there are enough. It is a preference: a cluster
+/// The pods of a group run on different machines when there are enough. It is a preference: a cluster
 /// of one machine runs them all.
-fn apart(node: &Node) -> Affinity {
-    let group = labels::selector_for_group(&node.group, &node.network);
+pub(super) fn apart(group: labels::Labels) -> Affinity {
     let term = WeightedPodAffinityTerm {
         weight: 100,
         pod_affinity_term: PodAffinityTerm {

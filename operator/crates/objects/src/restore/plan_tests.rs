@@ -76,6 +76,10 @@ impl Scene {
         let backup = Summary {
             id: "n_1".to_owned(),
             copies: words(self.copies),
+            consoles: words::<Vec<_>>(self.copies)
+                .into_iter()
+                .filter(|name| name.ends_with("-console"))
+                .collect(),
             orderers: self.replicas.1,
             heights: [("c".to_owned(), 100)].into(),
             tips: [("c".to_owned(), "tip".to_owned())].into(),
@@ -275,4 +279,24 @@ fn orderers_wait_for_every_peer_that_may_have_later_blocks() {
     let seen = Observation { peers, ..Observation::default() };
     let have_told = |names| filling::check_peers(&words::<Vec<_>>(names), &seen).is_ok();
     assert_eq!(["p0", "p0 silent", "failed", "absent"].map(have_told), [true, false, false, false]);
+}
+
+#[test]
+fn consoles_get_their_records_with_the_network_with_its_orderers_or_by_name() {
+    let copies = "n-orderer org1-peer ca a-console b-console";
+    for (replace, expected) in [
+        ("", "a-console b-console"),
+        ("ordering", "a-console b-console"),
+        ("p1", ""),
+        ("b-console", "b-console"),
+        ("p1 a-console", "a-console"),
+    ] {
+        let (record, _) = Scene { replace, copies, ..SCENE }.decide().unwrap();
+        assert_eq!(record.consoles, words(expected), "{replace}");
+        assert_eq!(record.copies.is_empty(), !replace.is_empty(), "{replace}");
+        assert!(record.replace.is_disjoint(&record.consoles), "a console keeps its volume");
+    }
+    assert_eq!(SCENE.decide().unwrap().0.consoles, words(""), "a backup without them");
+    let refused = Scene { replace: "a-console", ..SCENE }.decide().unwrap_err();
+    assert!(matches!(refused, Stop::Refused(text) if text.contains("no console of that name")));
 }

@@ -37,6 +37,8 @@ pub struct Summary {
     pub id: String,
     /// The names of its copies.
     pub copies: BTreeSet<String>,
+    /// Those that are consoles' records.
+    pub consoles: BTreeSet<String>,
     /// Number of orderers that its network had.
     pub orderers: u32,
     /// Number of blocks of each channel.
@@ -89,7 +91,7 @@ impl<'a> Request<'a> {
     pub fn select(self) -> Result<Selection<'a>, Stop> {
         let replaced = self.replaced()?;
         let mut copies =
-            if replaced.is_empty() { self.backup.copies.clone() } else { BTreeSet::new() };
+            if self.replace.is_empty() { self.backup.copies.clone() } else { BTreeSet::new() };
         // Orderers come back all together, or not at all.
         if self.has_orderers {
             copies.remove(&self.ordering());
@@ -106,7 +108,7 @@ impl<'a> Request<'a> {
 
     fn replaced(self) -> Result<Vec<&'a Member>, Stop> {
         let mut replaced = Vec::new();
-        for name in self.replace {
+        for name in self.replace.iter().filter(|name| !self.backup.consoles.contains(*name)) {
             let is_named =
                 |one: &&Member| *name == if one.is_orderer() { RESERVED_NAME } else { &one.name };
             let named = self.members.iter().filter(is_named);
@@ -114,8 +116,8 @@ impl<'a> Request<'a> {
             replaced.extend(named.filter(|one| self.backup.copies.contains(&one.copy)));
             if replaced.len() == before {
                 return Err(Stop::Refused(format!(
-                    "replace: the backup has a copy for no peer or CA server {name}; orderers are restored \
-                     together, as {RESERVED_NAME}, and a single one from the others"
+                    "replace: the backup has a copy for no peer or CA server {name}, and for no console of \
+                     that name; orderers are restored together, as {RESERVED_NAME}, and a single one from the others"
                 )));
             }
         }
@@ -131,12 +133,21 @@ impl<'a> Request<'a> {
 impl Selection<'_> {
     /// Whether a copy is used, and so must be whole.
     pub fn needs(&self, copy: &str) -> bool {
-        self.copies.contains(copy) || self.replaced.iter().any(|one| one.copy == copy)
+        self.copies.contains(copy)
+            || self.replaced.iter().any(|one| one.copy == copy)
+            || self.consoles().any(|name| name == copy)
+    }
+
+    /// The consoles that get their records. With new orderers all do, as their webhooks may be ahead.
+    fn consoles(&self) -> impl Iterator<Item = &String> {
+        let Request { backup, replace, .. } = self.request;
+        let is_for_all = replace.is_empty() || self.replaces_orderers();
+        backup.consoles.iter().filter(move |name| is_for_all || replace.contains(name))
     }
 
     /// Whether the backup's objects are created.
     pub fn creates_objects(&self) -> bool {
-        self.replaced.is_empty()
+        self.request.replace.is_empty()
     }
 
     /// Whether the orderers' volumes are deleted.
@@ -180,6 +191,7 @@ impl Selection<'_> {
             backup: backup.id.clone(),
             copies: self.copies.clone(),
             replace: self.replaced.iter().map(|one| one.name.clone()).collect(),
+            consoles: self.consoles().cloned().collect(),
             organizations: backup.organizations.clone(),
             formerly: &record.formerly | &backup.namespaces,
             ..record.clone()

@@ -140,6 +140,12 @@ fn in_console(owner: &Owner<'_>, change: &FieldChange) -> Option<&'static str> {
         }
         ("", Remove) => "the console stops, and its volume stays",
         (".database", Add | Remove) => "the index and the audit log are not copied",
+        (".replaceOtherLedger", Set { value, .. }) if *value == true => {
+            "the console deletes the index of a channel whose peers have another ledger"
+        }
+        (".oidc.trustUnverifiedEmail", Set { value, .. }) if *value == true => {
+            "whoever claims an address at the provider gets its roles"
+        }
         (".collections", Include(_)) => "the console stores the collection's private values",
         (".tokens", Remove) => "the token stops working",
         (".roles", Remove) => "its holders lose its access",

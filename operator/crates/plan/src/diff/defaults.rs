@@ -74,7 +74,12 @@ fn inherited(manifest: &Manifest) -> Manifest {
     }
     for Object { spec, .. } in &mut full.organizations {
         if let Some(console) = &mut spec.console {
-            console.limits.get_or_insert_default();
+            console.limits.get_or_insert_default().idle_seconds.get_or_insert(620);
+            console.replicas.get_or_insert(1);
+            console.replace_other_ledger.get_or_insert(false);
+            if let Some(oidc) = &mut console.oidc {
+                oidc.trust_unverified_email.get_or_insert(false);
+            }
         }
         if spec.external.is_some() {
             spec.peers.replicas = 0;

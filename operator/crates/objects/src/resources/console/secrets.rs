@@ -25,6 +25,7 @@ struct Reference<'a> {
 fn references(spec: &ConsoleSpec) -> impl Iterator<Item = Reference<'_>> {
     let tls = spec.tls_secret_ref.as_ref();
     let database = spec.database.as_ref();
+    let database_tls = database.and_then(|database| database.tls_secret_ref.as_ref());
     let oidc = spec.oidc.as_ref();
     let single = [
         ("spec.console.tlsSecretRef", tls, ConsoleSpec::TLS_CERT),
@@ -39,6 +40,8 @@ fn references(spec: &ConsoleSpec) -> impl Iterator<Item = Reference<'_>> {
             database.and_then(|database| database.ca_secret_ref.as_ref()),
             ConsoleSpec::CA,
         ),
+        ("spec.console.database.tlsSecretRef", database_tls, ConsoleSpec::TLS_CERT),
+        ("spec.console.database.tlsSecretRef", database_tls, ConsoleSpec::TLS_KEY),
         (
             "spec.console.oidc.clientSecretRef",
             oidc.and_then(|oidc| oidc.client_secret_ref.as_ref()),
