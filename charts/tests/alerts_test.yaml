@@ -457,3 +457,38 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="OperatorNotLeading", alertstate="firing", severity="warning", namespace="weft-system"}', value: 1}
           - {labels: 'ALERTS{alertname="OperatorReconcileErrors", alertstate="firing", severity="warning", namespace="weft-system", kind="Channel"}', value: 1}
+
+  - name: indexes of consoles that are behind, stopped or of another ledger
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x60'}
+      - {series: 'weft_console_index_lag_blocks{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="behind"}', values: '0+5x60'}
+      - {series: 'weft_console_index_lag_blocks{job="weft-console", namespace="n", network="demo", organization="org1", pod="b", channel="behind"}', values: '0+5x60'}
+      - {series: 'weft_console_index_lag_blocks{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="busy"}', values: '15x60'}
+      - {series: 'weft_console_index_lag_blocks{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="burst"}', values: '0x25 900x34'}
+      - {series: 'weft_console_index_stopped{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="busy"}', values: '0x60'}
+      - {series: 'weft_console_other_ledger{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="busy"}', values: '0x60'}
+      - {series: 'weft_console_index_lag_blocks{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="quiet"}', values: '1x60'}
+      - {series: 'weft_console_index_stopped{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="quiet"}', values: '1x60'}
+      - {series: 'weft_console_other_ledger{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="restored"}', values: '1x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ConsoleIndexLagging", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", channel="behind"}', value: 1}
+          - {labels: 'ALERTS{alertname="ConsoleIndexLagging", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", channel="quiet"}', value: 1}
+          - {labels: 'ALERTS{alertname="ConsoleIndexLagging", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", channel="restored"}', value: 1}
+
+  - name: a webhook that fails while its replicas take turns, and one that recovers
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x60'}
+      - {series: 'weft_console_webhook_failing{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="supply", webhook="down"}', values: '1x19 stale'}
+      - {series: 'weft_console_webhook_failing{job="weft-console", namespace="n", network="demo", organization="org1", pod="b", channel="supply", webhook="down"}', values: '_x18 1x42'}
+      - {series: 'weft_console_webhook_failing{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="supply", webhook="shaky"}', values: '1x19 0 1x39'}
+      - {series: 'weft_console_webhook_failing{job="weft-console", namespace="n", network="demo", organization="org1", pod="a", channel="supply", webhook="well"}', values: '0x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 30m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ConsoleWebhookFailing", alertstate="firing", severity="warning", namespace="n", network="demo", organization="org1", channel="supply", webhook="down"}', value: 1}

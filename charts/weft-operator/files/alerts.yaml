@@ -496,6 +496,40 @@ groups:
             {{ $labels.namespace }}/{{ $labels.node }} keeps blocks beyond storage.keep, so its volume fills up.
           runbook_url: docs/runbooks/PruningFailing.md
 
+  # Every replica of a console reports these.
+  - name: weft-consoles
+    rules:
+      # On a quiet channel, an index that gets no blocks at all is never far behind.
+      - alert: ConsoleIndexLagging
+        expr: |
+          max by (namespace, network, organization, channel) (
+            weft_console_index_lag_blocks{job="weft-console"} > 20
+              or weft_console_index_stopped{job="weft-console"} == 1
+              or weft_console_other_ledger{job="weft-console"} == 1
+          )
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The console of {{ $labels.organization }} does not keep up with {{ $labels.channel }}
+          description: >-
+            Its index in namespace {{ $labels.namespace }} is more than 20 blocks behind, or gets none. Its
+            pages, streams and webhooks lack the newest transactions.
+          runbook_url: docs/runbooks/ConsoleIndexLagging.md
+      - alert: ConsoleWebhookFailing
+        expr: |
+          max by (namespace, network, organization, channel, webhook) (
+            weft_console_webhook_failing{job="weft-console"}
+          ) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Webhook {{ $labels.webhook }} of {{ $labels.channel }} delivers nothing
+          description: >-
+            Each attempt of the console of {{ $labels.namespace }}/{{ $labels.organization }} has failed for
+            15 minutes. Nothing is lost: it goes on from its checkpoint.
+          runbook_url: docs/runbooks/ConsoleWebhookFailing.md
   - name: weft-operator
     rules:
       - alert: OperatorDown

@@ -33,3 +33,18 @@ scrape_configs:
       - {source_labels: [__meta_kubernetes_pod_label_weft_dev_organization], target_label: organization}
       - {source_labels: [__meta_kubernetes_pod_label_weft_dev_node], target_label: node}
       - {source_labels: [__meta_kubernetes_pod_name], regex: '(.+-ca-server)-0', target_label: node}
+
+  - job_name: weft-console
+    kubernetes_sd_configs:
+      - role: pod
+        selectors:
+          - role: pod
+            label: app.kubernetes.io/managed-by=weft-operator,app.kubernetes.io/component=console
+    relabel_configs:
+      - source_labels: [__meta_kubernetes_pod_container_port_name]
+        regex: metrics
+        action: keep
+      - {source_labels: [__meta_kubernetes_namespace], target_label: namespace}
+      - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
+      - {source_labels: [__meta_kubernetes_pod_label_weft_dev_network], target_label: network}
+      - {source_labels: [__meta_kubernetes_pod_label_weft_dev_organization], target_label: organization}

@@ -19,7 +19,7 @@ spec:
     matchLabels:
       app.kubernetes.io/managed-by: weft-operator
     matchExpressions:
-      - {key: app.kubernetes.io/component, operator: In, values: [orderer, peer, ca-server]}
+      - {key: app.kubernetes.io/component, operator: In, values: [orderer, peer, ca-server, console]}
   podMetricsEndpoints:
     - port: operations
       path: /metrics
@@ -39,4 +39,15 @@ spec:
         - sourceLabels: [__meta_kubernetes_pod_name]
           regex: (.+-ca-server)-0
           targetLabel: node
+    # Only consoles have a port of this name. Their own job keeps them out of the nodes' alerts.
+    - port: metrics
+      path: /metrics
+      interval: {{ .Values.monitoring.interval }}
+      relabelings:
+        - targetLabel: job
+          replacement: weft-console
+        - sourceLabels: [__meta_kubernetes_pod_label_weft_dev_network]
+          targetLabel: network
+        - sourceLabels: [__meta_kubernetes_pod_label_weft_dev_organization]
+          targetLabel: organization
 {{- end }}

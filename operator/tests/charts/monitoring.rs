@@ -116,7 +116,7 @@ fn names_are_found_in_expressions() {
 /// Every word in quotes of the sources that make metrics: their names and labels.
 fn words_of_metrics() -> BTreeSet<String> {
     let mut words = BTreeSet::new();
-    let sources = ["node", "operator/src", "operator/crates"];
+    let sources = ["node", "operator/src", "operator/crates", "cli/crates/console/src"];
     for (_, text) in sources.into_iter().flat_map(|folder| texts_below(folder, ".rs")) {
         if !text.contains("prometheus") && !text.contains("metrics") {
             continue;
