@@ -21,13 +21,9 @@ const workplace = new Workplace();
 after(() => workplace.close());
 
 const { SCREENSHOTS } = process.env;
-const skipMatrix = !SCREENSHOTS && longVariant('every page in every theme, language and width');
+const skipLong = !SCREENSHOTS && longVariant('the pages in every theme and width, and slow calls');
 
-const look = (colorScheme, width, locale) => ({
-    colorScheme,
-    viewport: { width, height: 800 },
-    locale,
-});
+const look = (colorScheme, width, language) => ({ colorScheme, width, language });
 
 /** A receiver of webhooks. It answers each path with the status in `statuses`, or else with 200. */
 async function receive(context) {
@@ -47,7 +43,7 @@ async function receive(context) {
 test('the pages', NEEDS_BROWSER, async (context) => {
     const receiver = await receive(context);
     const { api, clerk, network, winner, loser } = await tell(workplace, {
-        orderers: skipMatrix ? 1 : 3,
+        orderers: skipLong ? 1 : 3,
         receiver: `${receiver.url}/`,
     });
     const home = `/channels/${CHANNEL}`;
@@ -91,6 +87,7 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         const saved = await file.path();
         return { name: file.suggestedFilename(), saved, text: fs.readFileSync(saved, 'utf8') };
     };
+    const forgetChoices = () => page.context().clearCookies({ name: /^weft-(language|theme)$/ });
     /** A picture of a state that no address leads to. */
     const picture = (name) =>
         SCREENSHOTS &&
@@ -343,29 +340,32 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         assert.doesNotMatch(await refused.text(), /price&quot;/);
     });
 
-    await context.test('a form offers no Submit for a read, and only what a role may', async () => {
-        const other = await open(browser, clerk);
-        const buttons = async (query) => {
-            await other.goto(`${home}/contracts/${query}`);
-            return lines(other.locator('#call button'));
-        };
-        assert.deepEqual(await buttons('customs'), []);
-        assert.deepEqual(await buttons('asset?function=DeleteAsset'), []);
-        assert.deepEqual(await buttons('asset?function=ReadAsset'), ['Query']);
-        assert.deepEqual(await buttons('asset'), ['Query', 'Submit a transaction']);
-        assert.deepEqual(await lines(other.locator('#call .primary')), ['Query']);
-        assert.deepEqual(await lines(other.locator('#call nav code')), [
-            'ReadAsset',
-            'TransferAsset',
-        ]);
-        await other.getByLabel('Function', { exact: true }).fill('ReadAsset');
-        await other.getByLabel('Arguments').fill('asset1');
-        await press('Submit a transaction', other);
-        await shows('this function only reads', other);
-        assert.deepEqual(await lines(other.locator('#call button')), ['Query']);
-        assert.equal(await other.getByRole('link', { name: 'Webhooks' }).count(), 0);
-        await other.context().close();
-    });
+    await context.test(
+        'a form offers no Submit for a read, and only what a role may',
+        async (inner) => {
+            await page.setExtraHTTPHeaders({ authorization: `Bearer ${clerk.token}` });
+            inner.after(() => page.setExtraHTTPHeaders({}));
+            const buttons = async (query) => {
+                await page.goto(`${home}/contracts/${query}`);
+                return lines(page.locator('#call button'));
+            };
+            assert.deepEqual(await buttons('customs'), []);
+            assert.deepEqual(await buttons('asset?function=DeleteAsset'), []);
+            assert.deepEqual(await buttons('asset?function=ReadAsset'), ['Query']);
+            assert.deepEqual(await buttons('asset'), ['Query', 'Submit a transaction']);
+            assert.deepEqual(await lines(page.locator('#call .primary')), ['Query']);
+            assert.deepEqual(await lines(page.locator('#call nav code')), [
+                'ReadAsset',
+                'TransferAsset',
+            ]);
+            await page.getByLabel('Function', { exact: true }).fill('ReadAsset');
+            await page.getByLabel('Arguments').fill('asset1');
+            await press('Submit a transaction');
+            await shows('this function only reads');
+            assert.deepEqual(await lines(page.locator('#call button')), ['Query']);
+            assert.equal(await page.getByRole('link', { name: 'Webhooks' }).count(), 0);
+        },
+    );
 
     await context.test('documents are columns, in which no word is broken', async () => {
         await page.goto(`${home}/state?type=blob&prefix=SH-`);
@@ -491,35 +491,36 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         assert.deepEqual(faults, []);
     });
 
-    await context.test('language and theme can be chosen', async () => {
-        const other = await open(browser, api);
-        await other.getByRole('link', { name: 'Dark' }).click();
-        await other.getByRole('link', { name: '中文' }).click();
-        await other.getByRole('heading', { name: '概览' }).waitFor();
+    await context.test('language and theme can be chosen', async (inner) => {
+        inner.after(forgetChoices);
+        await page.goto(home);
+        await page.getByRole('link', { name: 'Dark' }).click();
+        await page.getByRole('link', { name: '中文' }).click();
+        await page.getByRole('heading', { name: '概览' }).waitFor();
         assert.equal(
-            await other.evaluate(() => getComputedStyle(document.body).backgroundColor),
+            await page.evaluate(() => getComputedStyle(document.body).backgroundColor),
             'rgb(14, 17, 23)',
         );
-        await other.context().close();
     });
 
     /** Opens pages. Gives those that are too wide, and what axe finds on the `audited` ones. */
-    async function inspect(options, names, audited) {
-        const other = await open(browser, api, options);
-        const { width } = options.viewport;
+    async function inspect({ colorScheme, width, language = 'en' }, names, audited) {
+        await page.emulateMedia({ colorScheme });
+        await page.setViewportSize({ width, height: 800 });
+        await page.request.get(`/preferences?language=${language}`, { maxRedirects: 0 });
         const found = [];
         for (const name of names) {
-            const title = `${name}-${options.colorScheme}-${width}`;
-            await other.goto(pages[name]);
+            const title = `${name}-${colorScheme}-${width}`;
+            await page.goto(pages[name]);
             if (SCREENSHOTS) {
                 const file = path.join(SCREENSHOTS, `${title}.png`);
-                await other.screenshot({ path: file, fullPage: true });
+                await page.screenshot({ path: file, fullPage: true });
             }
-            if ((await other.evaluate(() => document.documentElement.scrollWidth)) > width) {
+            if ((await page.evaluate(() => document.documentElement.scrollWidth)) > width) {
                 found.push(`${title}: too wide`);
             }
             if (audited.includes(name)) {
-                const { violations } = await other.evaluate(
+                const { violations } = await page.evaluate(
                     `${axe.source}; axe.run({ resultTypes: ['violations'] })`,
                 );
                 const serious = violations.filter((one) =>
@@ -528,7 +529,9 @@ test('the pages', NEEDS_BROWSER, async (context) => {
                 found.push(...serious.map((one) => `${title}: ${one.id} at ${one.nodes[0].html}`));
             }
         }
-        await other.context().close();
+        await page.emulateMedia({ colorScheme: 'light' });
+        await page.setViewportSize({ width: 1280, height: 800 });
+        await forgetChoices();
         return found;
     }
 
@@ -543,16 +546,16 @@ test('the pages', NEEDS_BROWSER, async (context) => {
     await context.test('forms and wide tables fit a phone, and axe passes them', async () => {
         const audited = ['contract', 'webhooks', 'documents'];
         const wide = ['overview', 'transactions', 'endorsement', 'events', 'config', 'audit'];
-        const names = skipMatrix ? [...audited, ...wide] : Object.keys(pages);
-        assert.deepEqual(await inspect(look('light', 375, 'zh-CN'), names, audited), []);
+        const names = skipLong ? [...audited, ...wide] : Object.keys(pages);
+        assert.deepEqual(await inspect(look('light', 375, 'zh'), names, audited), []);
     });
 
-    await context.test('so does every page, in both themes', { skip: skipMatrix }, async () => {
+    await context.test('so does every page, in both themes', { skip: skipLong }, async () => {
         const names = Object.keys(pages);
         const audited = process.env.WEFT_LONG === '1' ? names : [];
         const found = [
             await inspect(look('light', 1280), names, audited),
-            await inspect(look('dark', 1280, 'zh-CN'), names, []),
+            await inspect(look('dark', 1280, 'zh'), names, []),
             await inspect(look('dark', 375), names, audited),
         ];
         assert.deepEqual(found.flat(), []);
@@ -560,21 +563,24 @@ test('the pages', NEEDS_BROWSER, async (context) => {
 
     await context.test('is this contract running?', async (inner) => {
         const status = (name) => main.locator('tbody tr', { hasText: name }).locator('td').nth(1);
-        await go('Contracts');
+        await page.goto(`${home}/contracts`);
         assert.equal(await status('customs').innerText(), 'Running');
         await stopCustoms(workplace, network, inner);
         await go('Overview');
-        await shows('The contract customs is not running, so its calls fail.');
+        const finding = main.getByText('The contract customs is not running, so its calls fail.');
+        await finding.waitFor({ timeout: 60_000 });
         await picture('overview-stopped');
         await go('Contracts');
         assert.equal(await status('customs').innerText(), 'Not running');
         await page.goto(`${home}/contracts/customs`);
         await shows('Not running', card('Where it runs'));
-        await main.getByLabel('Function', { exact: true }).fill('DeleteAsset');
-        await main.getByLabel('Arguments').fill('asset3');
-        await press('Submit a transaction');
-        await heading('Not done');
-        await picture('contract-stopped');
+        await inner.test('a call of it is not done', { skip: skipLong }, async () => {
+            await main.getByLabel('Function', { exact: true }).fill('DeleteAsset');
+            await main.getByLabel('Arguments').fill('asset3');
+            await main.getByRole('button', { name: 'Submit' }).click({ timeout: 60_000 });
+            await heading('Not done');
+            await picture('contract-stopped');
+        });
         assert.deepEqual(faults, []);
     });
 

@@ -9,7 +9,7 @@ use weft_api::ConsolePermission::{Query, Submit};
 use super::display;
 use super::fields::{Body, Fields};
 use super::frame::Frame;
-use super::views::attempt;
+use super::answers::{attempt, render};
 use crate::operations::calls::{self, IDEMPOTENCY_KEY};
 use crate::operations::contracts::{self, OneContract};
 use crate::operations::input::{Argument, Call};
@@ -22,11 +22,16 @@ use crate::sessions::random_text;
 pub(super) async fn show(mut scope: Scope) -> Answer<Value> {
     scope.take("function");
     let wanted: OneContract = scope.parse()?;
-    let (contract, functions, indexes) = tokio::join!(
+    let (contract, indexes) = tokio::join!(
         contracts::contract(scope.clone(), wanted.clone()),
-        metadata::functions(scope.clone(), wanted.clone()),
         contracts::indexes(scope.clone(), wanted.clone()),
     );
+    let contract = json!(contract?);
+    // A peer tries for seconds to reach a contract that is down.
+    let functions = match contract["running"] == "stopped" {
+        true => None,
+        false => metadata::functions(scope.clone(), wanted.clone()).await.ok(),
+    };
     let functions = functions.map(|page| page.items).unwrap_or_default();
     let chaincode = wanted.chaincode.as_str();
     let offer = |function: &Function| {
@@ -42,7 +47,7 @@ pub(super) async fn show(mut scope: Scope) -> Answer<Value> {
     // With it, a form that is sent twice makes one transaction.
     let key = random_text().map_err(Problem::internal)?;
     Ok(json!({
-        "contract": contract?, "offers": functions.iter().map(offer).collect::<Vec<_>>(),
+        "contract": contract, "offers": functions.iter().map(offer).collect::<Vec<_>>(),
         "any": any, "indexes": attempt(indexes), "key": key,
     }))
 }
@@ -73,7 +78,7 @@ pub(super) async fn send(frame: Frame, mut scope: Scope, body: Body) -> Answer<R
         "function": fields.one("function"), "arguments": fields.all("argument").collect::<Vec<_>>(),
         "lines": lines.join("\n"), "isInit": fields.filled("init").is_some(),
     });
-    Ok(super::render(&frame, &scope, "contract", status, content).await)
+    Ok(render(&frame, &scope, "contract", status, content).await)
 }
 
 async fn query(scope: Scope, contract: OneContract, fields: &Fields) -> Answer<Value> {

@@ -2,6 +2,7 @@
 //! `web/`. A page shows the answers of operations. It works without the script, which only keeps it
 //! current.
 
+mod answers;
 mod columns;
 mod display;
 mod export;
@@ -101,24 +102,9 @@ where
         };
         match content["redirect"].as_str() {
             Some(target) => Redirect::to(target).into_response(),
-            None => render(&frame, &scope, template, status, content).await,
+            None => answers::render(&frame, &scope, template, status, content).await,
         }
     })
-}
-
-/// A page of a channel shows what the index has, below a banner with what it lacks.
-async fn render(
-    frame: &Frame,
-    scope: &Scope,
-    template: &str,
-    status: StatusCode,
-    mut content: Value,
-) -> Response {
-    match scope.shortfall().await {
-        Ok(shortfall) if shortfall.is_none() => {}
-        found => content["shortfall"] = views::attempt(found),
-    }
-    frame.render(template, status, content)
 }
 
 async fn home(State(app): State<Arc<App>>, visitor: Visitor, frame: Frame) -> Response {

@@ -75,6 +75,7 @@ fn environment(language: &'static str) -> Environment<'static> {
     environment.add_filter("number", number);
     environment.add_filter("size", size);
     environment.add_filter("cut", cut);
+    environment.add_filter("cut_hashes", cut_hashes);
     environment.add_test("readable", |text: Value| {
         text.as_str().is_some_and(|text| !text.contains(display::is_hidden))
     });
@@ -125,6 +126,17 @@ fn cut(text: &str, count: usize) -> String {
     text.char_indices()
         .nth(count)
         .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// A peer's error with only the beginnings of its hashes, which would be half of it.
+fn cut_hashes(text: &str) -> String {
+    const HASH_DIGITS: usize = 64;
+    let word = |piece: &str| {
+        let rest = piece.trim_start_matches(|letter: char| letter.is_ascii_hexdigit());
+        let is_hash = piece.len() - rest.len() == HASH_DIGITS;
+        if is_hash { cut(piece, 8) + rest } else { piece.to_owned() }
+    };
+    text.split_inclusive(|letter: char| !letter.is_ascii_hexdigit()).map(word).collect()
 }
 
 #[cfg(test)]
@@ -235,6 +247,12 @@ mod tests {
             assert!(html.contains(&format!("<h2>{title}</h2>")), "{html}");
             assert_eq!(html.contains("Nothing was changed"), outcome != "unknown");
         }
+    }
+
+    #[test]
+    fn hashes_in_an_error_are_cut() {
+        let error = format!("failed at café: shop_1:{}: 404", "0f".repeat(32));
+        assert_eq!(cut_hashes(&error), "failed at café: shop_1:0f0f0f0f…: 404");
     }
 
     #[test]

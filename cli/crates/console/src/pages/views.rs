@@ -2,12 +2,11 @@
 
 use std::mem::take;
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use weft_index::read::{Change, Paging, Period, Space};
 use weft_index::{IndexError, Key, Reader, Time};
 
+use super::answers::{attempt, run};
 use super::{columns, display, plot, proposals, transactions};
 use crate::app::now;
 use crate::operations::parameters::{Answer, Nothing};
@@ -20,26 +19,12 @@ use crate::scope::{Scope, query_of};
 const RECENT_TRANSACTIONS: u16 = 6;
 const CHANGES_OF_A_PAGE: u16 = 20;
 
-/// Runs an operation with the page's parameters.
-pub(super) async fn run<P: DeserializeOwned, T, F: Future<Output = Answer<T>>>(
-    scope: &Scope,
-    operation: fn(Scope, P) -> F,
-) -> Answer<T> {
-    let parameters = scope.parse()?;
-    operation(scope.clone(), parameters).await
-}
-
 /// The scope with other parameters.
 fn with<const N: usize>(scope: &Scope, parameters: [(&str, String); N]) -> Scope {
     Scope {
         parameters: parameters.map(|(name, value)| (name.to_owned(), value)).into(),
         ..scope.clone()
     }
-}
-
-/// An answer, or its problem for a page that shows the rest without it.
-pub(super) fn attempt(answer: Answer<impl Serialize>) -> Value {
-    answer.map_or_else(|problem| json!({ "problem": problem }), |found| json!(found))
 }
 
 pub(super) async fn overview(scope: Scope) -> Answer<Value> {

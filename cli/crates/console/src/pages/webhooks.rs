@@ -4,6 +4,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use serde_json::{Value, json};
 
+use super::answers::render;
 use super::fields::{Body, Fields};
 use super::frame::Frame;
 use crate::operations::parameters::{Answer, Nothing};
@@ -46,7 +47,7 @@ async fn create(frame: &Frame, scope: Scope, fields: &Fields) -> Answer<Response
             }
         }
     }
-    Ok(super::render(frame, &scope, "webhooks", status, content).await)
+    Ok(render(frame, &scope, "webhooks", status, content).await)
 }
 
 async fn add(scope: Scope, fields: &Fields) -> Answer<Webhook> {
