@@ -212,12 +212,32 @@ async fn a_restored_console_serves_only_once_it_has_its_records() {
 }
 
 #[tokio::test]
-async fn a_restore_that_names_a_console_ends_with_it_or_when_it_is_removed() {
+async fn a_restore_that_names_a_console_waits_for_it_even_if_it_is_removed() {
     let scene = Scene::new("127.70.55.4").await;
     scene.have_nodes_restored(&[CONSOLE]).await;
     scene.continue_restore().await;
     assert_eq!(scene.restored(), "False");
     edit(&scene.server, |spec| drop(spec.as_object_mut().unwrap().remove("console"))).await;
     scene.continue_restore().await;
-    assert_eq!(scene.restored(), "True");
+    assert_eq!(scene.restored(), "False");
+    let said = message(&scene.server, "LedgerNetwork", "basic", "Restored");
+    assert!(said.contains("no Organization has the console org1-console"), "{said}");
+}
+
+#[tokio::test]
+async fn a_revoked_token_holds_back_no_restore_of_a_console() {
+    let scene = Scene::new("127.70.55.5").await;
+    scene.server.delete("Secret", NAMESPACE, "ci");
+    scene.server.delete("Secret", NAMESPACE, SECRET);
+    settled(&scene.server).await;
+    assert_eq!(reason(&scene.server), "SecretMissing");
+    assert!(scene.server.object("Secret", NAMESPACE, SECRET).is_some());
+    scene.have_nodes_restored(&[]).await;
+    assert!(scene.is_awaiting());
+
+    // As in a rehearsal: it has never run, and has none of its Secrets.
+    scene.server.delete("StatefulSet", NAMESPACE, CONSOLE);
+    settled(&scene.server).await;
+    assert_eq!(reason(&scene.server), "SecretMissing");
+    assert_eq!(scene.server.object("StatefulSet", NAMESPACE, CONSOLE), None);
 }

@@ -78,6 +78,9 @@ pub struct Record {
     /// Secrets that no backup has, and the network does not wait for those.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub consoles: BTreeSet<String>,
+    /// The consoles that would get their records, if the backup had them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub lacking_consoles: BTreeSet<String>,
     /// Namespaces that the network was in before. Its old blocks name the nodes there.
     pub formerly: BTreeSet<String>,
 }
@@ -288,11 +291,14 @@ impl Record {
         let consoles = self.consoles.iter();
         let awaiting: String =
             consoles.map(|name| format!("; {name} awaits its records")).collect();
+        let lacking = self.lacking_consoles.iter();
+        let lacking: String =
+            lacking.map(|name| format!("; the backup has no records of {name}")).collect();
         Some(match (self.phase_of(from)?, problem) {
             (Phase::Done, _) if !is_console_named => Finding::yes(
                 kind::RESTORED,
                 "Restored",
-                format!("is restored from backup {backup}{awaiting}"),
+                format!("is restored from backup {backup}{lacking}{awaiting}"),
             ),
             (_, Some((Cause::Waiting, text))) if self.needs_consent => no(CONSENT_NEEDED, text),
             (_, Some((cause, text))) => no(cause.reason(), text),

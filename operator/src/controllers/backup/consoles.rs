@@ -166,9 +166,15 @@ impl Console<'_> {
 pub(super) async fn fill(restore: Restore<'_>, record: &mut Record) -> Result<(), BackupError> {
     let mut consoles = of(restore.context, &restore.snapshot.namespace, &restore.network.name);
     consoles.retain(|console| record.consoles.contains(&console.name()));
-    // The manifest may have no such console any more.
-    record.consoles = consoles.iter().map(Console::name).collect();
-    let mut outcome = Ok(());
+    // The manifest may have no such console any more. One that the request names is waited for.
+    let is_declared = |name: &String| consoles.iter().any(|console| console.name() == *name);
+    record.consoles.retain(|name| is_declared(name) || restore.from.replace.contains(name));
+    let mut outcome = match record.consoles.iter().find(|name| !is_declared(name)) {
+        Some(name) => Err(BackupError::Waiting(format!(
+            "no Organization has the console {name}: add it, or remove restoreFrom"
+        ))),
+        None => Ok(()),
+    };
     for console in consoles {
         let name = console.name();
         let filled = async {

@@ -136,6 +136,11 @@ impl Restore<'_> {
             in_group(claim, &network.name, None, component::ORDERER)
         };
         let has_orderers = !context.select(&snapshot.namespace, is_an_orderers).is_empty();
+        let is_standing = |name: &&String| {
+            find(&context.stores.stateful_sets, &snapshot.namespace, name).is_some()
+        };
+        let all_consoles = summary.consoles.union(&summary.lacking_consoles);
+        let standing_consoles = all_consoles.filter(is_standing).cloned().collect();
         let request = Request {
             network: &network.name,
             orderers: network.ordering.replicas,
@@ -143,6 +148,7 @@ impl Restore<'_> {
             members: &members,
             replace: &from.replace,
             has_orderers,
+            standing_consoles: &standing_consoles,
             backup: &summary,
         };
         let selection = request.select()?;
@@ -214,10 +220,13 @@ impl Restore<'_> {
 fn summary(id: &str, index: &Index<Contents>) -> Result<Summary, BackupError> {
     let contents = &index.contents;
     let consoles = contents.organizations.iter().map(|one| consoles::name(&one.name_any()));
+    let with_console = contents.organizations.iter().filter(|one| one.spec["console"].is_object());
+    let expected = with_console.map(|one| consoles::name(&one.name_any()));
     Ok(Summary {
         id: id.to_owned(),
         copies: index.copies.keys().cloned().collect(),
         consoles: consoles.filter(|name| index.copies.contains_key(name)).collect(),
+        lacking_consoles: expected.filter(|name| !index.copies.contains_key(name)).collect(),
         orderers: contents.network()?.ordering.replicas,
         heights: contents.heights.clone(),
         tips: contents.tips.clone(),

@@ -101,20 +101,22 @@ async fn write(
     let (updates, omitted) = console.updates(pending(context, spec, group));
     context.write(&updates).await?;
 
-    // A hibernating console starts no pod, and has to stop whatever its Secrets are.
-    if !group.hibernated
-        && let Err(error) = check_secrets(context, spec, &group.namespace).await?
-    {
-        return match error {
-            SecretError::Missing { .. } => no("SecretMissing", error.to_string()),
-            SecretError::Ours { .. } => no("InvalidSpec", error.to_string()),
-        };
-    }
     let duty = match (group.hibernated, group.restore.consoles.contains(&name)) {
         (true, _) => Duty::Hibernate,
         (false, true) => Duty::AwaitRecords,
         (false, false) => Duty::Serve,
     };
+    // A hibernating console starts no pod, and has to stop whatever its Secrets are.
+    let mut missing_token = None;
+    if duty != Duty::Hibernate {
+        match check_secrets(context, spec, group, duty).await? {
+            Ok(missing) => missing_token = missing,
+            Err(error @ SecretError::Missing { .. }) => {
+                return no("SecretMissing", error.to_string());
+            }
+            Err(error @ SecretError::Ours { .. }) => return no("InvalidSpec", error.to_string()),
+        }
+    }
     let set = match console.stateful_set(&context.console_image, duty) {
         Ok(set) => set,
         Err(error) => return no("InvalidSpec", error.to_string()),
@@ -148,6 +150,9 @@ async fn write(
     if duty == Duty::AwaitRecords {
         return no("Restoring", awaiting(&group.restore));
     }
+    if let Some(error) = missing_token {
+        return no("SecretMissing", error.to_string());
+    }
     let wanted = pods::replicas(&set);
     // While one of several pods is replaced, the others serve.
     if progress.ready == 0 || (wanted == 1 && !progress.is_complete) {
@@ -169,18 +174,33 @@ async fn write(
     Ok(Some(Finding::yes(kind::CONSOLE, "Serving", text)))
 }
 
+/// Returns what a token lacks, which holds back nothing: deleting its Secret revokes it.
+///
 /// The user's Secrets are not watched: a change is noticed with the next regular reconcile.
 async fn check_secrets(
     context: &Context,
     spec: &ConsoleSpec,
-    namespace: &str,
-) -> Result<Result<(), SecretError>, ApplyError> {
+    group: &GroupSpec,
+    duty: Duty,
+) -> Result<Result<Option<SecretError>, SecretError>, ApplyError> {
+    let namespace = &group.namespace;
     let mut found = BTreeMap::new();
     for name in secrets::named(spec) {
         let secret = context.applier.get::<Secret>(namespace, name).await?;
         found.extend(secret.map(|secret| (name.to_owned(), (&secret).into())));
     }
-    Ok(secrets::check(spec, &found))
+    let whole = secrets::check(spec, &found);
+    // A rehearsal leaves out all Secrets, so that its console posts nothing to the real webhooks.
+    let is_new = find(&context.stores.stateful_sets, namespace, &group.group.console()).is_none();
+    if duty == Duty::AwaitRecords && is_new && found.is_empty() {
+        return Ok(whole.map(|()| None));
+    }
+    let mut required = spec.clone();
+    required.tokens.retain(|token| {
+        let alone = ConsoleSpec { tokens: vec![token.clone()], ..spec.clone() };
+        !matches!(secrets::check(&alone, &found), Err(SecretError::Missing { .. }))
+    });
+    Ok(secrets::check(&required, &found).map(|()| whole.err()))
 }
 
 /// Creates or enlarges the claim. Returns why it keeps its size, if the spec asks for another.

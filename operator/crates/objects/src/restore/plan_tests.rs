@@ -29,6 +29,8 @@ fn words<T: FromIterator<String>>(text: &str) -> T {
 struct Scene {
     replace: &'static str,
     has_orderers: bool,
+    standing_consoles: &'static str,
+    lacking_consoles: &'static str,
     copies: &'static str,
     /// Orderers in the spec, and at the time of the backup.
     replicas: (u32, u32),
@@ -44,6 +46,8 @@ const FAILED: (&str, u64) = ("failed", 0);
 const SCENE: Scene = Scene {
     replace: "",
     has_orderers: true,
+    standing_consoles: "",
+    lacking_consoles: "",
     copies: "n-orderer org1-peer ca",
     replicas: (3, 3),
     quorum: Quorum::Majority,
@@ -80,6 +84,7 @@ impl Scene {
                 .into_iter()
                 .filter(|name| name.ends_with("-console"))
                 .collect(),
+            lacking_consoles: words(self.lacking_consoles),
             orderers: self.replicas.1,
             heights: [("c".to_owned(), 100)].into(),
             tips: [("c".to_owned(), "tip".to_owned())].into(),
@@ -95,6 +100,7 @@ impl Scene {
             members: &members,
             replace: &replace,
             has_orderers: self.has_orderers,
+            standing_consoles: &words(self.standing_consoles),
             backup: &backup,
         };
         let selection = request.select()?;
@@ -279,6 +285,25 @@ fn orderers_wait_for_every_peer_that_may_have_later_blocks() {
     let seen = Observation { peers, ..Observation::default() };
     let have_told = |names| filling::check_peers(&words::<Vec<_>>(names), &seen).is_ok();
     assert_eq!(["p0", "p0 silent", "failed", "absent"].map(have_told), [true, false, false, false]);
+}
+
+#[test]
+fn a_standing_console_is_left_alone_unless_it_is_named_or_the_orderers_are_new() {
+    let scene = Scene {
+        copies: "n-orderer org1-peer a-console b-console",
+        standing_consoles: "a-console c-console",
+        lacking_consoles: "c-console d-console",
+        ..SCENE
+    };
+    for (scene, restored, lacking) in [
+        (Scene { ..scene }, "b-console", "d-console"),
+        (Scene { replace: "a-console", ..scene }, "a-console", ""),
+        (Scene { replace: "ordering", ..scene }, "a-console b-console", "c-console d-console"),
+        (Scene { has_orderers: false, ..scene }, "a-console b-console", "c-console d-console"),
+    ] {
+        let (record, _) = scene.decide().unwrap();
+        assert_eq!((record.consoles, record.lacking_consoles), (words(restored), words(lacking)));
+    }
 }
 
 #[test]

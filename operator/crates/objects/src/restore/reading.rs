@@ -26,6 +26,8 @@ pub struct Request<'a> {
     pub replace: &'a [String],
     /// Whether any orderer has a claim.
     pub has_orderers: bool,
+    /// The consoles that have a StatefulSet. That of a lost organization has none.
+    pub standing_consoles: &'a BTreeSet<String>,
     /// What it is restored from.
     pub backup: &'a Summary,
 }
@@ -39,6 +41,8 @@ pub struct Summary {
     pub copies: BTreeSet<String>,
     /// Those that are consoles' records.
     pub consoles: BTreeSet<String>,
+    /// The consoles of its organizations that gave it no records.
+    pub lacking_consoles: BTreeSet<String>,
     /// Number of orderers that its network had.
     pub orderers: u32,
     /// Number of blocks of each channel.
@@ -90,8 +94,11 @@ impl<'a> Request<'a> {
     /// [`Stop::Refused`].
     pub fn select(self) -> Result<Selection<'a>, Stop> {
         let replaced = self.replaced()?;
-        let mut copies =
-            if self.replace.is_empty() { self.backup.copies.clone() } else { BTreeSet::new() };
+        let mut copies = if self.replace.is_empty() {
+            &self.backup.copies - &self.backup.consoles
+        } else {
+            BTreeSet::new()
+        };
         // Orderers come back all together, or not at all.
         if self.has_orderers {
             copies.remove(&self.ordering());
@@ -138,11 +145,18 @@ impl Selection<'_> {
             || self.consoles().any(|name| name == copy)
     }
 
-    /// The consoles that get their records. With new orderers all do, as their webhooks may be ahead.
+    /// The consoles that get their records.
     fn consoles(&self) -> impl Iterator<Item = &String> {
-        let Request { backup, replace, .. } = self.request;
-        let is_for_all = replace.is_empty() || self.replaces_orderers();
-        backup.consoles.iter().filter(move |name| is_for_all || replace.contains(name))
+        self.request.backup.consoles.iter().filter(|name| self.restores_console(name))
+    }
+
+    /// With new orderers every console is restored, as its webhooks may be ahead.
+    fn restores_console(&self, name: &String) -> bool {
+        let Request { replace, standing_consoles, .. } = self.request;
+        let ordering = self.request.ordering();
+        let has_new_orderers = self.replaces_orderers() || self.copies.contains(&ordering);
+        let is_lost = self.creates_objects() && !standing_consoles.contains(name);
+        has_new_orderers || is_lost || replace.contains(name)
     }
 
     /// Whether the backup's objects are created.
@@ -185,6 +199,7 @@ impl Selection<'_> {
             self.check_loss_of_orderers(seen)?;
         }
         let backup = self.request.backup;
+        let lacking = backup.lacking_consoles.iter().filter(|name| self.restores_console(name));
         Ok(Record {
             phase: Phase::Filling,
             mark: format!("{} {now}", backup.id),
@@ -192,6 +207,7 @@ impl Selection<'_> {
             copies: self.copies.clone(),
             replace: self.replaced.iter().map(|one| one.name.clone()).collect(),
             consoles: self.consoles().cloned().collect(),
+            lacking_consoles: lacking.cloned().collect(),
             organizations: backup.organizations.clone(),
             formerly: &record.formerly | &backup.namespaces,
             ..record.clone()

@@ -209,10 +209,16 @@ pub(super) fn of_restore(was: &Value, spec: &Value) -> Option<String> {
         Value::Null => "the newest backup".to_owned(),
         id => format!("backup {}", shown(id)),
     };
-    Some(match &from["replace"] {
-        Value::Null => format!("restore what it lacks from {backup}"),
-        names => format!("delete the volumes of {}, and fill new ones from {backup}", shown(names)),
-    })
+    let Some(names) = from["replace"].as_array() else {
+        return Some(format!("restore what it lacks from {backup}"));
+    };
+    let is_console = |name: &Value| name.as_str().is_some_and(|name| name.ends_with("-console"));
+    let (consoles, nodes): (Vec<_>, Vec<_>) = names.iter().cloned().partition(is_console);
+    let listed = |names: Vec<Value>| (!names.is_empty()).then(|| shown(&names.into()));
+    let replace = listed(nodes)
+        .map(|nodes| format!("delete the volumes of {nodes}, and fill new ones from {backup}"));
+    let add = listed(consoles).map(|consoles| format!("add records to {consoles} from {backup}"));
+    replace.into_iter().chain(add).reduce(|first, second| format!("{first}; {second}"))
 }
 
 /// What stays of an object that a manifest no longer has.
