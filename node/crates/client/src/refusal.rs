@@ -11,14 +11,13 @@ pub(crate) const MISMATCH: &str = "ProposalResponsePayloads do not match";
 const OF_CONTRACT: &str = "chaincode response ";
 
 /// Parts of the texts with which a peer rejects the call itself.
-const FINAL: [&str; 16] = [
+const FINAL: [&str; 15] = [
     MISMATCH,
     "access denied",
     "error validating proposal",
     "proposal client identity expired",
     "failed evaluating policy",
     "Failed evaluating policy",
-    "has been successfully defined",
     "No metadata was found for chaincode",
     "called as init",
     "must call as init first",
@@ -61,7 +60,9 @@ mod tests {
     #[test]
     fn an_outage_is_no_refusal() {
         let aborted = Status::aborted("failed to endorse transaction");
-        for detail in [DOWN, "error sending: chaincode stream terminated", "transport error"] {
+        let absent = "make sure the chaincode a has been successfully defined on channel c and try \
+            again: chaincode definition for 'a' exists, but chaincode is not installed";
+        for detail in [DOWN, absent, "error sending: chaincode stream terminated"] {
             assert_eq!(refusal(&aborted, &[detail]), None, "{detail}");
         }
         let too_few = "no combination of peers can be derived which satisfy the endorsement policy: \
