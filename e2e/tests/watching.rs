@@ -149,7 +149,7 @@ async fn an_edit_is_built_once_and_starts_at_other_peers_with_their_first_call()
     let printed = String::from_utf8(plain.stderr).unwrap();
     assert!(plain.status.success() && !printed.contains("scaled"), "{printed}");
     assert!(up.starts("three") >= 2, "a plain `weft up` starts it at every peer");
-    assert!(status()["chaincodes"][0]["onDemandAt"].is_null());
+    assert!(!up.run(&["status"]).contains("starts with its first call"));
 }
 
 #[tokio::test]

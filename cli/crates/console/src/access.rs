@@ -35,6 +35,8 @@ pub(crate) struct Right {
     pub identity: Option<String>,
     /// `CHAINCODE` or `CHAINCODE/FUNCTION`; `None` for all.
     contracts: Option<Vec<String>>,
+    /// Whether its role allows queries.
+    has_query: bool,
 }
 
 impl Right {
@@ -75,15 +77,11 @@ impl Grant {
         self.rights(permission).any(|right| right.functions(chaincode).next().is_some())
     }
 
-    /// Whether a role names this very function.
-    pub(crate) fn names(
-        &self,
-        permission: ConsolePermission,
-        chaincode: &str,
-        function: &str,
-    ) -> bool {
-        self.rights(permission)
-            .any(|right| right.functions(chaincode).any(|name| name == Some(function)))
+    /// Whether a role names this very function for submits alone, so that its result is meant to be
+    /// public. A role that also allows queries may name it for those.
+    pub(crate) fn publishes(&self, chaincode: &str, function: &str) -> bool {
+        let mut rights = self.rights(ConsolePermission::Submit).filter(|right| !right.has_query);
+        rights.any(|right| right.functions(chaincode).any(|name| name == Some(function)))
     }
 
     fn rights(&self, permission: ConsolePermission) -> impl Iterator<Item = &Right> {
@@ -126,8 +124,11 @@ impl Person {
             let grant = sum.get_or_insert_default();
             grant.collections.extend(role.collections.iter().cloned());
             for permission in &role.allow {
-                let right =
-                    Right { identity: role.identity.clone(), contracts: role.contracts.clone() };
+                let right = Right {
+                    identity: role.identity.clone(),
+                    contracts: role.contracts.clone(),
+                    has_query: role.allow.contains(&ConsolePermission::Query),
+                };
                 grant.permissions.entry(*permission).or_default().push(right);
             }
         }
@@ -182,7 +183,7 @@ mod tests {
         {
             assert!(!grant.may(Submit, chaincode, function), "{chaincode} {function}");
         }
-        assert!(grant.names(Submit, "asset", "Put") && !grant.names(Submit, "orders", "Any"));
+        assert!(grant.publishes("asset", "Put") && !grant.publishes("orders", "Any"));
         assert!(grant.may_some(Submit, "asset") && !grant.may_some(Query, "asset"));
     }
 

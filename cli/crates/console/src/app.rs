@@ -1,6 +1,6 @@
 //! What all tasks and requests share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
@@ -11,7 +11,7 @@ use weft_model::console::Settings;
 
 use crate::access::Person;
 use crate::channel::Channel;
-use crate::metrics::Metrics;
+use crate::counters::Counters;
 use crate::network::Network;
 use crate::rate::Rate;
 use crate::sessions::Sessions;
@@ -25,7 +25,9 @@ pub(crate) struct App {
     pub channel_added: Notify,
     /// Tells this console from others on the same database.
     pub replica: String,
-    pub metrics: Metrics,
+    pub metrics: Counters,
+    /// The idempotency keys whose calls are being endorsed here.
+    pub busy_keys: Mutex<HashSet<String>>,
     /// Why no peer lists its channels.
     pub failure: Mutex<Option<String>>,
     pub sessions: Arc<Sessions>,

@@ -106,6 +106,12 @@ impl Sender {
             Feed::new(self.app.index.clone(), &self.channel, self.hook.events.clone(), checkpoint);
         let mut stored_failure = self.hook.failure.clone();
         loop {
+            if *self.channel.is_other_ledger.borrow() {
+                stored_failure = Some("the peers have another ledger than the index".to_owned());
+                self.store(checkpoint, stored_failure.clone()).await;
+                let mut is_other_ledger = self.channel.is_other_ledger.subscribe();
+                let _ = is_other_ledger.wait_for(|is_other| !is_other).await.map(drop);
+            }
             let (next, failure) = match tokio::time::timeout(IDLE_INTERVAL, feed.next()).await {
                 Ok(Ok(item)) if self.deliver(&item, checkpoint).await => (item.following, None),
                 Ok(Ok(_)) => return,
@@ -153,7 +159,7 @@ impl Sender {
         let url = outbound::allowed(&self.hook.url, &self.app.settings.webhooks.allow);
         let url =
             url.ok_or_else(|| Failure::new("its URL is not among webhooks.allow".to_owned()))?;
-        let id = format!("{}_{}", self.hook.id, item.id.replace('.', "_"));
+        let id = format!("{}_{}_{:.16}", self.hook.id, item.id.replace('.', "_"), item.hash);
         let timestamp = now().millis() / 1000;
         let body = format!(
             r#"{{"type":"{}","channel":"{}","data":{}}}"#,

@@ -42,6 +42,8 @@ pub(crate) struct Item {
     pub kind: &'static str,
     /// `BLOCK` or `BLOCK.POSITION`.
     pub id: String,
+    /// The hash of the block, or the id of the transaction. Another ledger has other ones.
+    pub hash: String,
     pub json: String,
     /// Where a feed starts that continues after it.
     pub following: Position,
@@ -91,7 +93,7 @@ impl Feed {
     /// Goes on after the gap that [`Feed::next`] has reported, and returns it as an item.
     pub(crate) fn skip(&mut self, gap: Gap) -> Item {
         self.unread = Position::start_of(gap.last_block + 1);
-        item("gap", gap.last_block, self.unread, &gap)
+        item("gap", (gap.last_block, ""), self.unread, &gap)
     }
 
     /// Waits for the next item. A call that fails or is cancelled loses none.
@@ -135,13 +137,20 @@ fn read(
     let (items, may_have_more): (VecDeque<Item>, bool) = match events {
         Some(filter) => {
             let page = reader.events_from(filter, (from, below), ITEMS_AT_ONCE)?;
-            let item = |event: &Event| item("event", event.at, event.at.following(), event);
+            let item = |event: &Event| {
+                item("event", (event.at, &event.transaction_id), event.at.following(), event)
+            };
             (page.items.iter().map(item).collect(), page.next.is_some())
         }
         None => {
             let blocks = reader.blocks_from(from.block, ITEMS_AT_ONCE)?;
             let item = |block: &Block| {
-                item("block", block.number, Position::start_of(block.number + 1), block)
+                item(
+                    "block",
+                    (block.number, &block.hash),
+                    Position::start_of(block.number + 1),
+                    block,
+                )
             };
             (blocks.iter().filter(|block| block.number < below).map(item).collect(), true)
         }
@@ -153,13 +162,14 @@ fn read(
 
 fn item(
     kind: &'static str,
-    id: impl ToString,
+    (id, hash): (impl ToString, &str),
     following: Position,
     content: &impl Serialize,
 ) -> Item {
     Item {
         kind,
         id: id.to_string(),
+        hash: hash.to_owned(),
         json: serde_json::to_string(content).unwrap_or_default(),
         following,
     }

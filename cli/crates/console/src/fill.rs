@@ -22,7 +22,6 @@ use weft_index::{IndexError, ReplayError};
 use self::transfer::{Failure, Transfer};
 use crate::app::App;
 use crate::channel::Channel;
-use crate::follow::indexed_hash;
 use crate::network::within;
 
 const FIRST_RETRY: Duration = Duration::from_millis(500);
@@ -153,8 +152,7 @@ impl Filler {
     /// by a snapshot there knows it.
     async fn last_hash(&self, last_block: u64) -> Result<Option<Bytes>, IndexError> {
         let id = &self.channel.id;
-        let indexed =
-            self.app.index.read(id.as_str(), move |reader| indexed_hash(reader, last_block));
+        let indexed = self.app.index.read(id.as_str(), move |reader| reader.hash_of(last_block));
         if let Some(hash) = indexed.await? {
             return Ok(Some(hash));
         }

@@ -20,7 +20,7 @@ use weft_protos::common::{BlockchainInfo, Status};
 use weft_types::seek::Position;
 
 use self::likeness::Likeness;
-pub(crate) use self::likeness::{compare, indexed_hash};
+pub(crate) use self::likeness::compare;
 use crate::app::{App, now};
 use crate::channel::Channel;
 use crate::error::Cause;

@@ -13,6 +13,7 @@ mod api;
 mod app;
 pub mod backup;
 mod channel;
+mod counters;
 mod database;
 mod deliveries;
 mod error;

@@ -4,14 +4,15 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::http::{StatusCode, header};
+use axum::http::header;
 use axum::response::{IntoResponse as _, Response};
-use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry};
+use prometheus::{IntGaugeVec, Opts, Registry};
 use weft_index::read::Checkpoint;
 use weft_index::records::Webhook;
 
 use crate::app::App;
 use crate::channel::Channel;
+use crate::counters::Counters;
 use crate::operations::parameters::Answer;
 use crate::problem::Problem;
 use crate::sessions::Visitor;
@@ -31,31 +32,6 @@ const OF_WEBHOOK: [(&str, &str); 2] = [
         "The blocks from a webhook's next item to the index's end.",
     ),
 ];
-
-/// The counters of this replica.
-pub(crate) struct Metrics {
-    requests: IntCounterVec,
-    submits: IntCounterVec,
-}
-
-impl Metrics {
-    pub(crate) fn new() -> prometheus::Result<Self> {
-        let requests = Opts::new("weft_console_requests_total", "Answered requests.");
-        let submits = Opts::new("weft_console_submits_total", "Submits, by what came of them.");
-        Ok(Self {
-            requests: IntCounterVec::new(requests, &["status"])?,
-            submits: IntCounterVec::new(submits, &["channel", "outcome"])?,
-        })
-    }
-
-    pub(crate) fn count_request(&self, status: StatusCode) {
-        self.requests.with_label_values(&[status.as_str()]).inc();
-    }
-
-    pub(crate) fn count_submit(&self, channel: &str, outcome: &str) {
-        self.submits.with_label_values(&[channel, outcome]).inc();
-    }
-}
 
 /// The metrics of all channels, for the address that needs no login.
 pub(crate) async fn of_all(State(app): State<Arc<App>>) -> Answer<Response> {
@@ -87,11 +63,11 @@ async fn scrape(app: &App, channels: &[Arc<Channel>]) -> Answer<Response> {
 /// A channel's checkpoint and webhooks; `None` if the database failed.
 type Stored = Option<(Checkpoint, Vec<Webhook>)>;
 
-fn render(metrics: &Metrics, channels: &[(&Channel, Stored)]) -> prometheus::Result<String> {
+fn render(counters: &Counters, channels: &[(&Channel, Stored)]) -> prometheus::Result<String> {
     let registry = Registry::new();
     registry.register(Box::new(prometheus::process_collector::ProcessCollector::for_self()))?;
-    registry.register(Box::new(metrics.requests.clone()))?;
-    registry.register(Box::new(metrics.submits.clone()))?;
+    registry.register(Box::new(counters.requests.clone()))?;
+    registry.register(Box::new(counters.submits.clone()))?;
     let of_channel = gauges(&registry, &OF_CHANNEL, &["channel"])?;
     let of_webhook = gauges(&registry, &OF_WEBHOOK, &["channel", "webhook"])?;
     for (channel, stored) in channels {

@@ -10,6 +10,8 @@ use weft_index::IndexError;
 
 pub(crate) const MEDIA_TYPE: &str = "application/problem+json";
 
+const MISMATCH: &str = "ProposalResponsePayloads do not match";
+
 /// The kinds of problems. `docs/reference/console-api.md` lists them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -124,7 +126,9 @@ impl Problem {
 
     /// The problem of a submit that sent no transaction, unless it has an outcome already.
     pub(crate) fn not_done(self) -> Self {
-        let is_final = self.status().is_client_error() && !matches!(self.status, 401 | 409 | 429);
+        // Endorsers also differ while one of them is a block behind.
+        let may_pass = matches!(self.status, 401 | 409 | 429) || self.detail.starts_with(MISMATCH);
+        let is_final = self.status().is_client_error() && !may_pass;
         let outcome = if is_final { Outcome::Refused } else { Outcome::NotDone };
         Self { outcome: self.outcome.or(Some(outcome)), ..self }
     }

@@ -44,7 +44,7 @@ async fn erase_unnamed(app: &App, channel: &Channel) -> Result<(), Cause> {
     Ok(())
 }
 
-pub(crate) async fn erase_expired(app: &App, channel: &Channel, height: u64) -> Result<(), Cause> {
+async fn erase_expired(app: &App, channel: &Channel, height: u64) -> Result<(), Cause> {
     let network = app.network();
     let peers = channel.peers(&network, false);
     let peer =

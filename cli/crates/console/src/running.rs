@@ -14,6 +14,7 @@ pub(crate) type Contracts = BTreeMap<String, Availability>;
 /// Whether a contract's calls can be endorsed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[expect(clippy::enum_variant_names, reason = "the API has these words")]
 pub(crate) enum Running {
     /// It runs, and has stopped at no peer.
     Running,

@@ -20,9 +20,10 @@ use weft_rpc::listen::{ListenOptions, Security};
 use weft_rpc::tls::{ReloadingTls, TlsFiles, WatchGuard};
 
 use crate::app::App;
+use crate::counters::Counters;
 use crate::error::ConsoleError;
 use crate::login::{self, Provider};
-use crate::metrics::{self, Metrics};
+use crate::metrics;
 use crate::network::{Description, Network, ProfileSource};
 use crate::problem::{Kind, Problem};
 use crate::rate::Rate;
@@ -133,9 +134,10 @@ impl Console {
             index: index.map_err(ConsoleError::step(opening))?,
             network: RwLock::new(Arc::new(network)),
             channels: RwLock::default(),
+            busy_keys: Mutex::default(),
             channel_added: Notify::new(),
             replica: random_text().map_err(ConsoleError::step("make the replica's name"))?,
-            metrics: Metrics::new().map_err(ConsoleError::step("set up the metrics"))?,
+            metrics: Counters::new().map_err(ConsoleError::step("set up the metrics"))?,
             failure: Mutex::default(),
             sessions: lasting.sessions.clone(),
             rate: Mutex::new(Rate::new(settings.limits.requests_per_second)),
@@ -144,11 +146,15 @@ impl Console {
             settings,
         });
         leases::join(&app).await.map_err(ConsoleError::step("join the other replicas"))?;
-        app.sessions.settle(&app).await.map_err(ConsoleError::step("find the sessions"))?;
+        app.sessions
+            .settle(&app.index, &app.settings, &app.network())
+            .await
+            .map_err(ConsoleError::step("find the sessions"))?;
         let router = router(&app, provider);
         let source = lasting.source.clone();
         let mut supervisor = Supervisor { app, source, client, tasks: JoinSet::new() };
-        supervisor.tasks.spawn(crate::sessions::recheck(supervisor.app.clone()));
+        let App { sessions, index, .. } = &*supervisor.app;
+        supervisor.tasks.spawn(crate::sessions::recheck(sessions.clone(), index.clone()));
         supervisor.tasks.spawn(leases::keep(supervisor.app.clone()));
         if let Some(server) = listen_for_metrics(&supervisor.app.settings).await? {
             let router = Router::new().route("/metrics", get(metrics::of_all));

@@ -17,9 +17,9 @@ use weft_index::{Index, IndexError, SessionLimits, StoredSession, Time};
 use weft_model::console::Settings;
 
 use crate::access::Person;
-use crate::app::{App, now};
 use crate::error::ConsoleError;
 use crate::files;
+use crate::network::Network;
 use crate::problem::{Kind, Problem};
 
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);
@@ -98,15 +98,15 @@ fn hash(secret: &str) -> String {
 
 /// The start of the oldest session that still lasts.
 fn earliest_start() -> Time {
-    Time::from_millis(now().millis() - LIFETIME.as_millis() as i64)
+    Time::from_millis(Time::from(weft_rpc::clock::now()).millis() - LIFETIME.as_millis() as i64)
 }
 
 /// Drops the copies of sessions that have ended at another replica. A request asks for itself, but
 /// an open stream does not.
-pub(crate) async fn recheck(app: Arc<App>) {
-    while app.sessions.realm().is_shared {
+pub(crate) async fn recheck(sessions: Arc<Sessions>, index: Index) {
+    while sessions.realm().is_shared {
         tokio::time::sleep(RECHECK_INTERVAL).await;
-        if let Err(error) = app.sessions.confirm_all(&app.index).await {
+        if let Err(error) = sessions.confirm_all(&index).await {
             tracing::debug!(error = weft_base::report(&error), "failed to confirm the sessions");
         }
     }
@@ -125,18 +125,22 @@ impl Sessions {
     }
 
     /// Decides, at the first call, where sessions are kept and what their cookie is called.
-    pub(crate) async fn settle(&self, app: &App) -> Result<(), IndexError> {
+    pub(crate) async fn settle(
+        &self,
+        index: &Index,
+        settings: &Settings,
+        network: &Network,
+    ) -> Result<(), IndexError> {
         // Without a login each process has its own token, so there is nothing to share.
-        let is_shared = app.index.is_shared() && app.settings.has_login();
-        let network = app.network();
+        let is_shared = index.is_shared() && settings.has_login();
         let console = if is_shared {
-            let store = app.index.read("", |reader| reader.session_store_id()).await?;
+            let store = index.read("", |reader| reader.session_store_id()).await?;
             format!("{store} {}", network.profile().msp_id)
         } else {
             // Pods of different organizations and networks have the same port.
             format!("{} {}", self.port, network.reader.signer.certificate().pem())
         };
-        let login = app.settings.oidc.as_ref().map(|oidc| {
+        let login = settings.oidc.as_ref().map(|oidc| {
             let claims = [&oidc.name_claim, &oidc.groups_claim];
             let is_trusting = oidc.trust_unverified_email == Some(true);
             serde_json::json!([oidc.issuer, oidc.client_id, claims, is_trusting]).to_string()
@@ -265,7 +269,7 @@ impl Sessions {
             groups: if let Person::Login { groups, .. } = person { groups } else { Vec::new() },
             csrf: random_text().map_err(Problem::internal)?,
             token,
-            started: now(),
+            started: weft_rpc::clock::now().into(),
         };
         let limits = SessionLimits {
             since: earliest_start(),

@@ -3,7 +3,7 @@
 use weft_base::FormatError;
 use weft_query::QueryError;
 
-use crate::sql::PostgresError;
+use crate::postgres_error::PostgresError;
 
 /// The index cannot be read or written.
 #[derive(Debug, thiserror::Error)]

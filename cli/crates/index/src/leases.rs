@@ -12,6 +12,10 @@ use crate::text;
 /// Starts the name of the lease by which a console shows that it runs. No channel has a colon.
 const REPLICA_PREFIX: &str = "replica:";
 
+/// Starts the name of the lease of an idempotency key. It also ends with its replica's.
+const KEY_PREFIX: &str = "key:";
+const KEY_LIFETIME_MS: u64 = 5 * 60 * 1000;
+
 const TAKE: Insert = Insert {
     into: "INSERT INTO console_leases",
     conflict:
@@ -53,10 +57,30 @@ impl Records<'_> {
         Ok(leases.into_iter().collect())
     }
 
-    /// Whether any console holds a lease.
+    /// Whether any console runs.
     pub fn has_holders(&mut self) -> Result<bool, IndexError> {
         self.begin_leasing()?;
-        Ok(self.connection.first(Sql::new("SELECT name FROM console_leases LIMIT 1"))?.is_some())
+        let sql = Sql::new("SELECT name FROM console_leases WHERE name = ? || holder LIMIT 1");
+        Ok(self.connection.first(sql.bind(REPLICA_PREFIX))?.is_some())
+    }
+
+    /// Takes the lease of an idempotency key; `false` if another console that runs holds it.
+    pub fn claim_key(&mut self, holder: &str, key: &str) -> Result<bool, IndexError> {
+        let sql = Sql::new(
+            "INSERT INTO console_leases
+             VALUES (?, ?, CAST(extract(epoch FROM clock_timestamp()) * 1000 AS BIGINT) + ?, NULL)
+             ON CONFLICT (name) DO UPDATE SET holder = excluded.holder, expires = excluded.expires
+             WHERE console_leases.holder = excluded.holder OR NOT EXISTS (
+             SELECT 1 FROM console_leases running WHERE running.name = ? || console_leases.holder)",
+        );
+        let sql = sql.bind(format!("{KEY_PREFIX}{key}")).bind(holder).bind(KEY_LIFETIME_MS);
+        Ok(self.connection.execute(sql.bind(REPLICA_PREFIX))? == 1)
+    }
+
+    /// Gives up the lease of an idempotency key.
+    pub fn free_key(&mut self, holder: &str, key: &str) -> Result<(), IndexError> {
+        let sql = Sql::new("DELETE FROM console_leases WHERE name = ? AND holder = ?");
+        self.connection.execute(sql.bind(format!("{KEY_PREFIX}{key}")).bind(holder)).map(drop)
     }
 
     /// Gives up all leases of a console.

@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::document::reference;
+use super::components::reference;
 
 /// Keeps the contract's components apart from the console's.
 const PREFIX: &str = "contract.";

@@ -4,13 +4,13 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
+use super::components::SCHEMAS;
 use super::portable;
 use crate::operations::calls::{IDEMPOTENCY_KEY, MAX_KEY_BYTES};
 use crate::problem::{self, Problem};
 
 pub(super) const ROOT: &str = "/api/v1";
 pub(super) const JSON: &str = "application/json";
-pub(super) const SCHEMAS: &str = "/components/schemas";
 
 pub(super) struct Document {
     paths: Map<String, Value>,
@@ -83,11 +83,6 @@ impl Document {
         portable::rewrite(&mut document);
         document
     }
-}
-
-/// The `$ref` of a component.
-pub(super) fn reference(name: &str) -> String {
-    format!("#{SCHEMAS}/{name}")
 }
 
 pub(super) fn body(schema: Value) -> Value {

@@ -1,6 +1,7 @@
 //! The HTTP API. One table gives both the routes and the OpenAPI document.
 
 mod adopted;
+mod components;
 mod document;
 pub(crate) mod fuzzing;
 mod portable;

@@ -78,15 +78,20 @@ async fn of_feed(
     let is_partial = scope.is_partial;
     let feed = Feed::new(scope.app.index.clone(), &scope.channel, events, from);
     // After a failure the stream ends. The client resumes it, and then learns of a lasting one.
-    let items = stream::unfold(feed, move |mut feed| async move {
+    let items = stream::unfold(Some(feed), move |feed| async move {
+        let mut feed = feed?;
         let item = match feed.next().await {
             Ok(item) => item,
             Err(FeedError::Gap(gap)) if is_partial => feed.skip(gap),
-            Err(_) => return None,
+            Err(FeedError::Gap(gap)) => {
+                let at_gap = Feed::id_before(Position::start_of(gap.first_block).max(from));
+                return Some((Event::default().id(at_gap), None));
+            }
+            Err(FeedError::Index(_)) => return None,
         };
         // In JSON a line break is only ever white space.
         let data = item.json.replace(['\r', '\n'], " ");
-        Some((Event::default().event(item.kind).id(item.id).data(data), feed))
+        Some((Event::default().event(item.kind).id(item.id).data(data), Some(feed)))
     });
     let mut is_other_ledger = scope.channel.is_other_ledger.subscribe();
     let mut ledger_changes = scope.channel.ledger_changes.subscribe();
@@ -113,7 +118,8 @@ async fn start_of(scope: &Scope, from_block: Option<u64>) -> Answer<Position> {
         from.ok_or_else(|| Problem::bad_request("Last-Event-ID is not the id of an event"))?;
     // The block of the event that the client has seen.
     let seen = from.block.saturating_sub(u64::from(from.position == 0));
-    if from != Position::default()
+    // A stream that waits for a later block opens with an id that no node has yet.
+    if from != Position::start_of(from_block.unwrap_or_default())
         && seen >= scope.channel.height()
         && scope.no_node_has(seen).await
     {

@@ -13,7 +13,6 @@ use super::nodes::Holder;
 use super::plan::{Leg, Plan};
 use crate::app::{App, now};
 use crate::channel::Channel;
-use crate::follow::indexed_hash;
 
 /// A batch ends with the block that brings it to this size, bytes.
 const BATCH_BYTES: usize = 2 * 1024 * 1024;
@@ -256,5 +255,5 @@ fn chain_at(
         last_config == Some(block) || !is_hidden
     };
     let config = reader.config_at(last)?.filter(|(block, _)| is_in_force(*block));
-    Ok(Chain { height, last_hash: indexed_hash(reader, last)?, config, span: None })
+    Ok(Chain { height, last_hash: reader.hash_of(last)?, config, span: None })
 }

@@ -168,23 +168,9 @@ async fn newest_indexed(
     let read = move |reader: &mut Reader<'_>| {
         let Some(newest) = reader.blocks(&Paging::first(1))?.items.pop() else { return Ok(None) };
         let number = newest.number.min(at_most);
-        Ok(Some((number, indexed_hash(reader, number)?)))
+        Ok(Some((number, reader.hash_of(number)?)))
     };
     app.index.read(channel.id.as_str(), read).await
-}
-
-/// The hash of a block, if that block or the next one is indexed.
-pub(crate) fn indexed_hash(
-    reader: &mut Reader<'_>,
-    number: u64,
-) -> Result<Option<Bytes>, IndexError> {
-    let hash = match reader.blocks_from(number, 1)?.pop() {
-        Some(block) if block.number == number => block.hash,
-        Some(block) if block.number == number + 1 => block.previous_hash,
-        _ => return Ok(None),
-    };
-    let hash = hex::decode(hash).or(Err(IndexError::Damaged { what: "a block's hash" }))?;
-    Ok(Some(hash.into()))
 }
 
 #[cfg(test)]

@@ -117,8 +117,16 @@ async fn transact(scope: Scope, chaincode: String, input: Input) -> Answer<Recei
 
 async fn commit(scope: &Scope, chaincode: String, input: Input) -> Answer<Receipt> {
     let request = Request::new(chaincode, input)?;
-    let actor = scope.caller(ConsolePermission::Submit, request.names())?;
-    let stored = Submit { scope, actor, request, key: Key::of(scope)? }.run().await?;
+    let key = Key::of(scope)?;
+    let actor = match (scope.caller(ConsolePermission::Submit, request.names()), &key) {
+        (Ok(actor), _) => actor,
+        // The role may have allowed the call when it was first made.
+        (Err(problem), Some(key)) if key.is_used(scope).await => {
+            return Err(Problem { outcome: Some(Outcome::Unknown), ..problem });
+        }
+        (Err(problem), _) => return Err(problem),
+    };
+    let stored = Submit { scope, actor, request, key }.run().await?;
     let block = stored.block.unwrap_or_default();
     // Later requests then wait for this block, or fail: none misses the caller's own write.
     scope.channel.note_ledger_height(block + 1);

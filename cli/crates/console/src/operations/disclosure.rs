@@ -7,21 +7,21 @@ use weft_index::Position;
 use weft_index::read::Space;
 use weft_ledger::rwset::TxRwSet;
 use weft_protos::common::Envelope;
+use weft_protos::names::LIFECYCLE;
 use weft_types::ParsedEnvelope;
 use weft_types::transaction::ParsedTransaction;
+use weft_validation::lifecycle::INITIALIZED;
 
-use super::metadata;
 use super::parameters::Answer;
+use super::{contracts, metadata};
 use crate::problem::{Kind, Problem};
 use crate::scope::Scope;
-
-/// The most private reads whose values are compared with the result.
-const MAX_COMPARED_READS: usize = 100;
 
 /// What an endorsed transaction does.
 #[derive(Debug, Default)]
 struct Effects {
     writes: bool,
+    reads_public: bool,
     has_event: bool,
     /// The space, the key's hash and the version of each private value that it read.
     private_reads: Vec<(Space, String, Position)>,
@@ -34,19 +34,32 @@ pub(super) async fn check(
     (envelope, result): (&Envelope, &[u8]),
     suite: Suite,
 ) -> Answer<()> {
-    if result.is_empty() || scope.grant.names(ConsolePermission::Submit, chaincode, function) {
+    if result.is_empty() || scope.grant.publishes(chaincode, function) {
         return Ok(());
     }
     let effects = Effects::of(envelope, suite)?;
-    let reads_private = !effects.private_reads.is_empty();
-    if reads_private && (!effects.writes || returns_private(scope, &effects, result, suite).await?)
-    {
-        return Err(refusal("it reads private data, and its result would be in a public block"));
+    let may_query = scope.grant.may(ConsolePermission::Query, chaincode, function);
+    let is_private = match (effects.writes, effects.private_reads.is_empty()) {
+        (false, false) => true,
+        // Private ranges and rich queries leave no trace, so a result from nowhere may be theirs.
+        (false, true) => !effects.reads_public && has_collections(scope, chaincode).await?,
+        (true, true) => false,
+        (true, false) => match returns_private(scope, &effects, result, suite).await? {
+            Some(is_private) => is_private,
+            None if may_query => false,
+            None => {
+                let detail = "the index lacks the hashes of private values that the call reads, so \
+                    its result may be one";
+                return Err(Problem::new(Kind::Incomplete, detail));
+            }
+        },
+    };
+    if is_private {
+        return Err(refusal("its result may be private data, and would be in a public block"));
     }
-    if effects.writes || scope.grant.may(ConsolePermission::Query, chaincode, function) {
+    if effects.writes || may_query {
         return Ok(());
     }
-    // Private ranges and rich queries leave no trace in a transaction, so every read counts.
     if !effects.has_event || metadata::is_read_only(scope, chaincode, function).await? {
         return Err(refusal("it only reads, and no role of yours allows that as a query"));
     }
@@ -56,31 +69,45 @@ pub(super) async fn check(
 fn refusal(reason: &str) -> Problem {
     let detail = format!(
         "the console does not submit this call: {reason}. Query it, or name the function in the \
-         role's contracts"
+         contracts of a role without Query"
     );
     Problem::new(Kind::Forbidden, detail)
 }
 
-/// The ledger has the hash of every private value, so this needs no collection in the index.
+async fn has_collections(scope: &Scope, chaincode: &str) -> Answer<bool> {
+    let collections = contracts::committed(scope, chaincode).await?.and_then(|one| one.collections);
+    Ok(collections.is_some_and(|package| !package.config.is_empty()))
+}
+
+/// The ledger has the hash of every private value, so this needs no collection in the index. `None` if
+/// the index lacks one.
 async fn returns_private(
     scope: &Scope,
     effects: &Effects,
     result: &[u8],
     suite: Suite,
-) -> Answer<bool> {
+) -> Answer<Option<bool>> {
     let hash = suite.hash(result).to_string();
-    let reads: Vec<_> = effects.private_reads.iter().take(MAX_COMPARED_READS).cloned().collect();
+    let reads = effects.private_reads.clone();
     if reads.iter().any(|(.., version)| version.block >= scope.channel.height()) {
         scope.await_newest().await;
     }
+    let is_same_ledger = !*scope.channel.is_other_ledger.borrow();
     let compared = scope.read_unchecked(move |reader| {
+        let mut has_all = is_same_ledger;
         for (space, key, version) in reads {
             let written = reader.change_before(&space, &key, version.following())?;
+            // A change of the key's policy also makes a version, so the write may be older.
+            let written_in = written.as_ref().map(|change| change.at.block);
+            has_all &= written.is_some()
+                && version.block < reader.height()?
+                && !reader.gap_between(&space.chaincode, written_in, version.block + 1)?
+                && !reader.gaps()?.iter().any(|gap| gap.contains(version.block));
             if written.and_then(|change| change.value_hash).as_ref() == Some(&hash) {
-                return Ok(true);
+                return Ok(Some(true));
             }
         }
-        Ok(false)
+        Ok(has_all.then_some(false))
     });
     compared.await
 }
@@ -95,6 +122,10 @@ impl Effects {
         for namespace in &set.namespaces {
             let public = &namespace.public;
             effects.writes |= !public.writes.is_empty() || !public.metadata_writes.is_empty();
+            // Every transaction reads its contract's definition.
+            effects.reads_public |= namespace.namespace != LIFECYCLE
+                && (public.reads.iter().any(|read| read.key != INITIALIZED)
+                    || !public.range_queries_info.is_empty());
             for collection in &namespace.collections {
                 let hashed = &collection.hashed;
                 effects.writes |=

@@ -74,6 +74,12 @@ impl Key {
         hex::encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.secret), &framed(parts)))
     }
 
+    /// Whether a transaction may have this key.
+    pub(super) async fn is_used(&self, scope: &Scope) -> bool {
+        let id = self.id.clone();
+        !matches!(scope.read_unchecked(move |reader| reader.submission(&id)).await, Ok(None))
+    }
+
     /// The submission that has this key. One that the ledger has lost frees the key.
     pub(super) async fn submission(&self, scope: &Scope) -> Answer<Option<Stored>> {
         let id = self.id.clone();

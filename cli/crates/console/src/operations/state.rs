@@ -77,6 +77,9 @@ pub(crate) async fn namespaces(scope: Scope, _: Nothing) -> Answer<Page<Namespac
 
 pub(crate) async fn keys(scope: Scope, wanted: Keys) -> Answer<Page<Entry>> {
     let space = Space { chaincode: wanted.chaincode, collection: wanted.collection };
+    if !scope.is_partial && wanted.cursor.is_none() && space.collection.is_some() {
+        check_values(&scope, space.clone()).await?;
+    }
     let of_type = wanted.r#type.map(|name| format!("\0{name}\0")).unwrap_or_default();
     let prefix = of_type + &wanted.prefix.unwrap_or_default();
     let filter = KeyFilter { prefix, only_simple: wanted.simple == Some(true) };
@@ -90,6 +93,15 @@ pub(crate) async fn keys(scope: Scope, wanted: Keys) -> Answer<Page<Entry>> {
     let (page, gaps) = found.await?;
     scope.allow_gap(gap_after(&gaps, None))?;
     Ok(page)
+}
+
+/// A collection's list leaves out the keys whose values no peer has sent.
+async fn check_values(scope: &Scope, space: Space) -> Answer<()> {
+    let Some(count) = scope.read(|reader| reader.namespace(space)).await?.absent_values else {
+        return Ok(());
+    };
+    let detail = format!("the index lacks the values of {count} keys: add partial=true");
+    Err(Problem::new(Kind::Incomplete, detail))
 }
 
 pub(crate) async fn key(scope: Scope, wanted: OneKey) -> Answer<Entry> {

@@ -9,7 +9,8 @@
 use std::time::Duration;
 
 use prost::Message as _;
-use weft_client::{Call, ClientError, Peer, Submitted};
+use serde_json::Value;
+use weft_client::{Call, Peer, Submitted};
 use weft_index::records::{Action, NOT_DONE, PENDING, REFUSED, Stored, Submission};
 use weft_protos::common::Envelope;
 use weft_types::{Signer as _, TxId, ValidationCode};
@@ -18,6 +19,7 @@ use super::disclosure;
 use super::idempotency::{self, Key};
 use super::parameters::Answer;
 use super::request::{Request, Resolved, unless_undefined};
+use super::turn::Turn;
 use crate::app::now;
 use crate::network::{Actor, within};
 use crate::problem::{Kind, Outcome, Problem};
@@ -39,11 +41,35 @@ pub(super) struct Submit<'a> {
     pub key: Option<Key>,
 }
 
+/// A transaction in the audit log.
+enum Logged {
+    /// By this request. Nothing has sent it yet.
+    Now(Stored),
+    /// By another request with the same key.
+    Earlier(Stored),
+}
+
 impl Submit<'_> {
     /// Returns the transaction once it is committed, valid or not.
     pub(super) async fn run(&self) -> Answer<Stored> {
+        let logged = match &self.key {
+            Some(key) => {
+                let turn = Turn::take(&self.scope.app, &key.id).await?;
+                let logged = self.prepare().await;
+                turn.end().await;
+                logged
+            }
+            None => self.prepare().await,
+        };
+        match logged? {
+            Logged::Now(stored) => self.send(stored, true).await,
+            Logged::Earlier(stored) => self.resume(stored).await,
+        }
+    }
+
+    async fn prepare(&self) -> Answer<Logged> {
         if let Some(stored) = self.earlier().await? {
-            return self.resume(stored).await;
+            return Ok(Logged::Earlier(stored));
         }
         let resolved = match self.request.resolve(self.scope).await {
             Ok(resolved) => resolved,
@@ -69,7 +95,7 @@ impl Submit<'_> {
         match logged.map_err(|error| self.without_log(error.into()))? {
             Some(number) => {
                 let outcome = PENDING.to_owned();
-                self.send(Stored { number, channel, outcome, block: None, submission }, true).await
+                Ok(Logged::Now(Stored { number, channel, outcome, block: None, submission }))
             }
             // Another request with this key was faster. Its transaction counts, and this one is dropped.
             None => {
@@ -122,11 +148,11 @@ impl Submit<'_> {
         Ok((envelope, endorsed))
     }
 
-    /// Ends a request that has no transaction of its own. A twin with its key may have made one
-    /// meanwhile, and be the very reason that the contract refused: then that one counts.
-    async fn fail(&self, problem: Problem, call: Option<&Call>) -> Answer<Stored> {
+    /// Ends a request that has no transaction of its own. If its turn has expired, a twin with its key
+    /// may have made one, and be the very reason that the contract refused: then that one counts.
+    async fn fail(&self, problem: Problem, call: Option<&Call>) -> Answer<Logged> {
         if let Some(stored) = self.earlier().await? {
-            return self.resume(stored).await;
+            return Ok(Logged::Earlier(stored));
         }
         let problem = problem.not_done();
         if let Some(call) = call {
@@ -166,8 +192,8 @@ impl Submit<'_> {
         }
     }
 
-    /// `is_first` if nothing has sent these bytes yet: only then does a refusal settle the outcome.
-    async fn send(&self, stored: Stored, mut is_first: bool) -> Answer<Stored> {
+    /// `is_unsent` if nothing has sent these bytes yet: only then do refusals settle the outcome.
+    async fn send(&self, stored: Stored, mut is_unsent: bool) -> Answer<Stored> {
         let Submission { tx_id: text, envelope, .. } = &stored.submission;
         let unknown = |problem: Problem| problem.unknown().of_transaction(text);
         let envelope = Envelope::decode(envelope.as_deref().unwrap_or_default());
@@ -180,19 +206,20 @@ impl Submit<'_> {
             let gateway = peer.gateway(&self.scope.channel.id);
             match within(CALL_TIMEOUT, &node.name, gateway.send(envelope.clone(), &tx_id)).await {
                 Ok(()) => return self.settle(stored.clone(), COMMIT_TIMEOUT).await,
-                Err(error) if is_first && error.refusal().is_some() => {
-                    return Err(self.abandon(stored.number, error).await.of_transaction(text));
+                Err(error) => {
+                    is_unsent &= error.refusal().is_some();
+                    failure = error.into();
                 }
-                Err(error) => failure = error.into(),
             }
-            is_first = false;
+        }
+        if is_unsent {
+            return Err(self.abandon(stored.number, failure).await.of_transaction(text));
         }
         Err(unknown(failure))
     }
 
-    /// Records that the orderers refused a transaction.
-    async fn abandon(&self, number: u64, error: ClientError) -> Problem {
-        let problem = Problem::from(error);
+    /// Records that no peer or orderer has taken a transaction.
+    async fn abandon(&self, number: u64, problem: Problem) -> Problem {
         let detail = problem.detail.clone();
         match self
             .scope
@@ -236,11 +263,29 @@ impl Submit<'_> {
 
 /// A contract's message for the audit log, without the transient data that it may quote.
 fn reason(message: &str, call: &Call) -> String {
-    let values = call.transient.values().filter(|value| value.len() >= MIN_HIDDEN_BYTES);
-    let texts = values.filter_map(|value| std::str::from_utf8(value).ok());
-    let hidden =
-        texts.fold(message.to_owned(), |text, value| text.replace(value, "(transient data)"));
-    hidden.chars().take(MAX_REASON_CHARS).collect()
+    let mut secrets = Vec::new();
+    for value in call.transient.values() {
+        secrets.push(String::from_utf8_lossy(value).into_owned());
+        add_leaves(&serde_json::from_slice(value).unwrap_or_default(), &mut secrets);
+    }
+    secrets.retain(|secret| secret.len() >= MIN_HIDDEN_BYTES);
+    // Room for a secret that begins in the part which is kept.
+    let mut text: String = message.chars().take(4 * MAX_REASON_CHARS).collect();
+    for secret in secrets {
+        // Stars of the same length keep the text from growing.
+        text = text.replace(&secret, &"*".repeat(secret.len()));
+    }
+    text.chars().take(MAX_REASON_CHARS).collect()
+}
+
+fn add_leaves(value: &Value, leaves: &mut Vec<String>) {
+    match value {
+        Value::Object(fields) => fields.values().for_each(|field| add_leaves(field, leaves)),
+        Value::Array(items) => items.iter().for_each(|item| add_leaves(item, leaves)),
+        Value::String(text) => leaves.push(text.clone()),
+        Value::Number(number) => leaves.push(number.to_string()),
+        Value::Bool(_) | Value::Null => {}
+    }
 }
 
 #[cfg(test)]
@@ -250,7 +295,9 @@ mod tests {
     #[test]
     fn a_reason_quotes_no_transient_data() {
         let call = Call::new("asset", "Bid", ["a1"]).with_transient("price", "1250");
-        assert_eq!(reason("1250 is too low for a1", &call), "(transient data) is too low for a1");
+        assert_eq!(reason("1250 is too low for a1", &call), "**** is too low for a1");
+        let bid = call.clone().with_transient("price", r#"{"bids": [{"by": "eve", "at": 990}]}"#);
+        assert_eq!(reason("990 by eve is too low", &bid), "*** by *** is too low");
         assert_eq!(reason(&"é".repeat(3000), &call).chars().count(), MAX_REASON_CHARS);
     }
 }

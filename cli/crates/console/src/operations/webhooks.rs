@@ -122,6 +122,9 @@ pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answ
     let url = url.ok_or_else(|| {
         Problem::new(Kind::Forbidden, "the URL is not among the console's webhooks.allow")
     })?;
+    if *scope.channel.is_other_ledger.borrow() {
+        return Err(scope.missing("ledger").await);
+    }
     let from_block = match wanted.from_block {
         Some(block) => block,
         None => scope.next_block().await,

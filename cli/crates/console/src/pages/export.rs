@@ -10,13 +10,13 @@ use futures::{StreamExt as _, stream};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use weft_index::read::{Entry, Page, Space};
+use weft_index::read::Page;
 
 use super::display;
 use crate::app::App;
 use crate::operations::parameters::{Answer, MAX_LIMIT};
 use crate::operations::{certificates, config, contracts, identities, ledger, overview, state};
-use crate::problem::{Kind, Problem};
+use crate::problem::Problem;
 use crate::scope::Scope;
 
 /// Excel reads UTF-8 only after it.
@@ -38,7 +38,11 @@ pub(super) fn routes() -> [Route; 12] {
             "block position id time code creator.mspId creator.name chaincode function arguments",
         ),
         table("events", ledger::events, "block position transactionId time chaincode name payload"),
-        table("keys", keys, "chaincode collection key privateKey parts value block position time"),
+        table(
+            "keys",
+            state::keys,
+            "chaincode collection key privateKey parts value block position time",
+        ),
         table(
             "history",
             state::history,
@@ -72,19 +76,6 @@ pub(super) fn routes() -> [Route; 12] {
             "number time person action target identity function arguments transactionId outcome detail",
         ),
     ]
-}
-
-/// A collection's list leaves out the keys whose values no peer has sent.
-async fn keys(scope: Scope, wanted: state::Keys) -> Answer<Page<Entry>> {
-    if !scope.is_partial && wanted.cursor.is_none() && wanted.collection.is_some() {
-        let space =
-            Space { chaincode: wanted.chaincode.clone(), collection: wanted.collection.clone() };
-        if let Some(count) = scope.read(|reader| reader.namespace(space)).await?.absent_values {
-            let detail = format!("the index lacks the values of {count} keys: add partial=true");
-            return Err(Problem::new(Kind::Incomplete, detail));
-        }
-    }
-    state::keys(scope, wanted).await
 }
 
 fn table<P, T, F>(name: &'static str, list: fn(Scope, P) -> F, columns: &'static str) -> Route

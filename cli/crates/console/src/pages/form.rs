@@ -6,10 +6,10 @@ use axum::response::Response;
 use serde_json::{Value, json};
 use weft_api::ConsolePermission::{Query, Submit};
 
+use super::answers::{attempt, render};
 use super::display;
 use super::fields::{Body, Fields};
 use super::frame::Frame;
-use super::answers::{attempt, render};
 use crate::operations::calls::{self, IDEMPOTENCY_KEY};
 use crate::operations::contracts::{self, OneContract};
 use crate::operations::input::{Argument, Call};

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use weft_index::read::{Page, Paging, Signer, Transaction, Write};
 use weft_index::{IndexError, Reader};
 
-use super::display;
 use super::answers::run;
+use super::display;
 use crate::operations::parameters::Answer;
 use crate::operations::{explanation, ledger, proof};
 use crate::scope::Scope;

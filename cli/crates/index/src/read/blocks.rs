@@ -1,5 +1,6 @@
 //! Blocks.
 
+use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -83,6 +84,17 @@ impl Reader<'_> {
     pub fn blocks_from(&mut self, first: u64, limit: usize) -> Result<Vec<Block>, IndexError> {
         let sql = self.sql(SELECT).then("AND block >= ? ORDER BY block LIMIT ?");
         self.connection.all(sql.bind(first).bind(limit), Block::read)
+    }
+
+    /// The hash of a block, if that block or the next one is indexed.
+    pub fn hash_of(&mut self, number: u64) -> Result<Option<Bytes>, IndexError> {
+        let hash = match self.blocks_from(number, 1)?.pop() {
+            Some(block) if block.number == number => block.hash,
+            Some(block) if block.number == number + 1 => block.previous_hash,
+            _ => return Ok(None),
+        };
+        let hash = hex::decode(hash).or(Err(IndexError::Damaged { what: "a block's hash" }))?;
+        Ok(Some(hash.into()))
     }
 
     /// A block by its number or its hash.

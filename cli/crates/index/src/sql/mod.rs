@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 pub(crate) use cell::{Cell, Row};
-pub use postgres::{Environment, PostgresError, PostgresServer, TlsSettings};
+pub use postgres::{Environment, PostgresServer, TlsSettings};
 pub(crate) use purpose::Purpose;
 
 use crate::error::IndexError;

@@ -4,7 +4,6 @@
 //! in a session: a statement is parsed and run in one exchange, and settings last one transaction.
 
 mod connect;
-mod error;
 mod parameters;
 mod security;
 mod server;
@@ -25,13 +24,13 @@ use tokio::runtime::Handle;
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Client, RowStream, Statement};
 
-pub use self::error::PostgresError;
 pub use self::parameters::Environment;
 pub use self::security::TlsSettings;
 pub use self::server::PostgresServer;
 use super::cell::Cell;
 use super::purpose::{Purpose, READ_TIMEOUT};
 use crate::data::Time;
+use crate::postgres_error::PostgresError;
 
 type Result<T> = std::result::Result<T, PostgresError>;
 type Converted<T> = std::result::Result<T, Box<dyn Error + Sync + Send>>;

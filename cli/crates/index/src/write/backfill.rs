@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::batch::Batch;
-use super::commit::add_totals;
+use super::totals::add_totals;
 use crate::error::IndexError;
 use crate::sql::{Connection, Sql};
 

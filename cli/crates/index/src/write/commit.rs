@@ -2,6 +2,7 @@
 
 use super::backfill;
 use super::batch::{Batch, Counts, StateKey, Table};
+use super::totals::add_totals;
 use crate::data::Position;
 use crate::error::IndexError;
 use crate::sql::{Cell, Connection, Insert, Sql};
@@ -159,15 +160,6 @@ fn move_checkpoint(connection: &mut Connection, batch: &Batch) -> Result<(), Ind
         1 => Ok(()),
         _ => Err(IndexError::Overtaken { channel: channel.to_owned() }),
     }
-}
-
-/// The beginning of a statement that adds a batch's transactions to its channel's.
-pub(super) fn add_totals(batch: &Batch) -> Sql {
-    let mut total = Counts::default();
-    batch.activity.values().for_each(|counts| total.merge(*counts));
-    let sql =
-        Sql::new("UPDATE channels SET transactions = transactions + ?, invalid = invalid + ?");
-    sql.bind(total.transactions).bind(total.invalid)
 }
 
 fn delete(connection: &mut Connection, channel: &str, place: StateKey) -> Result<(), IndexError> {

@@ -7,6 +7,7 @@ mod commit;
 mod identity;
 mod rwset;
 mod spans;
+mod totals;
 
 pub(crate) use batch::ACTIVITY_SECONDS;
 pub use batch::Batch;

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::{members, visit_document};
-use crate::api::document::{SCHEMAS, reference};
+use super::walk::{members, visit_document};
+use crate::api::components::{SCHEMAS, reference};
 
 /// What generated code imports or declares beside its models, as identifiers.
 const RESERVED: &str = "any apiclient apiexception apikey apiresponse array arraylist arrays basicauth \

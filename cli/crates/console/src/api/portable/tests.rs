@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::api::document::reference;
+use crate::api::components::reference;
 
 fn components(schemas: Value) -> Value {
     let mut document = json!({"components": {"schemas": schemas}});

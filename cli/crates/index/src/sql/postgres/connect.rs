@@ -15,10 +15,10 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, NoTls};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::error::PostgresError;
 use super::security::{Transport, When};
 use super::server::{Host, PostgresServer, Wanted};
 use super::tls;
+use crate::postgres_error::PostgresError;
 
 /// A pooler opens the server's connection itself, and sets its client's parameters later with
 /// `SET`. So only a connection of our own has both of ours from its first packet.

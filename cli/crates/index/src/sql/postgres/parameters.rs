@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use super::error::PostgresError;
 use super::syntax::{self, Pairs};
+use crate::postgres_error::PostgresError;
 
 /// Each parameter, and its variable if it has one.
 const KNOWN: &[(&str, &str)] = &[

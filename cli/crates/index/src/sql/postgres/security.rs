@@ -7,8 +7,8 @@ use std::path::PathBuf;
 
 use rustls::pki_types::CertificateDer;
 
-use super::error::PostgresError;
 use super::parameters::Parameters;
+use crate::postgres_error::PostgresError;
 
 /// What the console's settings add to a URL. The URL comes before them, the environment after.
 #[derive(Clone, Default)]

@@ -9,10 +9,10 @@ use tokio_postgres::Config;
 use tokio_postgres::config::{ChannelBinding, SslNegotiation};
 use weft_base::address::join;
 
-use super::error::PostgresError;
 use super::parameters::{Environment, Parameters};
 use super::security::{Security, TlsSettings};
 use super::{syntax, tls};
+use crate::postgres_error::PostgresError;
 
 const DEFAULT_PORT: u16 = 5432;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);

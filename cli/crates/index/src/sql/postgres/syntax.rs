@@ -2,7 +2,7 @@
 
 use percent_encoding::percent_decode_str;
 
-use super::error::PostgresError;
+use crate::postgres_error::PostgresError;
 
 /// Names and values in their order. A password need not be UTF-8.
 pub(super) type Pairs = Vec<(String, Vec<u8>)>;

@@ -12,10 +12,10 @@ use rustls::{ClientConfig, SupportedProtocolVersion};
 use weft_crypto::pem;
 use weft_keyfile::{KeyFileError, pkcs8};
 
-use super::error::PostgresError;
 use super::parameters::Parameters;
 use super::security::{Check, Roots, TlsSettings};
 use super::verifier::{Verifier, public_key};
+use crate::postgres_error::PostgresError;
 
 const VERSIONS: [(&str, u8); 4] = [("TLSv1", 0), ("TLSv1.1", 1), ("TLSv1.2", 2), ("TLSv1.3", 3)];
 

@@ -48,11 +48,11 @@ pub enum PostgresError {
 }
 
 impl PostgresError {
-    pub(super) fn parameter(name: impl Into<String>, fault: impl Into<String>) -> Self {
+    pub(crate) fn parameter(name: impl Into<String>, fault: impl Into<String>) -> Self {
         Self::Parameter { name: name.into(), fault: fault.into() }
     }
 
-    pub(super) fn file<E: Into<Cause>>(path: &Path) -> impl FnOnce(E) -> Self {
+    pub(crate) fn file<E: Into<Cause>>(path: &Path) -> impl FnOnce(E) -> Self {
         move |source| Self::File { path: path.to_owned(), source: source.into() }
     }
 }
