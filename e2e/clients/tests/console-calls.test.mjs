@@ -115,12 +115,18 @@ test('named arguments follow code that changes under its definition', async () =
     assert.equal((await pay('rent')).text, first.text);
     behave({ parameters: ['to', 'from'], next: ['from', 'to'] });
     assert.deepEqual(verdict(await pay()), [503, 'not-done']);
-    assert.equal((await api.get('/key', { chaincode: 'bank', key: 'last' })).value.text, 'ada pays bob');
+    assert.equal(
+        (await api.get('/key', { chaincode: 'bank', key: 'last' })).value.text,
+        'ada pays bob',
+    );
 });
 
 test('an outage is not done, and a key still gets its receipt', async () => {
     behave({ parameters: [], crashes: true });
-    assert.deepEqual(verdict(await submit(api, 'bank/submit', { function: 'Pay' })), [503, 'not-done']);
+    assert.deepEqual(verdict(await submit(api, 'bank/submit', { function: 'Pay' })), [
+        503,
+        'not-done',
+    ]);
     assert.equal((await api.get('/audit')).items[0].outcome, 'NOT_DONE');
     assert.equal((await pay('rent')).status, 200);
     behave({ parameters: ['from', 'to'] });
@@ -129,11 +135,16 @@ test('an outage is not done, and a key still gets its receipt', async () => {
 test('metrics need a login, except at their own address; idle connections close', async () => {
     const port = await freePort();
     const limits = { idleSeconds: 1 };
-    const other = await start(workplace.file('other.db'), { metricsListen: `127.0.0.1:${port}`, limits });
+    const other = await start(workplace.file('other.db'), {
+        metricsListen: `127.0.0.1:${port}`,
+        limits,
+    });
     const { block } = await other.submit('Put', ['a', '2']);
     const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
     assert.ok(text.includes(`weft_console_index_height{channel="supply"} ${block + 1}\n`), text);
-    assert.ok(text.includes('weft_console_submits_total{channel="supply",outcome="committed"} 1\n'));
+    assert.ok(
+        text.includes('weft_console_submits_total{channel="supply",outcome="committed"} 1\n'),
+    );
     assert.notEqual((await other.as('wrong').fetch('/metrics')).status, 200);
     assert.match(await (await other.fetch('/metrics')).text(), /weft_console_index_lag_blocks/);
     const idle = net.connect(Number(new URL(other.url).port), '127.0.0.1').resume();
@@ -166,8 +177,12 @@ test('two replicas serve through restarts', { skip: lacksPostgres() }, async (co
             }
         }
     })();
-    const progress = (before = sent) => Promise.race([load, until('submits go on', () => sent > before + 1)]);
-    for (const [number, signal] of [[0, 'SIGTERM'], [1, 'SIGKILL']]) {
+    const progress = (before = sent) =>
+        Promise.race([load, until('submits go on', () => sent > before + 1)]);
+    for (const [number, signal] of [
+        [0, 'SIGTERM'],
+        [1, 'SIGKILL'],
+    ]) {
         await progress();
         await replicas[number].stop(signal);
         replicas[number] = await replica();
@@ -189,7 +204,10 @@ test('two replicas serve through restarts', { skip: lacksPostgres() }, async (co
     await Promise.all(replicas.map((one) => one.stop()));
 });
 
-for (const [kind, skip] of [['SQLite', false], ['PostgreSQL', lacksPostgres()]]) {
+for (const [kind, skip] of [
+    ['SQLite', false],
+    ['PostgreSQL', lacksPostgres()],
+]) {
     test(`a release's index is migrated whole on ${kind}`, { skip }, async (context) => {
         const release = await released(workplace.file(kind));
         const database = kind === 'SQLite' ? release.database : await postgres();
@@ -213,7 +231,9 @@ for (const [kind, skip] of [['SQLite', false], ['PostgreSQL', lacksPostgres()]])
             const { pathname, searchParams } = new URL(request, old.url);
             const found = await old.get(pathname, [...searchParams, ['partial', 'true']]);
             const known = (item, number) =>
-                Object.fromEntries(Object.keys(answer.items[number]).map((name) => [name, item[name]]));
+                Object.fromEntries(
+                    Object.keys(answer.items[number]).map((name) => [name, item[name]]),
+                );
             assert.deepEqual(found.items.map(known), answer.items, request);
         }
         const all = await old.all('/transactions', { partial: true });
@@ -230,9 +250,17 @@ test('a key whose transaction a restored ledger lacks runs again', async () => {
     const add = () => call(api, 'Add', ['restored', '1'], 'restored');
     const first = await add();
     await workplace.weft('checkpoint', 'restore', 'before');
-    const second = await until('the key runs again', async () => {
-        const answer = await add();
-        return answer.body.transactionId !== first.body.transactionId && answer.status === 200 && answer;
-    }, 60_000);
+    const second = await until(
+        'the key runs again',
+        async () => {
+            const answer = await add();
+            return (
+                answer.body.transactionId !== first.body.transactionId &&
+                answer.status === 200 &&
+                answer
+            );
+        },
+        60_000,
+    );
     assert.equal(second.body.result.text, '1');
 });

@@ -310,16 +310,25 @@ const TESTS = {
         const cases = [
             [{ function: 'CreateAsset' }, (one) => one.function === 'CreateAsset'],
             [{ organization: 'Org1MSP' }, (one) => one.creator?.mspId === 'Org1MSP'],
-            [{ from, until, valid: true }, (one) => one.time >= from && one.time < until && one.valid],
+            [
+                { from, until, valid: true },
+                (one) => one.time >= from && one.time < until && one.valid,
+            ],
         ];
         for (const [filter, matches] of cases) {
             assert.ok(all.some(matches));
-            assert.deepEqual(await api.all('/transactions', { ...filter, limit: 7 }), all.filter(matches));
+            assert.deepEqual(
+                await api.all('/transactions', { ...filter, limit: 7 }),
+                all.filter(matches),
+            );
         }
         assert.deepEqual(await api.get('/transactions', { organization: 'Nobody' }), { items: [] });
     },
 
-    async 'a webhook waits as Retry-After says, and stops at 410 until it is resumed'({ api, receiver }) {
+    async 'a webhook waits as Retry-After says, and stops at 410 until it is resumed'({
+        api,
+        receiver,
+    }) {
         const fromBlock = (await api.get('')).height - 2;
         const body = { url: `${receiver.url}/hooks/gone`, kind: 'blocks', fromBlock };
         Object.assign(receiver, { status: 503, headers: { 'retry-after': '2' } });

@@ -4,6 +4,7 @@
 //     make console-figures WEFT_BIN=RELEASE_PROGRAMS
 //
 // LEDGERS    a directory in which the two ledgers are kept for the next run
+// EARLIER    a directory of earlier programs: their rate of indexing, and the migration of their index
 // DATABASES  SQLite, PostgreSQL, or both
 
 import assert from 'node:assert/strict';
@@ -47,10 +48,10 @@ async function ledger(size) {
 }
 
 /** Indexes a ledger from its start. */
-async function index(workplace, database) {
+async function index(workplace, database, programs) {
     const status = JSON.parse(await workplace.weft('status', '-o', 'json'));
     const started = performance.now();
-    const api = await workplace.start(['--database', database.location]);
+    const api = await workplace.start(['--database', database.location], {}, programs);
     const hasAll = async () => {
         await new Promise((resolve) => setTimeout(resolve, 200));
         return (await api.get('')).height >= status.nodes[0].heights[0][1];
@@ -153,6 +154,28 @@ async function timesToPage(api) {
     return times;
 }
 
+function peakMebibytes(api) {
+    const status = fs.readFileSync(`/proc/${api.process.pid}/status`, 'utf8');
+    return (/VmHWM:\s+(\d+)/.exec(status)[1] / 1024).toFixed(0);
+}
+
+async function measureEarlier(name, workplace, database) {
+    const earlier = await index(workplace, database, process.env.EARLIER);
+    await earlier.api.stop();
+    console.log(`\n${name}, earlier programs: ${earlier.rate.toFixed(0)} transactions a second`);
+    const started = performance.now();
+    const api = await workplace.start(['--database', database.location]);
+    const seconds = ((performance.now() - started) / 1000).toFixed(1);
+    const [[covered]] = await database.rows(
+        `SELECT count(*) FROM transactions t JOIN (SELECT min(first_block) AS low,
+         max(last_block) AS high FROM call_spans GROUP BY span) s ON t.channel = '${CHANNEL}'
+         AND t.block BETWEEN s.low AND s.high`,
+    );
+    assert.equal(Number(covered), earlier.transactions);
+    console.log(`migration: ${seconds} s, peak memory ${peakMebibytes(api)} MiB`);
+    await api.stop();
+}
+
 async function measure(name, workplaces, databases) {
     const indexed = [];
     for (const [number, workplace] of workplaces.entries()) {
@@ -181,10 +204,7 @@ async function measure(name, workplaces, databases) {
     console.log(
         `to the page: median ${percentile(live, 0.5).toFixed(0)} ms, longest ${Math.max(...live).toFixed(0)} ms`,
     );
-    const peak = /VmHWM:\s+(\d+)/.exec(
-        fs.readFileSync(`/proc/${api.process.pid}/status`, 'utf8'),
-    )[1];
-    console.log(`peak memory: ${(peak / 1024).toFixed(0)} MiB`);
+    console.log(`peak memory: ${peakMebibytes(api)} MiB`);
     const size =
         name === 'SQLite'
             ? fs.statSync(databases[1].location).size
@@ -205,6 +225,10 @@ try {
     for (const name of Object.keys(kinds).filter((kind) =>
         (process.env.DATABASES ?? kind).includes(kind),
     )) {
+        if (process.env.EARLIER) {
+            const database = await kinds[name](2);
+            await measureEarlier(name, workplaces[1], database).finally(() => database.close());
+        }
         const databases = [await kinds[name](0), await kinds[name](1)];
         await measure(name, workplaces, databases).finally(() =>
             Promise.all(databases.map((one) => one.close())),

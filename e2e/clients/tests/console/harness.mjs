@@ -96,13 +96,13 @@ export class Workplace {
     }
 
     /** Starts a console with further arguments, and with a settings file of `settings`. */
-    async start(args = [], settings = {}) {
+    async start(args = [], settings = {}, programs = bin) {
         const limits = { requestsPerSecond: 10_000 };
         const file = this.file(
             `settings-${this.#consoles.length}.json`,
             JSON.stringify({ listen: '127.0.0.1:0', limits, ...settings }),
         );
-        const started = new Console(['--dir', this.dir, '--settings', file, ...args]);
+        const started = new Console(['--dir', this.dir, '--settings', file, ...args], programs);
         this.#consoles.push(started);
         await started.ready();
         return started;
@@ -130,8 +130,8 @@ export class Console {
     log = '';
     channel = CHANNEL;
 
-    constructor(args) {
-        this.process = spawn(path.join(bin, 'weft'), ['console', '-o', 'json', ...args]);
+    constructor(args, programs = bin) {
+        this.process = spawn(path.join(programs, 'weft'), ['console', '-o', 'json', ...args]);
         this.process.stderr.on('data', (data) => {
             this.log += data;
         });

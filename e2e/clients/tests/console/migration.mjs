@@ -50,5 +50,7 @@ export async function contents(database, columns) {
         `coalesce(${database.name === 'SQLite' ? `quote(${column})` : `CAST(${column} AS TEXT)`}, 'NULL')`;
     const select = ([table, fields]) =>
         `SELECT '${table} ' || ${fields.map(text).join(" || ' | ' || ")} FROM ${table}`;
-    return (await database.rows(Object.entries(columns).map(select).join(' UNION ALL '))).flat().sort();
+    return (await database.rows(Object.entries(columns).map(select).join(' UNION ALL ')))
+        .flat()
+        .sort();
 }
