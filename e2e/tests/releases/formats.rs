@@ -41,6 +41,7 @@ const COVERED: &[(&str, u64, &str, &str)] = &[
     ("Backup", 1, "5e2aab0c/backup", "./backups/*/index"),
     ("Backup", 2, "d2ff55d7/backup", "./backups/*/index"),
     ("Console index", 1, "d2ff55d7/applications", "./console.db"),
+    ("Console index", 2, "unreleased/console", "./console.db"),
     ("Rollover record", 1, "d2ff55d7/operator", "./objects.json"),
     ("Restore record", 1, "d2ff55d7/operator", "./objects.json"),
 ];

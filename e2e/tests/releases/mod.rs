@@ -63,6 +63,7 @@ fixtures! {
     gm: check_network,
     encrypted: check_network,
     applications: check_applications,
+    console: check_console,
     membership: membership::check,
     checkpoint: check_checkpoint,
     pruned: pruned::check,
@@ -334,6 +335,11 @@ async fn check_applications(fixture: Fixture) {
         check_trust(&fixture);
         console::check(&fixture).await;
     }
+}
+
+async fn check_console(fixture: Fixture) {
+    fixture.up();
+    console::check(&fixture).await;
 }
 
 /// Today's trust file says what the release's says. `e2e/clients` has the light client read it.
