@@ -25,7 +25,7 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 RECORD = Path(".ci/surface/record")
 SDKS = ("weft_client", "weft_contract")
 # Beside the crates of the command line, these define JSON that users read.
-JSON_CRATES = ("weft_client", "weft_coin", "weft_config", "weft_ops", "weft_proof")
+JSON_CRATES = ("weft_client", "weft_coin", "weft_config", "weft_ops", "weft_profile", "weft_proof")
 # Only templates read these types.
 TEMPLATED = "weft_console::pages::"
 
