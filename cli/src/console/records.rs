@@ -164,7 +164,7 @@ async fn back_up(
     };
     let taken = Taken { id: &backup.id, bytes };
     let text = format!("backup {} was written, read back and checked\n", taken.id);
-    Ok(put(&output.structured(&taken)?.unwrap_or(text))?)
+    put(&output.structured(&taken)?.unwrap_or(text))
 }
 
 async fn restore(
@@ -191,7 +191,7 @@ async fn restore(
         "restored backup {id}; audit entries added: {}; webhooks added: {}\n",
         added.entries, added.webhooks
     );
-    Ok(put(&output.structured(&restored)?.unwrap_or(text))?)
+    put(&output.structured(&restored)?.unwrap_or(text))
 }
 
 /// It goes on after an import, as the operator may repeat one whose answer it missed.

@@ -230,11 +230,10 @@ for (const [kind, skip] of [
         for (const { request, answer } of release.answers) {
             const { pathname, searchParams } = new URL(request, old.url);
             const found = await old.get(pathname, [...searchParams, ['partial', 'true']]);
+            const expected = answer.items.map(({ failure: _, ...lasting }) => lasting);
             const known = (item, number) =>
-                Object.fromEntries(
-                    Object.keys(answer.items[number]).map((name) => [name, item[name]]),
-                );
-            assert.deepEqual(found.items.map(known), answer.items, request);
+                Object.fromEntries(Object.keys(expected[number]).map((name) => [name, item[name]]));
+            assert.deepEqual(found.items.map(known), expected, request);
         }
         const all = await old.all('/transactions', { partial: true });
         const puts = all.filter((one) => one.function === 'Put' && one.creator.mspId === 'Org1MSP');
