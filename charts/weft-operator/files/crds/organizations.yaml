@@ -489,7 +489,7 @@ spec:
                     type: boolean
                   replicas:
                     description: Its pods; 1 when absent. Several need a `database`.
-                    format: uint16
+                    format: int32
                     maximum: 5.0
                     minimum: 1.0
                     nullable: true

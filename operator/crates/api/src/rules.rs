@@ -116,6 +116,9 @@ pub(crate) fn variables(schema: &mut Schema) {
 /// Unsigned numbers by bounds: formats that only Rust has tell an API server nothing.
 pub(crate) fn numbers(schema: &mut Schema) {
     let format = schema.get("format").and_then(Value::as_str).unwrap_or_default().to_owned();
+    if format == "uint16" {
+        schema.insert("format".to_owned(), "int32".into());
+    }
     if format == "uint32" {
         schema.ensure_object().entry("maximum").or_insert(u32::MAX.into());
     }
