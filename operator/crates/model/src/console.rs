@@ -206,7 +206,8 @@ impl Settings {
         if self.oidc.is_none() && !(role.people.is_empty() && role.groups.is_empty()) {
             faults.push("names people or groups, which need oidc".to_owned());
         }
-        let is_malformed = |name: &&String| name.split('/').take(2).any(str::is_empty);
+        let is_malformed =
+            |name: &&String| name.split('/').take(2).any(|part| part.is_empty() || part == "*");
         for name in role.contracts.iter().flatten().filter(is_malformed) {
             faults.push(format!("names {name:?}, which must be CHAINCODE or CHAINCODE/FUNCTION"));
         }
@@ -254,7 +255,7 @@ mod tests {
             database: {path: a.db, urlFile: url}
             roles:
               - {name: a, people: [ada], tokens: [ci], channels: [], allow: [Query]}
-              - {name: b, channels: [], identity: app, collections: [asset/prices]}";
+              - {name: b, channels: [], identity: app, collections: [asset/prices], contracts: [asset/*]}";
         let expected = [
             "roles need a login: set oidc or tokens",
             "database has both path and urlFile: keep one",
@@ -263,6 +264,7 @@ mod tests {
             r#"role "a" names people or groups, which need oidc"#,
             r#"role "a" names the unknown token "ci""#,
             r#"role "b" names the unknown identity "app""#,
+            r#"role "b" names "asset/*", which must be CHAINCODE or CHAINCODE/FUNCTION"#,
             r#"role "b" names "asset/prices", which is not among the console's collections"#,
         ];
         assert_eq!(faults(yaml), expected);
