@@ -17,7 +17,7 @@ use crate::network::within;
 const INTERVAL: Duration = Duration::from_secs(5);
 
 pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
-    while let Err(error) = erase_unnamed(&app, &channel).await.map_err(|error| report(&*error)) {
+    while let Err(error) = apply_settings(&app, &channel).await.map_err(|error| report(&*error)) {
         tracing::warn!(channel = %channel.id, error, "failed to erase private values");
         tokio::time::sleep(INTERVAL).await;
     }
@@ -33,13 +33,17 @@ pub(crate) async fn run(app: Arc<App>, channel: Arc<Channel>) {
     }
 }
 
-async fn erase_unnamed(app: &App, channel: &Channel) -> Result<(), Cause> {
+/// The settings may name other collections than when the index was last written.
+async fn apply_settings(app: &App, channel: &Channel) -> Result<(), Cause> {
     let id = channel.id.as_str();
     for space in app.index.read(id, |reader| reader.all_spaces()).await? {
         let Some(collection) = &space.collection else { continue };
         if !app.settings.collections.contains(&format!("{}/{collection}", space.chaincode)) {
-            app.index.erase_private(id, (&space.chaincode, collection), u64::MAX).await?;
+            app.index.end_collection(id, (&space.chaincode, collection)).await?;
         }
+    }
+    for names in app.settings.collections.iter().filter_map(|name| split_collection(name)) {
+        app.index.begin_collection(id, names).await?;
     }
     Ok(())
 }

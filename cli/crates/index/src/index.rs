@@ -5,8 +5,8 @@ use crate::pool::Pool;
 use crate::read::Reader;
 use crate::records::Records;
 use crate::schema;
-use crate::sql::{Connection, Location, Purpose};
-use crate::write::{self, Batch};
+use crate::sql::{Cell, Connection, Location, Purpose};
+use crate::write::{self, Batch, private};
 
 const READERS: usize = 4;
 
@@ -85,8 +85,34 @@ impl Index {
         (chaincode, collection): (&str, &str),
         before_block: u64,
     ) -> Result<(), IndexError> {
-        let names = [channel, chaincode, collection].map(str::to_owned);
-        self.write(move |connection| write::erase(connection, &names, before_block)).await
+        let names = [channel, chaincode, collection].map(Cell::name);
+        self.write(move |connection| private::erase(connection, &names, before_block)).await
+    }
+
+    /// Starts to store a collection. The values that were written before count as absent.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn begin_collection(
+        &self,
+        channel: &str,
+        (chaincode, collection): (&str, &str),
+    ) -> Result<(), IndexError> {
+        let names = [channel, chaincode, collection].map(Cell::name);
+        self.write(move |connection| private::begin(connection, &names)).await
+    }
+
+    /// Stops storing a collection, and erases its private keys and values.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn end_collection(
+        &self,
+        channel: &str,
+        (chaincode, collection): (&str, &str),
+    ) -> Result<(), IndexError> {
+        let names = [channel, chaincode, collection].map(Cell::name);
+        self.write(move |connection| private::end(connection, &names)).await
     }
 
     /// Changes the console's own records, in one transaction.

@@ -3,6 +3,7 @@
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use weft_crypto::Digest;
 use weft_index::read::{Change, Entry, Gap, KeyFilter, Namespace, Page, Paging, Period, Space};
 use weft_types::Signer as _;
 
@@ -97,6 +98,7 @@ pub(crate) async fn keys(scope: Scope, wanted: Keys) -> Answer<Page<Entry>> {
 
 /// A collection's list leaves out the keys whose values no peer has sent.
 async fn check_values(scope: &Scope, space: Space) -> Answer<()> {
+    require_collection(scope, &space)?;
     let Some(count) = scope.read(|reader| reader.namespace(space)).await?.absent_values else {
         return Ok(());
     };
@@ -107,6 +109,7 @@ async fn check_values(scope: &Scope, space: Space) -> Answer<()> {
 pub(crate) async fn key(scope: Scope, wanted: OneKey) -> Answer<Entry> {
     let space = Space { chaincode: wanted.chaincode, collection: wanted.collection };
     let key = resolve_key(&scope, &space, wanted.key, wanted.private_key).await?;
+    let is_no_hash = space.collection.is_some() && key.parse::<Digest>().is_err();
     let look_up = move |reader: &mut weft_index::Reader<'_>| {
         reader.with_gaps(Some(&space.chaincode), |reader| {
             let entry = reader.key(&space, &key)?;
@@ -137,6 +140,9 @@ pub(crate) async fn key(scope: Scope, wanted: OneKey) -> Answer<Entry> {
                  is not in the index, or is not shown to you"
             );
             Err(Problem::new(Kind::NotFound, detail))
+        }
+        (None, None) if is_no_hash => {
+            Err(Problem::not_found("hash of a key; give the key itself as privateKey"))
         }
         (None, None) if scope.is_partial => Err(Problem::not_found("key in the index")),
         (None, None) => Err(Problem::not_found("key")),
@@ -169,17 +175,22 @@ pub(crate) async fn resolve_key(
 ) -> Answer<String> {
     match (key, private_key, &space.collection) {
         (Some(key), None, _) => Ok(key),
-        (None, Some(key), Some(collection)) => {
-            if !scope.grant.collections.contains(&format!("{}/{collection}", space.chaincode)) {
-                let detail =
-                    "no role of yours names this collection, or the console does not index it";
-                return Err(Problem::new(Kind::Forbidden, detail));
-            }
+        (None, Some(key), Some(_)) => {
+            require_collection(scope, space)?;
             Ok(hash_of_key(scope, &key))
         }
         (None, Some(_), None) => Err(Problem::bad_request("parameter privateKey needs collection")),
         _ => Err(Problem::bad_request("give one of the parameters key and privateKey")),
     }
+}
+
+fn require_collection(scope: &Scope, space: &Space) -> Answer<()> {
+    let collection = space.collection.as_deref().unwrap_or_default();
+    if scope.grant.collections.contains(&format!("{}/{collection}", space.chaincode)) {
+        return Ok(());
+    }
+    let detail = "no role of yours names this collection, or the console does not index it";
+    Err(Problem::new(Kind::Forbidden, detail))
 }
 
 /// A channel's members all use its suite, so the console's identity tells the hash function.

@@ -42,7 +42,7 @@ pub struct Namespace {
     pub has_simple_keys: bool,
     /// The first 50 types of its composite keys.
     pub key_types: Vec<String>,
-    /// The number of a collection's keys whose current value no peer sent with its block, if there
+    /// The number of a collection's keys whose current value the index never got, if there
     /// are any. Lists and selectors leave these keys out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub absent_values: Option<u64>,
@@ -184,14 +184,19 @@ impl Reader<'_> {
         if space.collection().is_empty() || !space.is_shown(&self.shown) {
             return Ok(0);
         }
-        // With the conditions of the index `private_writes`.
+        let lacks_value = match self.all_spaces()?.contains(space) {
+            // With the conditions of the index `private_writes`.
+            true => "AND w.collection <> '' AND w.full_key IS NOT NULL AND w.full_key = ''",
+            // No console has begun to store it.
+            false => "AND w.valid AND w.operation = 'put'",
+        };
         let sql = self.sql(
             "SELECT count(*) FROM writes w WHERE w.channel = ? AND w.chaincode = ? AND w.collection = ?
-             AND w.collection <> '' AND w.full_key IS NOT NULL AND w.full_key = '' AND NOT EXISTS (
-             SELECT 1 FROM writes l WHERE l.channel = w.channel AND l.chaincode = w.chaincode
+             AND NOT EXISTS (SELECT 1 FROM writes l WHERE l.channel = w.channel AND l.chaincode = w.chaincode
              AND l.collection = w.collection AND l.key = w.key AND l.valid AND l.operation <> 'policy'
              AND (l.block, l.position) > (w.block, w.position))",
         );
+        let sql = sql.then(lacks_value);
         Ok(self.connection.first(space.bind(sql))?.map_or(0, |mut row| row.number()))
     }
 

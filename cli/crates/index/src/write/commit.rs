@@ -1,9 +1,8 @@
 //! Writes a batch. The caller has begun a transaction.
 
-use super::backfill;
 use super::batch::{Batch, Counts, StateKey, Table};
 use super::totals::add_totals;
-use crate::data::Position;
+use super::{backfill, private};
 use crate::error::IndexError;
 use crate::sql::{Cell, Connection, Insert, Sql};
 
@@ -57,10 +56,6 @@ const FORGET: [&str; 17] = [
     "DELETE FROM approvals",
     "DELETE FROM activity",
 ];
-
-const ERASE_WRITES: &str = "UPDATE writes
-    SET full_key = NULL, value_json = NULL, value_text = NULL, value_bytes = NULL
-    WHERE channel = ? AND chaincode = ? AND collection = ?";
 
 impl Table {
     fn insert(self, is_backfill: bool) -> Insert {
@@ -120,7 +115,11 @@ fn write_rows(connection: &mut Connection, batch: Batch) -> Result<(), IndexErro
     }
     connection.insert(&STATE, &written)?;
     for (place, at) in batch.purges {
-        purge(connection, channel, place, at)?;
+        private::purge(connection, channel, place, at)?;
+    }
+    for [chaincode, collection] in batch.namespaces.iter().filter(|[_, name]| !name.is_empty()) {
+        let names = [channel.into(), chaincode.clone().into(), collection.clone().into()];
+        private::begin(connection, &names)?;
     }
     let namespace = |[chaincode, collection]: [String; 2]| {
         vec![channel.into(), chaincode.into(), collection.into()]
@@ -167,36 +166,4 @@ fn delete(connection: &mut Connection, channel: &str, place: StateKey) -> Result
         "DELETE FROM state WHERE channel = ? AND chaincode = ? AND collection = ? AND key = ?",
     );
     connection.execute(place.into_iter().fold(sql.bind(channel), Sql::bind)).map(drop)
-}
-
-fn purge(
-    connection: &mut Connection,
-    channel: &str,
-    place: StateKey,
-    at: Position,
-) -> Result<(), IndexError> {
-    let sql =
-        Sql::new(ERASE_WRITES).then("AND key = ? AND (block, position) < (?, ?)").bind(channel);
-    let sql = place.into_iter().fold(sql, Sql::bind).bind(at.block).bind(at.position);
-    connection.execute(sql).map(drop)
-}
-
-/// Erases what was written to a collection before a block. `names` are channel, chaincode and
-/// collection.
-pub(crate) fn erase(
-    connection: &mut Connection,
-    names: &[String; 3],
-    before_block: u64,
-) -> Result<(), IndexError> {
-    // The conditions of the index `private_writes`, so that erased rows are not read again.
-    const UNERASED: &str = "AND block < ? AND collection <> '' AND full_key IS NOT NULL";
-    let of_collection = |sql: Sql| names.iter().map(|name| Cell::name(name)).fold(sql, Sql::bind);
-    let state = Sql::new(
-        "DELETE FROM state WHERE channel = ? AND chaincode = ? AND collection = ? AND block < ?
-         AND key IN (SELECT key FROM writes WHERE channel = ? AND chaincode = ? AND collection = ?",
-    );
-    let state = of_collection(of_collection(state).bind(before_block)).then(UNERASED).then(")");
-    connection.execute(state.bind(before_block))?;
-    let writes = of_collection(Sql::new(ERASE_WRITES)).then(UNERASED);
-    connection.execute(writes.bind(before_block)).map(drop)
 }
