@@ -23,7 +23,7 @@ const EXAMPLES = [
     { consensus: 'ProofOfStake', file: 'stake-network.yaml', victim: () => 'orderer0' },
     { consensus: 'Paxos', file: 'paxos.yaml', victim: leader },
     // No orderer leads.
-    { consensus: 'ProofOfWork', file: 'work.yaml', victim: () => 'orderer0' },
+    { consensus: 'ProofOfWork', file: 'work.yaml', victim: () => 'orderer0', isLong: true },
     { consensus: 'Kafka', file: 'kafka.yaml', victim: () => 'orderer0', brokers: true },
 ];
 
@@ -84,8 +84,8 @@ async function withBrokers(manifest, dir) {
 // Three brokers are slow to start, and `fault_kafka` of the Rust tests always runs orderers on them.
 const skipsKafka = longVariant('fabric-gateway on Kafka') || (!(await hasJava()) && missingTool('Java 17 with Maven'));
 
-for (const { consensus, file, victim, brokers } of EXAMPLES) {
-    const skip = brokers && skipsKafka;
+for (const { consensus, file, victim, brokers, isLong } of EXAMPLES) {
+    const skip = (brokers && skipsKafka) || (isLong && longVariant(`fabric-gateway on ${consensus}`));
     test(`${consensus} orders transactions${victim ? ', also when an orderer is killed' : ''}`, { skip }, async (t) => {
         let manifest = path.join(here, '../../examples', file);
         assert.match(fs.readFileSync(manifest, 'utf8'), new RegExp(`^ +consensus: ${consensus}$`, 'm'));
