@@ -82,6 +82,27 @@ test('the audit log says why a call was refused', async () => {
     assert.deepEqual(verdict(misspelt), [422, 'refused']);
 });
 
+test('the audit log has the calls that never reached a peer', async () => {
+    const newest = async () => {
+        const [entry] = (await api.get('/audit')).items;
+        return [entry.person, entry.function, entry.arguments.length, entry.outcome];
+    };
+    await call(api.as(secret('clerk')), 'DeleteAsset', ['a']);
+    assert.deepEqual(await newest(), ['token:clerk', 'DeleteAsset', 0, 'REFUSED']);
+    await submit(api, 'asset/submit/Put', { arguments: {} });
+    assert.deepEqual(await newest(), ['token:all', 'Put', 0, 'REFUSED']);
+    await call(api, 'Put', ['a', '0'], 'once');
+    await call(api, 'Add', ['a', '0'], 'once');
+    assert.deepEqual(await newest(), ['token:all', 'Add', 0, 'REFUSED']);
+    assert.equal((await api.request('/audit', { outcome: 'failed' })).status, 400);
+});
+
+test('a key that cannot be looked up is never called unused', async () => {
+    const stranger = api.as('a-token-that-was-replaced');
+    assert.deepEqual(verdict(await call(stranger, 'Put', ['a', '0'], 'once')), [401, 'unknown']);
+    assert.deepEqual(verdict(await call(stranger, 'Put', ['a', '0'])), [401, 'not-done']);
+});
+
 test('a role calls only its functions, and no submit publishes a private value', async () => {
     const [writer, clerk] = ['writer', 'clerk'].map((name) => api.as(secret(name)));
     await api.submit('PutPrivate', ['prices', 'vase'], { transient: { value: 'hidden-price' } });
@@ -105,6 +126,29 @@ test('a role calls only its functions, and no submit publishes a private value',
     assert.equal((await api.get('/search', { q: 'vase' })).keys[0].privateKey, 'vase');
     assert.equal((await writer.request('/key', wanted)).status, 403);
     assert.deepEqual((await writer.get('/search', { q: 'vase' })).keys, []);
+    const prices = { chaincode: 'asset', collection: 'prices' };
+    assert.equal((await writer.request('/keys', prices)).status, 403);
+    assert.match((await api.request('/key', { ...prices, key: 'vase' })).body.detail, /privateKey/);
+});
+
+test('a collection that is named later is incomplete until its keys are written', async () => {
+    const database = workplace.file('later.db');
+    const prices = { chaincode: 'asset', collection: 'prices' };
+    const put = (one, key) =>
+        one.submit('PutPrivate', ['prices', key], { transient: { value: '9' } });
+    for (const round of ['first named', 'named again']) {
+        const unnamed = await start(database, { collections: [], roles: [role('all')] });
+        await unnamed.reaches((await api.get('')).height);
+        await unnamed.stop();
+        const named = await start(database);
+        const problem = async () => (await named.request('/keys', prices)).body.type;
+        assert.equal(await problem(), 'urn:weft:problem:incomplete', round);
+        await put(named, 'bowl');
+        assert.equal(await problem(), 'urn:weft:problem:incomplete', round);
+        await put(named, 'vase');
+        assert.equal((await named.all('/keys', prices)).length, 2, round);
+        await named.stop();
+    }
 });
 
 test('named arguments follow code that changes under its definition', async () => {
@@ -127,6 +171,7 @@ test('an outage is not done, and a key still gets its receipt', async () => {
         503,
         'not-done',
     ]);
+    assert.equal((await api.get('/audit', { outcome: 'not-done' })).items[0].function, 'Pay');
     assert.equal((await api.get('/audit')).items[0].outcome, 'NOT_DONE');
     assert.equal((await pay('rent')).status, 200);
     behave({ parameters: ['from', 'to'] });

@@ -142,10 +142,22 @@ impl Sender {
                 return false;
             }
             self.store(checkpoint, Some(reason)).await;
-            tokio::time::sleep(pause.max(retry_after)).await;
+            let _ = tokio::time::timeout(pause.max(retry_after), self.resumption()).await;
             pause = BACKOFF.after(pause);
         }
         true
+    }
+
+    /// Ends once somebody has resumed the webhook, at any replica. That clears its failure.
+    async fn resumption(&self) {
+        let is_resumed = |hook: &Webhook| hook.id == self.hook.id && hook.failure.is_none();
+        loop {
+            tokio::time::sleep(SHARED_INTERVAL).await;
+            let hooks = self.app.index.read(self.channel.id.as_str(), |reader| reader.webhooks());
+            if hooks.await.is_ok_and(|hooks| hooks.iter().any(is_resumed)) {
+                return;
+            }
+        }
     }
 
     /// Whether the database has taken it.

@@ -19,6 +19,8 @@ pub const PENDING: &str = "PENDING";
 pub const REFUSED: &str = "REFUSED";
 /// The outcome of a call that made no transaction because of an outage.
 pub const NOT_DONE: &str = "NOT_DONE";
+/// The outcome of a change of webhooks.
+pub const DONE: &str = "DONE";
 
 /// The state of a webhook whose receiver wants no more.
 const GONE: &str = "gone";
@@ -111,7 +113,7 @@ pub struct AuditEntry {
     /// A validation code, `REFUSED`, `NOT_DONE` after an outage, `PENDING` if it is not known to be
     /// committed, or `DONE`.
     pub outcome: String,
-    /// Why it was refused, or not done.
+    /// Why it was refused, not done, or is pending.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
 }
@@ -180,9 +182,16 @@ impl<'a> Records<'a> {
     /// Records that a submission is committed.
     pub fn settle(&mut self, number: u64, code: &str, block: u64) -> Result<(), IndexError> {
         let sql = Sql::new(
-            "UPDATE console_audit SET outcome = ?, block = ?, envelope = NULL WHERE number = ?",
+            "UPDATE console_audit SET outcome = ?, block = ?, envelope = NULL, detail = NULL
+             WHERE number = ?",
         );
         self.connection.execute(sql.bind(code).bind(block).bind(number)).map(drop)
+    }
+
+    /// Records why a submission is still pending.
+    pub fn explain(&mut self, number: u64, detail: &str) -> Result<(), IndexError> {
+        let sql = Sql::new("UPDATE console_audit SET detail = ? WHERE number = ? AND outcome = ?");
+        self.connection.execute(sql.bind(text::escape(detail)).bind(number).bind(PENDING)).map(drop)
     }
 
     /// Records why the ledger does not have a submission, and frees its idempotency key.
@@ -247,8 +256,8 @@ impl Reader<'_> {
             "SELECT * FROM (SELECT number, time, person, action, target, identity, function, arguments,
              tx_id, CASE WHEN outcome = 'PENDING' THEN coalesce((SELECT t.code FROM transactions t
              WHERE t.channel = a.channel AND t.tx_id = a.tx_id ORDER BY t.valid DESC, t.block, t.position
-             LIMIT 1), outcome) ELSE outcome END AS shown, detail FROM console_audit a WHERE channel = ?)
-             entries WHERE TRUE",
+             LIMIT 1), outcome) ELSE outcome END AS shown, detail, outcome FROM console_audit a
+             WHERE channel = ?) entries WHERE TRUE",
         );
         let sql = sql.when("AND shown = ?", outcome.map(Cell::name));
         let sql = sql.when("AND number < ?", paging.number()?).then("ORDER BY number DESC");
@@ -301,7 +310,7 @@ impl Reader<'_> {
 }
 
 fn audit_entry(row: &mut Row) -> (AuditEntry, String) {
-    let entry = AuditEntry {
+    let mut entry = AuditEntry {
         number: row.number(),
         time: row.time(),
         person: row.name(),
@@ -314,6 +323,10 @@ fn audit_entry(row: &mut Row) -> (AuditEntry, String) {
         outcome: row.text(),
         detail: row.maybe_name(),
     };
+    // Why it was pending no longer matters once the ledger has it.
+    if row.text() != entry.outcome {
+        entry.detail = None;
+    }
     let cursor = entry.number.to_string();
     (entry, cursor)
 }

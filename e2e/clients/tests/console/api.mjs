@@ -323,6 +323,8 @@ const TESTS = {
             );
         }
         assert.deepEqual(await api.get('/transactions', { organization: 'Nobody' }), { items: [] });
+        const unencoded = { until: '2020-01-01T00:00:00 01:00' };
+        assert.deepEqual(await api.get('/transactions', unencoded), { items: [] });
     },
 
     async 'a webhook waits as Retry-After says, and stops at 410 until it is resumed'({
@@ -340,8 +342,13 @@ const TESTS = {
         const [first, second, ...more] = receiver.requests.splice(0);
         assert.ok(second.time - first.time >= 2000);
         assert.deepEqual(more, []);
+        const bare = { method: 'POST', headers: { 'content-type': '' } };
+        const resume = () => api.get(`/webhooks/${id}/resume`, {}, bare);
+        Object.assign(receiver, { status: 429, headers: { 'retry-after': '3600' } });
+        await resume();
+        await until('it waits', async () => /429/.test((await stored()).failure));
         Object.assign(receiver, { status: 204, headers: {} });
-        await api.get(`/webhooks/${id}/resume`, {}, { body: {} });
+        await resume();
         const { height } = await api.get('');
         await until('all is posted', async () => (await stored()).next.block === height);
         assert.equal(JSON.parse(receiver.requests[0].body).data.number, fromBlock);

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use axum::Router;
 
-use self::routes::Routes;
+use self::routes::{Change, Routes};
 use crate::app::App;
 use crate::operations::{
     calls, certificates, config, contracts, explanation, identities, ledger, metadata, overview,
@@ -175,13 +175,18 @@ fn table() -> Routes {
 
     routes.get("/webhooks", "listWebhooks", "Webhooks and their checkpoints", webhooks::list);
     routes.post("/webhooks", "createWebhook", "Create a webhook", webhooks::create);
-    routes.post(
-        "/webhooks/{webhook}/resume",
+    routes.change(
+        (Change::Post, "/webhooks/{webhook}/resume"),
         "resumeWebhook",
-        "Resume a webhook that its receiver has stopped",
+        "Resume a webhook that is stopped, or waits after a failure",
         webhooks::resume,
     );
-    routes.delete("/webhooks/{webhook}", "deleteWebhook", "Delete a webhook", webhooks::delete);
+    routes.change(
+        (Change::Delete, "/webhooks/{webhook}"),
+        "deleteWebhook",
+        "Delete a webhook",
+        webhooks::delete,
+    );
     routes.get("/audit", "listAuditEntries", "Who submitted what, newest first", ledger::audit);
     routes
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::extract::rejection::BytesRejection;
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::Response;
 use axum::routing::{self, MethodRouter};
 use axum::{Json, Router};
@@ -17,9 +17,10 @@ use weft_index::read::Page;
 
 use super::document::{self, Document, JSON, ROOT};
 use crate::app::App;
+use crate::operations::calls::IDEMPOTENCY_KEY;
 use crate::operations::overview;
 use crate::operations::parameters::Answer;
-use crate::problem::{Kind, Problem};
+use crate::problem::{Kind, Outcome, Problem};
 use crate::scope::Scope;
 use crate::sessions::Visitor;
 
@@ -33,6 +34,12 @@ impl<T: DeserializeOwned + JsonSchema + Send + 'static> Input for T {}
 /// An operation under way.
 pub(super) trait Work<T>: Future<Output = Answer<T>> + Send + 'static {}
 impl<T, F: Future<Output = Answer<T>> + Send + 'static> Work<T> for F {}
+
+/// The method of a change.
+pub(super) enum Change {
+    Post,
+    Delete,
+}
 
 pub(super) struct Routes {
     router: Router<Arc<App>>,
@@ -91,12 +98,16 @@ impl Routes {
         run: fn(Scope, P, B) -> F,
     ) {
         let is_submit = id.starts_with("submit");
-        let handler = move |scope: Answer<Scope>, body: Result<Bytes, BytesRejection>| async move {
-            let read = scope.and_then(|scope| {
-                check_csrf(&scope)?;
-                Ok((read_body(&scope, body)?, scope.parse()?, scope))
-            });
-            let (body, parameters, scope) =
+        let handler = move |scope: Answer<Scope>,
+                            headers: HeaderMap,
+                            body: Result<Bytes, BytesRejection>| async move {
+            let scope = scope.and_then(|scope| check_csrf(&scope).map(|()| scope));
+            let scope = scope.map_err(|problem| match is_submit {
+                true => unadmitted(problem, &headers),
+                false => problem,
+            })?;
+            let read = read_body(&scope, body).and_then(|body| Ok((body, scope.parse()?)));
+            let (body, parameters) =
                 read.map_err(|problem| if is_submit { problem.not_done() } else { problem })?;
             run(scope, parameters, body).await.map(Json)
         };
@@ -110,9 +121,10 @@ impl Routes {
         }
     }
 
-    pub(super) fn delete<P: Input, T: Serialize + JsonSchema, F: Work<T>>(
+    /// A change whose request has no body.
+    pub(super) fn change<P: Input, T: Serialize + JsonSchema, F: Work<T>>(
         &mut self,
-        path: &str,
+        (method, path): (Change, &str),
         id: &str,
         summary: &str,
         run: fn(Scope, P) -> F,
@@ -122,7 +134,11 @@ impl Routes {
             run(scope.clone(), scope.parse()?).await.map(Json)
         };
         let answer = self.document.output::<T>();
-        self.add::<P>(("delete", path), [id, summary], (JSON, answer), routing::delete(handler));
+        let (method, route) = match method {
+            Change::Post => ("post", routing::post(handler)),
+            Change::Delete => ("delete", routing::delete(handler)),
+        };
+        self.add::<P>((method, path), [id, summary], (JSON, answer), route);
     }
 
     /// The routes, and that of their document.
@@ -172,6 +188,15 @@ fn partial() -> Value {
 fn push_parameter(operation: &mut Value, parameter: Value) {
     if let Some(parameters) = operation["parameters"].as_array_mut() {
         parameters.push(parameter);
+    }
+}
+
+/// The problem of a submit whose key was not looked up. A request with that key may have been let
+/// in before: with a token that has changed since, or on a channel that is not followed yet.
+fn unadmitted(problem: Problem, headers: &HeaderMap) -> Problem {
+    match headers.contains_key(IDEMPOTENCY_KEY) {
+        true => Problem { outcome: Some(Outcome::Unknown), ..problem },
+        false => problem.not_done(),
     }
 }
 

@@ -9,6 +9,7 @@ use weft_client::inspect::explain;
 use weft_index::Data;
 use weft_types::ValidationCode;
 
+use super::audit;
 use super::contracts::OneContract;
 use super::idempotency::Key;
 pub(crate) use super::idempotency::{IDEMPOTENCY_KEY, MAX_KEY_BYTES};
@@ -83,8 +84,8 @@ pub(crate) async fn submit_typed(
 }
 
 async fn evaluate(scope: &Scope, chaincode: String, input: Input) -> Answer<Evaluation> {
-    let request = Request::new(chaincode, input)?;
-    let actor = scope.caller(ConsolePermission::Query, request.names())?;
+    let request = Request { chaincode, input };
+    let actor = request.caller(scope, ConsolePermission::Query)?;
     let resolved = request.resolve(scope).await?;
     let call = &resolved.call;
     let id = &scope.channel.id;
@@ -116,15 +117,19 @@ async fn transact(scope: Scope, chaincode: String, input: Input) -> Answer<Recei
 }
 
 async fn commit(scope: &Scope, chaincode: String, input: Input) -> Answer<Receipt> {
-    let request = Request::new(chaincode, input)?;
+    let request = Request { chaincode, input };
     let key = Key::of(scope)?;
-    let actor = match (scope.caller(ConsolePermission::Submit, request.names()), &key) {
-        (Ok(actor), _) => actor,
-        // The role may have allowed the call when it was first made.
-        (Err(problem), Some(key)) if key.is_used(scope).await => {
-            return Err(Problem { outcome: Some(Outcome::Unknown), ..problem });
+    let actor = match request.caller(scope, ConsolePermission::Submit) {
+        Ok(actor) => actor,
+        Err(mut problem) => {
+            // The role may have allowed the call when it was first made.
+            if let Some(key) = &key
+                && key.is_used(scope).await
+            {
+                problem.outcome = Some(Outcome::Unknown);
+            }
+            return Err(audit::log_failure(scope, None, &request.outline(), problem).await);
         }
-        (Err(problem), _) => return Err(problem),
     };
     let stored = Submit { scope, actor, request, key }.run().await?;
     let block = stored.block.unwrap_or_default();

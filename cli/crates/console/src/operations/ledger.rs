@@ -6,7 +6,8 @@ use weft_api::ConsolePermission;
 use weft_index::read::{
     Block, BlockDetail, Event, EventFilter, Page, Transaction, TransactionDetail, TransactionFilter,
 };
-use weft_index::records::AuditEntry;
+use weft_index::records::{AuditEntry, DONE, NOT_DONE, PENDING, REFUSED};
+use weft_types::ValidationCode;
 
 use super::completeness::Shortfall;
 use super::parameters::{Answer, Limit, List, paging, period};
@@ -126,9 +127,21 @@ pub(crate) async fn events(scope: Scope, wanted: Events) -> Answer<Page<Event>> 
 
 pub(crate) async fn audit(scope: Scope, wanted: Audit) -> Answer<Page<AuditEntry>> {
     scope.require(ConsolePermission::Audit)?;
-    let outcome = wanted.outcome.map(|outcome| outcome.to_uppercase());
+    let outcome = wanted.outcome.as_deref().map(stored_outcome).transpose()?;
     let paging = paging(wanted.limit, wanted.cursor);
     scope.read_unchecked(move |reader| reader.audit(outcome.as_deref(), &paging)).await
+}
+
+/// An outcome as the audit log has it. The errors of submits spell it `not-done`.
+fn stored_outcome(text: &str) -> Answer<String> {
+    let outcome = text.to_uppercase().replace('-', "_");
+    let is_own = [DONE, NOT_DONE, PENDING, REFUSED].contains(&outcome.as_str());
+    if is_own || ValidationCode::from_str_name(&outcome).is_some() {
+        return Ok(outcome);
+    }
+    Err(Problem::bad_request(format!(
+        "parameter outcome: write {REFUSED}, {NOT_DONE}, {PENDING}, {DONE}, or a validation code such as VALID"
+    )))
 }
 
 /// The error for something that the index lacks. If its block is known, other gaps do not hide it.

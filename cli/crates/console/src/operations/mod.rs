@@ -2,6 +2,7 @@
 //! parameters, and returns a typed answer. The API's document is generated from these types, and the
 //! pages show the same answers.
 
+mod audit;
 pub(crate) mod calls;
 pub(crate) mod certificates;
 pub(crate) mod completeness;

@@ -65,6 +65,8 @@ pub(crate) fn period(from: Option<String>, until: Option<String>) -> Answer<Peri
 /// RFC 3339, or what a browser's fields for dates and times send.
 fn time(name: &str, text: Option<String>) -> Answer<Option<Time>> {
     let Some(text) = text else { return Ok(None) };
+    // The `+` of an offset is a space in a query that nobody has encoded.
+    let text = if text.contains('T') { text.replace(' ', "+") } else { text };
     let parsed = ["", "Z", ":00Z", "T00:00:00Z"]
         .iter()
         .find_map(|rest| Time::parse(&format!("{text}{rest}")));

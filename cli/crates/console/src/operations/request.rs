@@ -1,5 +1,6 @@
 //! A call as a person asked for it, and its way to the call that a peer gets.
 
+use weft_api::ConsolePermission;
 use weft_client::Call as PeerCall;
 
 use super::contracts;
@@ -7,6 +8,7 @@ use super::idempotency::Key;
 use super::input::{Call, TypedCall};
 use super::metadata::{self, Function};
 use super::parameters::Answer;
+use crate::network::Actor;
 use crate::problem::{Kind, Problem};
 use crate::scope::Scope;
 
@@ -31,11 +33,23 @@ pub(super) struct Resolved {
 }
 
 impl Request {
-    pub(super) fn new(chaincode: String, input: Input) -> Answer<Self> {
-        if SYSTEM_CHAINCODES.contains(&chaincode.as_str()) {
+    /// Checks that the person may make it, and returns the identity that signs it.
+    pub(super) fn caller<'a>(
+        &self,
+        scope: &'a Scope,
+        permission: ConsolePermission,
+    ) -> Answer<&'a Actor> {
+        if SYSTEM_CHAINCODES.contains(&self.chaincode.as_str()) {
             return Err(Problem::new(Kind::Forbidden, "the console calls no system chaincode"));
         }
-        Ok(Self { chaincode, input })
+        scope.caller(permission, self.names())
+    }
+
+    /// The call without its arguments, which may have no order yet, or be of somebody who may not
+    /// store anything.
+    pub(super) fn outline(&self) -> PeerCall {
+        let [chaincode, function] = self.names();
+        PeerCall::new(chaincode, function, Vec::<String>::new())
     }
 
     /// The contract and the function.

@@ -9,30 +9,26 @@
 use std::time::Duration;
 
 use prost::Message as _;
-use serde_json::Value;
 use weft_client::{Call, Peer, Submitted};
-use weft_index::records::{Action, NOT_DONE, PENDING, REFUSED, Stored, Submission};
+use weft_index::records::{Action, PENDING, REFUSED, Stored, Submission};
 use weft_protos::common::Envelope;
 use weft_types::{Signer as _, TxId, ValidationCode};
 
-use super::disclosure;
 use super::idempotency::{self, Key};
 use super::parameters::Answer;
 use super::request::{Request, Resolved, unless_undefined};
 use super::turn::Turn;
-use crate::app::now;
+use super::{audit, disclosure};
 use crate::network::{Actor, within};
-use crate::problem::{Kind, Outcome, Problem};
+use crate::problem::{Kind, Problem};
 use crate::scope::Scope;
 
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(35);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a repeated request waits for the first one's commit before it sends the transaction again.
 const REPEAT_PATIENCE: Duration = Duration::from_secs(3);
-/// The most characters of a reason in the audit log.
-const MAX_REASON_CHARS: usize = 2000;
-/// A shorter transient value is too likely a part of other words.
-const MIN_HIDDEN_BYTES: usize = 3;
+const REFUSED_NOW: &str = "the nodes refuse this transaction now, but may have taken it before; if \
+    the ledger does not get it, make the call with a new key";
 
 pub(super) struct Submit<'a> {
     pub scope: &'a Scope,
@@ -73,11 +69,11 @@ impl Submit<'_> {
         }
         let resolved = match self.request.resolve(self.scope).await {
             Ok(resolved) => resolved,
-            Err(problem) => return self.fail(problem, None).await,
+            Err(problem) => return self.fail(problem, &self.request.outline()).await,
         };
         let (envelope, endorsed) = match self.endorse(&resolved).await {
             Ok(endorsed) => endorsed,
-            Err(problem) => return self.fail(problem, Some(&resolved.call)).await,
+            Err(problem) => return self.fail(problem, &resolved.call).await,
         };
         let hashes =
             |key: &Key| format!("{} {}", key.hash_call(&resolved.call), self.request.hash(key));
@@ -88,8 +84,8 @@ impl Submit<'_> {
             envelope: Some(envelope.encode_to_vec()),
             result: endorsed.result.to_vec(),
         };
-        let action =
-            Action { submission: Some(submission.clone()), ..self.action(&resolved.call, PENDING) };
+        let entry = audit::entry(self.scope, Some(self.actor), &resolved.call, PENDING);
+        let action = Action { submission: Some(submission.clone()), ..entry };
         let channel = action.channel.clone();
         let logged = self.scope.app.index.record(|records| records.log(action)).await;
         match logged.map_err(|error| self.without_log(error.into()))? {
@@ -100,7 +96,7 @@ impl Submit<'_> {
             // Another request with this key was faster. Its transaction counts, and this one is dropped.
             None => {
                 let detail = "another request with this key has failed; repeat it";
-                self.fail(Problem::new(Kind::Unavailable, detail), None).await
+                self.fail(Problem::new(Kind::Unavailable, detail), &resolved.call).await
             }
         }
     }
@@ -120,7 +116,11 @@ impl Submit<'_> {
         match self.request.resolve(self.scope).await {
             Ok(resolved) if is_known(key.hash_call(&resolved.call)) => Ok(Some(stored)),
             Err(problem) if problem.status().is_server_error() => Err(problem.unknown()),
-            _ => Err(idempotency::reused()),
+            _ => {
+                let call = self.request.outline();
+                let problem = idempotency::reused();
+                Err(audit::log_failure(self.scope, Some(self.actor), &call, problem).await)
+            }
         }
     }
 
@@ -150,36 +150,11 @@ impl Submit<'_> {
 
     /// Ends a request that has no transaction of its own. If its turn has expired, a twin with its key
     /// may have made one, and be the very reason that the contract refused: then that one counts.
-    async fn fail(&self, problem: Problem, call: Option<&Call>) -> Answer<Logged> {
+    async fn fail(&self, problem: Problem, call: &Call) -> Answer<Logged> {
         if let Some(stored) = self.earlier().await? {
             return Ok(Logged::Earlier(stored));
         }
-        let problem = problem.not_done();
-        if let Some(call) = call {
-            let outcome =
-                if problem.outcome == Some(Outcome::Refused) { REFUSED } else { NOT_DONE };
-            let action = Action {
-                detail: Some(reason(&problem.detail, call)),
-                ..self.action(call, outcome)
-            };
-            let logged = self.scope.app.index.record(|records| records.log(action)).await;
-            logged.map_err(|error| Problem::from(error).not_done())?;
-        }
-        Err(problem)
-    }
-
-    fn action(&self, call: &Call, outcome: &str) -> Action {
-        Action {
-            time: now(),
-            channel: self.scope.channel.id.to_string(),
-            person: self.scope.visitor.person.name(),
-            action: "submit",
-            target: call.chaincode.clone(),
-            identity: self.actor.signer.certificate().subject_cn().map(str::to_owned),
-            input: call.args.clone(),
-            outcome: outcome.to_owned(),
-            ..Action::default()
-        }
+        Err(audit::log_failure(self.scope, Some(self.actor), call, problem).await)
     }
 
     async fn resume(&self, stored: Stored) -> Answer<Stored> {
@@ -215,7 +190,20 @@ impl Submit<'_> {
         if is_unsent {
             return Err(self.abandon(stored.number, failure).await.of_transaction(text));
         }
+        if failure.status().is_client_error() {
+            failure.detail = format!("{REFUSED_NOW}: {}", failure.detail);
+        }
+        self.explain(stored.number, &failure.detail).await;
         Err(unknown(failure))
+    }
+
+    /// Records why an entry is still pending. The caller learns it even if the log cannot take it.
+    async fn explain(&self, number: u64, detail: &str) {
+        let detail = detail.to_owned();
+        let index = &self.scope.app.index;
+        if let Err(error) = index.record(move |records| records.explain(number, &detail)).await {
+            tracing::warn!(error = weft_base::report(&error), "failed to write the audit log");
+        }
     }
 
     /// Records that no peer or orderer has taken a transaction.
@@ -258,46 +246,5 @@ impl Submit<'_> {
             );
         }
         Ok(Stored { outcome: code.to_owned(), block: Some(block), ..stored })
-    }
-}
-
-/// A contract's message for the audit log, without the transient data that it may quote.
-fn reason(message: &str, call: &Call) -> String {
-    let mut secrets = Vec::new();
-    for value in call.transient.values() {
-        secrets.push(String::from_utf8_lossy(value).into_owned());
-        add_leaves(&serde_json::from_slice(value).unwrap_or_default(), &mut secrets);
-    }
-    secrets.retain(|secret| secret.len() >= MIN_HIDDEN_BYTES);
-    // Room for a secret that begins in the part which is kept.
-    let mut text: String = message.chars().take(4 * MAX_REASON_CHARS).collect();
-    for secret in secrets {
-        // Stars of the same length keep the text from growing.
-        text = text.replace(&secret, &"*".repeat(secret.len()));
-    }
-    text.chars().take(MAX_REASON_CHARS).collect()
-}
-
-fn add_leaves(value: &Value, leaves: &mut Vec<String>) {
-    match value {
-        Value::Object(fields) => fields.values().for_each(|field| add_leaves(field, leaves)),
-        Value::Array(items) => items.iter().for_each(|item| add_leaves(item, leaves)),
-        Value::String(text) => leaves.push(text.clone()),
-        Value::Number(number) => leaves.push(number.to_string()),
-        Value::Bool(_) | Value::Null => {}
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_reason_quotes_no_transient_data() {
-        let call = Call::new("asset", "Bid", ["a1"]).with_transient("price", "1250");
-        assert_eq!(reason("1250 is too low for a1", &call), "**** is too low for a1");
-        let bid = call.clone().with_transient("price", r#"{"bids": [{"by": "eve", "at": 990}]}"#);
-        assert_eq!(reason("990 by eve is too low", &bid), "*** by *** is too low");
-        assert_eq!(reason(&"é".repeat(3000), &call).chars().count(), MAX_REASON_CHARS);
     }
 }

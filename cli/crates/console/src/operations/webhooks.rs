@@ -156,11 +156,10 @@ pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answ
 pub(crate) async fn resume(
     scope: Scope,
     OneWebhook { webhook: id }: OneWebhook,
-    _: Nothing,
 ) -> Answer<Webhook> {
     let hook = stored(&scope).await?.into_iter().find(|hook| hook.id == id);
     let hook = hook.ok_or_else(|| Problem::not_found("webhook"))?;
-    if !hook.is_stopped {
+    if !hook.is_stopped && hook.failure.is_none() {
         return Ok(hook.into());
     }
     let action = action(&scope, "resume-webhook", &hook.url);
@@ -209,7 +208,7 @@ fn action(scope: &Scope, action: &'static str, url: &str) -> Action {
         action,
         // A query may hold a secret.
         target: url.split('?').next().unwrap_or_default().to_owned(),
-        outcome: "DONE".to_owned(),
+        outcome: records::DONE.to_owned(),
         ..Action::default()
     }
 }

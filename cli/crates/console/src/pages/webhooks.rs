@@ -24,7 +24,7 @@ pub(super) async fn send(frame: Frame, mut scope: Scope, body: Body) -> Answer<R
     let one = OneWebhook { webhook: fields.one("webhook").to_owned() };
     match fields.one("mode") {
         "create" => return create(&frame, scope, &fields).await,
-        "resume" => webhooks::resume(scope.clone(), one, Nothing {}).await?,
+        "resume" => webhooks::resume(scope.clone(), one).await?,
         "delete" => webhooks::delete(scope.clone(), one).await?,
         _ => return Err(Problem::bad_request("the mode is create, resume or delete")),
     };

@@ -66,7 +66,7 @@ export async function callConsole(client, { known, hook }) {
     const body = { url: hook, kind: 'events', chaincode, fromBlock: LARGE };
     const { id: webhook } = await client.call('createWebhook', {}, { body });
     assert.equal((await client.call('listWebhooks')).items.length, 1);
-    await client.call('resumeWebhook', { webhook }, { body: {} });
+    await client.call('resumeWebhook', { webhook });
     await client.call('deleteWebhook', { webhook });
 
     await client.call('getBlock', { block: '999999' }, { status: 404 });
