@@ -60,8 +60,9 @@ def _ca_routes(request: list[Nodes], status: str) -> Iterator[Item]:
 
 def of_console(text: str) -> Iterator[Item]:
     """The console's table: `routes.get(PATH, ...)`, with paths that start at a channel."""
-    for kind, path in re.findall(r'routes\s*\.(get|post|delete|stream)\(\s*"(.*?)"', text):
-        method = "GET" if kind == "stream" else kind.upper()
+    pattern = r'routes\s*\.(?:(get|post|stream)\(|change\(\s*\(Change::(\w+),)\s*"(.*?)"'
+    for kind, change, path in re.findall(pattern, text):
+        method = "GET" if kind == "stream" else (kind or change).upper()
         route = re.sub(r"\{\w+\}", "{}", path)
         yield Item(f"{method} /api/v1/channels/{{}}{route}", "HTTP of the console")
 

@@ -167,6 +167,11 @@ class Source(unittest.TestCase):
         found = lines(routes.of_router(Path("a.rs"), source.parse(router)))
         self.assertEqual(found, {"GET /a/{}: HTTP", "PUT /a/{}: HTTP"})
 
+    def test_routes_of_the_console(self) -> None:
+        table = 'routes.stream("/a", x); routes.change((Change::Delete, "/b/{id}"), y);'
+        found = {item.name for item in routes.of_console(table)}
+        self.assertEqual(found, {"GET /api/v1/channels/{}/a", "DELETE /api/v1/channels/{}/b/{}"})
+
 
 # Stands in for serde's macro, so that these tests need a toolchain and no built workspace.
 DERIVE = """
