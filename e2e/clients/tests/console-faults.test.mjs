@@ -9,6 +9,7 @@ import { Network, submit, until } from '../lib/network.mjs';
 import { run } from '../lib/weft.mjs';
 import { lacksPostgres, postgres, sqlite } from './console/databases.mjs';
 import { asset, race, smallNetwork, Workplace } from './console/harness.mjs';
+import { listen } from './console/receiver.mjs';
 
 const workplace = new Workplace();
 after(() => workplace.close());
@@ -28,13 +29,13 @@ async function height() {
 }
 
 /** A console that knows one peer alone, by a connection profile. */
-async function atPeer(name, database) {
+async function atPeer(name, database, settings) {
     const profile = JSON.parse(await workplace.weft('connection-profile', 'org1', '--user', 'ada'));
     const file = workplace.file(
         'profile.json',
         JSON.stringify({ ...profile, peers: { [name]: profile.peers[name] } }),
     );
-    return workplace.start(['--profile', file, '--database', database.location]);
+    return workplace.start(['--profile', file, '--database', database.location], settings);
 }
 
 async function assertWhole(api, database) {
@@ -165,7 +166,9 @@ test('a gap is reported until a peer outside the profile gives its blocks', asyn
     const blocks = await height();
     const [resumePeer] = pause(context, 'peer0.org1', 'orderer0');
     const database = sqlite(workplace.file('snapshot.db'));
-    const api = await atPeer('peer1.org1', database);
+    const receiver = await listen();
+    context.after(() => receiver.close());
+    const api = await atPeer('peer1.org1', database, { webhooks: { allow: [receiver.url] } });
     await api.reaches(blocks);
     await finds(api, 'gap');
     const [gap] = (await api.get('')).gaps;
@@ -201,8 +204,16 @@ test('a gap is reported until a peer outside the profile gives its blocks', asyn
     const partial = await page('transactions.csv', { partial: true });
     assert.match(partial.headers.get('content-disposition'), /transactions-partial\.csv/);
     await partial.text();
+    const body = { url: receiver.url, kind: 'blocks', fromBlock: 0 };
+    const { id } = await api.get('/webhooks', {}, { body });
+    const isFailing = async () => (await api.all('/webhooks'))[0].failure;
+    await until('the webhook waits at the gap', isFailing);
+    await api.get(`/webhooks/${id}/resume`, {}, { method: 'POST' });
+    await until('it reports the gap again', isFailing);
+    assert.deepEqual(receiver.requests, []);
     resumePeer();
     await assertFilled(api, database, whole);
+    await until('every block is posted', () => receiver.requests.length === blocks);
     await api.get('/key', { chaincode, key: earlier });
     await api.stop();
 });

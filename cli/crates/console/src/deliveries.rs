@@ -110,7 +110,10 @@ impl Sender {
                 stored_failure = Some("the peers have another ledger than the index".to_owned());
                 self.store(checkpoint, stored_failure.clone()).await;
                 let mut is_other_ledger = self.channel.is_other_ledger.subscribe();
-                let _ = is_other_ledger.wait_for(|is_other| !is_other).await.map(drop);
+                tokio::select! {
+                    _ = is_other_ledger.wait_for(|is_other| !is_other) => {}
+                    () = self.resumption() => continue,
+                }
             }
             let (next, failure) = match tokio::time::timeout(IDLE_INTERVAL, feed.next()).await {
                 Ok(Ok(item)) if self.deliver(&item, checkpoint).await => (item.following, None),
@@ -125,11 +128,15 @@ impl Sender {
             if (next, &failure) != (checkpoint, &stored_failure) {
                 self.store(next, failure.clone()).await;
             }
-            if failure.is_some() {
-                tokio::time::sleep(BACKOFF.first).await;
-            }
             checkpoint = next;
             stored_failure = failure;
+            if stored_failure.is_some() {
+                tokio::time::sleep(BACKOFF.first).await;
+                // A gap outlasts a resumption, and must be reported again.
+                if self.is_resumed().await {
+                    stored_failure = None;
+                }
+            }
         }
     }
 
@@ -148,16 +155,18 @@ impl Sender {
         true
     }
 
-    /// Ends once somebody has resumed the webhook, at any replica. That clears its failure.
     async fn resumption(&self) {
-        let is_resumed = |hook: &Webhook| hook.id == self.hook.id && hook.failure.is_none();
-        loop {
+        tokio::time::sleep(SHARED_INTERVAL).await;
+        while !self.is_resumed().await {
             tokio::time::sleep(SHARED_INTERVAL).await;
-            let hooks = self.app.index.read(self.channel.id.as_str(), |reader| reader.webhooks());
-            if hooks.await.is_ok_and(|hooks| hooks.iter().any(is_resumed)) {
-                return;
-            }
         }
+    }
+
+    /// Whether somebody has resumed the webhook, at any replica. That clears its failure.
+    async fn is_resumed(&self) -> bool {
+        let is_cleared = |hook: &Webhook| hook.id == self.hook.id && hook.failure.is_none();
+        let hooks = self.app.index.read(self.channel.id.as_str(), |reader| reader.webhooks());
+        hooks.await.is_ok_and(|hooks| hooks.iter().any(is_cleared))
     }
 
     /// Whether the database has taken it.
