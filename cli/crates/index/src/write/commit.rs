@@ -102,6 +102,11 @@ pub(crate) fn forget(connection: &mut Connection, channel: &str) -> Result<(), I
 
 fn write_rows(connection: &mut Connection, batch: Batch) -> Result<(), IndexError> {
     let channel = batch.channel.as_str();
+    // First, or the values that this batch purges would count as absent.
+    for [chaincode, collection] in batch.namespaces.iter().filter(|[_, name]| !name.is_empty()) {
+        let names = [channel.into(), chaincode.clone().into(), collection.clone().into()];
+        private::begin(connection, &names)?;
+    }
     for (table, rows) in batch.rows {
         connection.insert(&table.insert(batch.is_backfill), &rows)?;
     }
@@ -116,10 +121,6 @@ fn write_rows(connection: &mut Connection, batch: Batch) -> Result<(), IndexErro
     connection.insert(&STATE, &written)?;
     for (place, at) in batch.purges {
         private::purge(connection, channel, place, at)?;
-    }
-    for [chaincode, collection] in batch.namespaces.iter().filter(|[_, name]| !name.is_empty()) {
-        let names = [channel.into(), chaincode.clone().into(), collection.clone().into()];
-        private::begin(connection, &names)?;
     }
     let namespace = |[chaincode, collection]: [String; 2]| {
         vec![channel.into(), chaincode.into(), collection.into()]
