@@ -1,4 +1,11 @@
--- From version 1 to 2. It rewrites no table of the ledger.
+-- From version 1 to 2. It rewrites no large table.
+
+-- Version 1 did not mark the private values that it never got. Those that have expired lose the mark
+-- again when the console next erases.
+UPDATE writes SET full_key = '' WHERE valid AND operation = 'put' AND full_key IS NULL
+AND (channel, chaincode, collection) IN (
+    SELECT channel, chaincode, collection FROM namespaces WHERE collection <> ''
+);
 
 -- Which calls each run of about 1,024 transactions has. A filter reads only the runs that can match.
 CREATE TABLE call_spans (

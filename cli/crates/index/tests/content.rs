@@ -45,15 +45,17 @@ async fn private_values_that_did_not_come_are_counted_until_they_are_erased() {
     });
     ledger.append(transactions);
     ledger.catch_up().await;
-    let absent = async || {
+    let absent = async |ledger: &Ledger| {
         let shown = Shown(ledger.collections.clone());
         let prices = Space { collection: Some("prices".to_owned()), ..space() };
         ledger.read(move |reader| reader.showing(shown).namespace(prices)).await.absent_values
     };
-    assert_eq!(absent().await, Some(2));
+    assert_eq!(absent(&ledger).await, Some(2));
+    let ledger = ledger.migrated().await;
+    assert_eq!(absent(&ledger).await, Some(2));
     let channel = weft_testkit::draft::CHANNEL;
     ledger.index.erase_private(channel, ("asset", "prices"), 2).await.unwrap();
-    assert_eq!(absent().await, None);
+    assert_eq!(absent(&ledger).await, None);
 }
 
 #[tokio::test]

@@ -1,17 +1,13 @@
 //! Filters of transactions over many spans, as they are written and as a migration makes them.
 
 use weft_index::read::{Paging, Period, Transaction, TransactionFilter};
-use weft_index::{Index, IndexError, Location, Reader, Time};
+use weft_index::{IndexError, Reader, Time};
 use weft_protos::common::Envelope;
-use weft_testkit::draft::CHANNEL;
 use weft_types::ValidationCode::{BadPayload, MvccReadConflict, Valid};
 
 use crate::ledger::Ledger;
 
 const DAY_SECONDS: i64 = 24 * 3600;
-const TO_VERSION_1: &str = "DROP TABLE call_spans; DROP TABLE console_leases;
-    DROP TABLE console_sessions; ALTER TABLE console_audit DROP COLUMN detail;
-    ALTER TABLE console_webhooks DROP COLUMN state; UPDATE schema_version SET version = 1";
 
 /// Eight blocks of 400 unreadable transactions, each with two calls whose clocks disagree.
 async fn ledger() -> Ledger {
@@ -88,8 +84,5 @@ async fn filters_find_what_a_scan_finds_before_and_after_a_migration() {
     ledger.read(check).await;
     assert!(ledger.rows("SELECT DISTINCT span FROM call_spans").len() > 2);
 
-    let path = std::path::PathBuf::from(&ledger.rows("SELECT file FROM pragma_database_list")[0]);
-    rusqlite::Connection::open(&path).unwrap().execute_batch(TO_VERSION_1).unwrap();
-    let migrated = Index::open(Location::Sqlite(path)).await.unwrap();
-    migrated.read(CHANNEL, check).await.unwrap();
+    ledger.migrated().await.read(check).await;
 }

@@ -10,6 +10,11 @@ use weft_testkit::{Network, tx};
 use weft_types::block::metadata;
 use weft_types::{TxFilter, ValidationCode};
 
+const TO_VERSION_1: &str = "DROP TABLE call_spans; DROP TABLE console_leases;
+    DROP TABLE console_sessions; ALTER TABLE console_audit DROP COLUMN detail;
+    ALTER TABLE console_webhooks DROP COLUMN state; UPDATE schema_version SET version = 1;
+    UPDATE writes SET full_key = NULL WHERE full_key = ''";
+
 pub struct Ledger {
     pub network: Network,
     pub blocks: Vec<Block>,
@@ -79,6 +84,13 @@ impl Ledger {
             Ok(cells.join(" | "))
         });
         rows.unwrap().map(Result::unwrap).collect()
+    }
+
+    /// The same ledger, with an index that is migrated from what version 1 would have stored.
+    pub async fn migrated(self) -> Self {
+        let path = self.directory.path().join("index.db");
+        rusqlite::Connection::open(&path).unwrap().execute_batch(TO_VERSION_1).unwrap();
+        Self { index: Index::open(Location::Sqlite(path)).await.unwrap(), ..self }
     }
 
     pub async fn catch_up(&self) {
