@@ -68,7 +68,7 @@ before(async () => {
     const served = await start(database);
     const receipt = await count(served, 'once');
     // Far ahead of the ledger, as after a restore of that.
-    const body = { url: receiver.url, kind: 'blocks', fromBlock: 1000 };
+    const body = { url: `${receiver.url}?token=secret`, kind: 'blocks', fromBlock: 1000 };
     const webhook = (await served.request('/webhooks', {}, { body })).body;
     await backUp(database);
     lost = { receipt, webhook, audit: await database.rows(AUDIT) };

@@ -97,7 +97,8 @@ impl Index {
     }
 
     /// Adds what the database lacks of a copy, and [rewinds](Self::rewind_webhooks) the webhooks, in one
-    /// transaction. Its own rows stay, so a second import adds nothing.
+    /// transaction. Its own rows stay, except a webhook that the copy has deleted. A second import adds
+    /// nothing.
     ///
     /// # Errors
     /// [`ImportError`], also if the sender is dropped before the copy's end.
@@ -204,9 +205,8 @@ fn stage(
                 arriving.add_entry(rows::cells(&fields, AUDIT).ok_or_else(damaged)?, line.len());
             }
             Item::Webhook(fields) => {
-                let url = fields.get("url").and_then(|url| url.as_str()).ok_or_else(damaged)?;
                 let cells = rows::cells(&fields, WEBHOOKS).ok_or_else(damaged)?;
-                arriving.add_webhook(cells, url, line.len());
+                arriving.add_webhook(cells, line.len());
             }
             Item::End { rows } if rows == number - 1 => return Ok(arriving.write(connection)?),
             Item::End { .. } => break,

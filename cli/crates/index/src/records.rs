@@ -52,7 +52,7 @@ pub struct Action {
     pub input: Vec<Bytes>,
     /// What came of it so far.
     pub outcome: String,
-    /// Why it was refused, or not done.
+    /// Why it was refused, or not done; or the id of the webhook.
     pub detail: Option<String>,
     /// The signed transaction.
     pub submission: Option<Submission>,
@@ -113,7 +113,7 @@ pub struct AuditEntry {
     /// A validation code, `REFUSED`, `NOT_DONE` after an outage, `PENDING` if it is not known to be
     /// committed, or `DONE`.
     pub outcome: String,
-    /// Why it was refused, not done, or is pending.
+    /// Why it was refused, not done, or is pending; or the id of the webhook.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
 }

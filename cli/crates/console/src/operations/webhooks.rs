@@ -144,7 +144,7 @@ pub(crate) async fn create(scope: Scope, _: Nothing, wanted: NewWebhook) -> Answ
         secret: Some(format!("whsec_{}", STANDARD.encode(&hook.secret))),
         ..hook.clone().into()
     };
-    let action = action(&scope, "create-webhook", &hook.url);
+    let action = action(&scope, "create-webhook", &hook);
     change(scope, move |records| {
         records.add_webhook(&action.channel, hook).and_then(|()| records.log(action))
     })
@@ -162,7 +162,7 @@ pub(crate) async fn resume(
     if !hook.is_stopped && hook.failure.is_none() {
         return Ok(hook.into());
     }
-    let action = action(&scope, "resume-webhook", &hook.url);
+    let action = action(&scope, "resume-webhook", &hook);
     change(scope, move |records| {
         records.stop_webhook(&id, None).and_then(|()| records.log(action))
     })
@@ -176,7 +176,7 @@ pub(crate) async fn delete(
 ) -> Answer<Webhook> {
     let hook = stored(&scope).await?.into_iter().find(|hook| hook.id == id);
     let hook = hook.ok_or_else(|| Problem::not_found("webhook"))?;
-    let action = action(&scope, "delete-webhook", &hook.url);
+    let action = action(&scope, "delete-webhook", &hook);
     change(scope, move |records| records.delete_webhook(&id).and_then(|()| records.log(action)))
         .await?;
     Ok(hook.into())
@@ -200,15 +200,17 @@ async fn change(
     Ok(changing.await.map_err(Problem::internal)??)
 }
 
-fn action(scope: &Scope, action: &'static str, url: &str) -> Action {
+fn action(scope: &Scope, action: &'static str, hook: &records::Webhook) -> Action {
     Action {
         time: now(),
         channel: scope.channel.id.to_string(),
         person: scope.visitor.person.name(),
         action,
         // A query may hold a secret.
-        target: url.split('?').next().unwrap_or_default().to_owned(),
+        target: hook.url.split('?').next().unwrap_or_default().to_owned(),
         outcome: records::DONE.to_owned(),
+        // Several webhooks may post to one URL, and a restore must know which was deleted.
+        detail: Some(hook.id.clone()),
         ..Action::default()
     }
 }

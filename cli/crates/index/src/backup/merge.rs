@@ -48,9 +48,7 @@ impl Arriving {
         self.bytes += bytes;
     }
 
-    pub(super) fn add_webhook(&mut self, mut cells: Vec<Cell>, url: &str, bytes: usize) {
-        // As the audit log names it.
-        cells.push(Cell::name(url));
+    pub(super) fn add_webhook(&mut self, cells: Vec<Cell>, bytes: usize) {
         self.webhooks.push(cells);
         self.bytes += bytes;
     }
@@ -74,7 +72,7 @@ pub(super) fn begin(connection: &mut Connection) -> Result<(), IndexError> {
          ALTER TABLE arriving_audit ADD COLUMN is_number_taken BOOLEAN NOT NULL DEFAULT FALSE;
          CREATE TABLE arriving_webhooks AS SELECT ",
         webhook_columns!(),
-        ", url AS target FROM console_webhooks WHERE FALSE"
+        " FROM console_webhooks WHERE FALSE"
     ))
 }
 
@@ -89,20 +87,17 @@ pub(super) fn merge(connection: &mut Connection) -> Result<Imported, IndexError>
             "ANALYZE arriving_audit; LOCK TABLE console_audit, console_webhooks IN EXCLUSIVE MODE",
         )?;
     }
-    // First, as it compares the two audit logs.
-    let webhooks = merge_webhooks(connection)?;
-    Ok(Imported { entries: merge_audit(connection)?, webhooks })
+    // First, so that the log has the deletions of both.
+    let entries = merge_audit(connection)?;
+    Ok(Imported { entries, webhooks: merge_webhooks(connection)? })
 }
 
-/// A webhook that was deleted after the copy was taken stays deleted.
+/// A webhook that was deleted stays deleted. Its id is never given to another.
 fn merge_webhooks(connection: &mut Connection) -> Result<u64, IndexError> {
-    connection.script(concat!(
-        "DELETE FROM arriving_webhooks WHERE (channel, target) IN (
-            SELECT channel, target FROM console_audit own WHERE action = 'delete-webhook'
-            AND NOT EXISTS (SELECT 1 FROM arriving_audit a WHERE ",
-        is_same!(),
-        "))"
-    ))?;
+    const DELETED: &str = "SELECT detail FROM console_audit WHERE action = 'delete-webhook'";
+    for table in ["arriving_webhooks", "console_webhooks"] {
+        connection.script(&format!("DELETE FROM {table} WHERE id IN ({DELETED})"))?;
+    }
     connection.execute(Sql::new(concat!(
         "INSERT INTO console_webhooks (",
         webhook_columns!(),

@@ -5,6 +5,9 @@ use crate::data::{Position, Time};
 use crate::records::{Action, PENDING, Submission, Webhook};
 use crate::sql::Location;
 
+/// Where all webhooks post.
+const RECEIVER: &str = "https://hooks.example/ledger";
+
 struct Scene {
     index: Index,
     _directory: tempfile::TempDir,
@@ -25,7 +28,7 @@ impl Scene {
         let hook = Webhook {
             id: id.to_owned(),
             person: "ada".to_owned(),
-            url: format!("https://hooks.example/{id}"),
+            url: format!("{RECEIVER}?token=secret"),
             events: None,
             secret: vec![0, 255, 7],
             next: Position { block, position: 3 },
@@ -37,9 +40,14 @@ impl Scene {
 
     async fn delete_webhook(&self, id: &'static str, millis: i64) {
         self.index.record(move |records| records.delete_webhook(id)).await.unwrap();
-        let target = format!("https://hooks.example/{id}");
-        let deletion = Action { action: "delete-webhook", target, ..call(millis, "") };
-        self.log(Action { submission: None, ..deletion }).await;
+        let deletion = Action {
+            action: "delete-webhook",
+            target: RECEIVER.to_owned(),
+            detail: Some(id.to_owned()),
+            submission: None,
+            ..call(millis, "")
+        };
+        self.log(deletion).await;
     }
 
     async fn export(&self) -> Vec<Line> {
@@ -155,14 +163,23 @@ async fn a_database_that_survived_keeps_what_happened_since() {
 }
 
 #[tokio::test]
-async fn a_webhook_that_was_deleted_and_made_again_comes_back() {
+async fn a_deletion_holds_for_its_webhook_alone_in_either_order_of_copies() {
     let lost = Scene::new().await;
-    lost.delete_webhook("a", 1).await;
+    lost.add_webhook("deleted", 5).await;
+    lost.add_webhook("kept", 5).await;
     let earlier = lost.export().await;
-    lost.add_webhook("a", 5).await;
-    let new = Scene::new().await;
-    new.add(&earlier).await;
-    assert_eq!(new.add(&lost.export().await).await, (0, 1));
+    lost.delete_webhook("deleted", 1).await;
+    lost.add_webhook("newer", 5).await;
+    let later = lost.export().await;
+    for copies in [[&earlier, &later], [&later, &earlier]] {
+        let new = Scene::new().await;
+        new.add_webhook("own", 5).await;
+        new.delete_webhook("own", 2).await;
+        for copy in copies {
+            new.add(copy).await;
+        }
+        assert_eq!(new.rows("webhook", &["id"]).await, json!([["kept"], ["newer"]]));
+    }
 }
 
 #[tokio::test]
