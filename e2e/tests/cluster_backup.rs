@@ -131,7 +131,9 @@ async fn start_console(namespace: &Namespace) -> Console {
     put_tokens(namespace).await;
     let role = json!({"name": "app", "tokens": ["app"], "channels": ["*"], "identity": "user1",
         "allow": ["Submit", "Webhooks", "Audit"]});
-    let console = json!({"storage": {"size": "1Gi"}, "roles": [role],
+    // With the default request, the copy does not fit on two cores beside the other tests' network.
+    let resources = json!({"requests": {"cpu": "10m"}});
+    let console = json!({"storage": {"size": "1Gi"}, "roles": [role], "resources": resources,
         "tokens": [{"name": "app", "secretRef": {"name": "console-app"}}],
         "webhooks": {"allow": ["http://127.0.0.1:7080"]}});
     namespace.patch("Organization", "org1", json!({"spec": {"console": console}})).await.unwrap();

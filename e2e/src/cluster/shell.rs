@@ -13,6 +13,8 @@ use crate::page::{Step, keeps, steps};
 
 /// Lines of a command's output that are shown, at most.
 const SHOWN: usize = 30;
+/// Some commands wait without end, as a restore does for a pod that cannot be scheduled.
+const COMMAND_TIMEOUT: &str = "15m";
 
 /// A shell in an empty folder. `$NAMESPACE` is its namespace, and `$CHECKOUT` has the sources.
 pub struct Shell {
@@ -74,7 +76,8 @@ impl Shell {
     /// # Errors
     /// When it fails, with its output.
     pub fn output(&self, line: &str) -> anyhow::Result<String> {
-        let mut bash = Command::new("bash");
+        let mut bash = Command::new("timeout");
+        bash.args(["--foreground", "--verbose", COMMAND_TIMEOUT, "bash"]);
         bash.args(["-euo", "pipefail", "-c", line]).current_dir(self.folder());
         tools::run(bash.envs(self.variables.iter().cloned()), "")
     }
