@@ -9,7 +9,7 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { unique, until } from '../lib/network.mjs';
 import { here } from '../lib/weft.mjs';
-import { lacksPostgres, postgres } from './console/databases.mjs';
+import { lacksPostgres, postgres, sqlite } from './console/databases.mjs';
 import { asset, CHANNEL, freePort, object, smallNetwork, Workplace } from './console/harness.mjs';
 import { contents, copyToPostgres, released } from './console/migration.mjs';
 import { listen } from './console/receiver.mjs';
@@ -195,6 +195,25 @@ test('metrics need a login, except at their own address; idle connections close'
     const idle = net.connect(Number(new URL(other.url).port), '127.0.0.1').resume();
     await once(idle, 'close', { signal: AbortSignal.timeout(15_000) });
     await other.stop();
+});
+
+test('Retry-After holds while the database takes no failure', async (context) => {
+    const receiver = Object.assign(await listen(), {
+        status: 429,
+        headers: { 'retry-after': '4' },
+    });
+    context.after(() => receiver.close());
+    const database = sqlite(workplace.file('full.db'));
+    const full = await start(database.location, { webhooks: { allow: [receiver.url] } });
+    await full.reaches((await api.get('')).height);
+    await database.rows(
+        "CREATE TRIGGER is_full BEFORE UPDATE ON console_webhooks BEGIN SELECT RAISE(FAIL, 'full'); END",
+    );
+    await full.get('/webhooks', {}, { body: { url: receiver.url, kind: 'blocks', fromBlock: 0 } });
+    await until('it is posted again', () => receiver.requests.length > 1);
+    const [first, second] = receiver.requests;
+    assert.ok(second.time - first.time >= 4000, `after ${second.time - first.time} ms`);
+    await full.stop();
 });
 
 test('two replicas serve through restarts', { skip: lacksPostgres() }, async (context) => {

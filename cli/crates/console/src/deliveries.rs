@@ -148,8 +148,12 @@ impl Sender {
             if is_gone && self.stop(reason.clone()).await {
                 return false;
             }
-            self.store(checkpoint, Some(reason)).await;
-            let _ = tokio::time::timeout(pause.max(retry_after), self.resumption()).await;
+            let is_stored = self.store(checkpoint, Some(reason)).await;
+            tokio::select! {
+                () = tokio::time::sleep(pause.max(retry_after)) => {}
+                // A failure that was never stored looks like one that somebody has cleared.
+                () = self.resumption(), if is_stored => {}
+            }
             pause = BACKOFF.after(pause);
         }
         true
@@ -198,20 +202,21 @@ impl Sender {
         }
     }
 
-    /// A checkpoint that is not stored only repeats items after a restart.
-    async fn store(&self, next: Position, failure: Option<String>) {
+    /// Whether the database has taken it. A checkpoint that it lacks only repeats items after a
+    /// restart.
+    async fn store(&self, next: Position, failure: Option<String>) -> bool {
         let id = self.hook.id.clone();
         let stored = self
             .app
             .index
             .record(move |records| records.update_webhook(&id, next, failure.as_deref()));
-        if let Err(error) = stored.await {
-            tracing::warn!(
-                webhook = self.hook.id,
-                error = report(&error),
-                "failed to store a checkpoint"
-            );
-        }
+        let Err(error) = stored.await else { return true };
+        tracing::warn!(
+            webhook = self.hook.id,
+            error = report(&error),
+            "failed to store a checkpoint"
+        );
+        false
     }
 }
 
