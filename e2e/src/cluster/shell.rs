@@ -77,7 +77,7 @@ impl Shell {
     /// When it fails, with its output.
     pub fn output(&self, line: &str) -> anyhow::Result<String> {
         let mut bash = Command::new("timeout");
-        bash.args(["--foreground", "--verbose", COMMAND_TIMEOUT, "bash"]);
+        bash.args(["--verbose", COMMAND_TIMEOUT, "bash"]);
         bash.args(["-euo", "pipefail", "-c", line]).current_dir(self.folder());
         tools::run(bash.envs(self.variables.iter().cloned()), "")
     }
