@@ -2,12 +2,13 @@
 //! checks what is generated from the kinds' types: the CustomResourceDefinitions in `crds/` and
 //! the reference pages in `docs/reference/`.
 //!
-//! - `run`: the process: port, leader `election`, controllers.
+//! - `run`: the process: port, `clients`, leader `election`, controllers.
 //! - `controllers`: a folder a kind.
 //! - `apply`, `events`, `metrics`: what the operator writes.
 //! - `reference`: the pages that are written from the types.
 
 mod apply;
+mod clients;
 mod controllers;
 mod election;
 mod events;

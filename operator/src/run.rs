@@ -5,12 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kube::client::ClientBuilder;
-use kube::{Client, Config};
+use kube::Client;
 use tokio::sync::Semaphore;
 use tokio::sync::watch::{Receiver, Sender};
-use tokio::task::JoinSet;
-use tower::limit::RateLimitLayer;
 use weft_converge::Connections;
 use weft_objects::packages::Toolchains;
 use weft_ops::health::Health;
@@ -22,6 +19,8 @@ use weft_rpc::listen::{ListenError, Security};
 use weft_settings::{Limits, LogFormat, Logging, SettingsError, duration, key_tables};
 
 use super::apply::Applier;
+use super::clients;
+use super::controllers::stores::WatchEnded;
 use super::controllers::{self, context::Context, watch};
 use super::election::{Election, Times};
 use super::events::Events;
@@ -123,6 +122,9 @@ pub enum RunError {
     /// The API server.
     #[error("failed to reach the Kubernetes API server")]
     Client(#[source] Box<kube::Error>),
+    /// The caches are no longer filled.
+    #[error(transparent)]
+    Watch(WatchEnded),
     /// The port.
     #[error("failed to serve health and metrics at {address}")]
     Listen {
@@ -160,24 +162,13 @@ pub async fn run(args: RunArgs) -> Result<(), RunError> {
     let registry = ops_metrics::registry(&build).map_err(RunError::Metrics)?;
     let metrics = Metrics::register(&registry).map_err(RunError::Metrics)?;
     let clients =
-        clients(args.api_rate).await.map_err(|error| RunError::Client(Box::new(error)))?;
+        clients::connect(args.api_rate).await.map_err(|error| RunError::Client(Box::new(error)))?;
     let (stopping, stopped) = tokio::sync::watch::channel(false);
     let port = serve(&args, registry, logging, build, ended(stopped.clone())).await?;
     signals(stopping)?;
     let result = lead(&args, &clients, &metrics, stopped).await;
     port.abort();
     result
-}
-
-/// A client for the controllers, and one for the Lease, which must not wait behind them. Both repeat a
-/// request that the API server's priority and fairness turns away, after the pause that it names.
-async fn clients(rate: u64) -> Result<(Client, Client), kube::Error> {
-    let config = Config::infer().await.map_err(kube::Error::InferConfig)?;
-    let limit = RateLimitLayer::new(rate, Duration::from_secs(1));
-    Ok((
-        ClientBuilder::try_from(config.clone())?.with_layer(&limit).build(),
-        Client::try_from(config)?,
-    ))
 }
 
 async fn serve(
@@ -226,8 +217,7 @@ async fn lead(
 ) -> Result<(), RunError> {
     if !args.leader_elect {
         metrics.leads(true);
-        reconcile(args, client, metrics, ended(stopped)).await;
-        return Ok(());
+        return reconcile(args, client, metrics, ended(stopped)).await.map_err(RunError::Watch);
     }
     let times = Times {
         lease: args.lease_duration,
@@ -246,14 +236,14 @@ async fn lead(
             () = ended(stopped.clone()) => return Ok(()),
         };
         metrics.leads(true);
-        let is_lost = tokio::select! {
-            () = leadership.keep() => true,
-            () = reconcile(args, client, metrics, ended(stopped.clone())) => false,
+        let finished = tokio::select! {
+            () = leadership.keep() => None,
+            result = reconcile(args, client, metrics, ended(stopped.clone())) => Some(result),
         };
         metrics.leads(false);
-        if !is_lost {
+        if let Some(result) = finished {
             leadership.release().await;
-            return Ok(());
+            return result.map_err(RunError::Watch);
         }
         // Everything that acted as the leader has been dropped. On a machine without time for its
         // processes a new one would have the same fate, and begin with empty caches.
@@ -273,7 +263,7 @@ async fn reconcile(
     client: &Client,
     metrics: &Metrics,
     stop: impl Future<Output = ()>,
-) {
+) -> Result<(), WatchEnded> {
     let named: Vec<Option<String>> =
         args.namespace.iter().filter(|name| !name.is_empty()).cloned().map(Some).collect();
     let scopes = if named.is_empty() { vec![None] } else { named };
@@ -298,14 +288,14 @@ async fn reconcile(
     let controllers = scopes
         .into_iter()
         .map(|namespace| in_scope(client, metrics, &shared, namespace, ended(ended_here.clone())));
-    let controllers = futures::future::join_all(controllers);
+    let controllers = futures::future::try_join_all(controllers);
     tokio::pin!(controllers);
     let mut prune = tokio::time::interval(PRUNE.0);
     tokio::pin!(stop);
     loop {
         tokio::select! {
             () = &mut stop => break,
-            _ = &mut controllers => return,
+            result = &mut controllers => return result.map(drop),
             _ = prune.tick() => {
                 shared.connections.prune(PRUNE.1);
                 shared.applier.prune(FORGOTTEN);
@@ -313,7 +303,7 @@ async fn reconcile(
         }
     }
     let _ = ending.send(true);
-    controllers.await;
+    controllers.await.map(drop)
 }
 
 /// What the controllers of all namespaces share.
@@ -335,7 +325,7 @@ async fn in_scope(
     shared: &Shared,
     namespace: Option<String>,
     stop: impl Future<Output = ()>,
-) {
+) -> Result<(), WatchEnded> {
     let began = std::time::Instant::now();
     let (stores, requests, drive) = watch::start(client, namespace.as_deref(), metrics);
     let context = Context {
@@ -352,28 +342,23 @@ async fn in_scope(
         workload_identity: shared.workload_identity.clone(),
         transfers: shared.transfers.clone(),
     };
-    // The watches run in their own task: controllers wait for the caches that they fill. It ends with
-    // this function, also when that is dropped because the Lease was lost.
-    let mut watches = JoinSet::new();
-    watches.spawn(drive);
-    let mut stop = Box::pin(stop);
-    let seen = tokio::select! {
-        seen = stores.wait_until_ready() => seen,
-        () = &mut stop => Ok(()),
-    };
-    match seen {
-        Ok(()) => {
-            tracing::info!(seconds = began.elapsed().as_secs_f64(), "listed its objects");
-            controllers::run(context, requests, stop).await;
+    let work = async {
+        let mut stop = Box::pin(stop);
+        tokio::select! {
+            seen = stores.wait_until_ready() => seen?,
+            () = &mut stop => return Ok(()),
         }
-        Err(error) => tracing::error!(%error, "the operator has no access to the cluster"),
-    }
+        tracing::info!(seconds = began.elapsed().as_secs_f64(), "listed its objects");
+        controllers::run(context, requests, stop).await;
+        Ok(())
+    };
+    watch::beside(drive, work).await
 }
 
 #[cfg(test)]
 mod tests {
     use clap::Parser;
-    use weft_apiserver::ApiServer;
+    use weft_apiserver::{ApiServer, Fault};
 
     use super::*;
 
@@ -418,5 +403,16 @@ mod tests {
         leads(&server).await;
         stopping.send(true).unwrap();
         assert!(operator.await.unwrap());
+    }
+
+    #[tokio::test]
+    async fn an_operator_that_is_stopped_before_it_has_listed_its_objects_ends_in_order() {
+        let server = ApiServer::new();
+        server.fail(Box::new(|_| Some(Fault::Hang)));
+        let args = Command::parse_from(["run", "--leader-elect=false"]).run;
+        let metrics = Metrics::register(&prometheus::Registry::new()).unwrap();
+        let (_stopping, stopped) = tokio::sync::watch::channel(true);
+        let clients = (server.client(), server.client());
+        lead(&args, &clients, &metrics, stopped).await.unwrap();
     }
 }

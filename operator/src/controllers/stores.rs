@@ -156,9 +156,9 @@ cached! {
     NetworkPolicy policies,
 }
 
-/// A watch ended before its first listing was complete.
+/// A watch has ended, and so its cache is no longer filled.
 #[derive(Debug, thiserror::Error)]
-#[error("a watch of the API server ended before its first listing was complete")]
+#[error("a watch of the API server has ended")]
 pub struct WatchEnded;
 
 /// The object of that name, as last seen.

@@ -18,6 +18,7 @@ use kube::{Client, Resource, ResourceExt};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 use weft_api::{
     Chaincode, Channel, ChannelUpdate, LedgerBackup, LedgerNetwork, Organization,
     ScheduledLedgerBackup, Stored,
@@ -25,7 +26,7 @@ use weft_api::{
 use weft_objects::names::{MANAGER, label};
 
 use super::records::Records;
-use super::stores::Stores;
+use super::stores::{Stores, WatchEnded};
 use super::triggers::{self, Seen, Target};
 use crate::metrics::{Metrics, Watched};
 
@@ -35,7 +36,7 @@ pub const QUEUE: usize = 1024;
 /// Objects of one answer to a listing. All are in memory at once, still with their managed fields.
 const PAGE: u32 = 50;
 
-/// Drives the watches; it ends only when it is dropped.
+/// Drives the watches. It ends if one of them does, which is a fault.
 pub type Drive = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 macro_rules! queues {
@@ -150,9 +151,26 @@ pub fn start(
     let drive = Box::pin(async move {
         // Caches that nothing fills any more must not keep series alive.
         let _watched = watched;
-        futures::future::join_all(drives).await;
+        futures::future::select_all(drives).await;
     });
     (stores, requests, drive)
+}
+
+/// Does `work` for as long as the watches run. They have their own task, because controllers wait
+/// for the caches that they fill. It ends with this future, also when that is dropped.
+///
+/// # Errors
+/// [`WatchEnded`] if a watch ends or panics: controllers would report stale caches for ever.
+pub async fn beside(
+    drive: Drive,
+    work: impl Future<Output = Result<(), WatchEnded>>,
+) -> Result<(), WatchEnded> {
+    let mut watches = JoinSet::new();
+    watches.spawn(drive);
+    tokio::select! {
+        result = work => result,
+        _ = watches.join_next() => Err(WatchEnded),
+    }
 }
 
 fn part<K: Resource>(object: &K, stores: &Stores, _: &mut Seen) -> Vec<Target> {
@@ -323,5 +341,23 @@ fn interruption(error: &watcher::Error) -> String {
         404 => "the API server does not serve this kind: install the CustomResourceDefinitions"
             .to_owned(),
         _ => status.message.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::pending;
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn work_ends_with_an_error_when_the_watches_end_or_panic() {
+        let drives: [Drive; 2] = [Box::pin(async {}), Box::pin(async { panic!("in a watch") })];
+        for drive in drives {
+            let work = beside(drive, pending());
+            let result = tokio::time::timeout(Duration::from_secs(3600), work).await;
+            assert!(matches!(result, Ok(Err(WatchEnded))), "{result:?}");
+        }
     }
 }
