@@ -50,7 +50,10 @@ pub async fn trouble(context: &Context, workload: &Workload<'_>) -> Option<Strin
         }
         Some((_, Trouble::Explained(text))) => text,
         Some((pod, Trouble::Unexplained)) => {
-            context.events.last_warning(namespace, &pod.name_any()).await?
+            match context.events.last_warning(namespace, &pod.name_any()).await {
+                Some(why) => why,
+                None => awaited_volume(context, namespace, pod).await?,
+            }
         }
         None => {
             let since = workload.since.as_ref()?;
@@ -64,6 +67,23 @@ pub async fn trouble(context: &Context, workload: &Workload<'_>) -> Option<Strin
         }
     };
     Some(format!("{maker}: {text}"))
+}
+
+/// The volume that a pod waits for. The scheduler waits ten minutes for one before it says a word.
+async fn awaited_volume(context: &Context, namespace: &str, pod: &Pod) -> Option<String> {
+    let is_pending = |name: &&String| {
+        let claim = find(&context.stores.volumes, namespace, name);
+        let phase = claim.as_ref().and_then(|claim| claim.status.as_ref()?.phase.as_deref());
+        phase == Some("Pending")
+    };
+    let volumes = pod.spec.as_ref()?.volumes.iter().flatten();
+    let claims = volumes.filter_map(|volume| volume.persistent_volume_claim.as_ref());
+    let name = claims.map(|claim| &claim.claim_name).find(is_pending)?;
+    let text = format!("waits for the volume of PersistentVolumeClaim {name}");
+    Some(match context.events.last_warning(namespace, name).await {
+        Some(why) => format!("{text}; {why}"),
+        None => text,
+    })
 }
 
 /// Deletes the pod of a StatefulSet if it does not serve and has an earlier template. The first

@@ -182,6 +182,28 @@ async fn a_pod_that_could_not_be_made_is_explained_by_the_events_about_it() {
 }
 
 #[tokio::test]
+async fn a_volume_that_is_not_provided_is_named_while_the_scheduler_says_nothing() {
+    let server = ApiServer::new();
+    bring_about(&server, SMALL, None).await;
+    let (node, pod) = ("basic-orderer-0", "basic-orderer-0-0");
+    let set = server.object("StatefulSet", NAMESPACE, node).unwrap();
+    server.edit("Pod", NAMESPACE, pod, |pod| pod["spec"] = set["spec"]["template"]["spec"].clone());
+    server.set_status("Pod", NAMESPACE, pod, json!({ "phase": "Pending" }));
+    server.edit_status("StatefulSet", NAMESPACE, node, |status| status["readyReplicas"] = 0.into());
+    let said = async |phase: &str| {
+        server.set_status("PersistentVolumeClaim", NAMESPACE, node, json!({ "phase": phase }));
+        settled(&server).await;
+        message(&server, "LedgerNetwork", "basic", "Ready")
+    };
+    assert_eq!(said("Bound").await, "0 of 1 orderers serve");
+    let waits = "0 of 1 orderers serve; basic-orderer-0: waits for the volume of \
+                 PersistentVolumeClaim basic-orderer-0";
+    assert_eq!(said("Pending").await, waits);
+    server.put(&warning(("PersistentVolumeClaim", node), "no space in zone a"), NAMESPACE);
+    assert_eq!(said("Pending").await, format!("{waits}; no space in zone a"));
+}
+
+#[tokio::test]
 async fn the_last_words_of_a_node_are_in_its_condition() {
     let server = ApiServer::new();
     bring_about(&server, SMALL, None).await;
