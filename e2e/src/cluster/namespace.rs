@@ -310,6 +310,8 @@ impl Namespace {
         loop {
             let Some(late) = self.first_not_ready().await? else { return Ok(()) };
             if Instant::now() > deadline {
+                // A fixture that fails drops its namespace before the test panics.
+                explain(&self.cluster, &self.name);
                 bail!("not ready in {limit:?}: {late}");
             }
             sleep(Duration::from_millis(200)).await;
