@@ -81,7 +81,7 @@ async function withBrokers(manifest, dir) {
     return own;
 }
 
-// Three brokers are slow to start, and `fault_kafka` of the Rust tests always runs orderers on them.
+// Three brokers are slow to start, and `releases::kafka` of the Rust tests always runs orderers on them.
 const skipsKafka = longVariant('fabric-gateway on Kafka') || (!(await hasJava()) && missingTool('Java 17 with Maven'));
 
 for (const { consensus, file, victim, brokers, isLong } of EXAMPLES) {
