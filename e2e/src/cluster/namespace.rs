@@ -427,7 +427,7 @@ fn explain(cluster: &Cluster, namespace: &str) {
     };
     let conditions = "jsonpath={range .items[*]}{.kind} {.metadata.name}: {.status.message}\n\
         {range .status.conditions[*]}    {.type}={.status} {.reason}: {.message}\n{end}{end}";
-    show(&["-n", namespace, "get", "weft,cu,lb,slb", "-o", conditions]);
+    show(&["-n", namespace, "get", "ln,org,ch,cc,cu,lb,slb", "-o", conditions]);
     show(&["-n", namespace, "get", "pods,statefulsets,deployments,pvc", "-o", "wide"]);
     show(&["-n", namespace, "get", "events", "--sort-by=.lastTimestamp"]);
     let pods =
