@@ -21,7 +21,7 @@ const SOURCES: [&str; 9] = [
 
 /// Words in CamelCase that are no reasons: kinds, words of conditions, functions of peers, a
 /// field of a Fabric CA's answer, and Kubernetes' own.
-const OTHER_WORDS: [&str; 19] = [
+const OTHER_WORDS: [&str; 20] = [
     "Cert",
     "Chaincode",
     "Channel",
@@ -33,6 +33,7 @@ const OTHER_WORDS: [&str; 19] = [
     "None",
     "Opaque",
     "Organization",
+    "Pending",
     "PersistentVolumeClaim",
     "PodInitializing",
     "PodScheduled",
