@@ -7,6 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::{DeflateEncoder, GzEncoder};
+use rawzip::CompressionMethod;
 use weft_builder::{Omission, Source};
 use weft_crypto::PrivateKey;
 
@@ -39,13 +40,20 @@ fn tar(bytes: &[u8]) -> Vec<u8> {
 }
 
 fn zip(name: &str, bytes: &[u8]) -> Vec<u8> {
-    let mut header = [0; 30];
-    header[..4].copy_from_slice(b"PK\x03\x04");
-    header[8] = 8;
-    header[26] = name.len().try_into().unwrap();
-    let mut encoder = DeflateEncoder::new([&header, name.as_bytes()].concat(), Compression::fast());
+    let mut encoder = DeflateEncoder::new(Vec::new(), Compression::fast());
     encoder.write_all(bytes).unwrap();
-    encoder.finish().unwrap()
+    zip_of(name, CompressionMethod::DEFLATE, &encoder.finish().unwrap())
+}
+
+/// A ZIP archive of one file that is compressed already. Its size and checksum are not read.
+fn zip_of(name: &str, method: CompressionMethod, data: &[u8]) -> Vec<u8> {
+    let mut archive = rawzip::ZipArchiveWriter::new(Vec::new());
+    let (mut entry, config) = archive.new_file(name).compression_method(method).start().unwrap();
+    let mut writer = config.wrap(&mut entry);
+    writer.write_all(data).unwrap();
+    let (_, descriptor) = writer.finish().unwrap();
+    entry.finish(descriptor).unwrap();
+    archive.finish().unwrap()
 }
 
 fn is_packed(bytes: &[u8]) -> bool {
@@ -106,15 +114,40 @@ fn an_archive_that_cannot_be_searched_is_left_out() {
         b"\x04\x22\x4d\x18",
         b"\x1f\x9d\x90",
         b"\x5d\0\0\x80\0\xff\xff\xff\xff\xff\xff\xff\xff",
-        // ZIP with a password, and with bzip2.
-        b"PK\x03\x04\x14\0\x09\0\x08\0",
-        b"PK\x03\x04\x2e\0\0\0\x0c\0",
+        // ZIP without its directory.
+        b"PK\x03\x04\x14\0\x08\x08\x08\0",
     ] {
         assert!(!is_packed(&[start, &[7; 100]].concat()), "{start:?}");
     }
     assert!(!is_packed(&gzip(&tar(b"BZh91AY&SY"))));
     assert!(is_packed(b"BZh9 begins a file of bzip2"));
-    assert!(is_packed(b"PK\x03\x04\x14\0\x08\x08\x08\0"));
+    assert!(!is_packed(&zip_of("notes", CompressionMethod::new(12), b"bzip2")));
+    let mut with_password = zip("notes", b"anything");
+    let directory = memchr::memmem::rfind(&with_password, b"PK\x01\x02").unwrap();
+    with_password[directory + 8] |= 1;
+    assert!(!is_packed(&with_password));
+}
+
+#[test]
+fn a_zip_archive_is_searched_whole_wherever_it_stands_in_its_file() {
+    let forms = |text: String| {
+        let (secret, other) = (zip("a", text.as_bytes()), zip("notes", b"anything"));
+        let encoded = STANDARD.encode(&text).into_bytes();
+        let stored = [b"PK\x03\x04\n", &encoded[..]].concat();
+        let stored = [b"notes\n", &stored[..]].concat();
+        [
+            ("behind a script", [b"#!/bin/sh\nexec java -jar $0\n", &secret[..]].concat()),
+            ("behind a header's bytes", zip_of("notes", CompressionMethod::STORE, &stored)),
+            ("first of two", [&secret[..], &other].concat()),
+            ("in the script", [&encoded[..], b"\n", &other].concat()),
+            ("behind the archive", [&other[..], b"\n", &encoded].concat()),
+        ]
+    };
+    let packed = forms(pem()).into_iter().filter(|(_, bytes)| is_packed(bytes));
+    assert_eq!(packed.map(|(form, _)| form).collect::<Vec<_>>(), [""; 0]);
+    for (form, bytes) in forms("no secret".to_owned()) {
+        assert!(is_packed(&bytes), "{form}");
+    }
 }
 
 #[test]

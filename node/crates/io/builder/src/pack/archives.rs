@@ -3,7 +3,7 @@
 use std::io::Read;
 
 use flate2::read::{DeflateDecoder, MultiGzDecoder};
-use memchr::memmem;
+use rawzip::{CompressionMethod, ZipArchive, ZipSliceArchive};
 
 const GZIP: &[u8] = b"\x1f\x8b";
 /// The starts of xz, Zstandard, 7z, RAR, LZ4 in both its forms, lzip and lzop.
@@ -20,7 +20,6 @@ const CLOSED_ARCHIVES: [&[u8]; 8] = [
 /// The longest digest. One of the many in a lock file may begin like an archive by chance.
 const MAX_DIGEST_BYTES: usize = 64;
 const ZIP: &[u8] = b"PK\x03\x04";
-const ZIP_HEADER_BYTES: usize = 30;
 const TAR_MAGIC_AT: usize = 257;
 
 /// The contents of one file of an archive.
@@ -37,16 +36,17 @@ pub(super) enum Archive<'a> {
 impl<'a> Archive<'a> {
     /// `None` if the bytes are no archive.
     pub(super) fn of(bytes: &'a [u8]) -> Option<Self> {
-        if is_closed_archive(bytes) || bytes.starts_with(ZIP) && has_closed_entry(bytes) {
+        let is_tar = bytes.get(TAR_MAGIC_AT..).is_some_and(|rest| rest.starts_with(b"ustar"));
+        if is_closed_archive(bytes) {
             Some(Self::Closed)
         } else if bytes.starts_with(GZIP) {
             Some(Self::open([Box::new(MultiGzDecoder::new(bytes)) as File<'a>]))
-        } else if bytes.starts_with(ZIP) {
-            Some(Self::open(zip_files(bytes)))
-        } else if bytes.get(TAR_MAGIC_AT..)?.starts_with(b"ustar") {
+        } else if is_tar && !bytes.starts_with(ZIP) {
             Some(tar_files(bytes).map_or(Self::Closed, Self::open))
+        } else if let Ok(zip) = ZipArchive::from_slice(bytes) {
+            Some(zip_files(&zip).map_or(Self::Closed, Self::open))
         } else {
-            None
+            bytes.starts_with(ZIP).then_some(Self::Closed)
         }
     }
 
@@ -70,30 +70,31 @@ fn is_closed_archive(bytes: &[u8]) -> bool {
     }
 }
 
-/// Whether a file of a ZIP archive is encrypted, or compressed in another way than by Deflate.
-fn has_closed_entry(zip: &[u8]) -> bool {
-    memmem::find_iter(zip, ZIP).any(|at| match zip[at + ZIP.len()..] {
-        // The version tells a header from data that has the same start.
-        [10..=63, 0 | 3, flags, _, method, 0, ..] => flags & 1 == 1 || !matches!(method, 0 | 8),
-        _ => false,
-    })
-}
-
-/// The files of a ZIP archive, by their local headers. Java's classes are left out: Netty, which every
-/// contract's jar has, probes its TLS library with a key.
-fn zip_files(zip: &[u8]) -> impl Iterator<Item = File<'_>> {
-    memmem::find_iter(zip, ZIP).filter_map(|at| {
-        let (header, rest) = zip[at..].split_first_chunk::<ZIP_HEADER_BYTES>()?;
-        let field = |at: usize| usize::from(u16::from_le_bytes([header[at], header[at + 1]]));
-        let (name, rest) = rest.split_at_checked(field(26))?;
-        let data = rest.get(field(28)..).filter(|_| !name.ends_with(b".class"))?;
-        let file: File<'_> = match field(8) {
-            // Its size may stand behind it, so it counts up to the next header.
-            0 => Box::new(&data[..memmem::find(data, ZIP).unwrap_or(data.len())]),
-            _ => Box::new(DeflateDecoder::new(data)),
-        };
-        Some(file)
-    })
+/// The files of a ZIP archive, and the bytes before and behind it. Java's classes are left out: Netty,
+/// which every contract's jar has, probes its TLS library with a key.
+///
+/// `None` if the archive is damaged, or a file is encrypted or compressed in another way than by Deflate.
+fn zip_files<'a>(zip: &ZipSliceArchive<&'a [u8]>) -> Option<Vec<File<'a>>> {
+    let bytes = *zip.get_ref();
+    let part = |from: u64, to: u64| bytes.get(from.try_into().ok()?..to.try_into().ok()?);
+    let mut files: Vec<File<'a>> = Vec::new();
+    let mut start = zip.directory_offset();
+    for entry in zip.entries() {
+        let entry = entry.ok().filter(|entry| !entry.flags().is_encrypted())?;
+        start = start.min(entry.local_header_offset());
+        if entry.file_path().as_ref().ends_with(b".class") {
+            continue;
+        }
+        let (from, to) = zip.get_entry(entry.wayfinder()).ok()?.compressed_data_range();
+        files.push(match entry.compression_method() {
+            CompressionMethod::STORE => Box::new(part(from, to)?),
+            CompressionMethod::DEFLATE => Box::new(DeflateDecoder::new(part(from, to)?)),
+            _ => return None,
+        });
+    }
+    files.push(Box::new(part(0, start)?));
+    files.push(Box::new(part(zip.end_offset(), bytes.len() as u64)?));
+    Some(files)
 }
 
 /// `None` if the archive is damaged.

@@ -20,7 +20,7 @@ const OID: u8 = 0x06;
 const SEQUENCE: u8 = 0x30;
 
 /// Whether the bytes are a key, be it encrypted, or have one as PEM. Every key store counts, as its
-/// certificates and keys cannot be told apart without its password.
+/// certificates and keys cannot be distinguished without its password.
 pub(super) fn has_key(bytes: &[u8]) -> bool {
     MAGIC.iter().any(|magic| bytes.starts_with(magic)) || is_der_key(bytes) || has_pem(bytes)
 }
