@@ -1,7 +1,7 @@
 //! `Endorse` prepares no transaction that would publish a private value. The rule is
 //! [`weft_endorsing::disclosure`]; this module finds the values that a transaction has touched.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -65,7 +65,7 @@ pub(super) async fn check(
     if !effects.has_output() {
         return Ok(());
     }
-    let newest = newest_read(&effects);
+    let newest = newest_read(&effects, &read);
     let mut heights = channel.height_watch();
     let _ = timeout(CATCH_UP, heights.wait_for(|height| *height > newest)).await;
     let ledger = channel.ledger();
@@ -88,9 +88,11 @@ fn refusal(disclosure: Disclosure) -> Status {
     ))
 }
 
-/// The last block that has written a private value which the transaction reads.
-fn newest_read(effects: &Effects) -> BlockNumber {
-    let parts = effects.rwset.namespaces.iter().flat_map(|namespace| &namespace.collections);
+/// The last block that has written a value which the transaction reads from the collections of `read`.
+fn newest_read(effects: &Effects, read: &BTreeSet<(&str, &str)>) -> BlockNumber {
+    let parts = effects.rwset.namespaces.iter().flat_map(|of| {
+        of.collections.iter().filter(|part| read.contains(&(&of.namespace, &part.collection)))
+    });
     let reads = parts.flat_map(|part| &part.hashed.hashed_reads);
     reads.filter_map(|read| Some(read.version.as_ref()?.block_num)).max().unwrap_or_default()
 }
@@ -144,6 +146,7 @@ impl Found<'_> {
     /// Each value as it was read: an invalid transaction is in its block too.
     fn add_read(&mut self, of: TxCollection<'_>, part: &CollectionRwSet) -> Result<(), Unknown> {
         let store = self.ledger.kv().snapshot();
+        let mut changed: BTreeMap<Version, Vec<&Bytes>> = BTreeMap::new();
         for read in &part.hashed.hashed_reads {
             let Some(version) = read.version.as_ref().map(Version::from_proto) else { continue };
             let key_hash = &read.key_hash;
@@ -155,7 +158,13 @@ impl Found<'_> {
                     .into_iter()
                     .for_each(|held| self.add_value(held.value));
             } else {
-                let value = written(self.ledger, key, version)?.ok_or(Unknown::Changed)?;
+                changed.entry(version).or_default().push(key_hash);
+            }
+        }
+        for (version, key_hashes) in changed {
+            let values = written(self.ledger, of, version)?;
+            for key_hash in key_hashes {
+                let value = values.get(key_hash).ok_or(Unknown::Changed)?.clone();
                 self.secrets.push(Secret::Hash(self.ledger.suite().hash(&value).into()));
                 self.add_value(value);
             }
@@ -171,14 +180,19 @@ impl Found<'_> {
     }
 }
 
-/// The value that the transaction of this version gave a key, if this peer has its writes.
-fn written(ledger: &Ledger, key: HashKey<'_>, version: Version) -> Result<Option<Bytes>, KvError> {
-    let Ok(place) = u32::try_from(version.tx) else { return Ok(None) };
-    let writes = ledger.private_writes(key.namespace, key.collection, version.block, place)?;
+/// The values that the transaction of this version wrote, by their keys' hashes, if this peer has them.
+fn written(
+    ledger: &Ledger,
+    of: TxCollection<'_>,
+    version: Version,
+) -> Result<HashMap<Bytes, Bytes>, KvError> {
+    let Ok(place) = u32::try_from(version.tx) else { return Ok(HashMap::new()) };
+    let writes = ledger.private_writes(of.namespace, of.collection, version.block, place)?;
     let set = writes.and_then(|writes| decode::<KvrwSet>("private writes", writes).ok());
-    let mut writes = set.unwrap_or_default().writes.into_iter();
-    let write = writes.rfind(|write| ledger.suite().hash(write.key.as_bytes()) == *key.key_hash);
-    Ok(write.map(|write| write.value))
+    let writes = set.unwrap_or_default().writes.into_iter();
+    Ok(writes
+        .map(|write| (ledger.suite().hash(write.key.as_bytes()).into(), write.value))
+        .collect())
 }
 
 #[cfg(test)]
