@@ -198,6 +198,7 @@ async fn an_idle_network_costs_no_writes_and_little_memory() {
         operator.reconcile(&namespace, kind, name).await.unwrap();
     }
     let look = async || (operator.writes().await.unwrap(), versions(&namespace).await);
+    let mut may_repeat = true;
     let (before, after) = loop {
         let volumes = volume_conditions(&namespace).await;
         let before = look().await;
@@ -205,7 +206,7 @@ async fn an_idle_network_costs_no_writes_and_little_memory() {
         sleep(Duration::from_secs(60)).await;
         let after = look().await;
         // The volumes are on the machine's disk, which a build beside this test may fill.
-        if volume_conditions(&namespace).await == volumes {
+        if volume_conditions(&namespace).await == volumes || !std::mem::take(&mut may_repeat) {
             break (before, after);
         }
     };

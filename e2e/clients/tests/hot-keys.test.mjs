@@ -84,7 +84,7 @@ async function assertTurns(contracts, options = {}, key = unique('counter')) {
         sums.map((_, index) => index + 1),
     );
     // On a busy machine a lease can lapse.
-    assert.ok(valid.length >= 12, `${valid.length} are valid`);
+    assert.ok(valid.length >= 18, `${valid.length} are valid`);
 }
 
 test('transactions on different keys, blind writes and queries never wait', async () => {
