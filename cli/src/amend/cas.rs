@@ -73,8 +73,8 @@ impl Cas<'_> {
 
     fn trust(&self) -> Result<Trust, CommandError> {
         let Object { name, spec } = &self.organization;
-        let folder = self.layout.organization(name).join("msp");
-        let msp = weft_msp_folder::load_definition(&folder, &MspId::new(&spec.msp_id)?)?;
+        let directory = self.layout.organization(name).join("msp");
+        let msp = weft_msp_folder::load_definition(&directory, &MspId::new(&spec.msp_id)?)?;
         let cas = msp.root_certs.iter().chain(&msp.intermediate_certs);
         Ok(Trust {
             cas: cas.map(|pem| Certificate::from_channel_pem(pem)).collect::<Result<_, _>>()?,

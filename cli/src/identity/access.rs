@@ -31,7 +31,7 @@ pub struct Users {
 }
 
 impl Users {
-    /// Prints every certificate with which a user can sign now: those of the record, then `enrolled`.
+    /// Prints every certificate with which a user can sign now: the recorded ones, then `enrolled`.
     ///
     /// # Errors
     /// If the output cannot be written.
@@ -111,7 +111,7 @@ impl Users {
     /// The revocation of a user, also of one that the spec no longer has.
     ///
     /// # Errors
-    /// If it never had a certificate, unless it is a stranger to the spec who `may_be_enrolled`.
+    /// If it never had a certificate, unless the spec lacks it and it `may_be_enrolled`.
     pub fn revocation(
         &self,
         user: &str,

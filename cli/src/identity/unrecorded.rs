@@ -17,7 +17,7 @@ pub struct Trust {
 }
 
 impl Trust {
-    /// Those of a CA server's certificates that can sign: not those of a TLS CA, or of a retired one.
+    /// A CA server's certificates that can sign. A TLS CA's cannot, nor can a retired CA's.
     pub fn accepted(&self, mut enrolled: Vec<Certificate>) -> Vec<Certificate> {
         enrolled.retain(|one| {
             let is_trusted = || self.cas.iter().any(|ca| one.verify_signed_by(ca).is_ok());

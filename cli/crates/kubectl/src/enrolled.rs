@@ -61,7 +61,7 @@ pub(super) async fn gaps(context: &Context, organization: &Organization) -> Vec<
 /// What it takes to ask a server.
 struct Server<'a> {
     context: &'a Context,
-    /// That of its Service, StatefulSet and Secret.
+    /// The name of its Service, StatefulSet and Secret.
     name: String,
     password: String,
     tls_roots: Vec<Certificate>,
