@@ -14,8 +14,8 @@ use anyhow::{Context, anyhow, bail, ensure};
 use weft_channels::Stores as _;
 use weft_committer::private::kept;
 use weft_committer::{Inheritance, Pool, ReplayOptions, Replayer};
-use weft_ledger::BlockStore;
 use weft_ledger::kv::{Batch, Durability, Kv};
+use weft_ledger::{BlockStore, history_gap};
 use weft_protos::common::Block;
 use weft_types::{BlockNumber, ChannelId};
 use weft_validation::OnForeignRule;
@@ -96,6 +96,7 @@ impl Rewind {
         let created = created.context("an earlier attempt has left a ledger")?;
         kept::carry(&**old.kv(), &*store).context("failed to keep the private data")?;
         self.commit_again(site, &old, Arc::clone(&store))?;
+        history_gap::record(&*store, 0, site.settings.ledger.history)?;
         self.abandoned.iter().try_for_each(Abandoned::carry_out)?;
         store.write(self.inheritance.into_batch(), Durability::Synced)?;
         Ok(rebuilding.keep(&created)?)

@@ -16,6 +16,7 @@ use weft_types::transaction::ParsedTransaction;
 
 use crate::Version;
 use crate::block_store::{BlockStore, BlockStoreError};
+use crate::history_gap;
 use crate::kv::column::{HISTORY, HistoryKey, PRUNED, Pruned};
 use crate::kv::{Direction, Key as _, KeyRange, KvError, KvRead};
 use crate::rwset::{TxRwSet, is_delete};
@@ -32,6 +33,12 @@ pub enum HistoryError {
     /// The ledger lacks the beginning of the history.
     #[error(transparent)]
     Partial(BlockStoreError),
+    /// Some blocks were committed without their history.
+    #[error(
+        "the history of keys is incomplete: ledger.history was off at block {0}; stop this peer, \
+         and run `weft-node channel rebuild`"
+    )]
+    Gap(BlockNumber),
     /// A block cannot be read.
     #[error("failed to read a block of a key's history")]
     Block(#[source] BlockStoreError),
@@ -79,6 +86,9 @@ impl HistoryQuery {
 
     /// Refuses a history without its beginning before any of it is returned.
     fn begin(&self) -> Result<Pruned, HistoryError> {
+        if let Some(first) = history_gap::first_block(&*self.reader).map_err(HistoryError::Store)? {
+            return Err(HistoryError::Gap(first));
+        }
         let pruned = PRUNED.get(&*self.reader).map_err(HistoryError::Store)?.unwrap_or_default();
         let first_readable = Version::new(pruned.first_readable, 0);
         let end =

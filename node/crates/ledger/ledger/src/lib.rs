@@ -9,7 +9,7 @@
 //! - [`mvcc`]: decides which transactions of a block are valid, and computes their [`updates`];
 //! - [`private`]: private writes, missing private data and expiry;
 //! - [`indexes`]: the indexes of rich queries, which a [`StateSearch`] reads;
-//! - [`history`]: the modifications of a key;
+//! - [`history`]: the modifications of a key, unless there is a [`history_gap`];
 //! - [`merkle`]: the tree over a block's transactions and their codes, for proofs;
 //! - [`ledger`]: a peer's ledger of one channel, all of the above in one store;
 //! - [`base`]: a ledger that begins after block 0;
@@ -33,6 +33,7 @@ pub mod base;
 pub mod block_store;
 mod cursor;
 pub mod history;
+pub mod history_gap;
 pub mod indexes;
 pub mod kv;
 pub mod ledger;

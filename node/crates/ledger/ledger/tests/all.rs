@@ -6,6 +6,7 @@ mod common;
 mod block_store;
 mod columns;
 mod golden;
+mod history_gap;
 mod indexes;
 mod inventory;
 mod ledger;

@@ -18,8 +18,8 @@ use tokio_util::sync::CancellationToken;
 use weft_base::report;
 use weft_channels::{Aftermath, Channels as States, Cure, JoinRefused, Left, Run, State, Stores};
 use weft_config::Bundle;
-use weft_ledger::Ledger;
 use weft_ledger::simulator::QueryLimits;
+use weft_ledger::{Ledger, history_gap};
 use weft_msp::CurrentIdentity;
 use weft_protos::common::Block;
 use weft_rpc::tls::{ReloadingTls, certificates_from_pem};
@@ -418,6 +418,8 @@ impl Channels {
         let snapshots = Snapshots::new(Arc::clone(&ledger), deps.snapshot_dir.as_deref());
         snapshots.resume().map_err(|source| OpenError::Store { channel: id.clone(), source })?;
         let former_height = former_height(&**ledger.kv())
+            .map_err(|source| OpenError::Store { channel: id.clone(), source })?;
+        history_gap::record(&**ledger.kv(), tip.height, deps.history)
             .map_err(|source| OpenError::Store { channel: id.clone(), source })?;
         let on_foreign = match self.default_rules_on.iter().any(|name| name == id.as_str()) {
             true => OnForeignRule::ApplyDefault,
