@@ -65,7 +65,7 @@ impl From<&Limits> for GrpcOptions {
     fn from(limits: &Limits) -> Self {
         Self {
             listen: limits.into(),
-            max_concurrent_streams: limits.max_concurrent_streams,
+            max_concurrent_streams: limits.streams_of_connection(),
             keepalive_interval: limits.keepalive.interval,
             keepalive_timeout: limits.keepalive.timeout,
             shutdown_timeout: limits.shutdown_timeout,

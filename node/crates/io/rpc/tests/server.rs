@@ -285,3 +285,21 @@ async fn a_client_may_give_up_many_calls_at_once() {
         }
     }
 }
+
+#[tokio::test]
+async fn every_call_of_one_connection_is_answered_or_refused_under_the_default_limits() {
+    let ca = Ca::new("ca");
+    let options = GrpcOptions::from(&weft_settings::Limits::default());
+    let server = Server::start_with("127.0.0.1:0", options, security(&ca), None).await;
+    let channel = connector(ca.anonymous()).connect(&Endpoint::tls(&server.address)).await.unwrap();
+    let mut calls = Vec::new();
+    let refusal = loop {
+        let opened = tokio::time::timeout(Duration::from_secs(30), open(channel.clone(), "x"));
+        match opened.await.unwrap_or_else(|_| panic!("call {} waits", calls.len())) {
+            Ok(call) => calls.push(call),
+            Err(status) => break status,
+        }
+    };
+    assert_eq!(refusal.code(), Code::ResourceExhausted);
+    assert!(calls.len() > 1024, "{}", calls.len());
+}

@@ -154,7 +154,8 @@ pub struct Limits {
     /// Open connections of clients without a valid TLS certificate, for each listener, shared by
     /// address in the same way. As many more may be in the TLS handshake. Default 1024.
     pub stranger_connections: usize,
-    /// Open streams (calls) of one connection. Default 1024.
+    /// Open streams (calls) of one connection. A client keeps further calls waiting, without an error.
+    /// Default 0: more than `maxCalls` and `strangerCalls` together, which refuse a call with an error.
     pub max_concurrent_streams: u32,
     /// Open calls of the node, shared by organizations: the CA of the client's TLS certificate, or
     /// the MSP of the request's signer. Default 16384.
@@ -217,6 +218,18 @@ pub struct Limits {
     pub keepalive: Keepalive,
 }
 
+impl Limits {
+    /// The limit of HTTP/2 on the streams of one connection.
+    #[must_use]
+    pub fn streams_of_connection(&self) -> u32 {
+        let above_calls = self.max_calls.saturating_add(self.stranger_calls).saturating_add(1);
+        match self.max_concurrent_streams {
+            0 => u32::try_from(above_calls).unwrap_or(u32::MAX),
+            chosen => chosen,
+        }
+    }
+}
+
 impl Default for Limits {
     fn default() -> Self {
         Self {
@@ -225,7 +238,7 @@ impl Default for Limits {
             max_query_bytes: 256 * 1024,
             max_connections: 4096,
             stranger_connections: 1024,
-            max_concurrent_streams: 1024,
+            max_concurrent_streams: 0,
             max_calls: 16384,
             stranger_calls: 2048,
             receive_bytes: 512 * 1024 * 1024,

@@ -394,9 +394,6 @@ impl Check {
         if (1..64 << 20).contains(&limits.memory_bytes) {
             self.problem("limits.memoryBytes", "must be 0, or at least 67108864 (64 MiB)");
         }
-        if limits.max_concurrent_streams == 0 {
-            self.problem("limits.maxConcurrentStreams", "must be greater than 0");
-        }
         self.positive("limits.deliverStreams", limits.deliver_streams);
         self.positive("limits.deliverBuffer", limits.deliver_buffer);
         self.concurrent_reads(limits);
