@@ -222,9 +222,13 @@ impl Held {
             }
         };
         pause.end().await;
-        let outcome = outcome?;
-        started.map_err(|source| CheckpointError::Start { done, source: Box::new(source) })?;
-        Ok(outcome)
+        match (outcome, started.map_err(Box::new)) {
+            (outcome, Ok(())) => outcome,
+            (Ok(_), Err(source)) => Err(CheckpointError::Start { done, source }),
+            (Err(first), Err(source)) => {
+                Err(CheckpointError::Stopped { first: weft_base::report(&first), source })
+            }
+        }
     }
 }
 

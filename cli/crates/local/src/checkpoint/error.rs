@@ -103,6 +103,16 @@ pub enum CheckpointError {
         /// The cause.
         source: Box<LocalError>,
     },
+    /// The checkpoint has failed, and so has the start after it.
+    #[error(
+        "{first}\nthe network is stopped until `weft up` starts it, because its start has failed too"
+    )]
+    Stopped {
+        /// Why the checkpoint has failed.
+        first: String,
+        /// Why the start has failed.
+        source: Box<LocalError>,
+    },
 }
 
 impl From<LocalError> for CheckpointError {
