@@ -19,6 +19,17 @@ pub type CommandError = Box<dyn std::error::Error + Send + Sync>;
 #[error("{0}")]
 pub(crate) struct UsageError(pub(crate) &'static str);
 
+/// A transaction was sent, and whether it is committed is unknown. The binary exits with 3.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{cause}\nthe outcome is unknown: transaction {tx_id} may still be committed; look it up with \
+     `weft tx {tx_id}` before you repeat the call"
+)]
+pub(crate) struct UnknownOutcome {
+    pub(crate) tx_id: weft_types::TxId,
+    pub(crate) cause: String,
+}
+
 /// Form of an answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Output {

@@ -3,13 +3,14 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use weft_client::{ClientError, Connection, Gateway, Peer};
+use weft_client::{Call, ClientError, Connection, Gateway, Peer, Submitted};
 use weft_model::text::report;
 use weft_msp::SigningIdentity;
+use weft_protos::common::Envelope;
 use weft_rpc::tls::HandshakeFailure;
-use weft_types::ChannelId;
+use weft_types::{ChannelId, TxId};
 
-use crate::answer::CommandError;
+use crate::answer::{CommandError, UnknownOutcome};
 
 /// What a command line says about a call; the rest is derived.
 #[derive(Clone, Debug, Default)]
@@ -66,6 +67,33 @@ impl Reached {
     /// The peer itself.
     pub fn peer(&self) -> Peer {
         Peer::new(self.connection.clone(), self.signer.clone())
+    }
+
+    /// Endorses a call, and then [commits](Self::commit) it.
+    pub(crate) async fn submit(&self, call: Call) -> Result<Submitted, CommandError> {
+        let endorsed = self.gateway().endorse(call).await;
+        let (envelope, submitted) = endorsed.map_err(|error| self.error(error))?;
+        self.commit(envelope, &submitted.tx_id).await.map(|()| submitted)
+    }
+
+    /// Sends a transaction, and waits until it is committed as valid. Only a refusal or a validation
+    /// code settles its outcome: every other failure is an [`UnknownOutcome`].
+    pub(crate) async fn commit(
+        &self,
+        envelope: Envelope,
+        tx_id: &TxId,
+    ) -> Result<(), CommandError> {
+        let gateway = self.gateway();
+        let unknown =
+            |error| UnknownOutcome { tx_id: *tx_id, cause: self.error(error).to_string() };
+        match gateway.send(envelope, tx_id).await {
+            Err(error) if error.refusal().is_some() => return Err(self.error(error)),
+            sent => sent.map_err(unknown)?,
+        }
+        match gateway.committed(tx_id).await {
+            Err(error @ ClientError::Invalid { .. }) => Err(self.error(error)),
+            committed => Ok(committed.map_err(unknown)?),
+        }
     }
 
     /// The error of a call, with what the caller can do about it.

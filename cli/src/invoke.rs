@@ -74,10 +74,7 @@ pub async fn invoke(
     if args.dry_run {
         return dry_run::run(&reached, call, output).await;
     }
-    let submitting = reached.gateway();
-    let submitted = patiently("waiting for the commit", submitting.submit(call))
-        .await
-        .map_err(|error| reached.error(error))?;
+    let submitted = patiently("waiting for the commit", reached.submit(call)).await?;
     let id = submitted.tx_id.to_string();
     if output == Output::Text {
         eprintln!("committed {id}");

@@ -60,8 +60,8 @@ pub mod wallet;
 use std::path::Path;
 use std::process::ExitCode;
 
-use answer::UsageError;
 pub use answer::{CommandError, Output, patiently, put, save};
+use answer::{UnknownOutcome, UsageError};
 use args::{ChannelCommand, Cli, Command, Name, completions};
 use call::{Reached, Wanted};
 pub use status::RoundTrips;
@@ -111,7 +111,11 @@ pub fn start(name: Name, run: impl AsyncFnOnce(Cli) -> Result<(), CommandError>)
         Err(error) if answer::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {}", report(error.as_ref()));
-            if error.is::<UsageError>() { ExitCode::from(2) } else { ExitCode::FAILURE }
+            match error {
+                _ if error.is::<UsageError>() => ExitCode::from(2),
+                _ if error.is::<UnknownOutcome>() => ExitCode::from(3),
+                _ => ExitCode::FAILURE,
+            }
         }
     }
 }

@@ -198,8 +198,8 @@ async fn submit(
         return Pending::unsigned(Stage::Transaction, &prepared.map_err(failed)?.payload)
             .write(file, "sign --key KEY");
     }
-    gateway.send(Envelope { payload: message, signature }, &id).await.map_err(failed)?;
-    patiently("waiting for the commit", gateway.committed(&id)).await.map_err(failed)?;
+    let envelope = Envelope { payload: message, signature };
+    patiently("waiting for the commit", reached.commit(envelope, &id)).await?;
     eprintln!("committed {id}");
     Ok(())
 }

@@ -198,7 +198,7 @@ pub(super) async fn chaincode(command: ChaincodeCommand) -> Result<(), CommandEr
 
     let mut approvals = lifecycle::readiness(&peer, channel, &definition).await?;
     if approvals.get(own) != Some(&true) {
-        reached.gateway().submit(definition.approval(None).endorsed_by([own])).await?;
+        reached.submit(definition.approval(None).endorsed_by([own])).await?;
         // Only now is the peer sure to have the approvals that came before.
         approvals = lifecycle::readiness(&peer, channel, &definition).await?;
     }
@@ -206,7 +206,7 @@ pub(super) async fn chaincode(command: ChaincodeCommand) -> Result<(), CommandEr
         eprintln!("approved {what}; {missing} has not yet");
         return Ok(());
     }
-    reached.gateway().submit(definition.commit().endorsed_by(approvals.keys())).await?;
+    reached.submit(definition.commit().endorsed_by(approvals.keys())).await?;
     eprintln!("committed {what}");
     Ok(())
 }

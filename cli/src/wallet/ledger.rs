@@ -9,6 +9,7 @@ use weft_base::Backoff;
 use weft_client::{Call, ClientError, Gateway, Submitted};
 use weft_coin::answers::Page;
 use weft_coin::{Address, Amount, Coin, Encoding as _, Hex, Scope, SignedPayment};
+use weft_protos::common::Envelope;
 use weft_rpc::clock::now;
 use weft_wallet::{Funds, GAP, Line, Wallet, statement};
 
@@ -83,8 +84,12 @@ impl Ledger {
 
     async fn submit(&self, function: &str, args: Vec<String>) -> Result<String, CommandError> {
         let call = Call::new(&self.0.chaincode, function, args);
-        let submitted = patiently("waiting for the commit", commit(self.0.gateway(), call)).await;
-        let submitted = submitted.map_err(|error| self.0.error(error))?;
+        let committing = async {
+            let endorsed = endorse(self.0.gateway(), call).await;
+            let (envelope, submitted) = endorsed.map_err(|error| self.0.error(error))?;
+            self.0.commit(envelope, &submitted.tx_id).await.map(|()| submitted)
+        };
+        let submitted = patiently("waiting for the commit", committing).await?;
         eprintln!("committed {}", submitted.tx_id);
         Ok(String::from_utf8(submitted.result.to_vec())?)
     }
@@ -128,20 +133,18 @@ impl Ledger {
     }
 }
 
-/// Submits a call. Another organization's endorser may not have the block yet in which an input was
+/// Endorses a call. Another organization's endorser may not have the block yet in which an input was
 /// made, so a call that the own peer accepts is endorsed again; nothing was ordered until then.
-async fn commit(gateway: Gateway, call: Call) -> Result<Submitted, ClientError> {
+async fn endorse(gateway: Gateway, call: Call) -> Result<(Envelope, Submitted), ClientError> {
     let backoff = Backoff::new(Duration::from_millis(100), Duration::MAX);
     let mut pauses = (0..7).map(|round| backoff.delay(round));
-    let (envelope, submitted) = loop {
+    loop {
         match (gateway.endorse(call.clone()).await, pauses.next()) {
             (Err(_), Some(pause)) => {
                 gateway.evaluate(call.clone()).await?;
                 tokio::time::sleep(pause).await;
             }
-            (endorsed, _) => break endorsed?,
+            (endorsed, _) => return endorsed,
         }
-    };
-    gateway.send(envelope, &submitted.tx_id).await?;
-    gateway.committed(&submitted.tx_id).await.map(|()| submitted)
+    }
 }
