@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::{Value, json};
@@ -18,14 +18,18 @@ use weft_local::{
     self as local, DEFAULT_MANIFEST, End, LocalError, LocalManifest, Runner, UpOptions,
 };
 use weft_model::manifest::{LeftOut, Manifest, Reading};
-use weft_model::text::{counted, report};
+use weft_model::text::{counted, escaped, report};
 use weft_model::{Network, Place};
 use weft_plan::preview::{Effect, Plan};
+use weft_plan::verdict::Verdict;
 
 use crate::answer::{CommandError, Output, UsageError, put};
 
 /// The default of `--dir`.
 pub(crate) const DEFAULT_DIR: &str = ".weft";
+
+/// How long `weft up` waits for its channels to be able to commit, when nothing else is left to do.
+const VERDICT_PATIENCE: Duration = Duration::from_secs(15);
 
 /// The JSON Schema of manifests. A test of the operator generates it from the kinds.
 pub(crate) const MANIFEST_SCHEMA: &str = include_str!("../../docs/manifest.schema.json");
@@ -135,21 +139,28 @@ pub(super) async fn up(dir: &Path, args: UpArgs, output: Output) -> Result<(), C
     if args.dry_run {
         return show_plan(&Runner::dry_run(&options, progress.as_ref()).await?, output);
     }
-    let show = |Started { connection, waits, is_refused }: &Started| -> Result<(), CommandError> {
-        let seconds = begun.elapsed().as_secs_f64();
-        if *is_refused {
-            eprintln!("started in {seconds:.1} s, but {REFUSED}; {REFUSED_REMEDY}");
-        } else if *waits {
-            eprintln!("started in {seconds:.1} s; a channel waits for other members");
-        } else {
-            eprintln!("ready in {seconds:.1} s");
-        }
-        match output.structured(connection)? {
-            Some(text) => put(&text),
-            None if args.quiet => Ok(()),
-            None => hint(dir, connection, args.detach, !*waits && !*is_refused),
-        }
-    };
+    let show =
+        |Started { connection, waits, is_refused, trouble }: &Started| -> Result<(), CommandError> {
+            let seconds = begun.elapsed().as_secs_f64();
+            if *is_refused {
+                eprintln!("started in {seconds:.1} s, but {REFUSED}; {REFUSED_REMEDY}");
+            } else if *waits {
+                let trouble =
+                    trouble.as_ref().map(|text| format!(", and {text}")).unwrap_or_default();
+                eprintln!("started in {seconds:.1} s; a channel waits for other members{trouble}");
+            } else if let Some(trouble) = trouble {
+                eprintln!("started in {seconds:.1} s, but {trouble}");
+            } else {
+                eprintln!("ready in {seconds:.1} s");
+            }
+            match output.structured(connection)? {
+                Some(text) => put(&text),
+                None if args.quiet => Ok(()),
+                None => {
+                    hint(dir, connection, args.detach, !*waits && !*is_refused && trouble.is_none())
+                }
+            }
+        };
     let was_running = is_running(dir);
     let failed = |error: LocalError| -> CommandError {
         if was_running || !is_running(dir) {
@@ -239,6 +250,8 @@ struct Started {
     waits: bool,
     /// Whether the orderers of a channel refuse this company.
     is_refused: bool,
+    /// The verdict with its remedy, unless every channel can commit.
+    trouble: Option<String>,
 }
 
 async fn start(
@@ -255,7 +268,16 @@ async fn start(
         runner.resume_copies(accept_loss_at).await?;
     }
     let connection = runner.bring_up().await?;
-    Ok(Started { connection, waits: runner.waits_for_others(), is_refused: runner.is_refused() })
+    let waits = runner.waits_for_others();
+    let is_refused = runner.is_refused();
+    let patience = if waits || is_refused { Duration::ZERO } else { VERDICT_PATIENCE };
+    let trouble = runner.verdict(patience).await.as_ref().and_then(trouble);
+    Ok(Started { connection, waits, is_refused, trouble })
+}
+
+fn trouble(verdict: &Verdict) -> Option<String> {
+    let cause = verdict.commits.cause()?;
+    Some(escaped(&format!("{}; {}", verdict.sentence(), cause.remedy())))
 }
 
 fn hint(

@@ -1,19 +1,21 @@
-//! `weft status`: what runs, its ledger height, and when the first certificate expires.
+//! `weft status`: whether the channels can commit, what runs, and when the first certificate expires.
 
 mod indexes;
 mod round_trips;
 mod shared;
+mod verdicts;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use serde::Serialize;
 use weft_api::CryptoSuite;
+use weft_client::Operations;
 use weft_client::inspect::printable;
-use weft_client::{Operations, Peer};
+use weft_converge::CALL;
 use weft_local::access::Access;
 use weft_local::connection::CryptoEntry;
+use weft_local::evidence::Evidence;
 use weft_local::expiry::{ExpiringCa, expiring_cas};
 use weft_local::hangs::Reports;
 use weft_local::layout::{Layout, ORDERING};
@@ -24,19 +26,17 @@ use weft_local::peer_contracts::{self, PeerContract, ProcessState};
 use weft_local::process::{ProcessId, Usage};
 use weft_local::state::{State, split_organization};
 use weft_local::{LocalError, copies, material, read_manifest};
-use weft_model::text::report;
+use weft_model::pki::rollover::Phase;
 use weft_model::{Network, NodeKind};
-use weft_plan::exposition;
 use weft_plan::history::{Gap, LedgerStart, gaps};
 use weft_plan::holdings::Holdings;
-use weft_types::{ChannelId, Timestamp};
+use weft_plan::verdict::Testimony;
+use weft_types::Timestamp;
 
 use self::indexes::IndexWarning;
 pub use self::round_trips::RoundTrips;
+use self::verdicts::ChannelVerdict;
 use crate::answer::{CommandError, Output, put};
-
-/// Time for a node to report its health.
-const HEALTH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What a network is doing.
 #[derive(Clone, Debug, Serialize)]
@@ -44,6 +44,10 @@ const HEALTH_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct NetworkStatus {
     /// Its name.
     pub network: String,
+    /// Whether its channels can commit, in one sentence.
+    pub verdict: String,
+    /// The verdict on each channel.
+    pub channels: Vec<ChannelVerdict>,
     /// Its suites.
     pub crypto: CryptoEntry,
     /// The process that restarts what ends and renews certificates; `None` without one.
@@ -71,6 +75,9 @@ pub struct NetworkStatus {
     /// The CAs that expire soon.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub expiring_cas: Vec<ExpiringCa>,
+    /// The phase of each CA rollover that is unfinished, by organization.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub rollovers: BTreeMap<String, Phase>,
     /// The other directory from which this network runs, if one of the two is a copy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub runs_from: Option<PathBuf>,
@@ -92,7 +99,7 @@ pub struct SupervisorStatus {
 pub struct NodeStatus {
     /// Its name.
     pub name: String,
-    /// `running` or `stopped`.
+    /// `running`, `unresponsive` or `stopped`.
     pub state: &'static str,
     /// `host:port` of its services.
     pub address: String,
@@ -152,14 +159,17 @@ pub struct ChaincodeState {
     pub has_replacement: bool,
 }
 
-/// Prints the status.
+/// Prints the status, and fails if a channel cannot commit.
 pub(crate) async fn status(dir: &Path, output: Output) -> Result<(), CommandError> {
     let status = gather(dir).await?;
     match output.structured(&status)? {
         Some(text) => put(&text)?,
         None => put(&text(&status))?,
     }
-    Ok(())
+    match status.channels.iter().any(ChannelVerdict::is_stopped) {
+        true => Err(status.verdict.into()),
+        false => Ok(()),
+    }
 }
 
 pub(crate) async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
@@ -167,11 +177,20 @@ pub(crate) async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let layout = Layout::new(folder.clone());
     let mut state = State::load(&layout)?.ok_or(LocalError::NoNetwork { folder })?;
     let read = read_manifest(&[layout.manifest()])?;
-    let shared_channels = shared_channels(&layout, &read).await;
+    let mut shared_channels = shared_channels(&layout, &read).await;
     let network = read.network;
     let all = nodes::nodes(&network, &layout, &mut state)?;
     let access = Access::open(&layout, &network)?;
-    let asked = all.iter().map(|node| node_status(node, &layout, &network, &state, &access));
+    let evidence = Evidence::gather(&all, &state).await;
+    let verdicts = evidence.verdicts(&network);
+    // The config's tolerance counts on every consenter.
+    for verdict in verdicts.iter().filter(|verdict| !verdict.has_all_consenters()) {
+        let shared = shared_channels.iter_mut().filter(|shared| shared.name == verdict.channel);
+        shared.for_each(|shared| shared.tolerance = None);
+    }
+    let asked = evidence
+        .iter()
+        .map(|(node, testimony)| node_status(node, testimony, &layout, &network, &state));
     let nodes = futures::future::join_all(asked).await;
     let answering = all.iter().zip(&nodes).filter(|(_, status)| !status.heights.is_empty());
     let answering: Vec<&Node> = answering.map(|(node, _)| node).collect();
@@ -189,7 +208,11 @@ pub(crate) async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
         .map(|found| SupervisorStatus { pid: found.process.pid, detached: found.detached });
     let starts: Vec<LedgerStart> =
         nodes.iter().flat_map(|node| node.ledger_starts.clone()).collect();
+    let phases = state.rollovers.iter().map(|(name, rollover)| (name.clone(), rollover.phase));
     Ok(NetworkStatus {
+        verdict: verdicts::sentence(&verdicts),
+        channels: verdicts.iter().map(ChannelVerdict::from).collect(),
+        rollovers: phases.filter(|(_, phase)| *phase != Phase::Done).collect(),
         gaps: gaps(&network, &starts),
         crypto: (&network).into(),
         expiring_cas: expiring_cas(&layout, &network, weft_rpc::clock::now()),
@@ -275,10 +298,10 @@ fn wanted_replicas(network: &Network, name: &str) -> Option<usize> {
 
 async fn node_status(
     node: &Node,
+    testimony: &Testimony,
     layout: &Layout,
     network: &Network,
     state: &State,
-    access: &Access,
 ) -> NodeStatus {
     let process = state.processes.get(&node.name).copied().filter(|process| process.is_running());
     let mut status = NodeStatus {
@@ -295,37 +318,32 @@ async fn node_status(
         problem: None,
         failed_channels: BTreeMap::new(),
     };
-    if process.is_none() {
-        return status;
-    }
-    // A node that does not answer shows as a problem below.
-    let operations = Operations::new(node.operations_address(), HEALTH_TIMEOUT);
-    let (health, metrics) = futures::future::join(operations.healthy(), operations.metrics()).await;
-    let is_healthy = health.is_ok();
+    let report = match testimony {
+        Testimony::Stopped => return status,
+        Testimony::Silent(error) => {
+            return NodeStatus { state: "unresponsive", problem: Some(error.clone()), ..status };
+        }
+        Testimony::Report(report) => report,
+    };
+    let health = Operations::new(node.operations_address(), CALL).healthy().await;
     status.failed_channels = health.unwrap_or_default();
-    let samples = exposition::read(&metrics.unwrap_or_default());
-    status.round_trips_ms = RoundTrips::read(&samples);
+    status.round_trips_ms = RoundTrips::read(report);
     for channel in &network.channels {
         if node.kind == NodeKind::Peer && !channel.organizations.contains(&node.organization) {
             continue;
         }
         let id = channel.id.to_string();
-        let found = height(node, &channel.id, access).await;
-        let has_blocks = found.as_ref().is_ok_and(|height| *height > 0);
-        match found {
-            Ok(height) => status.heights.push((id.clone(), height)),
-            Err(error) => status.problem = Some(report(&error)),
-        }
-        if is_healthy && !has_blocks {
-            let joined = access.joined_channels(node).await;
-            if joined.is_some_and(|joined| !joined.contains(&id)) {
+        match report.channels.get(&id) {
+            Some(own) => status.heights.push((id, own.height)),
+            None if report.is_starting => status.problem = Some("it is starting".to_owned()),
+            None => {
                 let next = if is_shared(layout, channel) { " yet" } else { ": run `weft up`" };
                 status.problem = Some(format!("it has not joined channel {id}{next}"));
             }
         }
     }
     for (channel, height) in &status.heights {
-        let held = Holdings::read(node.kind, channel, *height, Some(&samples));
+        let held = Holdings::read(node.kind, channel, *height, Some(report));
         status.lacks.extend(held.summary().map(|lacks| (channel.clone(), lacks)));
         status.ledger_starts.push(LedgerStart {
             peer: node.name.clone(),
@@ -335,23 +353,6 @@ async fn node_status(
         });
     }
     status
-}
-
-async fn height(
-    node: &Node,
-    channel: &ChannelId,
-    access: &Access,
-) -> Result<u64, weft_client::ClientError> {
-    match node.kind {
-        NodeKind::Orderer => {
-            let info = access.participation(node)?.channel(channel).await?;
-            Ok(info.map_or(0, |info| info.height))
-        }
-        NodeKind::Peer => {
-            let peer: Peer = access.peer(node)?;
-            Ok(peer.chain_info(channel).await?.height)
-        }
-    }
 }
 
 fn soonest_expiry(
@@ -398,7 +399,8 @@ fn suites(CryptoEntry { network, tls, channels }: &CryptoEntry) -> String {
 }
 
 fn text(status: &NetworkStatus) -> String {
-    let mut lines = vec![format!("network {}{}\n", status.network, suites(&status.crypto))];
+    let NetworkStatus { network, verdict, .. } = status;
+    let mut lines = vec![format!("network {network}{}: {verdict}\n", suites(&status.crypto))];
     if status.supervisor.is_none() && status.nodes.iter().any(|node| node.state == "running") {
         let warning = "nothing restarts what ends, nor renews certificates: run `weft up` again\n";
         lines.push(warning.to_owned());
@@ -407,7 +409,7 @@ fn text(status: &NetworkStatus) -> String {
         lines
             .push(format!("this directory is a copy: the network runs from {}\n", other.display()));
     }
-    lines.push(format!("{:<18}{:<9}{:>9}  {:<18}HEIGHT", "NODE", "STATE", "RSS MiB", "ADDRESS"));
+    lines.push(format!("{:<18}{:<13}{:>7}  {:<18}HEIGHT", "NODE", "STATE", "RSS MiB", "ADDRESS"));
     for node in &status.nodes {
         let memory = node
             .resident_bytes
@@ -417,7 +419,8 @@ fn text(status: &NetworkStatus) -> String {
             node.heights.iter().map(|(channel, height)| format!("{channel} {height}")).collect();
         let (name, address) = (&node.name, &node.address);
         let state = if node.failed_channels.is_empty() { node.state } else { "degraded" };
-        lines.push(format!("{name:<18}{state:<9}{memory:>9}  {address:<18}{}", heights.join(", ")));
+        lines
+            .push(format!("{name:<18}{state:<13}{memory:>7}  {address:<18}{}", heights.join(", ")));
         lines.extend(problem_lines(&node.failed_channels, node.problem.as_deref()));
         let lacks = node.lacks.iter();
         lines.extend(lacks.map(|(id, lacks)| format!("{:<18}channel {id} lacks {lacks}", "")));
@@ -434,7 +437,7 @@ fn text(status: &NetworkStatus) -> String {
             (Some(count @ 2..), _) => format!("{} ({count})", chaincode.state),
             _ => chaincode.state.to_owned(),
         };
-        lines.push(format!("{name:<18}{state:<18}  {id}"));
+        lines.push(format!("{name:<18}{state:<20}  {id}"));
         let stopped = chaincode.stopped_at.iter();
         lines.extend(stopped.map(|(peer, reason)| format!("{:<18}at {peer}: {reason}", "")));
         let waiting = chaincode.on_demand_at.iter();
@@ -446,6 +449,10 @@ fn text(status: &NetworkStatus) -> String {
         }
     }
     lines.extend(status.shared_channels.iter().flat_map(shared::lines));
+    lines.extend(status.channels.iter().flat_map(ChannelVerdict::lines));
+    lines.extend(status.rollovers.iter().map(|(name, phase)| {
+        format!("! the CA rollover of {name} is unfinished: it is {phase}; `weft up` continues it")
+    }));
     lines.extend(status.forks.iter().map(|(id, fork)| format!("! {id}: {}", printable(fork))));
     lines.extend(status.gaps.iter().map(|gap| format!("! {gap}")));
     lines.extend(status.index_warnings.iter().map(IndexWarning::line));

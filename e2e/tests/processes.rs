@@ -74,6 +74,7 @@ mod snapshots;
 mod source;
 mod source_layouts;
 mod status;
+mod verdicts;
 mod version;
 mod voting;
 mod watching;

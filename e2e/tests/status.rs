@@ -9,7 +9,6 @@ const SOLO: &str = include_str!("../../examples/solo-network.yaml");
 
 fn status(network: &LocalNetwork, form: &str) -> String {
     let output = network.weft(&["status", "-o", form]).unwrap();
-    assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }
 

@@ -12,6 +12,8 @@ use weft_crypto::Certificate;
 use weft_msp::{NodeMsp, Renewal, SigningIdentity};
 use weft_msp_folder::FolderError;
 use weft_ops::certificates::{Expiry, register_cas, register_expiry, register_refused};
+use weft_ops::report::Reporter;
+use weft_report::Cas;
 use weft_rpc::clock::now;
 use weft_rpc::tls::{ReloadingTls, RootSet};
 use weft_settings::Msp as MspSettings;
@@ -166,12 +168,15 @@ fn read(dir: &Path, id: &MspId) -> Result<Contents, FolderError> {
 /// Shows when the certificates in use expire, and their CAs.
 pub fn show_expiry(
     registry: &Registry,
+    reporter: &Reporter,
     msp: &Arc<NodeMsp>,
     tls: &ReloadingTls,
 ) -> anyhow::Result<()> {
     let shared = || (Arc::clone(msp), tls.clone());
     let (msp, tls) = shared();
     register_cas(registry, move || cas(&msp, &tls))?;
+    let (msp, tls) = shared();
+    reporter.add(move |report| report.cas = cas(&msp, &tls));
     let (msp, tls) = shared();
     let signing: Expiry =
         Box::new(move || Some(msp.identity().current().certificate().not_after()));
@@ -184,17 +189,14 @@ fn served(tls: &ReloadingTls) -> Option<Certificate> {
     Certificate::from_der(tls.identity()?.chain().first()?).ok()
 }
 
-fn cas(msp: &NodeMsp, tls: &ReloadingTls) -> Vec<(&'static str, String)> {
-    let (identity, served, msps) = (msp.identity().current(), served(tls), msp.msps().current());
-    let used = [
-        ("signing", identity.certificate().aki()),
-        ("tls", served.as_ref().and_then(Certificate::aki)),
-    ];
-    let trusted = msps.iter().flat_map(|msp| msp.cas()).map(|ca| ("trusted", ca.ski()));
-    used.into_iter()
-        .chain(trusted)
-        .filter_map(|(kind, id)| Some((kind, hex::encode(id?))))
-        .collect()
+fn cas(msp: &NodeMsp, tls: &ReloadingTls) -> Cas {
+    let msps = msp.msps().current();
+    let trusted = msps.iter().flat_map(|msp| msp.cas()).filter_map(|ca| ca.ski());
+    Cas {
+        signing: msp.identity().current().certificate().aki().map(hex::encode),
+        tls: served(tls).as_ref().and_then(Certificate::aki).map(hex::encode),
+        trusted: trusted.map(hex::encode).collect(),
+    }
 }
 
 #[cfg(test)]

@@ -27,16 +27,17 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     }
     let findings = loaded.findings();
     let Some((mut settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
+    stores::refuse_fabrics(&settings.data_dir, "chains")?;
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
     setup::tighten(&settings.data_dir);
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let build = setup::build_info("orderer");
     let registry = metrics::registry(&build)?;
-    weft_ops::volume::register(&registry, &settings.data_dir)?;
+    let health = Health::new();
+    weft_ops::volume::register(&registry, health.reporter(), &settings.data_dir)?;
     crate::memory::watch(&settings.limits, &registry)?;
     let resources = Resources::of_process(&settings.limits);
     resources.apply(&settings.limits, &settings.storage, None)?;
-    let health = Health::new();
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
     let identity = folder.msp().identity().clone();
@@ -47,7 +48,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         findings.drop_unusable_listener(&mut settings);
         findings.show(&health);
     }
-    show_expiry(&registry, folder.msp(), &tls)?;
+    show_expiry(&registry, health.reporter(), folder.msp(), &tls)?;
     // Renewed certificates are picked up while the node runs.
     let interval = settings.tls.reload_interval;
     let admins = node::admin_tls(&settings)?;

@@ -8,6 +8,7 @@ use weft_ledger::kv::column::PEER_COLUMNS;
 use weft_ops::health::Health;
 use weft_ops::{metrics, open_files};
 use weft_peer::peer::{Peer, PeerOptions, contract_tls, package_store};
+use weft_report::Fault;
 use weft_settings::PeerSettings;
 use weft_types::ChannelId;
 
@@ -30,18 +31,19 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
     let mut findings = loaded.findings();
     let Some((mut settings, logging)) = loaded.begin(|all| &all.logging)? else { return Ok(()) };
     settings.chaincode.source.hidden_paths.push(args.file::<PeerSettings>());
+    stores::refuse_fabrics(&settings.data_dir, "ledgersData/chains/chains")?;
     stores::check_formats(&settings.data_dir.join(stores::CHANNELS))?;
     let _lock = DataLock::of_peer(&settings.data_dir)?;
     setup::tighten(&settings.data_dir);
     weft_crypto::limit_key_tables(settings.limits.key_tables);
     let build = setup::build_info("peer");
     let registry = metrics::registry(&build)?;
-    weft_ops::volume::register(&registry, &settings.data_dir)?;
+    let health = Health::new();
+    weft_ops::volume::register(&registry, health.reporter(), &settings.data_dir)?;
     crate::memory::watch(&settings.limits, &registry)?;
     let resources = Resources::of_process(&settings.limits);
     settings.validation.readers = resources.block_readers(settings.validation.readers);
     resources.apply(&settings.limits, &settings.storage, Some(settings.validation.readers))?;
-    let health = Health::new();
     let mut signals = Signals::listen()?;
     let folder = MspFolder::load(&settings.msp, &registry)?;
     findings.iter_mut().for_each(|findings| findings.drop_unusable_roots(&mut settings.tls));
@@ -50,7 +52,7 @@ pub async fn run(args: NodeArgs) -> anyhow::Result<()> {
         findings.drop_unusable_client_certificate(&mut settings, &tls);
         findings.show(&health);
     }
-    show_expiry(&registry, folder.msp(), &tls)?;
+    show_expiry(&registry, health.reporter(), folder.msp(), &tls)?;
     let (identity, local_msp) = (folder.msp().identity().clone(), folder.msp().msps().clone());
     let starting = Starting::tell(&health);
     let shown = setup::operations(registry.clone(), health.clone(), logging, build);
@@ -119,6 +121,10 @@ fn show_paused(paused: Vec<ChannelId>, health: &Health) {
     for channel in &paused {
         tracing::warn!(%channel, "{REASON}");
     }
+    let reported = paused.clone();
+    health.reporter().add(move |report| {
+        reported.iter().for_each(|id| report.channel(id.as_str()).fault = Some(Fault::Paused));
+    });
     health.register_parts("paused", move || {
         paused.iter().map(|channel| (channel.to_string(), REASON.to_owned())).collect()
     });

@@ -69,6 +69,21 @@ pub fn check_formats(directory: &Path) -> Result<(), KvError> {
     Ok(())
 }
 
+/// Refuses the data directory of Fabric's node, which has a directory for each channel below `chains`.
+/// Weft cannot read those ledgers, and would seem to have lost them. A node that has a ledger of its own
+/// beside them was moved on purpose.
+pub fn refuse_fabrics(data_dir: &Path, chains: &str) -> anyhow::Result<()> {
+    let has_entry =
+        |name: &str| fs::read_dir(data_dir.join(name)).is_ok_and(|mut all| all.next().is_some());
+    anyhow::ensure!(
+        !has_entry(chains) || has_entry(CHANNELS),
+        "failed to use the data directory {}: {chains} has ledgers of Fabric, which Weft cannot \
+         read; give the node an empty directory, and see docs/operate/migrate-from-fabric.md",
+        data_dir.display()
+    );
+    Ok(())
+}
+
 impl RocksStores {
     /// Stores in `data_dir/channels`, each with these columns.
     pub fn new(data_dir: &Path, columns: &'static [Column], options: RocksOptions) -> RocksStores {
@@ -335,6 +350,19 @@ mod tests {
         assert!(format!("{:#}", start("a1").err().unwrap()).contains("9.0.0"));
         fs::write(&file, whole).unwrap();
         start("a1").unwrap().open(&other).unwrap();
+    }
+
+    #[test]
+    fn fabrics_ledgers_are_refused_unless_the_node_has_its_own() {
+        let data = tempfile::tempdir().unwrap();
+        let after = |path: &str| {
+            fs::create_dir_all(data.path().join(path)).unwrap();
+            refuse_fabrics(data.path(), "chains").map_err(|error| error.to_string())
+        };
+        assert_eq!(after("chains"), Ok(()));
+        assert!(after("chains/supply").unwrap_err().contains("ledgers of Fabric"));
+        assert!(after(CHANNELS).is_err());
+        assert_eq!(after("channels/supply"), Ok(()));
     }
 
     #[test]

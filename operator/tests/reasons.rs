@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Where reasons are given.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 10] = [
     "src/controllers",
     "crates/converge/src",
     "crates/objects/src/conditions.rs",
@@ -17,6 +17,7 @@ const SOURCES: [&str; 9] = [
     "crates/plan/src/consortium/turn.rs",
     "crates/plan/src/facts.rs",
     "crates/plan/src/joining.rs",
+    "crates/plan/src/verdict/finding.rs",
 ];
 
 /// Words in CamelCase that are no reasons: kinds, words of conditions, functions of peers, a

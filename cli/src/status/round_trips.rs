@@ -1,12 +1,11 @@
-//! The round trips that a node has measured, from its metrics.
+//! The round trips that a node has measured.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 use weft_client::inspect::printable;
-use weft_plan::exposition::Sample;
+use weft_report::NodeReport;
 
-const METRIC: &str = "node_round_trip_seconds";
 /// Nodes on one machine or in one site are nearer, also when they are busy.
 const FAR_MS: f64 = 10.0;
 
@@ -15,15 +14,13 @@ const FAR_MS: f64 = 10.0;
 pub struct RoundTrips(BTreeMap<String, f64>);
 
 impl RoundTrips {
-    /// Reads them from a node's metrics.
+    /// Reads them from a node's report.
     #[must_use]
-    pub fn read(samples: &[Sample]) -> Self {
-        let measured = samples.iter().filter(|sample| sample.name == METRIC);
-        let entry = |sample: &Sample| {
-            let tenths_of_ms = (sample.value * 10_000.0).round();
-            Some((sample.labels.get("node")?.clone(), tenths_of_ms / 10.0))
+    pub fn read(report: &NodeReport) -> Self {
+        let entry = |(address, micros): (&String, &u64)| {
+            (address.clone(), (*micros as f64 / 100.0).round() / 10.0)
         };
-        Self(measured.filter_map(entry).collect())
+        Self(report.round_trips_micros.iter().map(entry).collect())
     }
 
     /// Whether the node has measured none.
@@ -43,7 +40,7 @@ impl RoundTrips {
 
 #[cfg(test)]
 mod tests {
-    use weft_plan::exposition;
+    use weft_plan::measured;
 
     use super::*;
 
@@ -51,7 +48,7 @@ mod tests {
     fn a_line_appears_when_a_node_is_far() {
         let near = "node_round_trip_seconds{node=\"a:1\"} 0.00042\n";
         let far = "node_round_trip_seconds{node=\"b\\nc:1\"} 0.0803\nother{node=\"d:1\"} 5\n";
-        let read = |metrics: &str| RoundTrips::read(&exposition::read(metrics));
+        let read = |metrics: &str| RoundTrips::read(&measured::report(metrics));
         assert_eq!(read(near).line(), None);
         assert_eq!(serde_json::to_string(&read(near)).unwrap(), r#"{"a:1":0.4}"#);
         let line = read(&[near, far].concat()).line().unwrap();

@@ -84,9 +84,9 @@ export class Network {
         return this.channel(options).getContract(name);
     }
 
-    /** What `weft status` says. */
+    /** What `weft status` says, also if nothing can commit. */
     async status() {
-        return JSON.parse(await weft(['status', '-o', 'json', '--dir', this.dir]));
+        return JSON.parse(await weft(['status', '-o', 'json', '--dir', this.dir], { codes: [0, 1] }));
     }
 
     /** The process of a node. */

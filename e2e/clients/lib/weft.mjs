@@ -16,7 +16,7 @@ const target = process.env.CARGO_TARGET_DIR || path.join(os.homedir(), '.cache/w
 export const bin = process.env.WEFT_BIN || path.join(target, 'debug');
 
 /** Runs a program to its end and gives its standard output. */
-export function run(program, args, { limit = 60_000, show = false, ...options } = {}) {
+export function run(program, args, { limit = 60_000, show = false, codes = [0], ...options } = {}) {
     return new Promise((resolve, reject) => {
         const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], ...options });
         let output = '';
@@ -32,7 +32,7 @@ export function run(program, args, { limit = 60_000, show = false, ...options } 
         child.once('error', reject);
         child.once('close', (code, signal) => {
             clearTimeout(timer);
-            if (code === 0) {
+            if (codes.includes(code)) {
                 resolve(output);
             } else {
                 const how = signal ? `was ended by ${signal} (limit ${limit} ms)` : `ended with ${code}`;

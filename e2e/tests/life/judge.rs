@@ -107,7 +107,7 @@ impl<'a> Judge<'a> {
     ) -> Result<(Status, Vec<Verdict>), Verdict> {
         self.client.settle().await?;
         let model = self.client.model.borrow().clone();
-        let printed = self.network.ask(&["-o", "json", "status"]).await;
+        let printed = self.network.status().await;
         let printed =
             printed.map_err(|error| Verdict::new(Kind::CommandFailed, "status", error))?;
         let status = Status::read(&printed, model.height());

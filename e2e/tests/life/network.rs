@@ -109,6 +109,13 @@ impl Network {
         Ok(output.stdout)
     }
 
+    /// What `weft status -o json` prints, also if it fails because nothing can commit.
+    pub async fn status(&self) -> anyhow::Result<Vec<u8>> {
+        let output = self.weft(&["-o", "json", "status"]).output().await?;
+        ensure!(!output.stdout.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
+        Ok(output.stdout)
+    }
+
     /// Runs a command that changes the network.
     pub async fn change(&self, mut command: Command) -> Result<(), Verdict> {
         let output = command.output().await.unwrap();

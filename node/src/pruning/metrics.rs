@@ -1,5 +1,5 @@
-//! Shows the state of the ledgers' archived blocks, in metrics and in the node's health. Both ask the
-//! ledgers each time, so a failed read shows at once.
+//! Shows the state of the ledgers' archived blocks, in the node's metrics, health and report. Each asks
+//! the ledgers every time, so a failed read shows at once.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use prometheus::{IntGaugeVec, Opts, Registry};
 use weft_ledger::block_store::ArchiveStatus;
 use weft_ops::field::CHANNEL;
 use weft_ops::health::Health;
+use weft_report::Archive;
 use weft_types::{BlockNumber, ChannelId};
 
 type Statuses = Arc<dyn Fn() -> Vec<(ChannelId, ArchiveStatus)> + Send + Sync>;
@@ -28,6 +29,12 @@ pub(super) fn register(
 ) -> prometheus::Result<()> {
     let statuses: Statuses = Arc::new(statuses);
     let collector = ArchiveCollector { statuses: Arc::clone(&statuses), empty: gauges()? };
+    let reported = Arc::clone(&statuses);
+    health.reporter().add(move |report| {
+        for (channel, status) in reported() {
+            report.channel(channel.as_str()).holdings.archive = Some(summary(&status));
+        }
+    });
     // Not a health check: a restart repairs no archive, and the channel serves without it.
     health.register_parts("archive", move || {
         let all = statuses().into_iter();
@@ -53,11 +60,18 @@ impl Collector for ArchiveCollector {
         let Ok([damaged, failing]) = gauges() else { return Vec::new() };
         for (channel, status) in (self.statuses)() {
             let labels = [channel.as_str()];
-            let count = status.damaged.len() + usize::from(status.without_archive.is_some());
-            damaged.with_label_values(&labels).set(count as i64);
-            failing.with_label_values(&labels).set(i64::from(!status.unavailable.is_empty()));
+            let Archive { damaged_segments, is_failing } = summary(&status);
+            damaged.with_label_values(&labels).set(damaged_segments.cast_signed());
+            failing.with_label_values(&labels).set(i64::from(is_failing));
         }
         [damaged, failing].iter().flat_map(Collector::collect).collect()
+    }
+}
+
+fn summary(status: &ArchiveStatus) -> Archive {
+    Archive {
+        damaged_segments: status.damaged.len() as u64 + u64::from(status.without_archive.is_some()),
+        is_failing: !status.unavailable.is_empty(),
     }
 }
 

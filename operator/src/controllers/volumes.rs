@@ -12,7 +12,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
 use kube::ResourceExt;
 use weft_converge::observe::observe;
 use weft_converge::quorum::Quorums;
-use weft_converge::{Access, NodeRef, holdings};
+use weft_converge::{Access, NodeRef, holdings, reports};
 use weft_model::storage::discards_blocks;
 use weft_model::text::report;
 use weft_objects::conditions::{Finding, kind};
@@ -21,8 +21,6 @@ use weft_objects::names::{self, Group, component, label};
 use weft_objects::packages::MAX_COPIED_BYTES;
 use weft_objects::resources::labels::{self, label_of};
 use weft_objects::topology::Node;
-use weft_ops::volume::{AVAILABLE, CAPACITY};
-use weft_plan::exposition::{self, Sample};
 use weft_plan::facts::Observation;
 use weft_plan::holdings::Needs;
 
@@ -36,7 +34,7 @@ use super::snapshot::Snapshot;
 use super::stores::find;
 use crate::apply::ApplyError;
 
-/// The longest wait for a node's metrics.
+/// The longest wait for a node's report.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// When a move is reconciled again.
@@ -337,8 +335,10 @@ async fn room(context: &Context, access: &Access, spec: &GroupSpec) -> Volumes {
         pod.is_some_and(|pod| pod.status.as_ref().is_some_and(|status| status.pod_ip.is_some()))
     };
     let asked = spec.nodes.iter().filter(runs).map(async |node| {
-        let samples = samples(access, &endpoints::node_ref(context, node)).await;
-        (sum(&samples, AVAILABLE) * 10.0 < sum(&samples, CAPACITY)).then_some(node.name.as_str())
+        let operations = access.operations(&endpoints::node_ref(context, node))?;
+        let report = tokio::time::timeout(PATIENCE, reports::read(&operations)).await;
+        let volume = report.ok()?.ok()?.volume?;
+        (volume.available_bytes < volume.capacity_bytes / 10).then_some(node.name.as_str())
     });
     let full: Vec<&str> = join_all(asked).await.into_iter().flatten().collect();
     if full.is_empty() {
@@ -349,15 +349,4 @@ async fn room(context: &Context, access: &Access, spec: &GroupSpec) -> Volumes {
         full.join(", ")
     );
     Volumes::Full(Finding::no(kind::VOLUMES, "VolumeAlmostFull", text))
-}
-
-/// None of a node that does not answer.
-async fn samples(access: &Access, node: &NodeRef) -> Vec<Sample> {
-    let Some(operations) = access.operations(node) else { return Vec::new() };
-    let text = tokio::time::timeout(PATIENCE, operations.metrics()).await;
-    exposition::read(&text.ok().and_then(Result::ok).unwrap_or_default())
-}
-
-fn sum(samples: &[Sample], name: &str) -> f64 {
-    samples.iter().filter(|one| one.name == name).map(|one| one.value).sum()
 }

@@ -14,7 +14,7 @@ use super::error::ClusterError;
 use super::objects::Objects;
 use super::{pods, times};
 
-/// Prints the status of a namespace's networks.
+/// Prints the status of a namespace's networks, and fails if a channel cannot commit.
 pub(crate) async fn status(
     context: Context,
     args: StatusArgs,
@@ -25,9 +25,10 @@ pub(crate) async fn status(
         views.extend(gather(&context, args.network.as_deref()).await?);
     }
     match output.structured(&views)? {
-        Some(text) => put(&text),
-        None => put(&view::render(&views, times::seconds(now()))),
+        Some(text) => put(&text)?,
+        None => put(&view::render(&views, times::seconds(now())))?,
     }
+    views.into_iter().find_map(|view| view.stopped).map_or(Ok(()), |verdict| Err(verdict.into()))
 }
 
 /// The status of a namespace as text.

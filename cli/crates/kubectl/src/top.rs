@@ -12,6 +12,7 @@ use weft_cli::table::Table;
 use weft_cli::{CommandError, Output, patiently, put};
 use weft_model::text::report;
 use weft_plan::exposition::{self, Sample};
+use weft_plan::measured;
 
 use super::context::Context;
 use super::error::ClusterError;
@@ -183,7 +184,7 @@ fn load(node: &str, now: &[Sample], before: Option<(Duration, &[Sample])>) -> No
         transactions_per_second: rate("ledger_transaction_count"),
         heights: heights(now),
         leads: leads(now),
-        round_trips_ms: RoundTrips::read(now),
+        round_trips_ms: RoundTrips::read(&measured::of_samples(now)),
         problem: None,
     }
 }

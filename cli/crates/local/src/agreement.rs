@@ -11,10 +11,10 @@ use weft_model::{Channel, Network, NodeKind};
 use weft_protos::common::Block;
 use weft_types::seek::Position;
 
-use super::channels::{fingerprint, node_ref};
+use super::channels::fingerprint;
 use super::error::LocalError;
 use super::layout::{Layout, ORDERING};
-use super::nodes::Node;
+use super::nodes::{Node, node_ref};
 use super::reach::own_nodes;
 use super::runner::Runner;
 use super::wait::Patience;

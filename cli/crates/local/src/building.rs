@@ -21,11 +21,10 @@ use weft_model::{Chaincode, Channel};
 use weft_package::PackageId;
 use weft_plan::chaincode::{PackageFile, label};
 
-use super::channels::node_ref;
 use super::error::LocalError;
 use super::files;
 use super::held::says_port_is_taken;
-use super::nodes::Node;
+use super::nodes::{Node, node_ref};
 use super::owners::has_other_owner;
 use super::packing;
 use super::peer_contracts::{self, PeerContract, ProcessState};

@@ -34,7 +34,7 @@ use super::issuing::follow_revocations;
 use super::layout::ORDERING;
 use super::material::{OrgMaterial, pinned_certificate};
 use super::members::admins;
-use super::nodes::{HOST, Node};
+use super::nodes::{Node, node_ref};
 use super::owners::{has_other_owner, own_members};
 use super::progress::Step;
 use super::records::{RecordFile, with_edits};
@@ -446,18 +446,4 @@ impl Runner {
 /// Hash of a block's header, hexadecimal; it covers the block.
 pub(super) fn fingerprint(block: &Block) -> String {
     config_block_hash(block).map(|hash| hash.to_string()).unwrap_or_default()
-}
-
-pub(super) fn node_ref(node: &Node) -> NodeRef {
-    NodeRef {
-        name: node.name.clone(),
-        kind: node.kind,
-        organization: node.organization.clone(),
-        msp_id: node.msp_id.clone(),
-        endpoint: node.endpoint(),
-        address: node.address(),
-        server_name: HOST.to_owned(),
-        participation: (node.kind == NodeKind::Orderer).then(|| node.participation()),
-        operations: Some(node.operations_address()),
-    }
 }

@@ -14,8 +14,8 @@ use weft_plan::Waiting;
 use weft_types::MspId;
 
 use super::chaincodes::{ChaincodeChanges, Move, Service, packages_of};
-use super::channels::node_ref;
 use super::error::LocalError;
+use super::nodes::node_ref;
 use super::owners::is_shared;
 use super::records::RecordFile;
 use super::runner::Runner;

@@ -1,4 +1,4 @@
-//! Contracts that have stopped answering, as the peers' metrics report them. A peer restarts the
+//! Contracts that have stopped answering, as the peers report them. A peer restarts the
 //! contracts that it runs itself; the programs of `command` are restarted here.
 
 use std::collections::BTreeMap;
@@ -8,8 +8,9 @@ use futures::future::join_all;
 use procfs::process::Process;
 use tokio::time::Instant;
 use weft_client::Operations;
+use weft_converge::reports;
 use weft_model::NodeKind;
-use weft_plan::exposition::{self, Sample};
+use weft_report::{ContractReport, NodeReport};
 
 use super::layout::Layout;
 use super::manifest::read_manifest;
@@ -17,8 +18,8 @@ use super::nodes::{self, Node};
 use super::process::{ProcessId, Program};
 use super::state::{State, program_key, split_organization};
 
-/// Time for a peer to report its metrics.
-const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time for a peer to send its report.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often a supervisor asks the peers.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Time for a hung process to exit before it is killed. It rarely handles a signal.
@@ -26,9 +27,9 @@ pub(super) const STOP_PATIENCE: Duration = Duration::from_secs(1);
 /// In the command or environment of a program that runs under a debugger of Node, Java or Python.
 const DEBUGGER_WORDS: [&str; 3] = ["--inspect", "jdwp", "debugpy"];
 
-/// The metrics of the peers that answer.
+/// The reports of the peers that answer.
 #[derive(Debug)]
-pub struct Reports(Vec<(String, Vec<Sample>)>);
+pub struct Reports(Vec<(String, NodeReport)>);
 
 impl Reports {
     /// Asks the peers among `nodes`.
@@ -42,41 +43,31 @@ impl Reports {
 
     /// The peers that the contract of a package does not answer.
     pub fn unanswered_peers(&self, package_id: &str) -> Vec<String> {
-        self.peers_above("chaincode_unresponsive", package_id, 0.0)
+        let unanswered = self.of(package_id).filter(|(_, contract)| contract.is_unresponsive);
+        unanswered.map(|(peer, _)| peer.clone()).collect()
     }
 
     /// How many processes of a package each peer is connected to. A peer that has never had one is
     /// left out.
     pub fn connections(&self, package_id: &str) -> BTreeMap<String, usize> {
-        let is_own = |sample: &&Sample| {
-            sample.name == "chaincode_connections"
-                && sample.labels.get("chaincode").is_some_and(|id| id == package_id)
-        };
-        let count = |(peer, samples): &(String, Vec<Sample>)| {
-            Some((peer.clone(), samples.iter().find(is_own)?.value as usize))
-        };
-        self.0.iter().filter_map(count).collect()
+        let counts = self.of(package_id);
+        counts.filter_map(|(peer, own)| Some((peer.clone(), own.connections? as usize))).collect()
     }
 
     fn has_hung_since(&self, package_id: &str, since: SystemTime) -> bool {
-        let seconds = since.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
-        !self.peers_above("chaincode_last_hang_timestamp_seconds", package_id, seconds).is_empty()
+        let hung_at = |ms| UNIX_EPOCH + Duration::from_millis(ms);
+        self.of(package_id).any(|(_, contract)| hung_at(contract.last_hang_ms) > since)
     }
 
-    fn peers_above(&self, metric: &str, package_id: &str, limit: f64) -> Vec<String> {
-        let is_above = |sample: &Sample| {
-            sample.name == metric
-                && sample.labels.get("chaincode").is_some_and(|id| id == package_id)
-                && sample.value > limit
-        };
-        let found = self.0.iter().filter(|(_, samples)| samples.iter().any(is_above));
-        found.map(|(peer, _)| peer.clone()).collect()
+    fn of(&self, package_id: &str) -> impl Iterator<Item = (&String, &ContractReport)> {
+        let all = self.0.iter();
+        all.filter_map(move |(peer, report)| Some((peer, report.contracts.get(package_id)?)))
     }
 }
 
-async fn report(peer: String, operations: String) -> (String, Vec<Sample>) {
-    let metrics = Operations::new(operations, METRICS_TIMEOUT).metrics().await;
-    (peer, exposition::read(&metrics.unwrap_or_default()))
+async fn report(peer: String, operations: String) -> (String, NodeReport) {
+    let report = reports::read(&Operations::new(operations, REPORT_TIMEOUT)).await;
+    (peer, report.unwrap_or_default())
 }
 
 /// A program of a contract that may be restarted when it hangs.
@@ -240,8 +231,10 @@ mod tests {
 
     #[test]
     fn only_a_later_hang_of_the_same_package_counts() {
-        let text = "chaincode_last_hang_timestamp_seconds{chaincode=\"asset:1\"} 100.5\n";
-        let reports = Reports(vec![("peer0.org1".to_owned(), exposition::read(text))]);
+        let hung = ContractReport { last_hang_ms: 100_500, ..ContractReport::default() };
+        let contracts = [("asset:1".to_owned(), hung)].into();
+        let report = NodeReport { contracts, ..NodeReport::default() };
+        let reports = Reports(vec![("peer0.org1".to_owned(), report)]);
         let at = |seconds| UNIX_EPOCH + Duration::from_secs(seconds);
         assert!(reports.has_hung_since("asset:1", at(100)));
         assert!(!reports.has_hung_since("asset:1", at(101)));

@@ -9,7 +9,7 @@ use weft_plan::indexes::{compare, drops, left_out};
 use weft_plan::preview::Plan;
 
 use super::chaincodes::{Move, Service, packages_of};
-use super::channels::node_ref;
+use super::nodes::node_ref;
 use super::progress::Progress;
 use super::runner::Runner;
 use super::state::package_name;

@@ -26,6 +26,7 @@ mod earlier;
 mod editing;
 mod environment;
 mod error;
+pub mod evidence;
 mod exclusions;
 pub mod expiry;
 pub mod files;

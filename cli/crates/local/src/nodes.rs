@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use weft_base::address::HostPort;
 use weft_config::Endpoint;
+use weft_converge::NodeRef;
 use weft_model::addresses::{self, Addresses};
 use weft_model::node_settings::{self, NodeSettingsError, whole_file, with_overrides};
 use weft_model::pki::{self, Leaf};
@@ -457,6 +458,21 @@ pub fn node_program(weft: &Path) -> PathBuf {
 pub fn beside(weft: &Path, name: &str) -> PathBuf {
     let candidate = weft.with_file_name(name);
     if candidate.is_file() { candidate } else { PathBuf::from(name) }
+}
+
+/// A node as the shared driver knows it.
+pub(super) fn node_ref(node: &Node) -> NodeRef {
+    NodeRef {
+        name: node.name.clone(),
+        kind: node.kind,
+        organization: node.organization.clone(),
+        msp_id: node.msp_id.clone(),
+        endpoint: node.endpoint(),
+        address: node.address(),
+        server_name: HOST.to_owned(),
+        participation: (node.kind == NodeKind::Orderer).then(|| node.participation()),
+        operations: Some(node.operations_address()),
+    }
 }
 
 #[cfg(test)]

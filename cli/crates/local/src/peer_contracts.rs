@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use weft_builder::{Replicas, read_replicas, replicas_file};
 use weft_client::Operations;
+use weft_converge::reports;
 use weft_model::{Network, NodeKind, Program};
 use weft_package::PackageId;
-use weft_plan::exposition::{self, Sample};
 
 use super::logs;
 use super::nodes::Node;
 use super::state::{State, package_name};
 
-/// Time for a peer to report its metrics.
-const METRICS_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time for a peer to send its report.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A contract's process at one peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,19 +68,14 @@ pub fn all(network: &Network, nodes: &[Node], state: &State) -> Vec<PeerContract
 }
 
 impl PeerContract {
-    /// Reads the peer's metrics. The contract itself is not called: an unknown function may crash it.
+    /// Reads the peer's report. The contract itself is not called: an unknown function may crash it.
     pub async fn state(&self) -> ProcessState {
-        let metrics = Operations::new(self.operations.clone(), METRICS_TIMEOUT).metrics().await;
-        let Ok(metrics) = metrics else { return ProcessState::Absent };
-        let samples = exposition::read(&metrics);
-        let is_positive = |name: &str| {
-            let is_own =
-                |sample: &&Sample| sample.labels.get("chaincode") == Some(&self.package_id);
-            samples.iter().filter(is_own).any(|sample| sample.name == name && sample.value > 0.0)
-        };
-        if is_positive("chaincode_connections") {
+        let operations = Operations::new(self.operations.clone(), REPORT_TIMEOUT);
+        let Ok(report) = reports::read(&operations).await else { return ProcessState::Absent };
+        let own = report.contracts.get(&self.package_id).copied().unwrap_or_default();
+        if own.connections > Some(0) {
             ProcessState::Running
-        } else if is_positive("chaincode_launch_failures") {
+        } else if own.launch_failures > 0 {
             ProcessState::Failed(logs::error_line(&self.log, 0))
         } else if self.starts_on_demand() {
             ProcessState::OnDemand

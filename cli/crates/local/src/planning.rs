@@ -19,13 +19,12 @@ use weft_plan::preview::{Effect, Plan};
 
 use super::ca_server::{self, CaServer};
 use super::chaincodes::Move;
-use super::channels::node_ref;
 use super::earlier::Recorded;
 use super::error::LocalError;
 use super::files;
 use super::issuing::barred_users;
 use super::layout::ORDERING;
-use super::nodes::Node;
+use super::nodes::{Node, node_ref};
 use super::overview::open_proposals;
 use super::owners::is_shared;
 use super::process::Program as Process;

@@ -10,9 +10,8 @@ use weft_model::NodeKind;
 use weft_model::text::escaped;
 use weft_plan::Refused;
 
-use super::channels::node_ref;
 use super::files;
-use super::nodes::Node;
+use super::nodes::{Node, node_ref};
 use super::programs;
 use super::runner::Runner;
 use super::wait::Patience;

@@ -7,12 +7,11 @@ use weft_model::{Network, NodeKind};
 use weft_types::ChannelId;
 
 use super::access::{ADMIN, load_actor};
-use super::channels::node_ref;
 use super::copies::check_no_twin;
 use super::error::LocalError;
 use super::layout::Layout;
 use super::material::load_tls_roots;
-use super::nodes::{self, Node};
+use super::nodes::{self, Node, node_ref};
 use super::owners::own_msps;
 use super::programs::LOOK;
 use super::state::State;

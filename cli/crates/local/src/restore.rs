@@ -33,11 +33,10 @@ use weft_plan::restore::{
 };
 use weft_types::ChannelId;
 
-use super::channels::node_ref;
 use super::error::LocalError;
 use super::files::{self, FileError};
 use super::layout::ORDERING;
-use super::nodes::Node;
+use super::nodes::{Node, node_ref};
 use super::records;
 use super::runner::Runner;
 use ledger::Ledger;

@@ -9,9 +9,9 @@ use weft_model::pki::rollover::{Phase, Rollover};
 use weft_model::text::escaped;
 use weft_rpc::clock::now;
 
-use super::channels::node_ref;
 use super::error::{LocalError, Unready};
 use super::material::OrgMaterial;
+use super::nodes::node_ref;
 use super::progress::Step;
 use super::runner::{Runner, leaves};
 use super::wait::Patience;

@@ -419,6 +419,14 @@ impl Runner {
         }
     }
 
+    /// The worst verdict on the channels, after up to `patience` for a good one. `None` without a channel.
+    pub async fn verdict(
+        &self,
+        patience: std::time::Duration,
+    ) -> Option<weft_plan::verdict::Verdict> {
+        super::evidence::settled(&self.network, &self.nodes, &self.state, patience).await
+    }
+
     /// Reports a note to the user.
     pub(super) fn note(&self, text: &str) {
         self.progress.note(text);

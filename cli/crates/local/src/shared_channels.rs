@@ -16,10 +16,11 @@ use weft_model::{Channel, NodeKind};
 use weft_plan::Waiting;
 use weft_types::ChannelId;
 
-use super::channels::{Founded, node_ref};
+use super::channels::Founded;
 use super::error::LocalError;
 use super::files;
 use super::layout::ORDERING;
+use super::nodes::node_ref;
 use super::overview::{open_proposals, unendorsed};
 use super::owners::{is_shared, own_members};
 use super::records;

@@ -18,11 +18,12 @@ use weft_plan::Waiting;
 use weft_types::ChannelId;
 
 use super::chaincodes::{Move, Service};
-use super::channels::{Founded, node_ref};
+use super::channels::Founded;
 use super::deferred::Deferred;
 use super::error::LocalError;
 use super::lock::Lock;
 use super::news::News;
+use super::nodes::node_ref;
 use super::owners::is_shared;
 use super::progress::Progress;
 use super::records::RecordFile;

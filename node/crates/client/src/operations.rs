@@ -52,6 +52,25 @@ impl Operations {
         Err(ClientError::answer(&self.address, format!("HTTP {}", response.status)))
     }
 
+    /// The node's report in JSON, whose form is internal to Weft. With `is_live` the node first asks the
+    /// orderers again. `None` from Fabric's nodes, and from those of release 0.2.0.
+    ///
+    /// # Errors
+    /// As [`Operations::metrics`].
+    pub async fn report(&self, is_live: bool) -> Result<Option<String>, ClientError> {
+        let response = self.get(if is_live { "/report?live" } else { "/report" }).await?;
+        match response.status.as_u16() {
+            200 => Ok(Some(response.text())),
+            404 => Ok(None),
+            _ => Err(ClientError::answer(&self.address, format!("HTTP {}", response.status))),
+        }
+    }
+
+    /// `host:port`.
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
     async fn get(&self, path: &str) -> Result<Response, ClientError> {
         let url = format!("http://{}{path}", self.address);
         let failed =

@@ -17,7 +17,7 @@ use weft_crypto::{Certificate, Digest};
 use weft_model::NodeKind;
 use weft_model::sharing::Invitation;
 use weft_msp::SigningIdentity;
-use weft_plan::exposition::Sample;
+use weft_plan::verdict::Testimony;
 use weft_rpc::tls::{RootSet, TlsIdentity};
 use weft_settings::AddressOverride;
 use weft_types::MspId;
@@ -68,13 +68,13 @@ type Key = (String, String, Vec<Digest>, Option<Digest>);
 
 /// Connections that are kept. A clone shares them; one is enough for a process.
 #[derive(Clone, Default)]
-pub struct Connections(Kept<Connection>, Kept<Participation>, Samples);
+pub struct Connections(Kept<Connection>, Kept<Participation>, Testimonies);
 
-/// How long a node's samples count as recent.
-const RECENT: Duration = Duration::from_secs(10);
+/// How long a report serves all channels of a node, while it says that they work.
+pub(crate) const RECENT: Duration = Duration::from_secs(3);
 
-/// The recent samples of each operations port, with their time.
-type Samples = Arc<Mutex<BTreeMap<String, (Arc<[Sample]>, Instant)>>>;
+/// The last answer of each operations port, with its time.
+type Testimonies = Arc<Mutex<BTreeMap<String, (Testimony, Instant)>>>;
 
 /// Clients, each with the time of its last use.
 type Kept<T> = Arc<Mutex<BTreeMap<Key, (T, Instant)>>>;
@@ -369,16 +369,16 @@ impl Access {
         node.operations.as_deref().map(|address| Operations::new(address, CALL))
     }
 
-    /// The samples of a node that were remembered in the last seconds.
-    pub(crate) fn recent_samples(&self, node: &NodeRef) -> Option<Arc<[Sample]>> {
+    /// The remembered testimony of a node, unless it is older than `age`.
+    pub(crate) fn recent_testimony(&self, node: &NodeRef, age: Duration) -> Option<Testimony> {
         let remembered = self.connections.2.lock();
-        let (samples, read) = remembered.get(node.operations.as_ref()?)?;
-        (read.elapsed() < RECENT).then(|| Arc::clone(samples))
+        let (testimony, read) = remembered.get(node.operations.as_ref()?)?;
+        (read.elapsed() < age).then(|| testimony.clone())
     }
 
-    pub(crate) fn remember_samples(&self, node: &NodeRef, samples: Arc<[Sample]>) {
+    pub(crate) fn remember_testimony(&self, node: &NodeRef, testimony: Testimony) {
         if let Some(address) = &node.operations {
-            self.connections.2.lock().insert(address.clone(), (samples, Instant::now()));
+            self.connections.2.lock().insert(address.clone(), (testimony, Instant::now()));
         }
     }
 

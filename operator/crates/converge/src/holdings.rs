@@ -1,19 +1,18 @@
 //! Asks nodes what they hold. [`weft_plan::holdings`] draws the conclusions.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 use weft_model::NodeKind;
-use weft_plan::exposition::Sample;
 use weft_plan::facts::Observation;
-use weft_plan::holdings::{self, Account, Holdings, Needs, Shortfall};
+use weft_plan::holdings::{Account, Holdings, Needs, Shortfall};
 use weft_types::ChannelId;
 
-use crate::access::{Access, NodeRef};
+use crate::access::{Access, NodeRef, RECENT};
 use crate::observe::observe;
+use crate::reports;
 
 /// How long a node may take to get what another one has.
 const CATCH_UP: Duration = Duration::from_secs(5);
@@ -37,7 +36,7 @@ pub async fn account(access: &Access, nodes: &[NodeRef], seen: &Observation) -> 
 }
 
 /// What each node is known to lack of a channel, for a status. It can be some seconds old: a node's
-/// metrics grow with its channels, so all of them share one request.
+/// report grows with its channels, so all of them share one request.
 pub async fn summaries(
     access: &Access,
     nodes: &[NodeRef],
@@ -50,8 +49,8 @@ pub async fn summaries(
     for node in nodes {
         if let Some(height) = served(seen, &node.name).remove(channel).flatten() {
             asked.push(async move {
-                let samples = recent_samples(access, node).await;
-                let holdings = Holdings::read(node.kind, channel, height, Some(&*samples));
+                let testimony = reports::recent(access, node, RECENT).await;
+                let holdings = Holdings::read(node.kind, channel, height, testimony.report());
                 Some((node.name.clone(), summary(&holdings)?))
             });
         }
@@ -139,11 +138,11 @@ async fn intact_peers(access: &Access, peers: &[NodeRef]) -> Account {
 }
 
 async fn ask(access: &Access, node: &NodeRef, seen: &Observation) -> BTreeMap<String, Holdings> {
-    let samples = samples(access, node).await;
+    let report = async { reports::read(&access.operations(node)?).await.ok() }.await;
     let mut ledgers = BTreeMap::new();
     for (channel, height) in served(seen, &node.name) {
         let Some(height) = height else { continue };
-        let mut holdings = Holdings::read(node.kind, &channel, height, samples.as_deref());
+        let mut holdings = Holdings::read(node.kind, &channel, height, report.as_ref());
         if node.kind == NodeKind::Peer && holdings.first_block.is_none() {
             holdings.first_block = first_delivered(access, node, &channel).await;
         }
@@ -177,19 +176,4 @@ fn served(seen: &Observation, node: &str) -> BTreeMap<String, Option<u64>> {
         channels.extend(facts.failures.keys().map(|channel| (channel.clone(), None)));
     }
     channels
-}
-
-async fn samples(access: &Access, node: &NodeRef) -> Option<Arc<[Sample]>> {
-    let metrics = access.operations(node)?.metrics().await.ok()?;
-    Some(holdings::samples(&metrics).into())
-}
-
-async fn recent_samples(access: &Access, node: &NodeRef) -> Arc<[Sample]> {
-    if let Some(known) = access.recent_samples(node) {
-        return known;
-    }
-    // A port that does not answer is not asked again for each channel.
-    let found = samples(access, node).await.unwrap_or_default();
-    access.remember_samples(node, Arc::clone(&found));
-    found
 }

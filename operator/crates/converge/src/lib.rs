@@ -11,6 +11,7 @@
 //! | --- | --- |
 //! | [`access`] | connections, one a node and identity, kept between calls |
 //! | [`observe`] | the reported state of nodes: health, channels, heights, leader, certificate |
+//! | [`reports`] | the nodes' reports, and a channel's verdict by them |
 //! | [`holdings`] | what nodes hold of their channels |
 //! | [`channel`] | a channel's genesis, joins and config |
 //! | [`chaincode`] | a chaincode's package, approvals and definition |
@@ -43,6 +44,7 @@ pub mod packages;
 mod presence;
 pub mod proposals;
 pub mod quorum;
+pub mod reports;
 mod restarts;
 pub mod restore;
 pub mod revoked;

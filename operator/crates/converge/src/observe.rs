@@ -10,12 +10,12 @@ use weft_client::ClientError;
 use weft_crypto::Digest;
 use weft_model::NodeKind;
 use weft_model::text::report;
-use weft_plan::exposition::{self, Sample};
-use weft_plan::facts::{Observation, OrdererChannel, OrdererFacts, PeerFacts};
+use weft_plan::facts::{Observation, OrdererChannel, OrdererFacts, PeerFacts, Role};
 use weft_protos::common::Status;
 use weft_types::ChannelId;
 
 use super::access::{Access, NodeRef};
+use super::reports;
 use super::served::delivered;
 
 /// Asks nodes, all at once.
@@ -97,7 +97,7 @@ async fn ask_orderer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) 
     let healthy = problem.ok(healthy).is_some();
     if let Some(channels) = channels.as_mut().filter(|channels| !channels.is_empty()) {
         problem
-            .ok(access.within(node, "its metrics", add_roles(access, node, only, channels)).await);
+            .ok(access.within(node, "its report", add_roles(access, node, only, channels)).await);
     }
     let served_tls = problem.ok(served).flatten();
     let problem = problem.0;
@@ -147,22 +147,20 @@ async fn add_roles(
     only: Option<&ChannelId>,
     channels: &mut BTreeMap<String, OrdererChannel>,
 ) -> Result<(), ClientError> {
-    // Every channel is observed by itself, and the metrics grow with their number.
+    // Every channel is observed by itself, and the report grows with their number.
     if let (Some(id), Ok(participation)) = (only, access.participation(node))
         && let Ok((role, term)) = participation.role_and_term(id).await
     {
-        channels.values_mut().for_each(|channel| channel.set_role(Some(role), term));
+        channels.values_mut().for_each(|channel| channel.set_role(Role::numbered(role), term));
         return Ok(());
     }
-    let text = match access.operations(node) {
-        Some(operations) => operations.metrics().await?,
-        None => String::new(),
-    };
-    let lines = text
-        .lines()
-        .filter(|line| line.starts_with("consensus_role") || line.starts_with("consensus_term"));
-    let samples: Vec<Sample> = lines.flat_map(exposition::read).collect();
-    channels.iter_mut().for_each(|(name, channel)| channel.measure(name, &samples));
+    let Some(operations) = access.operations(node) else { return Ok(()) };
+    let report = reports::read(&operations).await?;
+    for (name, channel) in channels {
+        if let Some(standing) = report.channels.get(name).and_then(|own| own.standing.as_ref()) {
+            channel.set_role(Some(standing.role), standing.term);
+        }
+    }
     Ok(())
 }
 

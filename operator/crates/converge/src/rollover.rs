@@ -12,7 +12,6 @@ use weft_model::pki::rollover::Phase;
 use weft_model::text::report;
 use weft_model::{Channel, Network, NodeKind};
 use weft_msp::folder::FolderParts;
-use weft_plan::exposition;
 use weft_plan::facts::Observation;
 use weft_protos::common::{Block, Status};
 use weft_types::seek::Position;
@@ -21,6 +20,7 @@ use weft_types::{ChannelId, MspId};
 use crate::access::{Access, ELSEWHERE, NodeRef};
 use crate::channel::{Others, header, own_config, read_later};
 use crate::observe::observe;
+use crate::reports;
 
 /// What an organization has in one phase.
 #[derive(Clone, Copy, Debug)]
@@ -223,19 +223,13 @@ impl Goal<'_> {
 
     async fn at_node(&self, access: &Access, node: &NodeRef) -> Result<(), String> {
         let operations = access.operations(node).ok_or_else(|| silent(node))?;
-        let mut samples = exposition::read(&operations.metrics().await.map_err(|_| silent(node))?);
-        samples.retain(|sample| sample.name == "weft_certificate_ca_info");
-        let shown = |kind: &str| -> BTreeSet<String> {
-            let of_kind = samples
-                .iter()
-                .filter(|one| one.labels.get("certificate").is_some_and(|it| it == kind));
-            of_kind.filter_map(|one| one.labels.get("key_id").cloned()).collect()
-        };
-        if shown("trusted") != key_ids(self.msp.cas()) {
+        let cas = reports::read(&operations).await.map_err(|_| silent(node))?.cas;
+        if cas.trusted != key_ids(self.msp.cas()) {
             return Err(format!("{} has not read the changed MSP yet", node.name));
         }
         if self.phase == Phase::Reissuing
-            && ["signing", "tls"].map(shown) != self.issuing.map(|ca| key_ids([ca]))
+            && [cas.signing, cas.tls].map(BTreeSet::from_iter)
+                != self.issuing.map(|ca| key_ids([ca]))
         {
             return Err(format!("{} does not use its new certificates yet", node.name));
         }

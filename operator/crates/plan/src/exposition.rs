@@ -17,6 +17,16 @@ pub struct Sample {
     pub value: f64,
 }
 
+impl Sample {
+    /// Its value, if that is a whole number and not negative.
+    pub fn whole(&self) -> Option<u64> {
+        let value = self.value;
+        // Beyond 2^53 a float does not hold whole numbers any more.
+        let is_whole = value >= 0.0 && value.fract() == 0.0 && value <= 9_007_199_254_740_992.0;
+        is_whole.then_some(value as u64)
+    }
+}
+
 /// Every sample of a text.
 pub fn read(text: &str) -> Vec<Sample> {
     text.lines().filter_map(sample).collect()
@@ -27,10 +37,7 @@ pub fn of_channel(samples: &[Sample], name: &str, channel: &str) -> Option<u64> 
     let is_it = |sample: &&Sample| {
         sample.name == name && sample.labels.get("channel").is_some_and(|found| found == channel)
     };
-    let value = samples.iter().find(is_it)?.value;
-    // Beyond 2^53 a float does not hold whole numbers any more.
-    let whole = value >= 0.0 && value.fract() == 0.0 && value <= 9_007_199_254_740_992.0;
-    whole.then_some(value as u64)
+    samples.iter().find(is_it)?.whole()
 }
 
 fn sample(line: &str) -> Option<Sample> {

@@ -4,23 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use weft_config::fork;
-
-use crate::exposition::{self, Sample};
-
-/// What an orderer does for a channel (the metric `consensus_role`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
-    /// It has no vote.
-    Observer,
-    /// It has a vote and does not lead.
-    Follower,
-    /// It is a candidate.
-    Candidate,
-    /// It leads.
-    Leader,
-    /// It has lost its log and may not vote yet.
-    Quarantined,
-}
+pub use weft_report::Role;
 
 /// An orderer's report on a channel that it has joined.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -33,7 +17,7 @@ pub struct OrdererChannel {
     pub status: String,
     /// Whether it leads.
     pub is_leader: bool,
-    /// Its role, if its metrics name one.
+    /// Its role, if it reports one.
     pub role: Option<Role>,
     /// Its term; 0 when it has none or does not report it.
     pub term: u64,
@@ -228,24 +212,11 @@ impl OrdererChannel {
         self.relation == "consenter"
     }
 
-    /// Adds what the metrics of its orderer say of the channel `name`.
-    pub fn measure(&mut self, name: &str, samples: &[Sample]) {
-        let of = |metric| exposition::of_channel(samples, metric, name);
-        self.set_role(of("consensus_role"), of("consensus_term").unwrap_or(0));
-    }
-
-    /// The same from the values of those metrics.
-    pub fn set_role(&mut self, role: Option<u64>, term: u64) {
+    /// Sets its role and term.
+    pub fn set_role(&mut self, role: Option<Role>, term: u64) {
         self.term = term;
-        self.role = match role {
-            Some(0) => Some(Role::Observer),
-            Some(1) => Some(Role::Follower),
-            Some(2) => Some(Role::Candidate),
-            Some(3) => Some(Role::Leader),
-            Some(4) => Some(Role::Quarantined),
-            _ => None,
-        };
-        self.is_leader = self.role == Some(Role::Leader);
+        self.role = role;
+        self.is_leader = role == Some(Role::Leader);
     }
 }
 

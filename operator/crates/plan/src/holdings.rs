@@ -1,6 +1,6 @@
 //! What nodes hold of their channels, and what follows for copying and deleting a ledger.
 //!
-//! A node's metrics are the account. A number that a node does not report is unknown: it never
+//! A node's report is the account. A number that a node does not report is unknown: it never
 //! permits a deletion, and never prevents a copy.
 
 use std::cmp::Reverse;
@@ -8,31 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use weft_model::NodeKind;
-
-use crate::exposition::{self, Sample};
-
-const FIRST_BLOCK: &str = "ledger_first_block";
-const PRIVATE_WRITES: &str = "private_data_lacking";
-const SEARCHING: &str = "private_data_searching";
-const INDEXES: &str = "ledger_indexes_incomplete";
-const PACKAGES: &str = "chaincode_packages_lacking";
-const DAMAGED_SEGMENTS: &str = "ledger_archive_damaged_segments";
-const ARCHIVE_FAILING: &str = "ledger_archive_failing";
-
-/// The samples of a node's metrics that [`Holdings::read`] needs.
-pub fn samples(metrics: &str) -> Vec<Sample> {
-    let names = [
-        FIRST_BLOCK,
-        PRIVATE_WRITES,
-        SEARCHING,
-        INDEXES,
-        PACKAGES,
-        DAMAGED_SEGMENTS,
-        ARCHIVE_FAILING,
-    ];
-    let lines = metrics.lines().filter(|line| names.iter().any(|name| line.starts_with(name)));
-    lines.flat_map(exposition::read).collect()
-}
+use weft_report::NodeReport;
 
 /// What a node holds of one channel. `None` is unknown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,29 +30,29 @@ pub struct Holdings {
 }
 
 impl Holdings {
-    /// The holdings of a node with that height. `samples` is `None` if its metrics cannot be read.
-    pub fn read(kind: NodeKind, channel: &str, height: u64, samples: Option<&[Sample]>) -> Self {
-        let gauge = |name: &str| exposition::of_channel(samples?, name, channel);
-        // A peer sets this gauge last, once it has measured the channel.
-        let is_measured = gauge(FIRST_BLOCK).is_some();
-        // The count leaves out overwritten values and approvals, which others may still have.
-        let is_complete = is_measured && gauge(SEARCHING).unwrap_or(0) == 0;
+    /// The holdings of a node with that height. `report` is `None` if it cannot be read.
+    pub fn read(kind: NodeKind, channel: &str, height: u64, report: Option<&NodeReport>) -> Self {
+        let own = report.and_then(|report| report.channels.get(channel));
+        let held = own.map(|own| own.holdings).unwrap_or_default();
+        // The count leaves out overwritten values and approvals, which others may still have. A peer of
+        // 0.2.0 shows its first block last, once it has measured the channel.
+        let is_complete = held.first_block.is_some() && !held.is_searching;
         let (first_block, private_writes) = match kind {
             NodeKind::Orderer => (Some(0), Some(0)),
             NodeKind::Peer => (
-                gauge(FIRST_BLOCK),
-                gauge(PRIVATE_WRITES).filter(|count| is_complete || *count > 0),
+                held.first_block,
+                held.private_values_lacking.filter(|count| is_complete || *count > 0),
             ),
         };
+        let archive = held.archive.unwrap_or_default();
         Self {
             height,
             first_block,
             private_writes,
-            // A ledger without segments has no such gauge.
-            damaged_segments: samples.map(|_| gauge(DAMAGED_SEGMENTS).unwrap_or(0)),
-            is_archive_failing: gauge(ARCHIVE_FAILING) > Some(0),
-            indexes: gauge(INDEXES).unwrap_or(0),
-            packages: gauge(PACKAGES).unwrap_or(0),
+            damaged_segments: report.map(|_| archive.damaged_segments),
+            is_archive_failing: archive.is_failing,
+            indexes: held.indexes_building,
+            packages: held.packages_lacking,
         }
     }
 

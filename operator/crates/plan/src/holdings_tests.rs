@@ -1,4 +1,5 @@
 use super::*;
+use crate::measured::{self, *};
 
 const CHANNEL: &str = "supply";
 
@@ -31,7 +32,7 @@ fn read(kind: NodeKind, gauges: &[(&str, u64)]) -> Holdings {
     let lines = gauges.iter().map(|(name, value)| {
         format!("{name}{{channel=\"other\"}} 9\n{name}{{channel=\"{CHANNEL}\"}} {value}")
     });
-    let found = samples(&lines.collect::<Vec<_>>().join("\n"));
+    let found = measured::report(&lines.collect::<Vec<_>>().join("\n"));
     Holdings::read(kind, CHANNEL, 50, Some(&found))
 }
 

@@ -3,6 +3,8 @@
 //! | Module | Owns |
 //! | --- | --- |
 //! | [`facts`] | what nodes report, and what follows for a channel |
+//! | [`verdict`] | whether a transaction can commit on a channel, and what is wrong |
+//! | [`measured`] | the report of a node that serves only metrics |
 //! | [`exposition`] | reading Prometheus' text format |
 //! | [`holdings`] | what nodes hold of a channel: which one to copy, and whether a ledger may be deleted |
 //! | [`history`] | the early blocks that no peer of an organization has |
@@ -37,6 +39,7 @@ pub mod history;
 pub mod holdings;
 pub mod indexes;
 pub mod joining;
+pub mod measured;
 pub mod moves;
 pub mod preview;
 pub mod restarts;
@@ -45,6 +48,7 @@ pub mod revision;
 pub mod signatures;
 pub mod signers;
 pub mod snapshots;
+pub mod verdict;
 pub mod votes;
 
 pub use error::PlanError;

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kube::ResourceExt;
-use weft_api::{Channel, LedgerMember};
+use weft_api::{Chaincode, Channel, LedgerMember};
 use weft_config::Bundle;
 use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome, ConfigState};
-use weft_converge::holdings;
+use weft_converge::{holdings, reports};
 use weft_model::Network;
 use weft_model::channel_config::{DesiredChannel, unknown_revocations};
 use weft_model::pki::fingerprint;
@@ -14,6 +14,7 @@ use weft_model::text::report;
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::names::Group;
 use weft_objects::restore::Record;
+use weft_plan::verdict::Verdict;
 use weft_plan::{Refused, Waiting};
 use weft_types::MspId;
 
@@ -25,6 +26,7 @@ use crate::controllers::context::Context;
 use crate::controllers::error::ReconcileError;
 use crate::controllers::group::register::Stored;
 use crate::controllers::report::{record_of, refusals, status_of};
+use crate::controllers::stores::select;
 use crate::controllers::update;
 use crate::events::Note;
 
@@ -32,6 +34,8 @@ use crate::events::Note;
 pub(super) struct Applied {
     /// The state of the channel.
     pub outcome: ChannelOutcome,
+    /// Whether a transaction can commit on it.
+    pub verdict: Verdict,
     /// What each node lacks of it, if anything.
     pub lacks: BTreeMap<String, String>,
     /// Hash of the genesis block's header, hexadecimal.
@@ -107,6 +111,9 @@ pub(super) async fn apply(
     let channel = planned.desired.id.as_str();
     let is_adopted = outcome.record.as_ref().is_some_and(|record| record.adopted);
     let seen = &outcome.observation;
+    let contracts = committed_contracts(context, object);
+    let contracts: Vec<&str> = contracts.iter().map(String::as_str).collect();
+    let verdict = reports::verdict(&found.access, &nodes, seen, channel, &contracts).await;
     let lacks = holdings::summaries(&found.access, &nodes, seen, channel, is_adopted).await;
     let certificates = found.orderers.iter();
     Ok(Ok(Applied {
@@ -114,6 +121,7 @@ pub(super) async fn apply(
         desired: planned.desired.clone(),
         signers: signers(planned, found),
         outcome,
+        verdict,
         lacks,
         genesis_hash: genesis.hash,
         certificates: certificates
@@ -122,6 +130,15 @@ pub(super) async fn apply(
         note: genesis.note,
         refused: refusals(all_refusals)?,
     }))
+}
+
+/// The names of the channel's Chaincodes that have a definition on the ledger.
+fn committed_contracts(context: &Context, object: &Channel) -> Vec<String> {
+    let namespace = object.namespace().unwrap_or_default();
+    let committed = select(&context.stores.chaincodes, &namespace, |chaincode: &Chaincode| {
+        chaincode.spec.channel_ref == object.name_any() && status_of(chaincode).sequence.is_some()
+    });
+    committed.iter().map(|one| one.spec.name.clone().unwrap_or_else(|| one.name_any())).collect()
 }
 
 /// Tells the groups here of their revocations that only the channel has, as after a restore. One whose

@@ -7,7 +7,9 @@ use weft_api::{Channel, ChannelStatus};
 use weft_converge::channel::{ChannelOutcome, ConfigState};
 use weft_crypto::Suite;
 use weft_model::channel_config::seats;
+use weft_model::text::escaped;
 use weft_objects::conditions::{Finding, kind};
+use weft_plan::verdict::{self, Commits, Verdict};
 
 use super::apply::Applied;
 use crate::controllers::context::Context;
@@ -18,6 +20,8 @@ use crate::events::Note;
 const QUIET: Duration = Duration::from_secs(10);
 /// When one is reconciled again that waits for nodes.
 pub(super) const SOON: Duration = Duration::from_millis(500);
+/// When one is reconciled again whose contracts lack endorsers.
+const UNENDORSED: Duration = Duration::from_secs(2);
 
 /// The reason of an owner that the channel does not have.
 const NOT_A_MEMBER: &str = "NotAMember";
@@ -31,7 +35,10 @@ pub(super) fn report(
 ) -> Report<ChannelStatus> {
     let outcome = &done.outcome;
     let parts = [Some(config(&outcome.config)), orderers(outcome), Some(peers(done))];
-    let parts: Vec<Finding> = parts.into_iter().flatten().collect();
+    let mut parts: Vec<Finding> = parts.into_iter().flatten().collect();
+    let mut others: Vec<Finding> = fork(outcome).into_iter().chain(addresses(outcome)).collect();
+    let list = if stops_channel(&done.verdict) { &mut parts } else { &mut others };
+    list.push(can_commit(&done.verdict));
     let all_well = parts.iter().all(|part| part.status == Some(true));
     let (orderer_heights, peer_heights) = heights(outcome);
     let seen = &outcome.observation;
@@ -60,12 +67,35 @@ pub(super) fn report(
             ..status_of(object)
         },
         parts,
-        others: fork(outcome).into_iter().chain(addresses(outcome)).collect(),
+        others,
         ready: format!("is at height {}", height.unwrap_or(0)),
         notes: done.note.clone().into_iter().chain(did).collect(),
-        again: if all_well { QUIET } else { SOON },
+        again: match done.verdict.commits {
+            _ if !all_well => SOON,
+            Commits::No(_) => UNENDORSED,
+            Commits::Yes | Commits::Unknown(_) => QUIET,
+        },
     };
     report.with(done.refused.clone())
+}
+
+fn can_commit(verdict: &Verdict) -> Finding {
+    let (status, cause) = match &verdict.commits {
+        Commits::Yes => return Finding::yes(kind::CAN_COMMIT, "Commits", verdict.sentence()),
+        Commits::Unknown(cause) => (None, cause),
+        Commits::No(cause) => (Some(false), cause),
+    };
+    let message = escaped(&format!("{}; {}", verdict.sentence(), cause.remedy()));
+    Finding { kind: kind::CAN_COMMIT, status, reason: cause.reason(), message }
+}
+
+/// Whether `Ready` waits for the verdict. A Chaincode that lacks endorsers needs a ready channel to get
+/// them, and nodes of the last release give no evidence.
+fn stops_channel(verdict: &Verdict) -> bool {
+    match &verdict.commits {
+        Commits::No(cause) => !matches!(cause, verdict::Finding::NoEndorsers { .. }),
+        Commits::Yes | Commits::Unknown(_) => false,
+    }
 }
 
 fn config(state: &ConfigState) -> Finding {

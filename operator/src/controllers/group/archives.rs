@@ -3,11 +3,10 @@
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use weft_api::ArchiveSpec;
 use weft_client::Operations;
-use weft_converge::CALL;
+use weft_converge::{CALL, reports};
 use weft_objects::group::is_blank;
 use weft_objects::names::port;
 use weft_objects::topology::Node;
-use weft_plan::exposition::{self, Sample};
 
 use crate::apply::ApplyError;
 use crate::controllers::context::Context;
@@ -33,11 +32,6 @@ pub(super) async fn has_no_segments(context: &Context, node: &Node) -> bool {
     if !operations.healthy().await.is_ok_and(|failed_channels| failed_channels.is_empty()) {
         return false;
     }
-    let metrics = operations.metrics().await;
-    metrics.is_ok_and(|text| !exposition::read(&text).iter().any(shows_segments))
-}
-
-/// Only a ledger with segments has this metric.
-fn shows_segments(sample: &Sample) -> bool {
-    sample.name == "ledger_archive_damaged_segments"
+    let Ok(report) = reports::read(&operations).await else { return false };
+    report.channels.values().all(|channel| channel.holdings.archive.is_none())
 }

@@ -1,6 +1,6 @@
 //! Finds out where a channel's contracts run.
 //!
-//! A peer's metrics tell without touching the contract, so they come first. Otherwise the contract
+//! A peer's report tells without touching the contract, so it comes first. Otherwise the contract
 //! is asked for its metadata: any answer of its own, also a refusal, proves that it runs. Peers outside
 //! the profile, and those that have not started the contract yet, are asked only if its policy needs them.
 
@@ -16,12 +16,13 @@ use prost::Message as _;
 use weft_base::report;
 use weft_client::{Call, ClientError, Operations, Peer, lifecycle};
 use weft_config::Bundle;
+use weft_converge::reports;
 use weft_msp::policy::application::{ApplicationPolicy, DEFAULT_ENDORSEMENT};
-use weft_plan::exposition::{self, Sample};
 use weft_protos::common::SignaturePolicyEnvelope;
 use weft_protos::lifecycle::query_chaincode_definitions_result::ChaincodeDefinition;
 use weft_protos::lifecycle::{QueryChaincodeDefinitionsResult, chaincode_source};
 use weft_protos::names::LIFECYCLE;
+use weft_report::{NodeReport, Origin};
 use weft_types::ChannelId;
 
 use crate::app::App;
@@ -84,8 +85,8 @@ impl Memory {
 struct Asked<'a> {
     status: &'a NodeStatus,
     peer: &'a Peer,
-    /// Its metrics, if it is Weft's and they can be read.
-    samples: Option<Vec<Sample>>,
+    /// Its report, if it is Weft's and that can be read.
+    report: Option<NodeReport>,
 }
 
 struct Round<'a> {
@@ -126,15 +127,14 @@ async fn peers_of<'a>(
             continue;
         };
         let address = node.operations.as_ref().filter(|_| status.answers());
-        asking.push(async move { Asked { status, peer, samples: samples(address).await } });
+        asking.push(async move { Asked { status, peer, report: read_report(address).await } });
     }
     join_all(asking).await
 }
 
-async fn samples(address: Option<&String>) -> Option<Vec<Sample>> {
-    let text = Operations::new(address?, ANSWER_TIMEOUT).metrics().await.ok()?;
-    let samples = exposition::read(&text);
-    samples.iter().any(|sample| sample.name == "weft_build_info").then_some(samples)
+async fn read_report(address: Option<&String>) -> Option<NodeReport> {
+    let report = reports::read(&Operations::new(address?, ANSWER_TIMEOUT)).await.ok()?;
+    (report.origin != Origin::FabricMetrics).then_some(report)
 }
 
 impl Round<'_> {
@@ -208,7 +208,7 @@ impl Round<'_> {
         if !asked.status.answers() {
             return (Seen::PeerDown, false);
         }
-        let measured = self.by_metrics(asked, of).await;
+        let measured = self.by_report(asked, of).await;
         let subject = (of.name.clone(), of.sequence, asked.status.name.clone());
         let recent = self.memory.lock().recall(&subject, measured.as_ref());
         match (measured, recent) {
@@ -220,9 +220,9 @@ impl Round<'_> {
         }
     }
 
-    async fn by_metrics(&self, asked: &Asked<'_>, of: &ChaincodeDefinition) -> Option<Seen> {
+    async fn by_report(&self, asked: &Asked<'_>, of: &ChaincodeDefinition) -> Option<Seen> {
         let name = &asked.status.name;
-        let samples = asked.samples.as_ref()?;
+        let report = asked.report.as_ref()?;
         if self.memory.lock().secretive.contains(name) {
             return None;
         }
@@ -237,9 +237,7 @@ impl Round<'_> {
             return None;
         };
         match approved.source?.r#type? {
-            chaincode_source::Type::LocalPackage(package) => {
-                of_samples(samples, &package.package_id)
-            }
+            chaincode_source::Type::LocalPackage(package) => of_report(report, &package.package_id),
             chaincode_source::Type::Unavailable(_) => {
                 Some(Seen::NotInstalled("the organization has approved no package".to_owned()))
             }
@@ -321,19 +319,13 @@ fn question(of: &ChaincodeDefinition) -> Call {
 }
 
 /// `None` where only a call can tell: a peer connects again when it is called.
-fn of_samples(samples: &[Sample], package_id: &str) -> Option<Seen> {
-    let value = |name: &str| {
-        let is_it = |sample: &&Sample| {
-            sample.name == name && sample.labels.get("chaincode").is_some_and(|id| id == package_id)
-        };
-        samples.iter().find(is_it).map(|sample| sample.value)
-    };
-    let is_positive = |name: &str| value(name).is_some_and(|value| value > 0.0);
-    if is_positive("chaincode_unresponsive") {
+fn of_report(report: &NodeReport, package_id: &str) -> Option<Seen> {
+    let contract = report.contracts.get(package_id).copied().unwrap_or_default();
+    if contract.is_unresponsive {
         Some(Seen::Stopped("it does not answer the peer".to_owned()))
-    } else if is_positive("chaincode_connections") {
+    } else if contract.connections > Some(0) {
         Some(Seen::Running)
-    } else if value("chaincode_connections").is_some() || is_positive("chaincode_launch_failures") {
+    } else if contract.connections.is_some() || contract.launch_failures > 0 {
         None
     } else {
         Some(Seen::NotStarted)
@@ -429,8 +421,8 @@ mod tests {
     }
 
     #[test]
-    fn metrics_spare_a_call_unless_the_contract_has_gone() {
-        let of = |text: &str| of_samples(&exposition::read(text), "a:1");
+    fn a_report_spares_a_call_unless_the_contract_has_gone() {
+        let of = |text: &str| of_report(&weft_plan::measured::report(text), "a:1");
         assert_eq!(of("chaincode_connections{chaincode=\"a:1\"} 2"), Some(Seen::Running));
         assert_eq!(of("chaincode_connections{chaincode=\"a:0\"} 2"), Some(Seen::NotStarted));
         assert_eq!(of("chaincode_connections{chaincode=\"a:1\"} 0"), None);

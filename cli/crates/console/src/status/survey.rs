@@ -9,10 +9,11 @@ use prost::Message as _;
 use weft_base::report;
 use weft_client::{ClientError, Connection, Member, Operations, Orderer};
 use weft_config::{Bundle, Endpoint, consensus};
+use weft_converge::reports;
 use weft_crypto::Certificate;
-use weft_plan::exposition;
 use weft_protos::common::Status;
 use weft_protos::msp::SerializedIdentity;
+use weft_report::{NodeReport, Role};
 use weft_types::seek::Position;
 use weft_types::{ChannelId, MspId};
 
@@ -181,8 +182,8 @@ impl Target {
         status.is_leader = asked.ok().flatten();
         if let Some(address) = self.node.operations.as_ref().filter(|_| status.is_leader.is_none())
         {
-            let metrics = Operations::new(address, ANSWER_TIMEOUT).metrics().await;
-            status.is_leader = metrics.ok().and_then(|text| leads(&text, channel.as_str()));
+            let report = reports::read(&Operations::new(address, ANSWER_TIMEOUT)).await;
+            status.is_leader = report.ok().and_then(|report| leads(&report, channel.as_str()));
         }
         Some(status)
     }
@@ -261,12 +262,6 @@ fn gossiped(member: Member) -> NodeStatus {
     }
 }
 
-/// Whether an orderer leads, by Fabric's metrics for Raft and for BFT, which Weft has too.
-fn leads(metrics: &str, channel: &str) -> Option<bool> {
-    let samples = exposition::read(metrics);
-    let names = ["consensus_etcdraft_is_leader", "consensus_BFT_is_leader"];
-    names
-        .iter()
-        .find_map(|name| exposition::of_channel(&samples, name, channel))
-        .map(|value| value == 1)
+fn leads(report: &NodeReport, channel: &str) -> Option<bool> {
+    Some(report.channels.get(channel)?.standing.as_ref()?.role == Role::Leader)
 }

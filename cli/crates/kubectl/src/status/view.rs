@@ -32,6 +32,9 @@ pub(super) struct NetworkView {
     pub ready: String,
     /// A summary in one sentence.
     pub message: Option<String>,
+    /// Why a channel cannot commit, by its condition `CanCommit`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<String>,
     /// Orderers ready and wanted, as `3/3`.
     pub orderers: Option<String>,
     /// The node that leads.
@@ -195,6 +198,7 @@ fn view(network: &LedgerNetwork, objects: &Objects, pods: &[Pod], now: i64) -> N
         problems: problems(network, &parts, &status.conditions),
         expiring_cas: cas::expiring(network, &parts.organizations, now),
         message: status.message,
+        stopped: parts.channels.iter().find_map(|channel| stopped(channel)),
         orderers: status.orderers,
         leader: status.leader,
         term: status.term,
@@ -322,6 +326,12 @@ fn is_held(channel: &Channel) -> bool {
         word(&status.conditions, kind::READY) != "True"
             && status.conditions.iter().all(|one| one.type_ != kind::PEERS)
     })
+}
+
+fn stopped(channel: &Channel) -> Option<String> {
+    let conditions = &channel.status.as_ref()?.conditions;
+    let verdict = conditions.iter().find(|condition| condition.type_ == kind::CAN_COMMIT)?;
+    (verdict.status == "False").then(|| verdict.message.clone())
 }
 
 fn recorded_at(channel: &Channel) -> Option<String> {
@@ -454,12 +464,13 @@ fn text(view: &NetworkView, now: i64) -> String {
 
 fn head(view: &NetworkView) -> String {
     let ready = match view.ready.as_str() {
+        _ if view.stopped.is_some() => "not ready",
         "True" => "ready",
         "False" => "not ready",
         _ => "no status yet: is the operator running?",
     };
     let mut text = format!("network {} in {}: {ready}", view.network, view.namespace);
-    if let Some(message) = &view.message {
+    if let Some(message) = view.stopped.as_ref().or(view.message.as_ref()) {
         text.push_str(&format!(", {message}"));
     }
     text.push('\n');

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use prometheus::core::{Collector, Desc};
 use prometheus::proto::{Gauge, LabelPair, Metric, MetricFamily, MetricType};
 use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
+use weft_report::Cas;
 use weft_types::Timestamp;
 
 const EXPIRY: &str = "weft_certificate_expiry_seconds";
@@ -41,14 +42,13 @@ pub fn register_refused(registry: &Registry) -> Result<IntGauge, prometheus::Err
     Ok(gauge)
 }
 
-/// Registers `weft_certificate_ca_info`, by which a roll-over sees what a node has taken over. `cas`
-/// returns the kind of each certificate (`signing`, `tls`, `trusted`) with its CA's key identifier.
+/// Registers `weft_certificate_ca_info`, with the CAs that `cas` returns.
 ///
 /// # Errors
 /// The registry's, when the name is taken.
 pub fn register_cas(
     registry: &Registry,
-    cas: impl Fn() -> Vec<(&'static str, String)> + Send + Sync + 'static,
+    cas: impl Fn() -> Cas + Send + Sync + 'static,
 ) -> Result<(), prometheus::Error> {
     registry.register(Box::new(CaCollector { empty: ca_gauges()?, cas }))
 }
@@ -63,15 +63,17 @@ struct CaCollector<F> {
     cas: F,
 }
 
-impl<F: Fn() -> Vec<(&'static str, String)> + Send + Sync> Collector for CaCollector<F> {
+impl<F: Fn() -> Cas + Send + Sync> Collector for CaCollector<F> {
     fn desc(&self) -> Vec<&Desc> {
         self.empty.desc()
     }
 
     fn collect(&self) -> Vec<MetricFamily> {
         let Ok(gauges) = ca_gauges() else { return Vec::new() };
-        for (kind, key_id) in (self.cas)() {
-            gauges.with_label_values(&[kind, &key_id]).set(1);
+        let Cas { signing, tls, trusted } = (self.cas)();
+        let trusted = trusted.into_iter().map(|key_id| ("trusted", Some(key_id)));
+        for (kind, key_id) in [("signing", signing), ("tls", tls)].into_iter().chain(trusted) {
+            key_id.inspect(|key_id| gauges.with_label_values(&[kind, key_id]).set(1));
         }
         gauges.collect()
     }

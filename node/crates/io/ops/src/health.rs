@@ -12,6 +12,8 @@ use futures::future::{BoxFuture, join_all};
 use parking_lot::RwLock;
 use serde::Serialize;
 
+use crate::report::Reporter;
+
 /// The timeout of a check.
 const LIMIT: Duration = Duration::from_secs(5);
 
@@ -23,6 +25,7 @@ type Check = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Syn
 pub struct Health {
     checks: Arc<RwLock<BTreeMap<String, Check>>>,
     degradations: Arc<RwLock<BTreeMap<String, Parts>>>,
+    reporter: Reporter,
 }
 
 /// A failed check or an unavailable part, as written by `/healthz`.
@@ -38,6 +41,11 @@ impl Health {
     /// No checks: healthy.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// The node's report, which has the facts behind the checks.
+    pub fn reporter(&self) -> &Reporter {
+        &self.reporter
     }
 
     /// Adds a check, or replaces the one of that name. It must not block; it has 5 s.

@@ -1,5 +1,5 @@
-//! A node's operations: the port with `/healthz`, `/metrics`, `/logspec` and `/version`, the set-up
-//! of logging, and private files. Other crates register their health checks ([`health::Health`])
+//! A node's operations: the port with `/healthz`, `/report`, `/metrics`, `/logspec` and `/version`,
+//! the set-up of logging, and private files. Other crates register their health checks ([`health::Health`])
 //! and metrics here.
 //!
 //! Paths and JSON are those of Fabric's operations service, so that its dashboards and probes
@@ -14,6 +14,7 @@ pub mod logspec;
 pub mod metrics;
 pub mod open_files;
 pub mod private;
+pub mod report;
 pub mod rotate;
 pub mod service;
 pub mod terminal;

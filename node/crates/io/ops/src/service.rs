@@ -4,6 +4,7 @@
 //! | Path | Method | Answer |
 //! | --- | --- | --- |
 //! | `/healthz` | GET | 200 `{"status":"OK","time":…}`, or 503 with `failed_checks`; with `degraded` for unavailable parts |
+//! | `/report` | GET | the [report](weft_report) in JSON; with `?live`, after the orderers were asked again. Not in Fabric |
 //! | `/metrics` | GET | Prometheus's text format |
 //! | `/logspec` | GET | `{"spec":"info"}` |
 //! | `/logspec` | PUT `{"spec":"info:weft_peer=debug"}` | 204, or 400 `{"error":…}` |
@@ -14,7 +15,7 @@
 
 use std::net::SocketAddr;
 
-use axum::extract::{DefaultBodyLimit, Request, State};
+use axum::extract::{DefaultBodyLimit, RawQuery, Request, State};
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::middleware::{Next, from_fn};
@@ -24,6 +25,7 @@ use axum::{Json, Router};
 use prometheus::Registry;
 use serde_json::json;
 use tracing::info;
+use weft_report::NodeReport;
 use weft_rpc::https::{HttpsOptions, HttpsServer};
 use weft_rpc::listen::{ListenError, PeerInfo, Security};
 
@@ -51,6 +53,7 @@ impl Operations {
     /// The routes of the port.
     pub fn router(self) -> Router {
         let guarded = Router::new()
+            .route("/report", get(report))
             .route("/metrics", get(metrics))
             .route("/logspec", get(logspec).put(set_logspec))
             .layer(from_fn(require_certificate));
@@ -122,6 +125,18 @@ async fn healthz(State(operations): State<Operations>) -> Response {
         body["degraded"] = json!(degraded);
     }
     (code, Json(body)).into_response()
+}
+
+async fn report(State(operations): State<Operations>, RawQuery(query): RawQuery) -> Response {
+    let reporter = operations.health.reporter();
+    if query.as_deref() == Some("live") {
+        reporter.contacts().refresh().await;
+    }
+    let is_starting = !operations.health.run().await.is_empty();
+    match reporter.report().await {
+        Ok(report) => Json(NodeReport { is_starting, ..report }).into_response(),
+        Err(error) => failure(StatusCode::INTERNAL_SERVER_ERROR, &error),
+    }
 }
 
 async fn metrics(State(operations): State<Operations>) -> Response {

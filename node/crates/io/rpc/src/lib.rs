@@ -16,6 +16,7 @@ mod caller;
 pub mod clock;
 mod coalesce;
 pub mod connect;
+pub mod contacts;
 mod deadline;
 pub mod deliver;
 pub mod field;

@@ -1,4 +1,5 @@
-//! Measures the [round trips](crate::RoundTrips) to other nodes.
+//! Measures the [round trips](crate::RoundTrips) to other nodes, and keeps the [`Contacts`] with
+//! orderers current.
 //!
 //! A call measures the whole way, which TCP's own estimate does not where a proxy ends the connection.
 //! Pings of HTTP/2 would too, but Fabric's servers close a connection that sends them often.
@@ -6,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use prometheus::core::Collector as _;
 use prometheus::{GaugeVec, Opts, Registry};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -16,6 +18,7 @@ use weft_protos::link::echo_client::EchoClient;
 use weft_protos::link::echo_server::{Echo, EchoServer};
 
 use crate::connect::{ChannelPool, Endpoint};
+use crate::contacts::Contacts;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 const RETRY: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(15));
@@ -51,6 +54,7 @@ impl Echo for EchoService {
 pub struct Prober {
     pool: ChannelPool,
     gauge: GaugeVec,
+    contacts: Contacts,
     /// The task for each address, with the version of its endpoint.
     tasks: BTreeMap<String, (u64, AbortOnDropHandle<()>)>,
 }
@@ -59,6 +63,8 @@ pub struct Prober {
 pub struct Target<'a> {
     /// `host:port`.
     pub address: String,
+    /// Whether it is asked for its part in the channels.
+    pub is_orderer: bool,
     /// Changes whenever the endpoint may have changed.
     pub version: u64,
     /// Builds the endpoint, which takes time.
@@ -70,22 +76,46 @@ impl Prober {
     ///
     /// # Errors
     /// When the registry has a metric of this name.
-    pub fn register(pool: ChannelPool, registry: &Registry) -> Result<Self, prometheus::Error> {
+    pub fn register(
+        pool: ChannelPool,
+        contacts: Contacts,
+        registry: &Registry,
+    ) -> Result<Self, prometheus::Error> {
         let help = "Round trip of a call to another node; absent while that node does not answer.";
         let gauge = GaugeVec::new(Opts::new("node_round_trip_seconds", help), &["node"])?;
         registry.register(Box::new(gauge.clone()))?;
-        Ok(Self { pool, gauge, tasks: BTreeMap::new() })
+        Ok(Self { pool, gauge, contacts, tasks: BTreeMap::new() })
+    }
+
+    /// A function that returns the round trips to the nodes that answer, in microseconds by address.
+    pub fn answering(&self) -> impl Fn() -> BTreeMap<String, u64> + Send + Sync + use<> {
+        let gauge = self.gauge.clone();
+        move || {
+            let families = gauge.collect();
+            let series = families.iter().flat_map(|family| family.get_metric());
+            let round_trips = series.filter_map(|series| {
+                let address = series.get_label().first()?.value().to_owned();
+                Some((address, (series.get_gauge().get_value() * 1e6) as u64))
+            });
+            round_trips.collect()
+        }
+    }
+
+    /// Waits for this time, or until a report needs the nodes that are new meanwhile.
+    pub async fn pause(&self, time: Duration) {
+        let _ = timeout(time, self.contacts.wanted()).await;
     }
 
     /// Measures these nodes from now on, and no others. Of equal addresses the first counts.
     pub fn follow<'a>(&mut self, targets: impl IntoIterator<Item = Target<'a>>) {
         let mut earlier = std::mem::take(&mut self.tasks);
-        for Target { address, version, endpoint } in targets {
+        for Target { address, is_orderer, version, endpoint } in targets {
             if self.tasks.len() == MAX_NODES || self.tasks.contains_key(&address) {
                 continue;
             }
             let running = earlier.remove(&address).filter(|(known, _)| *known == version);
-            let task = running.map(|(_, task)| task).or_else(|| Some(self.start(endpoint()?)));
+            let task =
+                running.map(|(_, task)| task).or_else(|| Some(self.start(endpoint()?, is_orderer)));
             match task {
                 Some(task) => drop(self.tasks.insert(address, (version, task))),
                 None => self.forget(&address),
@@ -97,12 +127,22 @@ impl Prober {
         }
     }
 
-    fn start(&self, endpoint: Endpoint) -> AbortOnDropHandle<()> {
-        AbortOnDropHandle::new(tokio::spawn(watch(self.pool.clone(), endpoint, self.gauge.clone())))
+    fn start(&self, endpoint: Endpoint, is_orderer: bool) -> AbortOnDropHandle<()> {
+        let pool = self.pool.clone();
+        let measuring = watch(pool.clone(), endpoint.clone(), self.gauge.clone());
+        if !is_orderer {
+            return AbortOnDropHandle::new(tokio::spawn(measuring));
+        }
+        let contacts = self.contacts.clone();
+        contacts.add(&endpoint.address);
+        AbortOnDropHandle::new(tokio::spawn(async move {
+            tokio::join!(measuring, contacts.follow(&pool, &endpoint));
+        }))
     }
 
     fn forget(&self, address: &str) {
         self.pool.connector().round_trips().forget(address);
+        self.contacts.forget(address);
         let _ = self.gauge.remove_label_values(&[address]);
     }
 }

@@ -93,6 +93,30 @@ impl OrdererConfig {
         self.orgs.values().find(|org| org.org.msp_id == *id)
     }
 
+    /// Each consenter's address and votes: its stake, or 1. Solo lists none.
+    #[must_use]
+    pub fn votes(&self) -> Vec<(&Endpoint, u64)> {
+        if let Some(listed) = self.consensus.listed() {
+            return listed.iter().map(|consenter| (&consenter.endpoint, 1)).collect();
+        }
+        let stakes = self.consensus.stake().map(|stake| &stake.stakes);
+        let numbered = self.consenters.iter().filter(|_| self.consensus.bft().is_some());
+        let votes = |id| stakes.and_then(|stakes| stakes.get(&id)).copied().unwrap_or(1);
+        numbered.map(|consenter| (&consenter.endpoint, votes(consenter.id))).collect()
+    }
+
+    /// The [votes](Self::votes) that a block needs.
+    #[must_use]
+    pub fn quorum(&self) -> u64 {
+        let consenters = self.votes().len();
+        match &self.consensus {
+            Consensus::ProofOfStake(stake) => stake.quorum(),
+            Consensus::Bft(_) => crate::consensus::bft_quorum(consenters) as u64,
+            Consensus::Raft(_) | Consensus::Paxos(_) => consenters as u64 / 2 + 1,
+            _ => 1,
+        }
+    }
+
     /// Whether the consenters vote for blocks by signing them, and change views by Weft's own rule:
     /// an honest one then signs at most one block in a view. Without the capability some of them may
     /// be Fabric's, and all follow SmartBFT's rule, which has no such promise.

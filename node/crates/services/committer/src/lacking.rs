@@ -1,4 +1,5 @@
-//! The gauges that say whether this peer has its private data. Volumes are deleted on their word.
+//! Whether this peer has its private data, for its report and its gauges. Volumes are deleted on the
+//! report's word.
 //!
 //! `private_data_lacking` counts the current values that the peer should have and lacks. It is read
 //! from the ledger's inventory after every write that can change it, and has no value while that
@@ -39,8 +40,7 @@ pub(crate) fn update(
     identity: &CurrentIdentity,
     metrics: Option<&CommitMetrics>,
 ) {
-    let Some(metrics) = metrics else { return };
-    // Locked until the gauge is set, so that an older count never replaces a newer one.
+    // Locked until the count is published, so that an older count never replaces a newer one.
     let mut memberships = channel.memberships();
     let counted = count(channel, identity, &mut memberships).inspect_err(|error| {
         tracing::warn!(
@@ -48,7 +48,9 @@ pub(crate) fn update(
             "failed to count the private values that this peer lacks"
         );
     });
-    metrics.lacks(channel.id(), counted.ok());
+    let values = counted.ok();
+    channel.set_private_lack(|lack| lack.values = values);
+    metrics.inspect(|metrics| metrics.lacks(channel.id(), values));
 }
 
 /// As [`update`], after a definition, the channel's config or this peer's identity may have changed.
@@ -65,9 +67,7 @@ pub(crate) fn update_with_memberships(
 pub(crate) fn begin_search(channel: &Channel, metrics: Option<&CommitMetrics>) {
     let mut went_missing = channel.went_missing();
     *went_missing = Instant::now();
-    if let Some(metrics) = metrics {
-        metrics.searches(channel.id(), true);
-    }
+    set_searching(channel, true, metrics);
 }
 
 /// Reports the end of a pass over all missing writes. It counts if it `began` at least `delay` after the
@@ -80,9 +80,14 @@ pub(crate) fn end_search(
 ) {
     let went_missing = channel.went_missing();
     let counts = began.checked_duration_since(*went_missing).is_some_and(|after| after >= delay);
-    if let Some(metrics) = metrics.filter(|_| counts) {
-        metrics.searches(channel.id(), false);
+    if counts {
+        set_searching(channel, false, metrics);
     }
+}
+
+fn set_searching(channel: &Channel, is_searching: bool, metrics: Option<&CommitMetrics>) {
+    channel.set_private_lack(|lack| lack.is_searching = is_searching);
+    metrics.inspect(|metrics| metrics.searches(channel.id(), is_searching));
 }
 
 fn count(

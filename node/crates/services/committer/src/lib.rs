@@ -25,8 +25,8 @@ pub mod reconcile;
 pub mod registry;
 
 pub use channel::{
-    Channel, CommitListener, CommitStatus, Fault, Fork, Inheritance, PublishedBlock, Rewound,
-    SourceStatus, StatusError,
+    Channel, CommitListener, CommitStatus, Fault, Fork, Inheritance, PrivateLack, PublishedBlock,
+    Rewound, SourceStatus, StatusError,
 };
 pub use commit::{Pool, PoolError, ReplayError, ReplayOptions, Replayer};
 pub use error::{JoinError, OpenError};

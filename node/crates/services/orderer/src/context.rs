@@ -25,6 +25,8 @@ pub struct Context {
     pub pool: ChannelPool,
     /// Further ones for votes and heartbeats: TCP sends the streams of a connection in one queue.
     pub control_pool: ChannelPool,
+    /// The other orderers' last answers.
+    pub contacts: weft_rpc::contacts::Contacts,
     /// The orderers of later configs than the ledgers have.
     pub later: LaterOrderers,
     /// The memory that the channels share.

@@ -36,6 +36,7 @@ pub mod reconfigure;
 mod recovery;
 pub mod registrar;
 pub mod replication;
+mod report;
 mod routing;
 mod throttle;
 

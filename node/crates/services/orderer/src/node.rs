@@ -42,7 +42,7 @@ use crate::later::LaterOrderers;
 use crate::metrics::Metrics;
 use crate::registrar::Registrar;
 use crate::routing::{self, RoutingService};
-use crate::{participation, recovery};
+use crate::{participation, recovery, report};
 
 /// Connections kept to other orderers.
 const CONNECTIONS: usize = 256;
@@ -145,6 +145,7 @@ impl Orderer {
             budgets,
             pool: ChannelPool::new(connector.clone(), CONNECTIONS),
             control_pool: ChannelPool::new(connector, CONNECTIONS),
+            contacts: parts.health.reporter().contacts().clone(),
             later: LaterOrderers::new(parts.tls.clone()),
             settings: settings.clone(),
             identity: parts.identity.clone(),
@@ -152,7 +153,11 @@ impl Orderer {
             metrics: metrics.clone(),
             runtime: tokio::runtime::Handle::current(),
         });
-        let prober = Prober::register(context.control_pool.clone(), &parts.registry);
+        let prober = Prober::register(
+            context.control_pool.clone(),
+            context.contacts.clone(),
+            &parts.registry,
+        );
         let prober = prober.map_err(StartError::Metrics)?;
         let states = ChannelStates::register(&parts.registry, &State::WORDS);
         let states = states.map_err(StartError::Metrics)?;
@@ -168,6 +173,12 @@ impl Orderer {
         // and would stop the others.
         let shown = registrar.clone();
         parts.health.register_parts("channels", move || shown.failures());
+        let reported = Arc::downgrade(&registrar);
+        let round_trips = prober.answering();
+        parts.health.reporter().add(move |to| {
+            to.round_trips_micros = round_trips();
+            reported.upgrade().inspect(|registrar| report::add_channels(registrar, to));
+        });
         let routes = routes(&parts, &registrar, deliver_metrics, metrics, (&budget, &shutdown));
         let routes = routes.add_service(board.into_server(budget.refusals()));
         let (grpc, mut tasks) = (server.local_addr(), Vec::new());

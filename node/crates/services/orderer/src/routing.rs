@@ -1,5 +1,6 @@
 //! Distance and load: this orderer measures its round trips to the other consenters, tells gateways how
-//! far it is from a channel's leader, and takes their wishes for the pace of blocks.
+//! far it is from a channel's leader, and takes their wishes for the pace of blocks. It also
+//! tells members its part in their channels.
 
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -7,34 +8,39 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 use weft_crypto::Digest;
+use weft_ops::report::to_message;
 use weft_ordering::consenters::Node;
 use weft_protos::link::routing_server::Routing;
-use weft_protos::link::{Load, Route};
+use weft_protos::link::{Load, Nothing, Route, Standings};
 use weft_rpc::listen::PeerInfo;
 use weft_rpc::probe::{Prober, Target};
 
 use crate::chain::Channel;
-use crate::links;
 use crate::registrar::Registrar;
+use crate::{links, report};
 
 /// The time after which a new consenter is measured.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A busy gateway reports five times a second, and each check of its certificate verifies signatures.
-const MEMBERSHIP_LIFETIME: Duration = Duration::from_secs(5);
+/// Every node asks about all its channels, and each check of its certificate verifies signatures. A new
+/// config ends a membership at once.
+const MEMBERSHIP_LIFETIME: Duration = Duration::from_secs(60);
 
 /// The header that says whether this orderer leads. A route does not: with BFT every orderer takes
 /// envelopes. Consoles read it here, as whoever reaches the operations port can change the log level.
 const LEADS: &str = "weft-leads";
 
-/// The clients that were found to be members of a channel, each by its TLS certificate's hash.
+/// A channel's name, the sequence of its config, and the hash of a client's TLS certificate.
+type Member = (String, u64, Digest);
+
+/// The clients that were found to be members of a channel.
 struct RecentMembers {
     since: Instant,
-    found: HashSet<(String, Digest)>,
+    found: HashSet<Member>,
 }
 
 impl RecentMembers {
@@ -42,7 +48,7 @@ impl RecentMembers {
         Self { since: Instant::now(), found: HashSet::new() }
     }
 
-    fn contains(&mut self, member: &(String, Digest)) -> bool {
+    fn contains(&mut self, member: &Member) -> bool {
         if self.since.elapsed() >= MEMBERSHIP_LIFETIME {
             *self = Self::new();
         }
@@ -66,7 +72,8 @@ impl RoutingService {
         let channel = self.registrar.find(name)?;
         // A certificate that the server did not accept has a hash too.
         client.certificates.leaf()?;
-        let member = (name.to_owned(), client.certificates.leaf_sha256()?);
+        let member =
+            (name.to_owned(), channel.bundle().sequence(), client.certificates.leaf_sha256()?);
         if !self.members.lock().contains(&member) {
             channel.is_member(client).then_some(())?;
             self.members.lock().found.insert(member);
@@ -95,6 +102,18 @@ impl Routing for RoutingService {
         response.metadata_mut().insert(LEADS, MetadataValue::from_static(leads));
         Ok(response)
     }
+
+    async fn survey(&self, request: Request<Nothing>) -> Result<Response<Standings>, Status> {
+        let client = PeerInfo::of(&request).filter(|client| client.certificates.leaf().is_some());
+        let client =
+            client.ok_or_else(|| Status::permission_denied("a TLS certificate is needed"))?;
+        let contacts = &self.registrar.context().contacts;
+        let channels = self.registrar.names().into_iter().filter_map(|name| {
+            let channel = self.channel_of(name.as_str(), client)?;
+            Some((name.to_string(), to_message(report::standing(&channel, contacts))))
+        });
+        Ok(Response::new(Standings { channels: channels.collect() }))
+    }
 }
 
 /// Measures the round trips to the consenters of all channels, until it is dropped.
@@ -103,7 +122,7 @@ pub(crate) async fn probe_consenters(registrar: Arc<Registrar>, mut prober: Prob
         let channels = registrar.names().into_iter().filter_map(|id| registrar.find(id.as_str()));
         let updated = channels.inspect(|channel| channel.update_round_trip());
         prober.follow(updated.flat_map(|channel| channel.others()).map(target));
-        sleep(POLL_INTERVAL).await;
+        prober.pause(POLL_INTERVAL).await;
     }
 }
 
@@ -112,6 +131,7 @@ fn target(node: Node) -> Target<'static> {
     node.server_tls_cert.hash(&mut pinned);
     Target {
         address: node.endpoint.to_string(),
+        is_orderer: true,
         version: pinned.finish(),
         endpoint: Box::new(move || Some(links::endpoint(&node))),
     }
@@ -119,11 +139,13 @@ fn target(node: Node) -> Target<'static> {
 
 #[cfg(test)]
 mod tests {
+    use tokio::time::sleep;
+
     use super::*;
 
     #[tokio::test(start_paused = true)]
     async fn a_membership_holds_for_one_channel_and_is_checked_again() {
-        let member = |channel: &str| (channel.to_owned(), Digest::from([1; Digest::LEN]));
+        let member = |channel: &str| (channel.to_owned(), 0, Digest::from([1; Digest::LEN]));
         let mut members = RecentMembers::new();
         members.found.insert(member("supply"));
         assert!(members.contains(&member("supply")));

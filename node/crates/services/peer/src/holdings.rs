@@ -1,5 +1,5 @@
-//! Gauges of what this peer lacks of each channel: early blocks, indexes and packages. With those of
-//! private data and of the archive, they are the account that the operator and `weft status` read.
+//! What this peer lacks of each channel, for its report and its gauges: early blocks, private values,
+//! indexes and packages.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 use weft_committer::{Channel, Channels};
 use weft_endorsing::lifecycle::Sources;
 use weft_ops::field::CHANNEL;
+use weft_report::Holdings;
 use weft_types::ChannelId;
 use weft_validation::lifecycle::definitions;
 
@@ -82,18 +83,35 @@ impl Gauges {
     /// Counts indexes and packages, and says whether the numbers last until the next block, install or
     /// new index. It blocks.
     fn count(&self, sources: &Sources, channel: &Channel) -> bool {
-        let indexes = channel.ledger().indexes().list();
-        let building = indexes.iter().filter(|index| index.keys_read.is_some()).count();
+        let building = indexes_building(channel);
         set(&self.indexes, channel, building);
-        let state = channel.ledger().state();
-        // Gossip and the endorser report definitions that cannot be read.
-        let Ok(defined) = definitions(&state) else { return false };
-        let lacking = defined
-            .iter()
-            .filter(|definition| sources.lacks_package(channel.id(), &state, definition));
-        set(&self.packages, channel, lacking.count());
+        let Some(lacking) = packages_lacking(sources, channel) else { return false };
+        set(&self.packages, channel, lacking);
         building == 0
     }
+}
+
+/// Adds a channel's numbers to its report. It blocks.
+pub(crate) fn add(sources: &Sources, channel: &Channel, to: &mut Holdings) {
+    let private = channel.private_lack();
+    to.first_block = Some(channel.ledger().blocks().first_block());
+    to.private_values_lacking = private.values;
+    to.is_searching = private.is_searching;
+    to.indexes_building = indexes_building(channel) as u64;
+    to.packages_lacking = packages_lacking(sources, channel).unwrap_or(0) as u64;
+}
+
+fn indexes_building(channel: &Channel) -> usize {
+    channel.ledger().indexes().list().iter().filter(|index| index.keys_read.is_some()).count()
+}
+
+/// `None` if the definitions cannot be read, which gossip and the endorser report.
+fn packages_lacking(sources: &Sources, channel: &Channel) -> Option<usize> {
+    let state = channel.ledger().state();
+    let defined = definitions(&state).ok()?;
+    let lacking =
+        defined.iter().filter(|definition| sources.lacks_package(channel.id(), &state, definition));
+    Some(lacking.count())
 }
 
 fn set(gauge: &IntGaugeVec, channel: &Channel, count: usize) {

@@ -5,12 +5,14 @@ use std::collections::HashMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use prometheus::core::{Collector, MetricVec, MetricVecBuilder};
+use prometheus::proto::Metric;
 use prometheus::{
     GaugeVec, HistogramOpts, HistogramVec, IntCounterVec, IntGaugeVec, Opts, Registry,
 };
 use weft_protos::peer::chaincode_message::Type;
 
 use weft_ops::field::CHANNEL;
+use weft_report::NodeReport;
 
 use crate::query_metrics::QueryMetrics;
 
@@ -116,6 +118,26 @@ impl RuntimeMetrics {
         })
     }
 
+    /// Adds the contracts to the peer's report.
+    pub fn add_contracts(&self, report: &mut NodeReport) {
+        let contracts = &mut report.contracts;
+        for (id, series) in by_contract(&self.connected) {
+            contracts.entry(id).or_default().connections =
+                Some(series.get_gauge().get_value() as u64);
+        }
+        for (id, series) in by_contract(&self.launch_failures) {
+            contracts.entry(id).or_default().launch_failures =
+                series.get_counter().get_value() as u64;
+        }
+        for (id, series) in by_contract(&self.unresponsive) {
+            contracts.entry(id).or_default().is_unresponsive = series.get_gauge().get_value() > 0.0;
+        }
+        for (id, series) in by_contract(&self.last_hang) {
+            contracts.entry(id).or_default().last_hang_ms =
+                (series.get_gauge().get_value() * 1e3) as u64;
+        }
+    }
+
     pub(super) fn connected(&self, chaincode: &str) {
         self.connected.with_label_values(&[chaincode]).inc();
     }
@@ -181,6 +203,14 @@ impl RuntimeMetrics {
         let labels = [kind.as_str_name(), channel, chaincode, text(success)];
         self.requests.with_label_values(&labels).inc();
     }
+}
+
+/// The series of a metric whose only label is the contract's id.
+fn by_contract<T: MetricVecBuilder>(metric: &MetricVec<T>) -> Vec<(String, Metric)> {
+    let families = metric.collect();
+    let all = families.iter().flat_map(|family| family.get_metric());
+    all.filter_map(|series| Some((series.get_label().first()?.value().to_owned(), series.clone())))
+        .collect()
 }
 
 fn remove_series<T: MetricVecBuilder>(metric: &MetricVec<T>, chaincode: &str) {

@@ -72,6 +72,7 @@ static ORDERER: LazyLock<Orderer> = LazyLock::new(|| {
         pool: ChannelPool::new(connector(), 1),
         control_pool: ChannelPool::new(connector(), 1),
         later: LaterOrderers::new(no_tls()),
+        contacts: weft_rpc::contacts::Contacts::default(),
         metrics: Metrics::register(&registry).expect("an empty registry"),
         runtime: PEER.handle.clone(),
     };

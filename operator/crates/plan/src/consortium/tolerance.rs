@@ -10,7 +10,6 @@ use weft_config::Bundle;
 use weft_model::channel_config::seats;
 use weft_types::MspId;
 
-use super::seating::quorum_of;
 use super::settings::is_member;
 
 /// What a channel's ordering service survives.
@@ -90,17 +89,12 @@ impl Votes {
         if owners.is_empty() {
             owners.push((Some(orderer.orgs.values().next()?.org.msp_id.clone()), 1));
         }
-        let stake = orderer.consensus.stake();
-        let quorum = match stake {
-            Some(stake) => stake.quorum(),
-            None => quorum_of(bundle).of(owners.len()) as u64,
-        };
         Some(Votes {
             companies: companies(bundle, &owners),
             total: owners.iter().map(|(_, weight)| weight).sum(),
-            quorum,
+            quorum: orderer.quorum(),
             is_byzantine: orderer.consensus.bft().is_some(),
-            by_stake: stake.is_some(),
+            by_stake: orderer.consensus.stake().is_some(),
         })
     }
 

@@ -5,7 +5,7 @@ use weft_protos::methods::{self, Requests};
 use super::BudgetOptions;
 
 /// Queries, whose requests hold a name, a position or an identity.
-const QUERIES: [&str; 9] = [
+const QUERIES: [&str; 10] = [
     "/discovery.Discovery/Discover",
     "/gateway.Gateway/ChaincodeEvents",
     "/gateway.Gateway/CommitStatus",
@@ -15,6 +15,7 @@ const QUERIES: [&str; 9] = [
     "/protos.Deliver/DeliverWithPrivateData",
     "/weft.link.Echo/Ping",
     "/weft.link.Routing/Report",
+    "/weft.link.Routing/Survey",
 ];
 /// Methods between nodes, which send large messages once the first one has authenticated them.
 const BETWEEN_NODES: [&str; 3] =

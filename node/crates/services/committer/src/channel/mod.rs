@@ -51,6 +51,7 @@ pub struct Channel {
     writes_private: Mutex<()>,
     memberships: Mutex<Memberships>,
     went_missing: Mutex<Instant>,
+    private_lack: Mutex<PrivateLack>,
     listener: OnceLock<Arc<dyn CommitListener>>,
 }
 
@@ -85,6 +86,17 @@ pub struct SourceStatus {
     pub failures: u32,
     /// The error of the last attempt, if it failed.
     pub last_error: Option<String>,
+    /// Why the next block is refused although the orderers have signed it: its config cannot be used.
+    pub refused_config: Option<String>,
+}
+
+/// What a peer lacks of a channel's private data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct PrivateLack {
+    /// The current values that it is entitled to and lacks; `None` while they cannot be counted.
+    pub values: Option<u64>,
+    /// Whether the other members have yet to be asked for missing writes.
+    pub is_searching: bool,
 }
 
 /// The reason for which a channel has stopped. It commits nothing until it is opened again.
@@ -152,6 +164,7 @@ impl Channel {
             writes_private: Mutex::new(()),
             memberships: Mutex::default(),
             went_missing: Mutex::new(Instant::now()),
+            private_lack: Mutex::default(),
             listener: OnceLock::new(),
         }
     }
@@ -379,6 +392,16 @@ impl Channel {
     /// When the channel was opened, or last committed a block with missing private writes.
     pub(crate) fn went_missing(&self) -> MutexGuard<'_, Instant> {
         self.went_missing.lock()
+    }
+
+    /// What this peer lacks of the private data.
+    #[must_use]
+    pub fn private_lack(&self) -> PrivateLack {
+        *self.private_lack.lock()
+    }
+
+    pub(crate) fn set_private_lack(&self, change: impl FnOnce(&mut PrivateLack)) {
+        change(&mut self.private_lack.lock());
     }
 
     /// Publishes a configuration.

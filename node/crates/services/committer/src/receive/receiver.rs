@@ -236,6 +236,10 @@ impl BlockReceiver {
         self.channel.source().send_modify(|status| {
             status.endpoint = None;
             status.failures = failures;
+            // One orderer can send a bad block, but it cannot give it a quorum's signatures.
+            if matches!(leave, Leave::Refused(BlockRefused::Config { .. })) {
+                status.refused_config = Some(error.clone());
+            }
             status.last_error = Some(error);
         });
         self.endpoints.failed(&endpoint.address, severity, Instant::now());
@@ -407,6 +411,7 @@ impl BlockReceiver {
             let failed = status.failures != 0;
             status.failures = 0;
             status.last_error = None;
+            status.refused_config = None;
             failed
         });
     }

@@ -124,7 +124,7 @@ impl ServerEndpoint {
 
     /// One endpoint for each address, with the CAs of all that have it. Any organization can list
     /// another's address, and must not cut that orderer off by it.
-    pub(super) fn merged(all: impl Iterator<Item = Self>) -> Vec<Self> {
+    pub fn merged(all: impl Iterator<Item = Self>) -> Vec<Self> {
         let mut found: Vec<Self> = Vec::new();
         for endpoint in all {
             let Some(known) = found.iter_mut().find(|known| known.address == endpoint.address)

@@ -171,6 +171,11 @@ impl Channel {
         others.map(|(_, node)| node.clone()).collect()
     }
 
+    /// The address of a consenter.
+    pub(crate) fn address_of(&self, id: NodeId) -> Option<String> {
+        Some(self.published.cluster.load().view.node(id)?.endpoint.to_string())
+    }
+
     /// Tells the actor the round trip to the farthest other consenter.
     pub(crate) fn update_round_trip(&self) {
         let round_trips = self.published.context.pool.connector().round_trips();
@@ -186,7 +191,7 @@ impl Channel {
         if accepts {
             return Some(Duration::ZERO);
         }
-        let address = self.published.cluster.load().view.node(leader?)?.endpoint.to_string();
+        let address = self.address_of(leader?)?;
         self.published.context.pool.connector().round_trips().to(&address)
     }
 

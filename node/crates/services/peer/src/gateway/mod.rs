@@ -50,6 +50,7 @@ mod orderers;
 mod propose;
 mod relay;
 mod repeat;
+mod report;
 mod selection;
 mod service;
 mod status;

@@ -3,14 +3,17 @@
 use std::sync::Arc;
 
 use tonic::{Request, Response, Status};
+use weft_committer::Channel;
 use weft_committer::receive::Routed;
 use weft_protos::gateway::gateway_server;
 use weft_protos::gateway::{
     CommitStatusResponse, EndorseRequest, EndorseResponse, EvaluateRequest, EvaluateResponse,
     SignedChaincodeEventsRequest, SignedCommitStatusRequest, SubmitRequest, SubmitResponse,
 };
+use weft_report::ChannelReport;
 use weft_rpc::Deadline;
 use weft_rpc::budget::{Call, Refusals, Slots};
+use weft_rpc::contacts::Contacts;
 use weft_rpc::probe::Prober;
 use weft_types::ParsedHeader;
 
@@ -44,6 +47,16 @@ impl Gateway {
     /// learns which orderers are near.
     pub(crate) async fn survey(self, prober: Prober, source: Arc<Routed>) {
         tokio::join!(self.inner.measure(prober, &source), self.inner.report(&source));
+    }
+
+    /// Adds the path of a channel's transactions to its report. It blocks.
+    pub(crate) fn add_path(&self, channel: &Channel, contacts: &Contacts, to: &mut ChannelReport) {
+        self.inner.add_path(channel, contacts, to);
+    }
+
+    /// Whether no orderer serves a channel to this peer.
+    pub(crate) fn is_cut_off(&self, channel: &Channel, contacts: &Contacts) -> bool {
+        self.inner.is_cut_off(channel, contacts)
     }
 
     fn admission<T>(&self, method: &'static str, request: &Request<T>) -> Admission<'_> {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use tonic::Code;
 use weft_committer::Channel;
 use weft_committer::receive::{Routed, ServerEndpoint};
@@ -51,29 +51,38 @@ impl Inner {
     pub(super) async fn measure(&self, mut prober: Prober, source: &Routed) {
         loop {
             let channels = self.deps.channels.list();
-            let orderers = channels.iter().flat_map(|channel| self.orderer_targets(channel));
+            let orderers = self.orderer_targets(&channels).into_iter();
             let peers = channels.iter().flat_map(|channel| self.peer_targets(channel));
             prober.follow(orderers.chain(peers));
             // Takes the channels along, because a store must close when its channel stops.
             channels.into_iter().for_each(|channel| self.adapt(&channel, source));
-            sleep(POLL_INTERVAL).await;
+            prober.pause(POLL_INTERVAL).await;
         }
     }
 
-    fn orderer_targets(&self, channel: &Channel) -> Vec<Target<'_>> {
-        let bundle = channel.bundle();
-        let orderers = self.orderers(channel, &bundle);
-        let target = |index: usize| {
-            let orderers = Arc::clone(&orderers);
-            Target {
-                address: orderers.address(index).to_owned(),
-                version: bundle.sequence(),
-                endpoint: Box::new(move || {
-                    Some(self.endpoint(&orderers.list.get(index)?.endpoint))
-                }),
+    /// One target for each address. It trusts the CAs of all channels that list it, because the config
+    /// of one may be outdated.
+    fn orderer_targets(&self, channels: &[Arc<Channel>]) -> Vec<Target<'_>> {
+        let mut listings: BTreeMap<String, Vec<(u64, Arc<Orderers>)>> = BTreeMap::new();
+        for channel in channels {
+            let bundle = channel.bundle();
+            let orderers = self.orderers(channel, &bundle);
+            for orderer in &orderers.list {
+                let listed = listings.entry(orderer.endpoint.address.clone()).or_default();
+                listed.push((bundle.sequence(), Arc::clone(&orderers)));
             }
+        }
+        let target = |(address, listed): (String, Vec<(u64, Arc<Orderers>)>)| Target {
+            address: address.clone(),
+            is_orderer: true,
+            version: listed.iter().map(|(sequence, _)| sequence + 1).sum(),
+            endpoint: Box::new(move || {
+                let all = listed.iter().flat_map(|(_, orderers)| &orderers.list);
+                let own = all.map(|orderer| &orderer.endpoint).filter(|at| at.address == address);
+                ServerEndpoint::merged(own.cloned()).first().map(|merged| self.endpoint(merged))
+            }),
         };
-        (0..orderers.list.len()).map(target).collect()
+        listings.into_iter().map(target).collect()
     }
 
     fn peer_targets<'a>(&'a self, channel: &'a Channel) -> Vec<Target<'a>> {
@@ -81,6 +90,7 @@ impl Inner {
         let peers = self.deps.endorsers.gossip().others_of(channel).into_iter();
         let targets = peers.map(|peer| Target {
             address: peer.member.endpoint.clone(),
+            is_orderer: false,
             version,
             endpoint: Box::new(move || Some(self.peer_endpoint(channel, &peer.member))),
         });

@@ -7,9 +7,12 @@ use weft_committer::Channels;
 use weft_ops::health::Health;
 use weft_runtime::Runtime;
 
+use super::report::Sections;
+
 /// The components' names, as in Fabric lower-case words.
 const CHANNELS: &str = "channels";
 const CHAINCODE: &str = "chaincode";
+const BLOCKS: &str = "blocks";
 
 /// Reports failed, forked, rewound and doubtful channels as parts that do not serve. They must not make
 /// the peer unhealthy: a restart would interrupt the other channels, and a failed channel is reopened
@@ -29,6 +32,31 @@ pub(super) fn register(health: &Health, channels: &Arc<Channels>) {
             }
         }
         reasons.into_iter().collect()
+    });
+}
+
+/// Adds the channels to the report, and names those that get no new blocks. They still answer queries.
+/// Anyone may ask for the health, so it quotes no error.
+pub(super) fn register_progress(health: &Health, sections: &Arc<Sections>) {
+    let reported = Arc::downgrade(sections);
+    health.reporter().add(move |report| {
+        reported.upgrade().inspect(|sections| sections.add_channels(report));
+    });
+    let sections = Arc::downgrade(sections);
+    health.register_parts(BLOCKS, move || {
+        let Some(sections) = sections.upgrade() else { return Vec::new() };
+        let stuck = sections.channels.list().into_iter().filter_map(|channel| {
+            let has_refused = channel.source_watch().borrow().refused_config.is_some();
+            let reason = match has_refused {
+                true => "the peer cannot accept the channel's next config",
+                false if sections.gateway.is_cut_off(&channel, &sections.contacts) => {
+                    "the peer reaches no orderer that serves the channel"
+                }
+                false => return None,
+            };
+            Some((channel.id().to_string(), format!("{reason}, so its answers may be old")))
+        });
+        stuck.collect()
     });
 }
 

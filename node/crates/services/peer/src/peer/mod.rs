@@ -19,6 +19,7 @@ mod error;
 mod health;
 mod options;
 mod parts;
+mod report;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -55,6 +56,8 @@ pub struct Peer {
     address: SocketAddr,
     chaincode_address: Option<SocketAddr>,
     parts: Parts,
+    /// The report has no strong reference, so that it keeps no store open at the end.
+    reporting: Arc<report::Sections>,
     servers: Vec<JoinHandle<()>>,
     stop: CancellationToken,
     _tls: Vec<WatchGuard>,
@@ -84,12 +87,14 @@ impl Peer {
         let parts = Parts::new(options, client_tls, stop.clone())?;
         parts.channels().open_existing(existing).await;
         health::register(&health, parts.channels());
+        let reporting = parts.reporting(health.reporter().contacts());
+        health::register_progress(&health, &reporting);
         health::register_contracts(&health, parts.runtime(), is_developing);
         let address = listeners.address();
         let chaincode_address = listeners.chaincode_address();
         let servers = listeners.serve(&parts, &stop);
         tracing::info!(%address, channels = parts.channels().list().len(), "the peer serves");
-        Ok(Self { address, chaincode_address, parts, servers, stop, _tls: watch })
+        Ok(Self { address, chaincode_address, parts, reporting, servers, stop, _tls: watch })
     }
 
     /// The address for clients and nodes.
@@ -124,6 +129,7 @@ impl Peer {
             // A failed server has logged its error.
             let _ = server.await;
         }
+        drop(self.reporting);
         self.parts.shutdown().await;
     }
 }

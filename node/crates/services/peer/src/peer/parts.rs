@@ -32,6 +32,7 @@ use weft_query::Dialect;
 use weft_rpc::budget::ReceivedParts;
 use weft_rpc::budget::{Budget, Refusals};
 use weft_rpc::connect::{ChannelPool, ConnectOptions, Connector};
+use weft_rpc::contacts::Contacts;
 use weft_rpc::deliver::{DeliverMetrics, DeliverOptions, DeliverService};
 use weft_rpc::listen::Security;
 use weft_rpc::metrics::GrpcMetrics;
@@ -50,6 +51,7 @@ use super::chaincodes::Runnable;
 use super::copies::OtherCopies;
 use super::error::StartError;
 use super::options::PeerOptions;
+use super::report::Sections;
 use super::{absent, blocks};
 use crate::deliver::{PeerBlocks, PeerDeliver};
 use crate::discovery::endorsers::Endorsers;
@@ -222,13 +224,15 @@ impl Parts {
         let launcher = Launcher::open(&options.settings, options.contract_tls.client_roots())
             .map_err(StartError::Builds)?;
         let contract_roots = options.contract_tls.client_roots().clone();
-        let PeerOptions { settings, identity, local_msp, tls, stores, registry, .. } = options;
+        let PeerOptions { settings, identity, local_msp, tls, stores, registry, health, .. } =
+            options;
         let msp_id = identity.current().msp_id().clone();
         let packages = package_store(&settings, &identity).map_err(StartError::Packages)?;
+        let contracts = RuntimeMetrics::register(&registry).map_err(StartError::Metrics)?;
         let runtime = Runtime::with_launcher(
             RuntimeConfig::from_settings(&settings),
             packages.clone(),
-            Some(RuntimeMetrics::register(&registry).map_err(StartError::Metrics)?),
+            Some(contracts.clone()),
             launcher,
         )
         .map_err(StartError::Packages)?;
@@ -269,7 +273,14 @@ impl Parts {
         let gossip = common.gossip(&channels, Arc::clone(&sources), &pool)?;
         common.exchange.set(Arc::new(gossip.clone()));
         let endorsers = Endorsers::new(gossip.clone());
-        let prober = Prober::register(pool.clone(), &registry).map_err(StartError::Metrics)?;
+        let prober =
+            Prober::register(pool.clone(), health.reporter().contacts().clone(), &registry);
+        let prober = prober.map_err(StartError::Metrics)?;
+        let round_trips = prober.answering();
+        health.reporter().add(move |report| {
+            report.round_trips_micros = round_trips();
+            contracts.add_contracts(report);
+        });
         let gateway = common.gateway(&channels, &endorsers, &endorser, pool);
         let discovery = common.discovery(&channels, endorsers);
         let snapshots = SnapshotRequests::new(Arc::clone(&channels), common.acl.clone());
@@ -303,6 +314,15 @@ impl Parts {
 
     pub(super) fn runtime(&self) -> &Runtime {
         &self.runtime
+    }
+
+    pub(super) fn reporting(&self, contacts: &Contacts) -> Arc<Sections> {
+        Arc::new(Sections {
+            channels: Arc::clone(&self.channels),
+            sources: Arc::clone(&self.sources),
+            gateway: self.gateway.clone(),
+            contacts: contacts.clone(),
+        })
     }
 
     pub(super) fn other_copies(&self) -> OtherCopies {

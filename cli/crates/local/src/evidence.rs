@@ -1,0 +1,71 @@
+//! The reports of a network's nodes on this machine, and the verdicts on its channels.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use tokio::time::{Instant, sleep};
+use weft_client::Operations;
+use weft_converge::{CALL, reports};
+use weft_model::{Network, NodeKind};
+use weft_plan::verdict::{self, Commits, Testimony, Verdict};
+
+use super::nodes::{Node, node_ref};
+use super::state::State;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(150);
+
+/// What each node has answered. It takes one request to a node, however many channels it has.
+#[derive(Debug)]
+pub struct Evidence<'a>(Vec<(&'a Node, Testimony)>);
+
+impl<'a> Evidence<'a> {
+    /// Asks the nodes that run, all at once.
+    pub async fn gather(nodes: &'a [Node], state: &State) -> Evidence<'a> {
+        let asked = nodes.iter().map(|node| async move {
+            let runs = state.processes.get(&node.name).is_some_and(|process| process.is_running());
+            let operations = Operations::new(node.operations_address(), CALL);
+            (node, if runs { reports::testimony(&operations).await } else { Testimony::Stopped })
+        });
+        Evidence(join_all(asked).await)
+    }
+
+    /// Each node with its answer.
+    pub fn iter(&self) -> impl Iterator<Item = &(&'a Node, Testimony)> {
+        self.0.iter()
+    }
+
+    /// The verdict on each channel of the manifest.
+    pub fn verdicts(&self, network: &Network) -> Vec<Verdict> {
+        let mut verdicts = Vec::new();
+        for channel in &network.channels {
+            let serving = self.0.iter().filter(|(node, _)| {
+                node.kind == NodeKind::Orderer || channel.organizations.contains(&node.organization)
+            });
+            let witnesses = serving
+                .map(|(node, testimony)| reports::witness(&node_ref(node), testimony.clone()));
+            let contracts = channel.chaincodes.iter().map(|chaincode| chaincode.name.as_str());
+            let contracts: Vec<&str> = contracts.collect();
+            verdicts.push(verdict::of(channel.id.as_str(), &Vec::from_iter(witnesses), &contracts));
+        }
+        verdicts
+    }
+}
+
+/// The worst verdict, once every channel can commit or `patience` has passed. Nodes that have just
+/// started need a moment to find each other.
+pub(super) async fn settled(
+    network: &Network,
+    nodes: &[Node],
+    state: &State,
+    patience: Duration,
+) -> Option<Verdict> {
+    let deadline = Instant::now() + patience;
+    loop {
+        let verdicts = Evidence::gather(nodes, state).await.verdicts(network);
+        let worst = verdict::worst(&verdicts)?;
+        if worst.commits == Commits::Yes || Instant::now() >= deadline {
+            return Some(worst.clone());
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}

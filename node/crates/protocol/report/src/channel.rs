@@ -1,0 +1,105 @@
+//! A node's report on one channel.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::ordering::{Rules, Sighting, Standing};
+
+/// One channel at one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct ChannelReport {
+    /// The number of blocks.
+    pub height: u64,
+    /// Why the node cannot write the next block, or does not serve the channel.
+    pub fault: Option<Fault>,
+    /// What it has beside the newest blocks.
+    pub holdings: Holdings,
+    /// The rules of ordering in its newest config.
+    pub rules: Option<Rules>,
+    /// An orderer's own part in consensus.
+    pub standing: Option<Standing>,
+    /// What it has seen of the other orderers, by address.
+    pub orderers: BTreeMap<String, Sighting>,
+    /// How a peer gets transactions endorsed and ordered.
+    pub submitting: Option<Submitting>,
+}
+
+/// Why a node is stuck on a channel.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "camelCase")]
+pub enum Fault {
+    /// The channel has stopped, for example on a full disk.
+    Failed {
+        /// The error with its causes.
+        reason: String,
+    },
+    /// The orderers have signed other blocks than this peer has.
+    Forked {
+        /// The first block that is known to differ.
+        block: u64,
+    },
+    /// The ledger was rolled back, and the peer runs no contract until it has caught up.
+    Rewound {
+        /// The height to regain.
+        height: u64,
+    },
+    /// The orderers have signed a config that this peer cannot accept.
+    RefusedConfig {
+        /// The error, which names the block.
+        reason: String,
+    },
+    /// An administrator has paused the channel at this peer.
+    Paused,
+    /// The orderer runs and orders nothing, for example without its Kafka brokers.
+    Unavailable {
+        /// The engine's reason.
+        reason: String,
+    },
+    /// A fault that only a later release knows.
+    #[serde(other)]
+    Other,
+}
+
+/// What a node has of a channel. `None` is unknown.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Holdings {
+    /// The block from which on a peer serves all.
+    pub first_block: Option<u64>,
+    /// The current private values that a peer is entitled to and lacks.
+    pub private_values_lacking: Option<u64>,
+    /// Whether it has yet to ask other members for missing private writes.
+    pub is_searching: bool,
+    /// The indexes that it is still building.
+    pub indexes_building: u64,
+    /// The committed definitions whose approved package is not installed.
+    pub packages_lacking: u64,
+    /// The state of the archived blocks; `None` if there are none.
+    pub archive: Option<Archive>,
+}
+
+/// The archived blocks of a ledger.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Archive {
+    /// The segments that are missing or altered.
+    pub damaged_segments: u64,
+    /// Whether the archive is down, or refuses the node.
+    pub is_failing: bool,
+}
+
+/// The path of a transaction from a peer's gateway.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Submitting {
+    /// For each defined chaincode, whether the peers that are alive satisfy its policy.
+    pub has_endorsers: BTreeMap<String, bool>,
+    /// What each orderer's acceptance of a transaction counts, by address.
+    pub votes: BTreeMap<String, u64>,
+    /// The votes that a transaction needs.
+    pub needed: u64,
+    /// Whether a stream of blocks is open.
+    pub is_receiving: bool,
+}

@@ -1,0 +1,42 @@
+//! A peer's sections of its [report](weft_report).
+
+use std::sync::Arc;
+
+use weft_committer::{Channel, Channels};
+use weft_endorsing::lifecycle::Sources;
+use weft_report::{Fault, NodeReport};
+use weft_rpc::contacts::Contacts;
+
+use crate::gateway::Gateway;
+use crate::holdings;
+
+/// The parts that know the state of the channels.
+pub(super) struct Sections {
+    pub(super) channels: Arc<Channels>,
+    pub(super) sources: Arc<Sources>,
+    pub(super) gateway: Gateway,
+    pub(super) contacts: Contacts,
+}
+
+impl Sections {
+    /// Adds every channel. It blocks.
+    pub(super) fn add_channels(&self, report: &mut NodeReport) {
+        for channel in self.channels.list() {
+            let own = report.channel(channel.id().as_str());
+            own.height = channel.height();
+            own.fault = fault(&channel);
+            holdings::add(&self.sources, &channel, &mut own.holdings);
+            self.gateway.add_path(&channel, &self.contacts, own);
+        }
+        for (channel, reason) in self.channels.failures() {
+            report.channel(&channel).fault = Some(Fault::Failed { reason });
+        }
+    }
+}
+
+fn fault(channel: &Channel) -> Option<Fault> {
+    let forked = channel.fork().map(|fork| Fault::Forked { block: fork.block });
+    let refused = channel.source_watch().borrow().refused_config.clone();
+    let rewound = channel.rewound().map(|rewound| Fault::Rewound { height: rewound.former_height });
+    forked.or(refused.map(|reason| Fault::RefusedConfig { reason })).or(rewound)
+}
