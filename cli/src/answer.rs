@@ -22,8 +22,8 @@ pub(crate) struct UsageError(pub(crate) &'static str);
 /// A transaction was sent, and whether it is committed is unknown. The binary exits with 3.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{cause}\nthe outcome is unknown: transaction {tx_id} may still be committed; look it up with \
-     `weft tx {tx_id}` before you repeat the call"
+    "{cause}\nthe outcome is unknown: transaction {tx_id} may still be committed; repeat the call only \
+     if `weft tx {tx_id}` shows it as invalid, or if it is safe to run twice"
 )]
 pub(crate) struct UnknownOutcome {
     pub(crate) tx_id: weft_types::TxId,

@@ -10,7 +10,7 @@ use weft_protos::common::Envelope;
 use weft_rpc::tls::HandshakeFailure;
 use weft_types::{ChannelId, TxId};
 
-use crate::answer::{CommandError, UnknownOutcome};
+use crate::answer::{CommandError, UnknownOutcome, patiently};
 
 /// What a command line says about a call; the rest is derived.
 #[derive(Clone, Debug, Default)]
@@ -71,7 +71,8 @@ impl Reached {
 
     /// Endorses a call, and then [commits](Self::commit) it.
     pub(crate) async fn submit(&self, call: Call) -> Result<Submitted, CommandError> {
-        let endorsed = self.gateway().endorse(call).await;
+        let gateway = self.gateway();
+        let endorsed = patiently("waiting for the endorsements", gateway.endorse(call)).await;
         let (envelope, submitted) = endorsed.map_err(|error| self.error(error))?;
         self.commit(envelope, &submitted.tx_id).await.map(|()| submitted)
     }
@@ -86,14 +87,18 @@ impl Reached {
         let gateway = self.gateway();
         let unknown =
             |error| UnknownOutcome { tx_id: *tx_id, cause: self.error(error).to_string() };
-        match gateway.send(envelope, tx_id).await {
-            Err(error) if error.refusal().is_some() => return Err(self.error(error)),
-            sent => sent.map_err(unknown)?,
-        }
-        match gateway.committed(tx_id).await {
-            Err(error @ ClientError::Invalid { .. }) => Err(self.error(error)),
-            committed => Ok(committed.map_err(unknown)?),
-        }
+        let committing = async {
+            match gateway.send(envelope, tx_id).await {
+                Err(error) if error.refusal().is_some() => return Err(self.error(error)),
+                sent => sent.map_err(unknown)?,
+            }
+            match gateway.committed(tx_id).await {
+                Err(error @ ClientError::Invalid { .. }) => Err(self.error(error)),
+                committed => Ok(committed.map_err(unknown)?),
+            }
+        };
+        // Whoever interrupts the wait needs the id too.
+        patiently(&format!("waiting for the commit of {tx_id}"), committing).await
     }
 
     /// The error of a call, with what the caller can do about it.

@@ -74,7 +74,7 @@ pub async fn invoke(
     if args.dry_run {
         return dry_run::run(&reached, call, output).await;
     }
-    let submitted = patiently("waiting for the commit", reached.submit(call)).await?;
+    let submitted = reached.submit(call).await?;
     let id = submitted.tx_id.to_string();
     if output == Output::Text {
         eprintln!("committed {id}");

@@ -20,7 +20,7 @@ use weft_protos::peer::{ChaincodeProposalPayload, Proposal, SignedProposal};
 use weft_types::proposal::ParsedProposal;
 use weft_types::{ParsedHeader, ParsedPayload};
 
-use crate::answer::{CommandError, load, patiently, put, save};
+use crate::answer::{CommandError, load, put, save};
 use crate::call::{Reached, Wanted};
 use crate::exports::hide_file_from_git;
 use crate::invoke::{self, CallArgs};
@@ -199,7 +199,7 @@ async fn submit(
             .write(file, "sign --key KEY");
     }
     let envelope = Envelope { payload: message, signature };
-    patiently("waiting for the commit", reached.commit(envelope, &id)).await?;
+    reached.commit(envelope, &id).await?;
     eprintln!("committed {id}");
     Ok(())
 }

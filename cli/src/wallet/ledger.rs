@@ -84,12 +84,9 @@ impl Ledger {
 
     async fn submit(&self, function: &str, args: Vec<String>) -> Result<String, CommandError> {
         let call = Call::new(&self.0.chaincode, function, args);
-        let committing = async {
-            let endorsed = endorse(self.0.gateway(), call).await;
-            let (envelope, submitted) = endorsed.map_err(|error| self.0.error(error))?;
-            self.0.commit(envelope, &submitted.tx_id).await.map(|()| submitted)
-        };
-        let submitted = patiently("waiting for the commit", committing).await?;
+        let endorsing = patiently("waiting for the endorsements", endorse(self.0.gateway(), call));
+        let (envelope, submitted) = endorsing.await.map_err(|error| self.0.error(error))?;
+        self.0.commit(envelope, &submitted.tx_id).await?;
         eprintln!("committed {}", submitted.tx_id);
         Ok(String::from_utf8(submitted.result.to_vec())?)
     }
