@@ -624,6 +624,8 @@ spec:
             - message: set either tls or plaintext
               rule: '!(has(self.tls) && has(self.plaintext) && self.plaintext)'
           status:
+            default:
+              observedGeneration: -1
             description: The last observed state of a chaincode.
             nullable: true
             properties:

@@ -67,6 +67,8 @@ spec:
             - update
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: The last observed state of an update.
             nullable: true
             properties:

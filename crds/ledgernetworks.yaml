@@ -1829,6 +1829,8 @@ spec:
                   rule: self == oldSelf
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: The last observed state of a network.
             nullable: true
             properties:

@@ -103,7 +103,8 @@ async fn apply_slowly(namespace: &Namespace, objects: &[Value]) {
         namespace.apply_one(object).await.unwrap();
         let (kind, name) =
             (object["kind"].as_str().unwrap(), object["metadata"]["name"].as_str().unwrap());
-        let seen = async || Ok(namespace.get(kind, name).await?.get("status").map(drop));
+        let seen =
+            async || Ok(namespace.get(kind, name).await?.pointer("/status/conditions").map(drop));
         namespace.until(&format!("{name} to have a status"), seen).await.unwrap();
     }
 }

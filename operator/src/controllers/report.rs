@@ -162,6 +162,7 @@ pub async fn conclude<K: Managed>(
     let ready = Finding::roll_up(&findings, report.ready);
     context.metrics.ready(&context.key(object), K::KIND, ready.status == Some(true));
     let message = ready.message.clone();
+    let stalled = ready.stalled();
     findings.retain(|part| part.kind != kind::READY);
     findings.insert(0, ready);
     findings.extend(report.others);
@@ -171,7 +172,9 @@ pub async fn conclude<K: Managed>(
     let known = K::conditions(&before);
     let new: Vec<&Finding> = conditions::transitions(known, &findings);
     let generation = object.meta().generation;
-    let merged = conditions::merge(known, &findings, generation, &now());
+    // `Stalled` repeats `Ready`, and needs no Event.
+    let all: Vec<Finding> = findings.iter().cloned().chain(stalled).collect();
+    let merged = conditions::merge(known, &all, generation, &now());
     let mut status = report.status;
     K::conclude(&mut status, generation, message, merged);
     if let Some(record) = K::record(&mut status) {
@@ -211,7 +214,7 @@ fn joined_by_reason(notes: &[Note]) -> Vec<Note> {
 
 /// The condition of an invalid spec.
 pub fn invalid(message: impl Into<String>) -> Finding {
-    Finding::no(kind::PROGRESSING, "InvalidSpec", message)
+    Finding::no(kind::PROGRESSING, conditions::INVALID_SPEC, message)
 }
 
 /// The condition of an object for which a request failed.

@@ -228,6 +228,13 @@ async fn options_of_a_pod_that_kubernetes_does_not_have_are_named() {
     assert_eq!(found, ("False".to_owned(), "InvalidSpec".to_owned()));
     let text = message(&server, "Organization", "org1", "Ready");
     assert!(text.contains("pod.tolerations[0].kay: there is no such field"), "{text}");
+    let stalled = condition(&server, "Organization", "org1", "Stalled");
+    assert_eq!(stalled, ("True".to_owned(), "InvalidSpec".to_owned()));
+
+    apply_manifest(&server, SMALL);
+    settled(&server).await;
+    let status = server.object("Organization", NAMESPACE, "org1").unwrap()["status"].to_string();
+    assert!(!status.contains("Stalled"), "{status}");
 }
 
 /// Nothing serves in these pods, and so the channel is not ready; nor is one that names nobody.

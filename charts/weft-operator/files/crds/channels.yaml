@@ -264,6 +264,8 @@ spec:
             - message: crypto cannot be added or removed
               rule: has(self.crypto) == has(oldSelf.crypto)
           status:
+            default:
+              observedGeneration: -1
             description: The last observed state of a channel.
             nullable: true
             properties:

@@ -186,6 +186,8 @@ spec:
             - networkRef
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: The last observed state of a backup.
             nullable: true
             properties:

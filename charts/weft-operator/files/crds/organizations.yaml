@@ -1340,6 +1340,8 @@ spec:
             - message: 'a console reads from the organization''s own peers: remove console, or run a peer'
               rule: '!has(self.console) || (self.peers.replicas > 0 && !has(self.external))'
           status:
+            default:
+              observedGeneration: -1
             description: The last observed state of an organization.
             nullable: true
             properties:

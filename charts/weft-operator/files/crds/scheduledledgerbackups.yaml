@@ -203,6 +203,8 @@ spec:
             - schedule
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: The last observed state of a schedule.
             nullable: true
             properties:

@@ -26,9 +26,9 @@ pub(super) async fn await_in_force(
 ) -> Result<(), CommandError> {
     let deadline = Instant::now() + limit;
     let has_it = |channel: &&Channel| {
-        // A Channel has no status until the operator has reconciled it, as after a restore.
+        // A Channel has no conditions until the operator has reconciled it, as after a restore.
         let members = channel.status.as_ref().map_or(&[][..], |status| &status.organizations);
-        let is_unread = channel.status.is_none();
+        let is_unread = channel.status.as_ref().is_none_or(|status| status.conditions.is_empty());
         members.iter().any(|member| member.name == user.organization)
             || (is_unread && channel.spec.organizations.contains(&user.organization))
     };

@@ -102,7 +102,7 @@ pub fn crds()
 -> Vec<k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition>
 {
     use kube::CustomResourceExt;
-    vec![
+    let mut all = vec![
         Chaincode::crd(),
         Channel::crd(),
         ChannelUpdate::crd(),
@@ -110,7 +110,15 @@ pub fn crds()
         LedgerNetwork::crd(),
         Organization::crd(),
         ScheduledLedgerBackup::crd(),
-    ]
+    ];
+    let versions = all.iter_mut().flat_map(|crd| &mut crd.spec.versions);
+    let schemas =
+        versions.filter_map(|version| version.schema.as_mut()?.open_api_v3_schema.as_mut());
+    // Helm and Flux take an object without a status for ready, and wait for one whose status is old.
+    for status in schemas.filter_map(|schema| schema.properties.as_mut()?.get_mut("status")) {
+        status.default = Some(serde_json::json!({"observedGeneration": -1}).into());
+    }
+    all
 }
 
 #[cfg(all(test, feature = "kube"))]

@@ -41,6 +41,17 @@ fn crds_carry_short_names_and_those_of_a_network_the_category() {
 }
 
 #[test]
+fn a_new_object_has_a_status_that_is_older_than_its_spec() {
+    for crd in crds() {
+        let json = serde_json::to_value(&crd).unwrap();
+        let status =
+            &json["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["status"];
+        assert_eq!(status["default"]["observedGeneration"], -1, "{}", crd.spec.names.kind);
+        assert!(status["required"].is_null(), "{}", crd.spec.names.kind);
+    }
+}
+
+#[test]
 fn immutable_fields_are_guarded_by_cel() {
     let crd = serde_json::to_string(&Organization::crd()).unwrap();
     assert!(crd.contains("an MSP id cannot change"));

@@ -2,7 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
-/// Types of conditions. All are positive: `True` is good.
+/// Types of conditions. All but [`kind::STALLED`] are positive: `True` is good.
 pub mod kind {
     /// Everything that the object describes works.
     pub const READY: &str = "Ready";
@@ -55,7 +55,12 @@ pub mod kind {
     pub const RESTORED: &str = "Restored";
     /// The spec can be applied; `False` when a step was refused.
     pub const PROGRESSING: &str = "Progressing";
+    /// The spec has to be corrected, so that waiting is of no use. Only while that is so.
+    pub const STALLED: &str = "Stalled";
 }
+
+/// The reason of an object whose spec breaks a rule.
+pub const INVALID_SPEC: &str = "InvalidSpec";
 
 /// The reason of an object that has a value of a newer CustomResourceDefinition.
 pub const UNKNOWN_VALUE: &str = "UnknownValue";
@@ -99,6 +104,12 @@ impl Finding {
             Some(false) => "False",
             None => "Unknown",
         }
+    }
+
+    /// `Stalled` from `Ready`. Tools that follow Kubernetes' convention fail on it instead of waiting.
+    pub fn stalled(&self) -> Option<Finding> {
+        let is_stalled = [INVALID_SPEC, UNKNOWN_VALUE].contains(&self.reason);
+        is_stalled.then(|| Finding::yes(kind::STALLED, self.reason, &self.message))
     }
 
     /// `Ready` from its parts: the first part that is not `True` gives the reason.
