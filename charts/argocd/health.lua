@@ -7,7 +7,7 @@ for _, reason in ipairs({
   "Starting", "Waiting", "RollingOut", "ScalingDown", "PeersNotReady", "OrderersNotReady", "ChannelNotReady",
   "JoiningBySnapshot", "BuildingIndexes", "IndexesUnknown",
   "CatchingUp", "ChangingConfig", "NodesUnreachable", "OrderersUnreachable", "EndorsersUnknown", "Running",
-  "Restoring", "MovingVolumes", "Sent", "RevocationsUnread",
+  "Restoring", "MovingVolumes", "Sent", "RevocationsUnread", "NotJoined", "NoLeader",
 }) do
   passing[reason] = true
 end

@@ -162,13 +162,10 @@ pub struct ChaincodeState {
 /// Prints the status, and fails if a channel cannot commit.
 pub(crate) async fn status(dir: &Path, output: Output) -> Result<(), CommandError> {
     let status = gather(dir).await?;
-    match output.structured(&status)? {
-        Some(text) => put(&text)?,
-        None => put(&text(&status))?,
-    }
+    let printed = put(&output.structured(&status)?.unwrap_or_else(|| text(&status)));
     match status.channels.iter().any(ChannelVerdict::is_stopped) {
         true => Err(status.verdict.into()),
-        false => Ok(()),
+        false => printed,
     }
 }
 
@@ -182,7 +179,7 @@ pub(crate) async fn gather(dir: &Path) -> Result<NetworkStatus, CommandError> {
     let all = nodes::nodes(&network, &layout, &mut state)?;
     let access = Access::open(&layout, &network)?;
     let evidence = Evidence::gather(&all, &state).await;
-    let verdicts = evidence.verdicts(&network);
+    let verdicts = evidence.verdicts(&network, &state);
     // The config's tolerance counts on every consenter.
     for verdict in verdicts.iter().filter(|verdict| !verdict.has_all_consenters()) {
         let shared = shared_channels.iter_mut().filter(|shared| shared.name == verdict.channel);

@@ -243,7 +243,9 @@ async fn an_upgrade_that_too_few_run_is_foreseen_and_reported() {
     let (_, notes) = partner.run(&format!("proposal approve {}", id.as_str().unwrap()));
     assert!(notes.contains("afterwards chaincode asset lacks endorsers"), "{notes}");
     eventually("the status shows the outage", || async {
-        founder.run("status").0.contains("calls of chaincode asset fail")
+        let status = founder.0.weft(&["status"]).unwrap();
+        let text = String::from_utf8_lossy(&status.stdout);
+        text.contains("calls of chaincode asset fail") && status.status.code() == Some(1)
     })
     .await;
     let notes = founder.up();

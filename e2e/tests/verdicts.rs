@@ -50,7 +50,8 @@ async fn status_follows_the_quorum_and_the_endorsers() {
     comes_to(&network, false, &["NoQuorum", "NodeDown", "NodeDown"]).await;
     let text = String::from_utf8(network.weft(&["status"]).unwrap().stdout).unwrap();
     let first = text.lines().next().unwrap();
-    assert!(first.contains("cannot commit") && first.ends_with("orderer1, orderer2"), "{text}");
+    let said = ["cannot commit", "orderer1", "orderer2"];
+    assert!(said.iter().all(|words| first.contains(words)), "{text}");
     assert_eq!(degraded(&network, "peer0.org1").await, Value::Null);
 
     network.kill("orderer0").await.unwrap();
@@ -63,7 +64,9 @@ async fn status_follows_the_quorum_and_the_endorsers() {
     assert!(network.weft(&["invoke", "Put", "a", "2"]).unwrap().status.success());
 
     network.kill("peer0.org2").await.unwrap();
-    comes_to(&network, false, &["NoEndorsers", "NodeDown"]).await;
+    // Gossip has not missed it yet.
+    let (code, verdict) = status(&network);
+    assert_eq!((code, &verdict["findings"][0]["reason"]), (Some(1), &Value::from("NoEndorsers")));
 }
 
 #[tokio::test(flavor = "multi_thread")]

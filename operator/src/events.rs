@@ -178,6 +178,8 @@ fn is_alarming(finding: &Finding) -> bool {
     let on_its_way = [
         "Starting",
         "Waiting",
+        "NotJoined",
+        "NoLeader",
         "JoiningBySnapshot",
         "BuildingIndexes",
         "RollingOut",

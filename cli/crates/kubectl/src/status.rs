@@ -24,11 +24,9 @@ pub(crate) async fn status(
     for context in contexts(context, args.all_namespaces).await? {
         views.extend(gather(&context, args.network.as_deref()).await?);
     }
-    match output.structured(&views)? {
-        Some(text) => put(&text)?,
-        None => put(&view::render(&views, times::seconds(now())))?,
-    }
-    views.into_iter().find_map(|view| view.stopped).map_or(Ok(()), |verdict| Err(verdict.into()))
+    let text = output.structured(&views)?;
+    let printed = put(&text.unwrap_or_else(|| view::render(&views, times::seconds(now()))));
+    views.into_iter().find_map(|view| view.stopped).map_or(printed, |verdict| Err(verdict.into()))
 }
 
 /// The status of a namespace as text.

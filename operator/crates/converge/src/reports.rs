@@ -1,5 +1,6 @@
 //! Asks nodes for their [reports](weft_report). A node without one has its metrics read instead.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,10 +43,16 @@ async fn ask(operations: &Operations, is_live: bool) -> Result<NodeReport, Clien
     })
 }
 
-/// A node with its testimony.
+/// A node with its testimony, and without knowledge of its contracts.
 pub fn witness(node: &NodeRef, testimony: Testimony) -> Witness {
     let address = node.endpoint.to_string();
-    Witness { name: node.name.clone(), kind: node.kind, address, testimony }
+    Witness {
+        name: node.name.clone(),
+        kind: node.kind,
+        address,
+        testimony,
+        stopped_contracts: BTreeSet::new(),
+    }
 }
 
 /// The verdict on a channel whose nodes were `seen` just now. All channels share a node's recent report.

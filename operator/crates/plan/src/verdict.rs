@@ -6,6 +6,7 @@
 //! quorum that those orderers reach. Missing evidence gives [`Commits::Unknown`].
 
 mod commits;
+mod endorsing;
 mod finding;
 mod ordering;
 #[cfg(test)]
@@ -14,6 +15,7 @@ mod witness;
 
 pub use commits::Commits;
 use commits::{best, rank};
+use endorsing::endorsed;
 pub use finding::Finding;
 use ordering::Ordering;
 use weft_model::NodeKind;
@@ -45,9 +47,19 @@ pub fn of(channel: &str, witnesses: &[Witness], contracts: &[&str]) -> Verdict {
             Err(finding) => Commits::No(finding),
             Ok(own) => {
                 findings.extend(behind(witness, own, ordering.height()));
-                findings.extend(unendorsed(own, contracts));
+                findings.extend(witness.stopped_contracts.iter().map(|chaincode| {
+                    Finding::ContractStopped {
+                        node: witness.name.clone(),
+                        chaincode: chaincode.clone(),
+                    }
+                }));
+                let defined = own.submitting.iter().flat_map(|path| &path.endorsers);
+                let in_use = defined.filter(|(name, _)| contracts.contains(&name.as_str()));
+                let calls: Vec<Commits> =
+                    in_use.map(|(name, known)| endorsed(channel, name, known, witnesses)).collect();
+                findings.extend(calls.iter().filter_map(Commits::cause).cloned());
                 match witness.kind {
-                    NodeKind::Peer => through_peer(witness, own, &ordering, contracts),
+                    NodeKind::Peer => through_peer(witness, own, &ordering, calls),
                     NodeKind::Orderer => continue,
                 }
             }
@@ -101,29 +113,22 @@ pub fn worst(verdicts: &[Verdict]) -> Option<&Verdict> {
     verdicts.iter().min_by_key(|verdict| rank(&verdict.commits))
 }
 
+/// `calls` says for each contract in use whether the peer gets it endorsed. One is enough.
 fn through_peer(
     peer: &Witness,
     own: &ChannelReport,
     ordering: &Ordering<'_>,
-    contracts: &[&str],
+    calls: Vec<Commits>,
 ) -> Commits {
-    let Some(path) = &own.submitting else {
-        return Commits::Unknown(Finding::Unreported { node: peer.name.clone() });
-    };
-    let ordered = ordering.through_peer(&peer.name, &own.orderers, path);
-    let is_endorsed = |name: &&str| path.has_endorsers.get(*name) == Some(&true);
-    match unendorsed(own, contracts).next() {
-        Some(cause) if ordered == Commits::Yes && !contracts.iter().any(is_endorsed) => {
-            Commits::No(cause)
+    let node = peer.name.clone();
+    let Some(path) = &own.submitting else { return Commits::Unknown(Finding::Unreported { node }) };
+    match (ordering.through_peer(&node, &own.orderers, path), best(calls).unwrap_or(Commits::Yes)) {
+        (Commits::Yes, Commits::Yes) if !path.is_receiving => {
+            Commits::Unknown(Finding::NotReceiving { node })
         }
-        _ => ordered,
+        (Commits::Yes, endorsed) | (Commits::Unknown(_), endorsed @ Commits::No(_)) => endorsed,
+        (ordered, _) => ordered,
     }
-}
-
-fn unendorsed<'a>(own: &'a ChannelReport, contracts: &'a [&str]) -> impl Iterator<Item = Finding> {
-    let defined = own.submitting.iter().flat_map(|path| &path.has_endorsers);
-    let lacking = defined.filter(|(name, has)| !**has && contracts.contains(&name.as_str()));
-    lacking.map(|(name, _)| Finding::NoEndorsers { chaincode: name.clone() })
 }
 
 fn behind(witness: &Witness, own: &ChannelReport, height: u64) -> Option<Finding> {

@@ -4,6 +4,7 @@ use weft_api::ManifestRecord;
 use weft_config::{block, genesis};
 use weft_converge::channel::ConfigState;
 use weft_plan::Waiting;
+use weft_plan::verdict::Commits;
 
 use super::super::{converge, status};
 use super::*;
@@ -46,6 +47,7 @@ async fn after(change: impl FnOnce(&mut Applied)) -> (Report<ChannelStatus>, BTr
     done.outcome.config = ConfigState::InSync;
     done.outcome.orderers = None;
     done.outcome.peers = None;
+    done.verdict.commits = Commits::Yes;
     change(&mut done);
     let mut report = status::report(context, &object, channel.suite, &done);
     add_to(&mut report, context, &object, network, &done);

@@ -1,6 +1,6 @@
 //! A node's report on one channel.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -94,12 +94,24 @@ pub struct Archive {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Submitting {
-    /// For each defined chaincode, whether the peers that are alive satisfy its policy.
-    pub has_endorsers: BTreeMap<String, bool>,
+    /// The endorsers of each defined chaincode.
+    pub endorsers: BTreeMap<String, Endorsers>,
     /// What each orderer's acceptance of a transaction counts, by address.
     pub votes: BTreeMap<String, u64>,
     /// The votes that a transaction needs.
     pub needed: u64,
     /// Whether a stream of blocks is open.
     pub is_receiving: bool,
+}
+
+/// The ways to satisfy a chaincode's endorsement policy with the peers that gossip takes for alive.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Endorsers {
+    /// The addresses of peers that can stand in for each other.
+    pub groups: Vec<BTreeSet<String>>,
+    /// Alternatives: each has the number of peers that it needs, by the index of their group.
+    pub layouts: Vec<BTreeMap<usize, usize>>,
+    /// Whether the policy has further layouts, which are left out.
+    pub has_more: bool,
 }

@@ -89,6 +89,23 @@ pub enum Finding {
         /// The chaincode.
         chaincode: String,
     },
+    /// The layouts in a report need peers that are down, and the chaincode's policy has more.
+    EndorsersUncertain {
+        /// The chaincode.
+        chaincode: String,
+    },
+    /// A chaincode's program for a peer does not run, or does not answer.
+    ContractStopped {
+        /// The peer.
+        node: String,
+        /// The chaincode.
+        chaincode: String,
+    },
+    /// The orderers order, and a peer has no stream of their blocks.
+    NotReceiving {
+        /// The peer.
+        node: String,
+    },
     /// The channel accepts only config updates.
     Maintenance,
     /// An orderer's answer is pending, or says too little.
@@ -121,8 +138,13 @@ impl Finding {
             Self::NoLeader => "NoLeader",
             Self::ConsentersAbsent { .. } => "ConsentersAbsent",
             Self::NoEndorsers { .. } => "NoEndorsers",
+            Self::ContractStopped { .. } => "ContractStopped",
             Self::Maintenance => "Maintenance",
-            Self::Awaited { .. } | Self::Unreported { .. } | Self::NoWitness => "NoEvidence",
+            Self::Awaited { .. }
+            | Self::EndorsersUncertain { .. }
+            | Self::NotReceiving { .. }
+            | Self::Unreported { .. }
+            | Self::NoWitness => "NoEvidence",
         }
     }
 
@@ -131,7 +153,9 @@ impl Finding {
         match self {
             Self::Stopped { .. } => "start it with `weft up`",
             Self::Silent { .. } => "read its log, and restart it if it hangs",
-            Self::Starting { .. } | Self::Behind { .. } => "wait, and read its log if this lasts",
+            Self::Starting { .. } | Self::Behind { .. } | Self::NotReceiving { .. } => {
+                "wait, and read its log if this lasts"
+            }
             Self::NotJoined { .. } => "apply the manifest; a new member joins once it is admitted",
             Self::Stuck { fault, .. } => remedy_of(fault),
             Self::CutOff { .. } => {
@@ -145,9 +169,10 @@ impl Finding {
                 "their owners have to start or repair these orderers"
             }
             Self::NoLeader => "wait for the election, and read the orderers' logs if this lasts",
-            Self::NoEndorsers { .. } => {
-                "start the peers of the organizations in its policy, and have them approve it"
+            Self::NoEndorsers { .. } | Self::EndorsersUncertain { .. } => {
+                "the organizations in its policy have to approve it, and run it at a peer"
             }
+            Self::ContractStopped { .. } => "read its output with `weft logs`",
             Self::Maintenance => "finish the change of the consensus type",
             Self::Awaited { .. } => "ask again in a few seconds",
             Self::Unreported { .. } => {
@@ -203,8 +228,15 @@ impl fmt::Display for Finding {
                 }
             }
             Self::NoEndorsers { chaincode } => {
-                write!(f, "too few peers are up to endorse chaincode {chaincode}")
+                write!(f, "too few peers can endorse chaincode {chaincode}")
             }
+            Self::EndorsersUncertain { chaincode } => {
+                write!(f, "some endorsers of chaincode {chaincode} are down")
+            }
+            Self::ContractStopped { node, chaincode } => {
+                write!(f, "chaincode {chaincode} does not serve {node}")
+            }
+            Self::NotReceiving { node } => write!(f, "{node} has no stream of blocks"),
             Self::Maintenance => f.write_str("it is in maintenance mode"),
             Self::Awaited { orderer } => write!(f, "{orderer} has not said whether it orders"),
             Self::Unreported { node } => {

@@ -60,6 +60,10 @@ impl<'a> Ordering<'a> {
         self.rules.is_some_and(|rules| rules.is_in_maintenance)
     }
 
+    fn is_byzantine(&self) -> bool {
+        self.rules.is_some_and(|rules| rules.is_byzantine)
+    }
+
     /// The channel's height. In a BFT channel, only a height counts that an honest orderer has claimed.
     pub(super) fn height(&self) -> u64 {
         let mut claims = Vec::from_iter(self.others.iter().map(|(at, seen)| (seen.height, *at)));
@@ -82,6 +86,8 @@ impl<'a> Ordering<'a> {
             Err(finding @ Finding::Unreported { .. }) => Commits::Unknown(finding.clone()),
             Err(finding) => Commits::No(finding.clone()),
         });
+        let mut each: Vec<Commits> = each.collect();
+        each.sort_by_key(|commits| commits.cause().map(precedence));
         best(each).unwrap_or(Commits::Unknown(Finding::NoWitness))
     }
 
@@ -125,8 +131,8 @@ impl<'a> Ordering<'a> {
             // Its own report is newer than the peer's sighting.
             (Sighting::Serves(_) | Sighting::Answers, Some(Ok(standing))) => standing,
             (Sighting::Serves(standing), _) if standing.role.votes() => standing,
-            // Without a leader, such an orderer ends the streams of blocks.
-            (Sighting::Answers, _) if receives => return Commits::Yes,
+            // Without a leader, such an orderer ends the streams of blocks. With BFT it does not.
+            (Sighting::Answers, _) if receives && !self.is_byzantine() => return Commits::Yes,
             (Sighting::Answers, _) => return awaited(),
             (_, Some(Err(cause))) if !matches!(cause, Finding::Unreported { .. }) => {
                 return Commits::No(cause.clone());

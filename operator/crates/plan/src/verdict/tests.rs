@@ -1,7 +1,9 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use weft_report::{Fault, NodeReport, Origin, Role, Rules, Sighting, Standing, Submitting};
+use weft_report::{
+    Endorsers, Fault, NodeReport, Origin, Role, Rules, Sighting, Standing, Submitting,
+};
 
 use super::*;
 
@@ -19,6 +21,16 @@ struct Scene {
 
 fn address(index: usize) -> String {
     format!("o{index}:1")
+}
+
+/// Layouts over `peer0` and `peer1`, by their numbers.
+fn endorsers(layouts: &[&[usize]]) -> Endorsers {
+    let layout = |peers: &&[usize]| peers.iter().map(|peer| (*peer, 1)).collect();
+    Endorsers {
+        groups: ["peer0", "peer1"].map(|peer| [peer.to_owned()].into()).into(),
+        layouts: layouts.iter().map(layout).collect(),
+        has_more: false,
+    }
 }
 
 fn silent() -> Sighting {
@@ -45,7 +57,7 @@ impl Scene {
             rules: Some(rules.clone()),
             orderers: votes.keys().map(|at| (at.clone(), seen(at))).collect(),
             submitting: Some(Submitting {
-                has_endorsers: [("asset".to_owned(), true)].into(),
+                endorsers: [("asset".to_owned(), endorsers(&[&[0], &[1]]))].into(),
                 needed: if is_byzantine { quorum } else { 1 },
                 votes,
                 is_receiving: true,
@@ -96,8 +108,14 @@ impl Scene {
 fn witness(name: &str, kind: NodeKind, own: ChannelReport) -> Witness {
     let channels = [(CHANNEL.to_owned(), own)].into();
     let report = Arc::new(NodeReport { channels, ..NodeReport::default() });
-    let address = if kind == NodeKind::Orderer { address(0) } else { String::new() };
-    Witness { name: name.to_owned(), kind, address, testimony: Testimony::Report(report) }
+    let address = if kind == NodeKind::Orderer { address(0) } else { name.to_owned() };
+    Witness {
+        name: name.to_owned(),
+        kind,
+        address,
+        testimony: Testimony::Report(report),
+        stopped_contracts: BTreeSet::new(),
+    }
 }
 
 fn word(verdict: &Verdict) -> String {
@@ -224,6 +242,13 @@ fn missing_evidence_is_unknown() {
     assert_eq!(word(&fabric.at_member()), "yes");
     fabric.peer.submitting.as_mut().unwrap().is_receiving = false;
     assert_eq!(word(&fabric.at_member()), "unknown NoEvidence");
+
+    let bft = (0..4).fold(Scene::bft(&[0, 1, 2, 3]), |scene, at| scene.sees(at, Sighting::Answers));
+    assert_eq!(word(&bft.at_member()), "unknown NoEvidence");
+
+    let mut without_blocks = Scene::raft(&[0, 1, 2]);
+    without_blocks.peer.submitting.as_mut().unwrap().is_receiving = false;
+    assert_eq!(word(&without_blocks.verdict()), "unknown NoEvidence");
 }
 
 #[test]
@@ -255,7 +280,7 @@ fn one_working_peer_is_enough_and_the_others_are_findings() {
 #[test]
 fn a_channel_stops_with_the_endorsers_of_its_last_contract_in_use() {
     let mut scene = Scene::raft(&[0, 1, 2]);
-    scene.peer.submitting.as_mut().unwrap().has_endorsers.insert("former".to_owned(), false);
+    scene.peer.submitting.as_mut().unwrap().endorsers.insert("former".to_owned(), endorsers(&[]));
     let with = |contracts: &[&str]| of(CHANNEL, &[scene.peer()], contracts);
     assert_eq!(with(&["asset"]).findings, []);
     assert_eq!(
@@ -274,4 +299,35 @@ fn an_election_and_maintenance_stop_a_channel() {
     let mut scene = Scene::raft(&[0, 1, 2]);
     scene.rules = Rules { sequence: 1, is_in_maintenance: true, ..scene.rules };
     assert_eq!(word(&scene.verdict()), "no Maintenance");
+}
+
+#[test]
+fn an_own_peer_that_is_down_or_lacks_its_contract_endorses_nothing_whatever_gossip_says() {
+    let with = |known: Endorsers, change: fn(&mut [Witness; 2])| {
+        let mut own = Scene::raft(&[0, 1, 2]).peer;
+        own.submitting.as_mut().unwrap().endorsers.insert("asset".to_owned(), known);
+        let mut peers = ["peer0", "peer1"].map(|name| witness(name, NodeKind::Peer, own.clone()));
+        change(&mut peers);
+        word(&of(CHANNEL, &peers, &["asset"]))
+    };
+    let (either, both) = (|| endorsers(&[&[0], &[1]]), || endorsers(&[&[0, 1]]));
+    let kill = |peers: &mut [Witness; 2]| peers[1].testimony = Testimony::Stopped;
+    assert_eq!(with(both(), |_| ()), "yes");
+    assert_eq!(with(either(), kill), "yes");
+    assert_eq!(with(both(), kill), "no NoEndorsers");
+    assert_eq!(with(Endorsers { has_more: true, ..both() }, kill), "unknown NoEvidence");
+
+    fn stop(peer: &mut Witness) {
+        peer.stopped_contracts.insert("asset".to_owned());
+    }
+    assert_eq!(with(either(), |peers| stop(&mut peers[0])), "yes");
+    assert_eq!(with(either(), |peers| peers.iter_mut().for_each(stop)), "no NoEndorsers");
+}
+
+#[test]
+fn an_owner_without_peers_learns_of_the_lost_quorum_first() {
+    let scene = Scene::raft(&[0]);
+    let stopped =
+        Witness { address: "a:1".to_owned(), testimony: Testimony::Stopped, ..scene.orderer() };
+    assert_eq!(word(&of(CHANNEL, &[stopped, scene.orderer()], &[])), "no NoQuorum");
 }

@@ -1,5 +1,6 @@
 //! The nodes whose reports are the evidence.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use weft_model::NodeKind;
@@ -18,6 +19,8 @@ pub struct Witness {
     pub address: String,
     /// Its answer.
     pub testimony: Testimony,
+    /// The channel's chaincodes whose program for this peer is known to be down.
+    pub stopped_contracts: BTreeSet<String>,
 }
 
 /// What came of asking a node for its report.

@@ -4,14 +4,17 @@
 use std::collections::BTreeMap;
 
 use weft_committer::Channel;
-use weft_endorsing::discovery::analysis::AnalysisError;
+use weft_endorsing::discovery::analysis::{AnalysisError, Descriptor, Group};
 use weft_ops::report::{rules, sighting};
 use weft_protos::peer::{ChaincodeCall, ChaincodeInterest};
-use weft_report::{ChannelReport, Rules, Sighting, Submitting};
+use weft_report::{ChannelReport, Endorsers, Rules, Sighting, Submitting};
 use weft_rpc::contacts::Contacts;
 use weft_validation::lifecycle::definitions;
 
 use super::inner::Inner;
+
+/// A policy of many organizations has thousands of layouts.
+const MAX_LAYOUTS: usize = 128;
 
 impl Inner {
     /// Adds a channel's rules, orderers and endorsers. It blocks.
@@ -23,7 +26,7 @@ impl Inner {
             (orderer.endpoint.address.clone(), if rules.is_byzantine { orderer.votes } else { 1 })
         });
         to.submitting = Some(Submitting {
-            has_endorsers: self.has_endorsers(channel),
+            endorsers: self.known_endorsers(channel),
             votes: votes.collect(),
             needed: if rules.is_byzantine { orderers.quorum } else { 1 },
             is_receiving: channel.source_watch().borrow().endpoint.is_some(),
@@ -60,19 +63,28 @@ impl Inner {
     }
 
     /// A chaincode whose definition cannot be used is left out.
-    fn has_endorsers(&self, channel: &Channel) -> BTreeMap<String, bool> {
+    fn known_endorsers(&self, channel: &Channel) -> BTreeMap<String, Endorsers> {
         let defined = definitions(&channel.ledger().state()).unwrap_or_default();
         let mut all = BTreeMap::new();
         for definition in defined {
             let call = ChaincodeCall { name: definition.name.clone(), ..ChaincodeCall::default() };
             let interest = ChaincodeInterest { chaincodes: vec![call] };
-            let has_endorsers = match self.deps.endorsers.describe(channel, &interest) {
-                Ok(_) => true,
-                Err(AnalysisError::NoPeers | AnalysisError::NotInstalled) => false,
+            let endorsers = match self.deps.endorsers.describe(channel, &interest) {
+                Ok(descriptor) => summary(&descriptor),
+                Err(AnalysisError::NoPeers | AnalysisError::NotInstalled) => Endorsers::default(),
                 Err(_) => continue,
             };
-            all.insert(definition.name, has_endorsers);
+            all.insert(definition.name, endorsers);
         }
         all
+    }
+}
+
+fn summary(descriptor: &Descriptor) -> Endorsers {
+    let addresses = |group: &Group| group.peers.iter().map(|peer| peer.endpoint.clone()).collect();
+    Endorsers {
+        groups: descriptor.groups.iter().map(addresses).collect(),
+        layouts: descriptor.layouts.iter().take(MAX_LAYOUTS).cloned().collect(),
+        has_more: descriptor.layouts.len() > MAX_LAYOUTS,
     }
 }
