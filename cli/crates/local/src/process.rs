@@ -83,8 +83,9 @@ fn cpu(stat: &Stat) -> Duration {
     Duration::from_millis((stat.utime + stat.stime) * 1000 / procfs::ticks_per_second().max(1))
 }
 
+/// The state is that of the first thread. Ports and locks are free only when the others have ended too.
 fn has_ended(stat: &Stat) -> bool {
-    matches!(stat.state, 'Z' | 'X')
+    matches!(stat.state, 'Z' | 'X') && stat.num_threads <= 1
 }
 
 impl ProcessId {
@@ -299,6 +300,16 @@ mod tests {
             assert!(patience.lasts().await, "it says nothing");
         }
         (id, tail(&program.log, 1))
+    }
+
+    #[test]
+    fn a_process_ends_with_its_last_thread() {
+        let mut zombie = stat(std::process::id()).unwrap();
+        zombie.state = 'Z';
+        zombie.num_threads = 2;
+        assert!(!has_ended(&zombie));
+        zombie.num_threads = 1;
+        assert!(has_ended(&zombie));
     }
 
     #[tokio::test]
