@@ -69,7 +69,7 @@ pub async fn verdict(
             // Another request would only cost the time again.
             let testimony = match seen.answered(&node.name) {
                 true => recent(access, node, age).await,
-                false => Testimony::Silent("see its log".to_owned()),
+                false => Testimony::Silent("it is down or unreachable".to_owned()),
             };
             witness(node, testimony)
         });
