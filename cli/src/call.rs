@@ -97,7 +97,7 @@ impl Reached {
                 committed => Ok(committed.map_err(unknown)?),
             }
         };
-        // Whoever interrupts the wait needs the id too.
+        // A user who interrupts the wait needs the id too.
         patiently(&format!("waiting for the commit of {tx_id}"), committing).await
     }
 

@@ -83,7 +83,7 @@ fn cpu(stat: &Stat) -> Duration {
     Duration::from_millis((stat.utime + stat.stime) * 1000 / procfs::ticks_per_second().max(1))
 }
 
-/// The state is that of the first thread. Ports and locks are free only when the others have ended too.
+/// `state` describes the first thread. Ports and locks are free only when the others have ended too.
 fn has_ended(stat: &Stat) -> bool {
     matches!(stat.state, 'Z' | 'X') && stat.num_threads <= 1
 }

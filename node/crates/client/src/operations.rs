@@ -53,7 +53,7 @@ impl Operations {
     }
 
     /// The node's report in JSON, whose form is internal to Weft. With `is_live` the node first asks the
-    /// orderers again. `None` from Fabric's nodes, and from those of release 0.2.0.
+    /// orderers again. `None` if the node is Fabric's, or of release 0.2.0.
     ///
     /// # Errors
     /// As [`Operations::metrics`].

@@ -11,7 +11,7 @@ use super::commits::Commits;
 use super::finding::Finding;
 use super::witness::Witness;
 
-/// Whether those of a peer's `known` endorsers that may be up satisfy the chaincode's policy.
+/// Whether a peer's `known` endorsers satisfy the chaincode's policy without the ones that are down.
 pub(super) fn endorsed(
     channel: &str,
     chaincode: &str,

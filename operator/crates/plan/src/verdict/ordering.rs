@@ -2,7 +2,7 @@
 //!
 //! An orderer orders if it votes, knows a leader, and reaches a quorum of voters. Where the leader is
 //! trusted, it suffices that the leader reaches one. In a BFT channel a peer needs a quorum of orderers
-//! that say so, and so a liar can neither feign nor hide a quorum.
+//! that say so, and so a Byzantine orderer can neither feign nor hide a quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -69,11 +69,11 @@ impl<'a> Ordering<'a> {
         let mut claims = Vec::from_iter(self.others.iter().map(|(at, seen)| (seen.height, *at)));
         claims.sort_unstable_by(|left, right| right.cmp(left));
         let byzantine = self.rules.filter(|rules| rules.is_byzantine);
-        let liars = byzantine.map(|rules| total(rules).saturating_sub(rules.quorum));
+        let tolerated = byzantine.map(|rules| total(rules).saturating_sub(rules.quorum));
         let mut votes = 0;
         let certain = claims.into_iter().find(|(_, address)| {
             votes += self.votes([*address]);
-            liars.is_none_or(|liars| votes > liars)
+            tolerated.is_none_or(|tolerated| votes > tolerated)
         });
         certain.map_or(0, |(height, _)| height).max(self.own_height)
     }
