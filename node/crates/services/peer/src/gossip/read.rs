@@ -32,8 +32,9 @@ impl Gossip {
         let patience = self.0.options.expiry * 2;
         loop {
             let message = tokio::select! {
-                message = timeout(patience, inbound.message()) => message,
+                biased;
                 () = link.closed() => break,
+                message = timeout(patience, inbound.message()) => message,
             };
             let Ok(Ok(Some(envelope))) = message else { break };
             if !self.keeps(link) {

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::Stream;
+use futures::{Stream, StreamExt as _};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -82,6 +82,9 @@ impl gossip_server::Gossip for GossipService {
         let stranger = self.strangers.try_take(&info.map(|info| Holder::address(info.remote)), 1);
         let stranger = stranger.map_err(|_| Status::resource_exhausted("too many new streams"))?;
         let (outbox, outbound) = Outbox::new(self.shutdown.child_token());
+        // The requests of a stream that was reset may still be buffered, and nobody reads their answers.
+        let open = outbox.closing.clone().drop_guard();
+        let outbound = outbound.inspect(move |_| _ = &open);
         let service = self.clone();
         let stream = Served { service, inbound: request.into_inner(), outbox, shown, call };
         tokio::spawn(stream.run(stranger));

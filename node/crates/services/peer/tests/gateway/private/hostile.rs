@@ -307,17 +307,16 @@ async fn a_peer_that_floods_does_not_hold_up_others() {
     let transport = Transport::from_shared(format!("http://{}", node.address)).unwrap();
     let transport = transport.connect_lazy();
     let hello = message::connect(&signer, id_of(&signer), Bytes::new(), Purpose::Link).unwrap();
-    let mut again = None;
-    for _ in 0..100 {
-        if let Ok(mut raw) = Raw::open_on(transport.clone(), hello.clone()).await {
-            let question = message::private_request(6, &channel, Vec::new());
-            assert!(raw.ask(6, question).await.is_some());
-            again = Some(raw);
-            break;
+    let reopen = async {
+        loop {
+            match Raw::open_on(transport.clone(), hello.clone()).await {
+                Ok(raw) => return raw,
+                Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
+            }
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
-    assert!(again.is_some());
+    };
+    let mut raw = tokio::time::timeout(Duration::from_secs(30), reopen).await.unwrap();
+    assert!(raw.ask(6, message::private_request(6, &channel, Vec::new())).await.is_some());
 }
 
 #[tokio::test(flavor = "multi_thread")]
