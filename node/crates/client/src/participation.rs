@@ -2,6 +2,7 @@
 
 use prost::Message;
 use serde::Deserialize;
+use serde_json::json;
 use weft_protos::common::Block;
 use weft_rpc::https::{Client, ClientOptions, Part, Response};
 use weft_rpc::tls::{ReloadingTls, RootSet};
@@ -35,6 +36,13 @@ pub struct ChannelInfo {
     /// Why a channel that runs orders nothing, if that is known; sent by Weft's orderers.
     #[serde(default)]
     pub unavailable: Option<String>,
+    /// `asking`, `outdated` or `suspended` while the ledger may be an old copy.
+    #[serde(default)]
+    pub doubt: Option<String>,
+    /// The peers that the orderer compares its ledger with; `None` if it compares it with none, as
+    /// Fabric's orderers and those of release 0.2.0.
+    #[serde(default)]
+    pub peers: Option<Vec<String>>,
 }
 
 #[derive(Deserialize)]
@@ -140,8 +148,61 @@ impl Participation {
     /// # Errors
     /// [`ClientError::Https`] or [`ClientError::Participation`].
     pub async fn remove(&self, channel: &ChannelId) -> Result<(), ClientError> {
-        let response =
-            self.client.delete(&self.url(&format!("/{channel}"))).await.map_err(self.failed())?;
+        self.obeyed(self.client.delete(&self.url(&format!("/{channel}"))).await)
+    }
+
+    /// Names the peers that the orderer compares its ledger of a channel with when it starts.
+    ///
+    /// # Errors
+    /// [`ClientError::Https`] or [`ClientError::Participation`].
+    pub async fn set_peers(
+        &self,
+        channel: &ChannelId,
+        peers: &[String],
+    ) -> Result<(), ClientError> {
+        self.obeyed(
+            self.client.put_json(&self.url(&format!("/{channel}/peers")), &json!(peers)).await,
+        )
+    }
+
+    /// Takes the orderer out of a channel's consensus, until it [resumes](Self::resume).
+    ///
+    /// # Errors
+    /// [`ClientError::Https`] or [`ClientError::Participation`].
+    pub async fn suspend(&self, channel: &ChannelId) -> Result<(), ClientError> {
+        self.obeyed(
+            self.client.post_json(&self.url(&format!("/{channel}/suspend")), &json!({})).await,
+        )
+    }
+
+    /// Gives a suspended channel its next block.
+    ///
+    /// # Errors
+    /// [`ClientError::Https`] or [`ClientError::Participation`].
+    pub async fn append(&self, channel: &ChannelId, block: &Block) -> Result<(), ClientError> {
+        let url = self.url(&format!("/{channel}/blocks"));
+        self.obeyed(self.client.post_bytes(&url, block.encode_to_vec().into()).await)
+    }
+
+    /// Has a suspended orderer discard its votes and begin again. With `beside_others`, other
+    /// consenters keep theirs.
+    ///
+    /// # Errors
+    /// [`ClientError::Https`] or [`ClientError::Participation`].
+    pub async fn resume(
+        &self,
+        channel: &ChannelId,
+        beside_others: bool,
+    ) -> Result<(), ClientError> {
+        let url = self.url(&format!("/{channel}/resume"));
+        self.obeyed(self.client.post_json(&url, &json!({ "besideOthers": beside_others })).await)
+    }
+
+    fn obeyed(
+        &self,
+        answer: Result<Response, weft_rpc::https::ClientError>,
+    ) -> Result<(), ClientError> {
+        let response = answer.map_err(self.failed())?;
         if response.status.is_success() { Ok(()) } else { Err(self.refused(&response)) }
     }
 

@@ -12,7 +12,7 @@ use aws_lc_rs::hmac;
 use ghash::GHash;
 use ghash::universal_hash::UniversalHash as _;
 
-use crate::random::{RandomError, random_bytes};
+use crate::random::{RandomError, system_bytes};
 
 /// Stands for a list of byte strings, under one [`FingerprintKey`].
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -30,8 +30,8 @@ impl FingerprintKey {
     /// # Errors
     /// [`RandomError`].
     pub fn generate() -> Result<Self, RandomError> {
-        let ghash = GHash::new(&random_bytes::<16>()?.into());
-        let hmac = hmac::Key::new(hmac::HMAC_SHA256, &random_bytes::<32>()?);
+        let ghash = GHash::new(&system_bytes::<16>()?.into());
+        let hmac = hmac::Key::new(hmac::HMAC_SHA256, &system_bytes::<32>()?);
         Ok(Self { ghash, hmac })
     }
 

@@ -28,6 +28,8 @@ pub mod name;
 pub mod pem;
 pub mod random;
 mod scheme;
+#[cfg(feature = "seeded")]
+pub mod seeded;
 mod signer;
 pub mod suite;
 pub mod time;

@@ -2,7 +2,8 @@
 //!
 //! Probes restart an unhealthy node, so a check fails only for faults that a restart may repair.
 //! The fault of a part of the node, such as one channel, is a degradation: it is reported beside
-//! the checks while the node serves the rest.
+//! the checks while the node serves the rest. A node with a fault of its own, such as a full disk, is
+//! healthy and not ready.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use crate::report::Reporter;
 const LIMIT: Duration = Duration::from_secs(5);
 
 type Parts = Arc<dyn Fn() -> Vec<(String, String)> + Send + Sync>;
+type OwnFault = Arc<dyn Fn() -> bool + Send + Sync>;
 type Check = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
 /// The checks of a node. Clones share them.
@@ -25,6 +27,7 @@ type Check = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Syn
 pub struct Health {
     checks: Arc<RwLock<BTreeMap<String, Check>>>,
     degradations: Arc<RwLock<BTreeMap<String, Parts>>>,
+    own_faults: Arc<RwLock<Vec<OwnFault>>>,
     reporter: Reporter,
 }
 
@@ -66,6 +69,18 @@ impl Health {
         parts: impl Fn() -> Vec<(String, String)> + Send + Sync + 'static,
     ) {
         self.degradations.write().insert(component.into(), Arc::new(parts));
+    }
+
+    /// Adds a test for a fault that makes the node unready. No other member and no lack of a quorum
+    /// may cause that fault. It must not block.
+    pub fn register_own_fault(&self, has_fault: impl Fn() -> bool + Send + Sync + 'static) {
+        self.own_faults.write().push(Arc::new(has_fault));
+    }
+
+    /// Whether the node has such a fault.
+    pub fn has_own_fault(&self) -> bool {
+        let tests = self.own_faults.read().clone();
+        tests.iter().any(|has_fault| has_fault())
     }
 
     /// The unavailable parts; each has a component `COMPONENT/PART`.

@@ -1,21 +1,24 @@
 //! The node's [report](weft_report). Each part of a node writes its own section of it.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::RwLock;
 use tokio::task::{JoinError, spawn_blocking};
+use weft_config::relation::Refusal;
 use weft_config::{Bundle, ConsensusState};
 use weft_protos::link;
-use weft_report::{NodeReport, Role, Rules, Sighting, Standing};
+use weft_report::{ChannelReport, Fault, NodeReport, Role, Rules, Sighting, Standing};
 use weft_rpc::contacts::{Answer, Contacts};
 
 type Section = Arc<dyn Fn(&mut NodeReport) + Send + Sync>;
+type OfChannel = Box<dyn Fn(&str) -> Option<ChannelReport> + Send + Sync>;
 
 /// Collects the report. Clones share the sections.
 #[derive(Clone, Default)]
 pub struct Reporter {
     sections: Arc<RwLock<Vec<Section>>>,
+    of_channel: Arc<OnceLock<OfChannel>>,
     contacts: Contacts,
 }
 
@@ -23,6 +26,19 @@ impl Reporter {
     /// Adds a section. It runs on a thread that may block.
     pub fn add(&self, section: impl Fn(&mut NodeReport) + Send + Sync + 'static) {
         self.sections.write().push(Arc::new(section));
+    }
+
+    /// Sets the source of [`Reporter::channel`], once.
+    pub fn set_channels(
+        &self,
+        source: impl Fn(&str) -> Option<ChannelReport> + Send + Sync + 'static,
+    ) {
+        let _ = self.of_channel.set(Box::new(source));
+    }
+
+    /// The part of the report on a channel that runs, for the channel's readers. It blocks.
+    pub fn channel(&self, name: &str) -> Option<ChannelReport> {
+        self.of_channel.get()?(name)
     }
 
     /// The orderers' answers, which the node's prober keeps current.
@@ -58,6 +74,14 @@ pub fn rules(bundle: &Bundle) -> Option<Rules> {
     })
 }
 
+/// A peer's refusal as its fault.
+pub fn fault(refusal: Refusal) -> Fault {
+    match refusal {
+        Refusal::Ahead { height } => Fault::Ahead { height },
+        Refusal::Excluded => Fault::Excluded,
+    }
+}
+
 /// What an orderer's answer says of one channel. The orderer may lie, so only addresses of the config's
 /// consenters are kept.
 pub fn sighting(answer: Answer, channel: &str, rules: &Rules) -> Sighting {
@@ -81,6 +105,16 @@ pub fn sighting(answer: Answer, channel: &str, rules: &Rules) -> Sighting {
         reaches: consenters(&standing.reaches),
         awaits: consenters(&standing.awaits),
     })
+}
+
+/// Whether the consenters that order are a quorum together with the one at the address `own`. At least
+/// one of them is another.
+pub fn quorum_runs(rules: &Rules, own: &str, seen: impl Fn(&str) -> Sighting) -> bool {
+    let orders =
+        |address: &str| matches!(seen(address), Sighting::Serves(other) if other.has_leader);
+    let others = rules.votes.iter().filter(|(address, _)| *address != own && orders(address));
+    let others: u64 = others.map(|(_, votes)| votes).sum();
+    others > 0 && others + rules.votes.get(own).unwrap_or(&0) >= rules.quorum
 }
 
 /// An orderer's standing as it answers other nodes.

@@ -4,14 +4,14 @@
 //! | Path | Method | Answer |
 //! | --- | --- | --- |
 //! | `/healthz` | GET | 200 `{"status":"OK","time":…}`, or 503 with `failed_checks`; with `degraded` for unavailable parts |
+//! | `/readyz` | GET | the same, and 503 also while a channel has failed by a fault of the node's own |
 //! | `/report` | GET | the [report](weft_report) in JSON; with `?live`, after the orderers were asked again. Not in Fabric |
 //! | `/metrics` | GET | Prometheus's text format |
 //! | `/logspec` | GET | `{"spec":"info"}` |
 //! | `/logspec` | PUT `{"spec":"info:weft_peer=debug"}` | 204, or 400 `{"error":…}` |
 //! | `/version` | GET | `{"CommitSHA":…,"Version":…}` |
 //!
-//! With TLS, everything but `/healthz` and `/version` needs a client certificate, as in
-//! Fabric.
+//! With TLS, everything but `/healthz`, `/readyz` and `/version` needs a client certificate.
 
 use std::net::SocketAddr;
 
@@ -29,7 +29,7 @@ use weft_report::NodeReport;
 use weft_rpc::https::{HttpsOptions, HttpsServer};
 use weft_rpc::listen::{ListenError, PeerInfo, Security};
 
-use crate::health::Health;
+use crate::health::{FailedCheck, Health};
 use crate::logging::LogHandle;
 use crate::metrics::{BuildInfo, encode};
 
@@ -59,7 +59,7 @@ impl Operations {
             .layer(from_fn(require_certificate));
         Router::new()
             .route("/healthz", get(healthz))
-            .route("/readyz", get(healthz))
+            .route("/readyz", get(readyz))
             .route("/version", get(version))
             .merge(guarded)
             .layer(DefaultBodyLimit::max(MAX_BODY))
@@ -111,7 +111,19 @@ async fn require_certificate(request: Request, next: Next) -> Response {
 }
 
 async fn healthz(State(operations): State<Operations>) -> Response {
-    let failed = operations.health.run().await;
+    answer(&operations.health, &operations.health.run().await)
+}
+
+async fn readyz(State(operations): State<Operations>) -> Response {
+    let mut failed = operations.health.run().await;
+    failed.extend(operations.health.has_own_fault().then(|| FailedCheck {
+        component: "channels".to_owned(),
+        reason: "a channel has failed at this node".to_owned(),
+    }));
+    answer(&operations.health, &failed)
+}
+
+fn answer(health: &Health, failed: &[FailedCheck]) -> Response {
     let time = weft_rpc::clock::now().to_string();
     let (code, mut body) = match failed.is_empty() {
         true => (StatusCode::OK, json!({ "status": "OK", "time": time })),
@@ -120,7 +132,7 @@ async fn healthz(State(operations): State<Operations>) -> Response {
             json!({ "status": "Service Unavailable", "time": time, "failed_checks": failed }),
         ),
     };
-    let degraded = operations.health.degraded();
+    let degraded = health.degraded();
     if !degraded.is_empty() {
         body["degraded"] = json!(degraded);
     }

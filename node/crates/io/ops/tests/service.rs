@@ -130,6 +130,12 @@ async fn health_follows_the_checks() {
     assert_eq!((answer.status.as_u16(), &answer.json().unwrap()["status"]), (200, &json!("OK")));
     assert!(answer.json().unwrap()["time"].as_str().unwrap().ends_with('Z'));
 
+    let ready = url.replace("healthz", "readyz");
+    assert_eq!(client.get(&ready).await.unwrap().status, 200);
+    health.register_own_fault(|| true);
+    assert_eq!(client.get(&ready).await.unwrap().status, 503);
+    assert_eq!(client.get(&url).await.unwrap().status, 200, "a restart would not help");
+
     health.register("orderer", || async { Ok(()) });
     health.register("store", || async { Err("disk full".to_owned()) });
     let answer = client.get(&url).await.unwrap();

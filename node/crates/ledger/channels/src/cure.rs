@@ -6,7 +6,7 @@ use weft_base::FormatError;
 use weft_ledger::kv::KvError;
 use weft_ledger::{BlockStoreError, LedgerError};
 
-/// Whether reopening a channel can help.
+/// Whether reopening a channel can help, and whether the fault is the node's own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cure {
     /// It can, for example after a full disk. After a failed write, only a new opening of the store
@@ -14,9 +14,25 @@ pub enum Cure {
     Retry,
     /// It cannot: the data needs a repair.
     Repair,
+    /// It can, and other nodes may have caused the fault.
+    RetryChannel,
+    /// It cannot, and the cause is in the channel's blocks.
+    RepairChannel,
 }
 
 impl Cure {
+    /// Whether the channel is reopened by itself.
+    #[must_use]
+    pub fn retries(self) -> bool {
+        matches!(self, Self::Retry | Self::RetryChannel)
+    }
+
+    /// Whether no other member can have caused the fault.
+    #[must_use]
+    pub fn is_own(self) -> bool {
+        matches!(self, Self::Retry | Self::Repair)
+    }
+
     /// The cure for an error of a ledger, by its causes: data that is damaged, belongs to another
     /// channel or has a newer format needs a repair.
     #[must_use]

@@ -46,6 +46,8 @@ pub struct Failure {
     pub reason: String,
     /// When it is reopened.
     pub retry: Retry,
+    /// Whether the fault is [the node's own](Cure::is_own).
+    pub is_own: bool,
 }
 
 /// When a failed channel is reopened.
@@ -234,8 +236,9 @@ impl Channels {
             _ => Duration::ZERO,
         };
         let next = now.saturating_add(BACKOFF.delay(entry.restarts.record_failure(served)));
-        let at = (cure == Cure::Retry && !stopping).then_some(next);
-        entry.state = State::Failed(Failure { reason, retry: at.map_or(Retry::Never, Retry::At) });
+        let at = (cure.retries() && !stopping).then_some(next);
+        let retry = at.map_or(Retry::Never, Retry::At);
+        entry.state = State::Failed(Failure { reason, retry, is_own: cure.is_own() });
         Aftermath::Listed(at)
     }
 
@@ -295,7 +298,7 @@ impl Channels {
     /// be retried.
     pub fn not_left(&mut self, run: &Run, reason: String) {
         if let Some(entry) = self.current(run).filter(|entry| entry.state == State::Leaving) {
-            entry.state = State::Failed(Failure { reason, retry: Retry::Never });
+            entry.state = State::Failed(Failure { reason, retry: Retry::Never, is_own: true });
         }
     }
 
@@ -320,6 +323,12 @@ impl Channels {
     /// All channels, by name.
     pub fn iter(&self) -> impl Iterator<Item = (&ChannelId, &State)> {
         self.channels.iter().map(|(channel, entry)| (channel, &entry.state))
+    }
+
+    /// Whether a channel has failed by a fault of this node.
+    #[must_use]
+    pub fn has_own_fault(&self) -> bool {
+        self.failures().any(|(_, failure)| failure.is_own)
     }
 
     /// The failed channels, each with its failure.

@@ -17,9 +17,6 @@ use weft_types::block::header_hash;
 use crate::block::verify_signatures;
 use crate::bundle::Bundle;
 
-/// The first words of the reason that a peer's health gives for a forked channel.
-pub const REASON: &str = "the ledger has forked";
-
 /// A block's position in its chain.
 #[derive(Clone, Debug)]
 pub struct Link {

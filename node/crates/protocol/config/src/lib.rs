@@ -11,6 +11,7 @@
 //! - [`block`]: config blocks, and the orderers' signatures on any block;
 //! - [`evidence`]: proof that a consenter signed two blocks;
 //! - [`fork`]: the first block at which two ledgers differ, and when it proves a fork;
+//! - [`relation`]: whether a peer is ahead of the orderers, or refused by them;
 //! - [`resources`]: what a channel's ACLs can name;
 //! - [`inspect`]: the tree as user-facing JSON or YAML.
 //!
@@ -38,6 +39,7 @@ pub mod inspect;
 pub mod keys;
 pub mod orderer;
 pub mod org;
+pub mod relation;
 pub mod resources;
 pub mod statement;
 mod suite;

@@ -14,6 +14,7 @@ mod idemix;
 mod inspect;
 mod listed;
 mod properties;
+mod relation;
 mod stake;
 mod statement;
 mod suite;

@@ -18,6 +18,8 @@ pub const DROP_INDEX: &str = "DropIndex";
 
 /// The function of `qscc` that lists a peer's snapshots; see [`snapshots`](crate::snapshots).
 pub const LIST_SNAPSHOTS: &str = "ListSnapshots";
+/// `qscc`: the peer's report on a channel, in JSON.
+pub const GET_REPORT: &str = "GetReport";
 /// The function of `qscc` that returns a part of a snapshot's file.
 pub const READ_SNAPSHOT: &str = "ReadSnapshot";
 /// The function of `cscc` that deletes a snapshot, by channel and block.

@@ -50,6 +50,15 @@ pub enum Fault {
         /// The error, which names the block.
         reason: String,
     },
+    /// The peer has more blocks than every orderer, and submits nothing.
+    Ahead {
+        /// The greatest height at an orderer.
+        height: u64,
+    },
+    /// The orderers refuse the peer, and it runs no contract.
+    Excluded,
+    /// The orderer's ledger is an old copy: it orders nothing until it has the later blocks.
+    Outdated,
     /// An administrator has paused the channel at this peer.
     Paused,
     /// The orderer runs and orders nothing, for example without its Kafka brokers.

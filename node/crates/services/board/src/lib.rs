@@ -18,3 +18,4 @@ mod store;
 
 pub use service::{BoardParts, BoardService, Host};
 pub use sources::{SuggestedOrderer, Suggestion};
+pub use store::{Refusal, Store};

@@ -24,14 +24,18 @@ const SOURCES_LIFETIME: Duration = Duration::from_secs(60);
 
 /// Why a posted statement is not kept.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Refusal {
+#[expect(missing_docs, reason = "the variants describe their fields")]
+pub enum Refusal {
+    /// It does not verify, or exceeds its author's limits.
     #[error(transparent)]
     Statement(StatementError),
+    /// It does not fit into an answer.
     #[error(
         "failed to keep a statement of {author}: its {bytes} bytes do not fit into an answer; raise \
          limits.maxMessageBytes"
     )]
     TooLarge { author: MspId, bytes: usize },
+    /// Its author has no memory left.
     #[error("failed to keep a statement of {author}: its share of this node's memory is used up")]
     NoRoom { author: MspId },
 }
@@ -44,7 +48,7 @@ pub(crate) struct Usage {
 }
 
 /// The boards of a node's channels.
-pub(crate) struct Store {
+pub struct Store {
     own: MspId,
     memory: Shares<MspId>,
     /// The most bytes of statements in one answer.
@@ -74,12 +78,12 @@ struct Kept {
 
 impl Store {
     /// The empty store of a node of the organization `own`.
-    pub(crate) fn new(own: MspId, memory: Size, answer_bytes: usize) -> Self {
+    pub fn new(own: MspId, memory: Size, answer_bytes: usize) -> Self {
         Self { own, memory: Shares::sized(memory), answer_bytes, boards: BTreeMap::new() }
     }
 
     /// Keeps those of the statements that verify under the channel's config and find room.
-    pub(crate) fn post(
+    pub fn post(
         &mut self,
         config: &Bundle,
         posted: Vec<SignedStatement>,
@@ -90,7 +94,7 @@ impl Store {
     }
 
     /// The channel's statements that are newer than the `known` ones, as many as fit into an answer.
-    pub(crate) fn read(&mut self, config: &Bundle, known: &[Known], now: Timestamp) -> Answer {
+    pub fn read(&mut self, config: &Bundle, known: &[Known], now: Timestamp) -> Answer {
         let mut serials: HashMap<(&str, &str), u64> = HashMap::new();
         for named in known {
             let serial = serials.entry((named.author.as_str(), named.topic.as_str())).or_default();

@@ -26,7 +26,7 @@ pub mod registry;
 
 pub use channel::{
     Channel, CommitListener, CommitStatus, Fault, Fork, Inheritance, PrivateLack, PublishedBlock,
-    Rewound, SourceStatus, StatusError,
+    Relation, Rewound, SourceStatus, StatusError,
 };
 pub use commit::{Pool, PoolError, ReplayError, ReplayOptions, Replayer};
 pub use error::{JoinError, OpenError};

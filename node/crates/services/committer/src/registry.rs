@@ -28,7 +28,7 @@ use weft_types::ChannelId;
 use weft_validation::OnForeignRule;
 use weft_validation::Progress;
 
-use crate::channel::{Channel, Fork, Snapshots, former_height};
+use crate::channel::{Channel, Fork, Relation, Snapshots, former_height};
 use crate::commit::{ConfigListener, ONLY_WEFT, Pipeline, Pool};
 use crate::error::{JoinError, OpenError};
 use crate::joins::SnapshotJoin;
@@ -171,6 +171,12 @@ impl Channels {
         let states = self.states.lock();
         let failures = states.failures();
         failures.map(|(channel, failure)| (channel.to_string(), failure.reason.clone())).collect()
+    }
+
+    /// Whether a channel has failed by a fault of this peer, such as a full disk.
+    #[must_use]
+    pub fn has_own_fault(&self) -> bool {
+        self.states.lock().has_own_fault()
     }
 
     /// Waits until `holds` accepts a channel's state; `None` stands for a channel that the peer does
@@ -415,6 +421,8 @@ impl Channels {
         let ledger = Arc::new(ledger);
         let fork = Fork::load(&ledger)
             .map_err(|source| OpenError::Store { channel: id.clone(), source })?;
+        let relation = Relation::load(&ledger)
+            .map_err(|source| OpenError::Store { channel: id.clone(), source })?;
         let snapshots = Snapshots::new(Arc::clone(&ledger), deps.snapshot_dir.as_deref());
         snapshots.resume().map_err(|source| OpenError::Store { channel: id.clone(), source })?;
         let former_height = former_height(&**ledger.kv())
@@ -429,6 +437,7 @@ impl Channels {
         let channel = Channel::new(ledger, bundle, Arc::clone(&snapshots), deps.max_waiters)
             .with_past(former_height, doubt);
         channel.set_fork(fork);
+        channel.set_relation(relation);
         let channel = Arc::new(channel);
         lacking::begin_search(&channel, deps.metrics.as_ref());
         lacking::update(&channel, &deps.identity, deps.metrics.as_ref());

@@ -7,6 +7,7 @@
 //! | [`auth`] | how a consenter that signs proves its identity to another one |
 //! | [`replication`] | verified blocks from other orderers |
 //! | [`later`] | further orderers to ask, for a ledger whose config is old |
+//! | `peers`, `commands` | a ledger that is an old copy: the questions to peers, and the calls that continue it |
 //! | [`registrar`] | all channels: join, open, reopen, remove, as `weft_channels` decides |
 //! | [`broadcast`], [`deliver`], `board`, [`cluster`], [`participation`] | the services |
 //! | [`reconfigure`] | config updates from administrators of this orderer |
@@ -25,6 +26,7 @@ pub mod budgets;
 mod certificates;
 pub mod chain;
 pub mod cluster;
+mod commands;
 pub mod context;
 pub mod deliver;
 pub mod later;
@@ -32,6 +34,7 @@ pub mod links;
 pub mod metrics;
 pub mod node;
 pub mod participation;
+mod peers;
 pub mod reconfigure;
 mod recovery;
 pub mod registrar;

@@ -9,6 +9,7 @@ use weft_engine::partition::Fault;
 use weft_engine::{Role, Status};
 use weft_ops::field;
 use weft_ordering::outcome::Loss;
+use weft_ordering::standing;
 
 /// Label: the header type of an envelope.
 const TYPE: &str = "type";
@@ -181,13 +182,7 @@ impl Metrics {
             set(&self.is_leader, 0);
             return;
         };
-        let role = match engine.role {
-            Role::Evicted => 0,
-            Role::Follower => 1,
-            Role::Candidate => 2,
-            Role::Leader => 3,
-            Role::Quarantined => 4,
-        };
+        let role = standing::role(engine.role) as u64;
         set(&self.role, role);
         set(&self.is_leader, u64::from(engine.role == Role::Leader));
         set(&self.leader, engine.leader.unwrap_or(0));

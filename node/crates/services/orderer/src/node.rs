@@ -42,7 +42,7 @@ use crate::later::LaterOrderers;
 use crate::metrics::Metrics;
 use crate::registrar::Registrar;
 use crate::routing::{self, RoutingService};
-use crate::{participation, recovery, report};
+use crate::{commands, participation, recovery, report};
 
 /// Connections kept to other orderers.
 const CONNECTIONS: usize = 256;
@@ -173,6 +173,10 @@ impl Orderer {
         // and would stop the others.
         let shown = registrar.clone();
         parts.health.register_parts("channels", move || shown.failures());
+        let asked = Arc::downgrade(&registrar);
+        parts
+            .health
+            .register_own_fault(move || asked.upgrade().is_some_and(|it| it.has_own_fault()));
         let reported = Arc::downgrade(&registrar);
         let round_trips = prober.answering();
         parts.health.reporter().add(move |to| {
@@ -256,7 +260,8 @@ async fn bind_participation(
 
 fn participation_router(parts: &OrdererParts, registrar: Arc<Registrar>) -> axum::Router {
     let settings = &parts.settings.participation;
-    let router = participation::router(registrar, settings.max_request_body_bytes);
+    let commands = commands::router(registrar.clone(), parts.settings.limits.max_message_bytes);
+    let router = participation::router(registrar, settings.max_request_body_bytes).merge(commands);
     if !settings.root_cas.is_empty() {
         return router;
     }

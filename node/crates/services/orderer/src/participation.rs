@@ -13,9 +13,10 @@
 //! A channel is `{"name","url","consensusRelation","status","height"}`, with `genesisHash` (the hash
 //! of the header of block 0, hexadecimal) once it has that block, and `failure` (why) when its
 //! status is `failed`. `unavailable` says why a channel that runs orders nothing, if that is known.
-//! If consenters signed two blocks, `equivocations` has the proof against each:
+//! `peers` lists the peers that the orderer compares its ledger with, and `doubt` is `asking`, `outdated`
+//! or `suspended` while that ledger may be an old copy. If consenters signed two blocks, `equivocations` has the proof against each:
 //! `{"consenter","block","view","evidence"}`, the last an `orderer.evidence.Equivocation` in Base64.
-//! Those four are not in Fabric, whose clients ignore them. A failed channel, or one that is
+//! Those six are not in Fabric, whose clients ignore them. A failed channel, or one that is
 //! reopened, is listed like any other and cannot be joined.
 //!
 //! Errors are `{"error":"…"}`. Other methods get 405 with `Allow`. The listener requires a client
@@ -39,6 +40,7 @@ use prost::Message as _;
 use serde_json::{Value, json};
 use weft_channels::JoinRefused;
 use weft_config::evidence::Equivocation;
+use weft_ordering::chain::Doubt;
 use weft_ordering::join::JoinError;
 use weft_protos::ext::decode;
 use weft_types::ChannelId;
@@ -137,6 +139,15 @@ fn describe(info: &ChannelInfo, genesis: Option<String>) -> Value {
     }
     if let Some(trouble) = &info.trouble {
         shown["unavailable"] = trouble.as_str().into();
+    }
+    match info.doubt {
+        Some(Doubt::Asking) => shown["doubt"] = "asking".into(),
+        Some(Doubt::Outdated { .. }) => shown["doubt"] = "outdated".into(),
+        Some(Doubt::Suspended) => shown["doubt"] = "suspended".into(),
+        None => {}
+    }
+    if let Some(peers) = &info.peers {
+        shown["peers"] = peers.as_slice().into();
     }
     if let Some(failure) = &info.failure {
         shown["failure"] = failure.as_str().into();

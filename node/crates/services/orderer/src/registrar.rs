@@ -18,6 +18,7 @@ use weft_channels::{Aftermath, Channels, Cure, LeaveRefused, Left, Removal, Run,
 use weft_config::evidence::Equivocation;
 use weft_ledger::kv::KvError;
 use weft_ops::channel_states::ChannelStates;
+use weft_ordering::chain::Doubt;
 use weft_ordering::consenters::Relation;
 use weft_ordering::join::{self, JoinError, OpenError, open_store};
 use weft_ordering::store::ChainStore;
@@ -61,6 +62,10 @@ pub struct ChannelInfo {
     pub equivocations: Vec<Equivocation>,
     /// Why it orders nothing at present, although it runs.
     pub trouble: Option<String>,
+    /// Whether its ledger is in doubt.
+    pub doubt: Option<Doubt>,
+    /// The addresses of the owner's peers; `None` while the channel does not run.
+    pub peers: Option<Vec<String>>,
     /// Why it has failed.
     pub failure: Option<String>,
 }
@@ -187,6 +192,8 @@ impl Registrar {
             height: BlockNumber::from(number == 0),
             equivocations: Vec::new(),
             trouble: None,
+            doubt: None,
+            peers: None,
             failure: None,
         })
     }
@@ -368,6 +375,8 @@ impl Registrar {
             },
             height,
             trouble: status.as_ref().and_then(|status| status.trouble.clone()),
+            doubt: status.as_ref().and_then(|status| status.doubt),
+            peers: status.as_ref().map(|status| status.peers.to_vec()),
             equivocations: status.map(|status| status.equivocations).unwrap_or_default(),
             failure,
         })
@@ -395,6 +404,11 @@ impl Registrar {
         let slots: Vec<Slot> = self.slots.read().values().cloned().collect();
         let channels = slots.iter().filter_map(|slot| slot.channel.as_ref());
         futures::future::join_all(channels.map(|channel| channel.stop())).await;
+    }
+
+    /// Whether a channel has failed by a fault of this orderer, such as a full disk.
+    pub fn has_own_fault(&self) -> bool {
+        self.states.lock().has_own_fault()
     }
 
     /// The failed channels, each with the reason.

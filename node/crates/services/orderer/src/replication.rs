@@ -263,19 +263,26 @@ async fn request(
     transport: Transport,
     seek: Seek,
 ) -> Result<Streaming<DeliverResponse>, PullError> {
-    let nonce = nonce().map_err(PullError::Sign)?;
-    let binding = context.tls.identity().map(|identity| identity.leaf_sha256());
-    let binding = binding.map(|hash| Bytes::copy_from_slice(&hash)).unwrap_or_default();
-    let signer = context.identity.current();
-    let request = seek.sign(channel, &*signer, now(), nonce, binding).map_err(PullError::Sign)?;
-    let requests = Open(Some(request));
+    let requests = signed(context, channel, seek).map_err(PullError::Sign)?;
     let mut client = client(transport, context.settings.limits.max_message_bytes);
     let failed = |status| PullError::Call(Box::new(status));
     Ok(client.deliver(requests).await.map_err(failed)?.into_inner())
 }
 
+/// A request for blocks in this orderer's name.
+pub(crate) fn signed(
+    context: &Context,
+    channel: &ChannelId,
+    seek: Seek,
+) -> Result<Open, SignError> {
+    let binding = context.tls.identity().map(|identity| identity.leaf_sha256());
+    let binding = binding.map(|hash| Bytes::copy_from_slice(&hash)).unwrap_or_default();
+    let signer = context.identity.current();
+    seek.sign(channel, &*signer, now(), nonce()?, binding).map(|request| Open(Some(request)))
+}
+
 /// One request on a stream that stays open: the server would take its end for the end of the call.
-struct Open(Option<weft_protos::common::Envelope>);
+pub(crate) struct Open(Option<weft_protos::common::Envelope>);
 
 impl futures::Stream for Open {
     type Item = weft_protos::common::Envelope;

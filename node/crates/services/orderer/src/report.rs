@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use weft_ops::report::{rules, sighting};
+use weft_ordering::standing;
 use weft_report::{Fault, NodeReport, Role, Rules, Sighting, Standing};
 use weft_rpc::contacts::Contacts;
 
@@ -16,8 +17,8 @@ pub(crate) fn add_channels(registrar: &Registrar, report: &mut NodeReport) {
         let Some(info) = registrar.info(name.as_str()) else { continue };
         let own = report.channel(name.as_str());
         own.height = info.height;
-        let unavailable = info.trouble.map(|reason| Fault::Unavailable { reason });
-        own.fault = info.failure.map(|reason| Fault::Failed { reason }).or(unavailable);
+        let failed = info.failure.map(|reason| Fault::Failed { reason });
+        own.fault = failed.or(standing::fault(info.doubt, info.trouble));
         let Some(channel) = registrar.find(name.as_str()) else { continue };
         let rules = rules(&channel.bundle()).unwrap_or_default();
         own.orderers = sightings(&channel, &registrar.context().contacts, &rules);
@@ -42,30 +43,8 @@ fn sightings(channel: &Channel, contacts: &Contacts, rules: &Rules) -> BTreeMap<
 }
 
 fn standing_by(channel: &Channel, sightings: &BTreeMap<String, Sighting>) -> Standing {
-    let status = channel.status();
     let (role, term) = channel.role_and_term();
-    let mut standing = Standing { height: channel.store().height(), term, ..Standing::default() };
-    if status.failure.is_some() || status.trouble.is_some() || status.onboarding {
-        return standing;
-    }
-    standing.role = Role::numbered(role.cast_unsigned()).unwrap_or_default();
-    let own = status.node.and_then(|node| channel.address_of(node));
-    standing.reaches.extend(own.filter(|_| standing.role.votes()));
-    for (address, seen) in sightings {
-        let list = match seen {
-            Sighting::Serves(other) if other.role.votes() => &mut standing.reaches,
-            Sighting::Answers => &mut standing.reaches,
-            Sighting::Awaited => &mut standing.awaits,
-            Sighting::Serves(_) | Sighting::Withholds | Sighting::Silent { .. } => continue,
-        };
-        list.insert(address.clone());
-    }
-    let leader = status.leader.and_then(|node| channel.address_of(node));
-    let is_heard = |leader| standing.reaches.contains(&leader) || standing.awaits.contains(&leader);
-    standing.has_leader = match standing.role {
-        Role::Leader => true,
-        Role::Follower => leader.is_some_and(is_heard),
-        Role::Observer | Role::Candidate | Role::Quarantined => false,
-    };
-    standing
+    let role = Role::numbered(role.cast_unsigned()).unwrap_or_default();
+    let own = Standing { height: channel.store().height(), role, term, ..Standing::default() };
+    standing::of(own, &channel.status(), |node| channel.address_of(node), sightings)
 }

@@ -1,5 +1,5 @@
 //! The decisions of an orderer as pure values: no socket, file, clock or thread. The orderer
-//! executes them on real ones, the simulation in this crate's tests on simulated ones.
+//! executes them on real ones, `weft-ordering-sim` on simulated ones.
 //!
 //! | Module | Owns |
 //! | --- | --- |
@@ -16,7 +16,7 @@
 //! | [`pull`] | fetching a chain from other orderers: sources, and verification |
 //! | [`store`] | the store of a channel |
 //! | [`outcome`] | the answer to an envelope |
-//! | `sim` | for tests: a simulated network of orderers with faults |
+//! | [`standing`] | this orderer's account of its part in a channel |
 //!
 //! Deviations from Fabric: a batch is cut at once while nothing is in flight, so that BatchTimeout is
 //! a ceiling (`batching.cutWhenIdle`); whether a config update keeps a quorum is asked of the leader,
@@ -35,6 +35,5 @@ pub mod outcome;
 pub mod proposal;
 pub mod protocol;
 pub mod pull;
-#[cfg(test)]
-mod sim;
+pub mod standing;
 pub mod store;

@@ -6,7 +6,8 @@
 //! wrote a log, and the consensus type of that; `equivocation` with a consenter's id (u32,
 //! big-endian), the proof against it; `flushed`, empty, written at a shutdown; `restored`, the height
 //! (u64, big-endian) at which all consenters began again from a copy; `resumed`, the same where other
-//! consenters kept their logs.
+//! consenters kept their logs; `peers`, the addresses of the owner's peers, one in a line; `suspended`,
+//! empty, while the orderer waits for the blocks that an old copy lacks.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -30,6 +31,8 @@ const NODE: &[u8] = b"node";
 const EQUIVOCATION: &[u8] = b"equivocation";
 const RESTORED: &[u8] = b"restored";
 const RESUMED: &[u8] = b"resumed";
+const PEERS: &[u8] = b"peers";
+const SUSPENDED: &[u8] = b"suspended";
 const FLUSHED: &[u8] = b"flushed";
 /// Records of the engine per read.
 const CHUNK: usize = 256;
@@ -331,6 +334,46 @@ impl ChainStore {
         self.kv.write(batch, Durability::Synced).map_err(kv("write the proof against a consenter"))
     }
 
+    /// The addresses of the owner's peers.
+    ///
+    /// # Errors
+    /// [`StoreError::Kv`].
+    pub fn peers(&self) -> Result<Vec<String>, StoreError> {
+        let stored = self.kv.get(CONSENSUS_STATE, PEERS).map_err(kv("read the peers"))?;
+        Ok(String::from_utf8_lossy(&stored.unwrap_or_default())
+            .lines()
+            .map(str::to_owned)
+            .collect())
+    }
+
+    /// Stores them.
+    ///
+    /// # Errors
+    /// [`StoreError::Kv`].
+    pub fn set_peers(&self, peers: &[String]) -> Result<(), StoreError> {
+        let mut batch = Batch::new();
+        batch.put(CONSENSUS_STATE, PEERS, peers.join("\n"));
+        self.kv.write(batch, Durability::Synced).map_err(kv("write the peers"))
+    }
+
+    /// Whether the channel was suspended, and not [restored](Self::set_restored) since.
+    ///
+    /// # Errors
+    /// [`StoreError::Kv`].
+    pub fn is_suspended(&self) -> Result<bool, StoreError> {
+        Ok(self.kv.get(CONSENSUS_STATE, SUSPENDED).map_err(kv("read the suspension"))?.is_some())
+    }
+
+    /// Records that.
+    ///
+    /// # Errors
+    /// [`StoreError::Kv`].
+    pub fn suspend(&self) -> Result<(), StoreError> {
+        let mut batch = Batch::new();
+        batch.put(CONSENSUS_STATE, SUSPENDED, Bytes::new());
+        self.kv.write(batch, Durability::Synced).map_err(kv("write the suspension"))
+    }
+
     /// Records that the blocks are a copy from which this consenter begins again, and makes them
     /// durable. The same write deletes the consensus state of the time when the copy was made.
     ///
@@ -339,7 +382,7 @@ impl ChainStore {
     pub fn set_restored(&self, restored: Restored) -> Result<(), StoreError> {
         let mut batch = Batch::new();
         batch.delete_range(CONSENSUS_LOG, Bytes::new(), Bytes::from_static(&LAST_KEY));
-        for key in [NODE, JOIN_BLOCK, RESTORED, RESUMED] {
+        for key in [NODE, JOIN_BLOCK, SUSPENDED, RESTORED, RESUMED] {
             if key != restored.key() {
                 batch.delete(CONSENSUS_STATE, key);
             }

@@ -37,6 +37,12 @@ pub(super) enum Curve {
 
 impl Curve {
     pub(super) fn generate(self) -> Result<KeyPair, KeyError> {
+        #[cfg(feature = "seeded")]
+        if let Some(scalar) = crate::seeded::bytes::<32>().filter(|_| self == Self::P256) {
+            let der =
+                p256::SecretKey::from_slice(&scalar).ok().and_then(|key| key.to_sec1_der().ok());
+            return der.and_then(|der| self.read(&der)).ok_or(KeyError::Generate);
+        }
         let pair = EcdsaKeyPair::generate(self.signing()).ok();
         pair.and_then(|pair| self.with_point(pair)).ok_or(KeyError::Generate)
     }
@@ -104,6 +110,14 @@ impl Private {
 impl Signer for Private {
     fn sign(&self, scheme: Scheme, message: &[u8]) -> Result<Vec<u8>, SignError> {
         match (self.curve, scheme) {
+            // aws-lc takes no nonce from outside; these are the nonces of RFC 6979.
+            #[cfg(feature = "seeded")]
+            (Curve::P256, Scheme::EcdsaSha256) if crate::seeded::is_on() => {
+                let key = p256::ecdsa::SigningKey::from_slice(self.scalar()?.as_ref());
+                let signature = key.and_then(|key| key.sign_prehash(&scheme.input(message)));
+                let signature: p256::ecdsa::Signature = signature.map_err(|_| SignError::Failed)?;
+                Ok(signature.to_der().as_bytes().to_vec())
+            }
             (Curve::P256, Scheme::EcdsaSha256) | (Curve::P384, Scheme::EcdsaSha384) => {
                 let signature = self.pair.sign(&SystemRandom::new(), message);
                 Ok(signature.map_err(|_| SignError::Failed)?.as_ref().to_vec())

@@ -110,7 +110,11 @@ impl SeekRequest {
         self.envelope.header().creator()
     }
 
-    pub(super) fn seek(&self) -> Result<SeekInfo, RequestError> {
+    /// What is asked for.
+    ///
+    /// # Errors
+    /// [`RequestError::Seek`].
+    pub fn seek(&self) -> Result<SeekInfo, RequestError> {
         decode("seek info", self.envelope.payload.data.clone()).map_err(RequestError::Seek)
     }
 }

@@ -251,6 +251,14 @@ impl Client {
         self.send(Method::POST, url, Some((content_type, body))).await
     }
 
+    /// POST of bytes.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn post_bytes(&self, url: &str, body: Bytes) -> Result<Response, ClientError> {
+        self.send(Method::POST, url, Some(("application/octet-stream".to_owned(), body))).await
+    }
+
     async fn send(
         &self,
         method: Method,

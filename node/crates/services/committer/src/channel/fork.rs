@@ -1,7 +1,6 @@
 //! A channel's fork. It is stored with the ledger, so it outlasts a restart and ends with the ledger.
 
 use bytes::Bytes;
-use weft_config::fork::REASON;
 use weft_ledger::Ledger;
 use weft_ledger::kv::column::CHAIN;
 use weft_ledger::kv::{Batch, Durability, KvError, Record, Value};
@@ -14,9 +13,8 @@ pub(super) const FORK: Record<Fork> = Record::new(CHAIN, "fork");
 /// its blocks may be the last copy of committed transactions.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{}: orderer {orderer} has another block {block} with valid signatures; this peer keeps its \
-     blocks and does not endorse, see docs/runbooks/ChannelForked.md",
-    REASON
+    "the ledger has forked: orderer {orderer} has another block {block} with valid signatures; this \
+     peer keeps its blocks and does not endorse, see docs/runbooks/ChannelForked.md"
 )]
 pub struct Fork {
     /// The first block that is known to differ.

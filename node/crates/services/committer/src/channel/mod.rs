@@ -5,6 +5,7 @@
 mod fork;
 mod published;
 mod recent;
+mod relation;
 mod rewound;
 mod snapshots;
 mod waiters;
@@ -27,6 +28,7 @@ use weft_types::{BlockNumber, ChannelId, ValidationCode};
 pub use fork::Fork;
 pub use published::PublishedBlock;
 use recent::RecentBlocks;
+pub use relation::Relation;
 pub(crate) use rewound::former_height;
 pub use rewound::{Inheritance, Rewound};
 pub use snapshots::{RequestError, Snapshots};
@@ -46,6 +48,7 @@ pub struct Channel {
     source: watch::Sender<SourceStatus>,
     fault: watch::Sender<Option<Arc<Fault>>>,
     fork: ArcSwapOption<Fork>,
+    relation: watch::Sender<Relation>,
     former_height: BlockNumber,
     doubt: Option<String>,
     writes_private: Mutex<()>,
@@ -159,6 +162,7 @@ impl Channel {
             source: watch::Sender::new(SourceStatus::default()),
             fault: watch::Sender::new(None),
             fork: ArcSwapOption::empty(),
+            relation: watch::Sender::default(),
             former_height: 0,
             doubt: None,
             writes_private: Mutex::new(()),
@@ -343,6 +347,24 @@ impl Channel {
         if is_forked {
             self.waiters.close();
         }
+    }
+
+    /// The relation to the orderers.
+    #[must_use]
+    pub fn relation(&self) -> Relation {
+        *self.relation.borrow()
+    }
+
+    /// The same, once it is no longer [unsure](Relation::Unsure).
+    pub async fn settled_relation(&self) -> Relation {
+        if self.relation() == Relation::Unsure {
+            let _ = self.relation.subscribe().wait_for(|it| *it != Relation::Unsure).await;
+        }
+        self.relation()
+    }
+
+    pub(crate) fn set_relation(&self, relation: Relation) {
+        self.relation.send_replace(relation);
     }
 
     /// Resolves when the channel stops. The future does not keep the channel open.

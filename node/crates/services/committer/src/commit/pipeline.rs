@@ -214,7 +214,7 @@ impl Validating<'_> {
             if let Some(ConfigVerdict::Next(config)) = &block.received.block.config
                 && let Err(unsupported) = config.check_peer_support()
             {
-                return self.channel.stop_with(number, report(&unsupported), Cure::Repair);
+                return self.channel.stop_with(number, report(&unsupported), Cure::RepairChannel);
             }
             match self.validate(block) {
                 Ok(ready) => {
@@ -224,7 +224,7 @@ impl Validating<'_> {
                 }
                 Err(error @ StageError::Validate(ValidateError::Foreign { .. })) => {
                     let reason = format!("{}. {ONLY_WEFT}", report(&error));
-                    return self.channel.stop_with(number, reason, Cure::Repair);
+                    return self.channel.stop_with(number, reason, Cure::RepairChannel);
                 }
                 Err(error) => return self.channel.stop(number, report(&error)),
             }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::future::join_all;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 use weft_base::report;
 use weft_blocking::blocking;
@@ -22,7 +22,7 @@ use weft_config::fork::{Divergence, Link};
 use weft_types::BlockNumber;
 use weft_types::seek::{Position, Seek};
 
-use super::source::{BlockSource, ServerEndpoint};
+use super::source::{BlockSource, ServerEndpoint, SourceError};
 use crate::channel::{Channel, Fork};
 use crate::metrics::{CommitMetrics, field};
 
@@ -44,6 +44,8 @@ pub(super) struct ForkWatch {
 enum Compared {
     /// It does not answer, has no block in common with this peer, or its block proves nothing.
     Unknown,
+    /// It does not count this peer among the channel's readers.
+    Forbidden,
     /// It has the same blocks up to this one.
     Same(BlockNumber),
     /// It has proof of a fork.
@@ -55,30 +57,40 @@ enum Compared {
 
 impl ForkWatch {
     /// Runs until it is dropped. `opened` has the address of the last stream that the receiver opened.
-    pub(super) async fn run(self, mut opened: watch::Receiver<String>) {
+    /// `doubts` is notified when an orderer is shorter than this peer, or refuses it.
+    pub(super) async fn run(self, mut opened: watch::Receiver<String>, doubts: &Notify) {
         self.set_gauge(self.channel.fork().is_some());
         for turn in 0_usize.. {
             let is_forked = self.channel.fork().is_some();
-            let pause = if is_forked { self.recheck } else { AUDIT_INTERVAL };
+            let is_broken = is_forked || self.channel.relation().refusal().is_some();
+            let pause = if is_broken { self.recheck } else { AUDIT_INTERVAL };
             let address = tokio::select! {
                 Ok(()) = opened.changed() => Some(opened.borrow_and_update().clone()),
                 () = sleep(pause) => None,
             };
-            if is_forked || self.is_suspect(address, turn).await {
+            if is_forked {
                 self.compare_all().await;
+                continue;
+            }
+            let height = self.channel.height();
+            match self.compare_one(address, turn).await {
+                Compared::Proven(_) | Compared::Claimed(_) => self.compare_all().await,
+                Compared::Same(number) if number + 1 < height => doubts.notify_one(),
+                Compared::Forbidden => doubts.notify_one(),
+                Compared::Same(_) | Compared::Unknown => {}
             }
         }
     }
 
-    /// Whether the orderer at this address, or else the one whose turn it is, shows another branch.
-    async fn is_suspect(&self, address: Option<String>, turn: usize) -> bool {
+    /// Compares the orderer at this address, or else the one whose turn it is.
+    async fn compare_one(&self, address: Option<String>, turn: usize) -> Compared {
         let bundle = self.channel.bundle();
         let orderers = self.source.endpoints(&bundle);
         let named = orderers.iter().find(|orderer| Some(&orderer.address) == address.as_ref());
-        let Some(orderer) = named.or(orderers.get(turn % orderers.len().max(1))) else {
-            return false;
-        };
-        matches!(self.compare(&bundle, orderer).await, Compared::Proven(_) | Compared::Claimed(_))
+        match named.or(orderers.get(turn % orderers.len().max(1))) {
+            Some(orderer) => self.compare(&bundle, orderer).await,
+            None => Compared::Unknown,
+        }
     }
 
     async fn compare_all(&self) {
@@ -108,7 +120,12 @@ impl ForkWatch {
     }
 
     async fn compare(&self, bundle: &Bundle, orderer: &ServerEndpoint) -> Compared {
-        let Some((own, other)) = self.newest_in_common(orderer).await else {
+        let newest = match self.first_link(orderer, Seek::headers()).await {
+            Some(Ok(newest)) => newest,
+            Some(Err(SourceError::Forbidden(_))) => return Compared::Forbidden,
+            Some(Err(_)) | None => return Compared::Unknown,
+        };
+        let Some((own, other)) = self.newest_in_common(orderer, newest).await else {
             return Compared::Unknown;
         };
         let number = own.number();
@@ -135,8 +152,11 @@ impl ForkWatch {
     }
 
     /// This peer's and an orderer's block at the end of the shorter ledger.
-    async fn newest_in_common(&self, orderer: &ServerEndpoint) -> Option<(Link, Link)> {
-        let other = self.first_link(orderer, Seek::headers()).await?;
+    async fn newest_in_common(
+        &self,
+        orderer: &ServerEndpoint,
+        other: Link,
+    ) -> Option<(Link, Link)> {
         let own = Link::newest(self.channel.ledger().info())?;
         if own.number() < other.number() {
             let other = self.link_at(orderer, own.number()).await?;
@@ -159,17 +179,19 @@ impl ForkWatch {
     }
 
     async fn link_at(&self, orderer: &ServerEndpoint, number: BlockNumber) -> Option<Link> {
-        let link = self.first_link(orderer, Seek::header(Position::Block(number))).await?;
+        let link = self.first_link(orderer, Seek::header(Position::Block(number))).await?.ok()?;
         (link.number() == number).then_some(link)
     }
 
-    async fn first_link(&self, orderer: &ServerEndpoint, seek: Seek) -> Option<Link> {
-        let read = async {
-            let mut headers = self.source.open(self.channel.id(), orderer, seek).await.ok()?;
-            headers.next().await?.ok()
-        };
+    async fn first_link(
+        &self,
+        orderer: &ServerEndpoint,
+        seek: Seek,
+    ) -> Option<Result<Link, SourceError>> {
+        let read =
+            async { self.source.open(self.channel.id(), orderer, seek).await.ok()?.next().await };
         let header = timeout(HEADER_TIMEOUT, read).await.ok()??;
-        Link::of(self.channel.ledger().suite(), header)
+        header.map(|header| Link::of(self.channel.ledger().suite(), header)).transpose()
     }
 
     fn set_gauge(&self, is_forked: bool) {
@@ -195,7 +217,7 @@ fn conclude(compared: Vec<Compared>, byzantine: usize, known: Option<&Fork>) -> 
             Compared::Proven(fork) => return Some(fork),
             Compared::Claimed(fork) => claims.push(fork),
             Compared::Same(number) => confirmed = confirmed.max(Some(number)),
-            Compared::Unknown => {}
+            Compared::Forbidden | Compared::Unknown => {}
         }
     }
     let claimed = claims.into_iter().nth(byzantine);

@@ -15,7 +15,8 @@
 //!
 //! While [`Routed`] names a peer to follow, that peer is the only endpoint.
 //!
-//! Beside the receiver, `forks` compares the ledger with the orderers' by hash.
+//! Beside the receiver, `forks` compares the ledger with the orderers' by hash, and `relation` finds out
+//! whether the peer is ahead of them or refused by them.
 //!
 //! # When an endpoint is left for another
 //!
@@ -33,6 +34,7 @@ mod endpoints;
 mod forks;
 mod orderers;
 mod receiver;
+mod relation;
 mod routed;
 mod shared;
 mod source;

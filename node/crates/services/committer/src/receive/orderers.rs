@@ -17,6 +17,8 @@ use weft_config::Bundle;
 use weft_msp::CurrentIdentity;
 use weft_protos::codec::BoundedCodec;
 use weft_protos::common::{Block, Envelope, Status};
+use weft_protos::link::Nothing;
+use weft_protos::link::routing_client::RoutingClient;
 use weft_protos::orderer::{DeliverResponse, deliver_response};
 use weft_rpc::clock;
 use weft_rpc::connect::{Connector, Endpoint, Inflow};
@@ -89,7 +91,12 @@ enum StreamError {
 
 impl From<StreamError> for SourceError {
     fn from(error: StreamError) -> Self {
-        Self::Stream(error.into())
+        match error {
+            StreamError::Status(_, status) if status == i32::from(Status::Forbidden) => {
+                Self::Forbidden(error.into())
+            }
+            _ => Self::Stream(error.into()),
+        }
     }
 }
 
@@ -101,6 +108,15 @@ fn status_name(status: i32) -> String {
 impl BlockSource for Orderers {
     fn endpoints(&self, config: &Bundle) -> Vec<ServerEndpoint> {
         ServerEndpoint::orderers(config)
+    }
+
+    async fn disowns(&self, channel: &ChannelId, orderer: &ServerEndpoint) -> bool {
+        let Ok(transport) = self.connector.connect(&self.endpoint(orderer)).await else {
+            return false;
+        };
+        let standings = RoutingClient::new(transport).survey(Nothing {}).await;
+        standings
+            .is_ok_and(|standings| !standings.get_ref().channels.contains_key(channel.as_str()))
     }
 
     async fn open(

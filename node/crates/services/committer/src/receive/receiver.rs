@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use prost::Message as _;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use weft_base::memory::PROCESS;
@@ -20,6 +20,7 @@ use weft_validation::{BlockRefused, ConfigVerdict, Progress, VerifiedBlock};
 
 use super::endpoints::{Endpoints, Next, Severity};
 use super::forks::ForkWatch;
+use super::relation::RelationWatch;
 use super::source::{BlockSource, BlockStream, Followed, ServerEndpoint, SourceError};
 use super::steering::Steering;
 use super::successor::{Candidates, Successor};
@@ -152,9 +153,17 @@ impl BlockReceiver {
             metrics: self.metrics.clone(),
             recheck: self.settings.max_backoff,
         };
+        let relation = RelationWatch {
+            channel: Arc::clone(&self.channel),
+            source: Arc::clone(&self.source),
+            recheck: self.settings.max_backoff,
+        };
         let opened = self.opened.subscribe();
         // A task of its own, so that it is not polled for every block.
-        let watching = tokio::spawn(forks.run(opened));
+        let watching = tokio::spawn(async move {
+            let doubts = Notify::new();
+            tokio::join!(forks.run(opened, &doubts), relation.run(&doubts));
+        });
         tokio::select! {
             () = self.work() => {}
             () = shutdown.cancelled() => {}

@@ -147,6 +147,10 @@ impl BlockSource for Routed {
         self.best.lock().get(channel).cloned().unwrap_or_default()
     }
 
+    async fn disowns(&self, channel: &ChannelId, orderer: &ServerEndpoint) -> bool {
+        self.orderers.disowns(channel, orderer).await
+    }
+
     async fn open(
         &self,
         channel: &ChannelId,

@@ -63,6 +63,12 @@ pub trait BlockSource: Send + Sync + 'static {
         Best::default()
     }
 
+    /// Whether an orderer says that this peer is no member of the channel. A refused stream does not
+    /// show that: in maintenance mode every peer's is refused.
+    async fn disowns(&self, _channel: &ChannelId, _orderer: &ServerEndpoint) -> bool {
+        false
+    }
+
     /// Opens a stream of a channel's blocks from one endpoint. There may be no answer until there is a
     /// block.
     ///
@@ -95,6 +101,9 @@ pub enum SourceError {
     /// The stream failed.
     #[error("failed to receive blocks")]
     Stream(#[source] Box<dyn std::error::Error + Send + Sync>),
+    /// It does not count this peer among the channel's readers.
+    #[error("failed to receive blocks")]
+    Forbidden(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The stream ended without a reason.
     #[error("failed to receive blocks: the stream ended")]
     Ended,

@@ -204,7 +204,7 @@ async fn a_transaction_under_an_old_capability_stops_the_channel_before_its_bloc
     reaches(&channel, 2).await;
     world.order_many(1);
     let fault = tokio::time::timeout(SOON, channel.faulted()).await.unwrap();
-    assert_eq!((fault.block, fault.cure), (2, Cure::Repair));
+    assert_eq!((fault.block, fault.cure), (2, Cure::RepairChannel));
     for text in ["older lifecycle (lscc)", "Join by a snapshot", "validation.defaultRulesOn"] {
         assert!(fault.reason.contains(text), "{fault}");
     }
@@ -222,7 +222,7 @@ async fn a_config_that_adds_an_idemix_msp_stops_the_channel() {
     world.send(&block);
     world.order_many(1);
     let fault = tokio::time::timeout(SOON, channel.faulted()).await.unwrap();
-    assert_eq!((fault.block, fault.cure), (2, Cure::Repair));
+    assert_eq!((fault.block, fault.cure), (2, Cure::RepairChannel));
     assert!(fault.reason.contains("IdemixMSP is an Idemix MSP"), "{fault}");
     assert_eq!(channel.height(), 2);
     channels.shutdown().await;

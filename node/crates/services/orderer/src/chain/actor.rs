@@ -153,6 +153,7 @@ impl Actor {
 
     /// Counts accepted envelopes that are not ordered.
     fn abandon(&mut self) {
+        self.inbox.commands.close();
         self.inbox.submits.close();
         let mut gone = self.core.abandon();
         while let Ok(queued) = self.inbox.submits.try_recv() {
@@ -189,7 +190,7 @@ impl Actor {
             false => self.core.wakeup().map(|at| self.clock.instant(at)),
         };
         let takes = self.core.takes_submits();
-        let Self { inbox, tasks, writer, partition, .. } = self;
+        let Self { inbox, tasks, writer, partition, waiters, .. } = self;
         tokio::select! {
             biased;
             stop = inbox.stops.recv() => Woken::Stop(stop),
@@ -199,6 +200,9 @@ impl Actor {
             }
             Some(node) = inbox.unreachable.recv() => Woken::Input(Input::Unreachable(node)),
             Some(pause_ms) = inbox.reports.recv() => Woken::Input(Input::Report { pause_ms }),
+            Some((command, reply)) = inbox.commands.recv() => {
+                Woken::Input(Input::Command(waiters.add(reply), command))
+            }
             input = tasks.next() => Woken::Input(input),
             input = partition.next() => Woken::Input(input),
             Some(submit) = inbox.submits.recv(), if takes => Woken::Submit(submit),
@@ -318,6 +322,9 @@ impl Actor {
             }
             Effect::Mine(puzzle) => self.tasks.mine(puzzle)?,
             Effect::Load => self.load()?,
+            Effect::AskPeers { peers, number } => {
+                self.tasks.ask_peers(self.channel.bundle(), peers, number);
+            }
             Effect::Probe { from, trusted } => self.tasks.probe(from, &trusted),
             Effect::Pull { ticket, from, until, trusted } => {
                 self.tasks.pull(ticket, from, until, &trusted);
@@ -330,6 +337,9 @@ impl Actor {
             | Effect::Copy(_)
             | Effect::Convict(_)
             | Effect::DeleteLog
+            | Effect::Peers(_)
+            | Effect::Suspend
+            | Effect::Resume(_)
             | Effect::JoinBlock(_) => {}
         }
         Ok(())

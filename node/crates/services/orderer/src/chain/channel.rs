@@ -15,9 +15,9 @@ use weft_config::block::bundle_from_block;
 use weft_engine::NodeId;
 use weft_ordering::chain::ChainError;
 use weft_ordering::chain::ChannelStatus;
-use weft_ordering::chain::{Core, Stored};
+use weft_ordering::chain::{Command, Core, Stored};
 use weft_ordering::consenters::{Node, Relation};
-use weft_ordering::outcome::Loss;
+use weft_ordering::outcome::{Loss, Outcome};
 use weft_ordering::store::{ChainStore, StoreError};
 use weft_protos::common::Block;
 use weft_rpc::listen::PeerInfo;
@@ -161,6 +161,11 @@ impl Channel {
     /// Takes a gateway's wish for the pause between blocks.
     pub(crate) fn report(&self, pause_ms: u64) {
         self.queue.report(pause_ms);
+    }
+
+    /// Has the administrator's command carried out.
+    pub(crate) async fn command(&self, command: Command) -> Outcome {
+        self.queue.command(command).await
     }
 
     /// The other consenters.

@@ -7,6 +7,7 @@ use prost::Message as _;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use weft_base::shares::{Share, Shares};
 use weft_engine::NodeId;
+use weft_ordering::chain::Command;
 use weft_ordering::outcome::Outcome;
 use weft_protos::common::{Envelope, Status};
 use weft_rpc::budget::counted;
@@ -60,6 +61,8 @@ pub(super) struct Inbox {
     pub unreachable: mpsc::Receiver<NodeId>,
     /// The pauses between blocks that gateways wish for, milliseconds.
     pub reports: mpsc::Receiver<u64>,
+    /// The administrator's commands, each with the receiver of its outcome.
+    pub commands: mpsc::Receiver<(Command, oneshot::Sender<Outcome>)>,
     /// Requests to stop, each with the sender to notify.
     pub stops: mpsc::Receiver<oneshot::Sender<()>>,
 }
@@ -71,6 +74,7 @@ pub(super) struct Queue {
     messages: mpsc::Sender<Received>,
     message_shares: Shares<NodeId>,
     reports: mpsc::Sender<u64>,
+    commands: mpsc::Sender<(Command, oneshot::Sender<Outcome>)>,
     stops: mpsc::Sender<oneshot::Sender<()>>,
 }
 
@@ -80,6 +84,7 @@ impl Queue {
         let (submits, submits_out) = mpsc::channel(limits.queue_length.max(1));
         let (messages, messages_out) = mpsc::channel(MESSAGE_BYTES / MESSAGE_SIZE.0);
         let (stops, stops_out) = mpsc::channel(CONTROLS);
+        let (commands, commands_out) = mpsc::channel(1);
         let (reports, reports_out) = mpsc::channel(CONTROLS);
         let (unreachable, unreachable_out) = mpsc::channel(CONTROLS);
         let permits = (limits.queue_bytes / SHARE).clamp(1, Semaphore::MAX_PERMITS);
@@ -88,11 +93,16 @@ impl Queue {
             messages: messages_out,
             unreachable: unreachable_out,
             reports: reports_out,
+            commands: commands_out,
             stops: stops_out,
         };
         let (budget, message_shares) =
             (Arc::new(Semaphore::new(permits)), Shares::new(MESSAGE_BYTES));
-        (Self { submits, budget, messages, message_shares, reports, stops }, inbox, unreachable)
+        (
+            Self { submits, budget, messages, message_shares, reports, commands, stops },
+            inbox,
+            unreachable,
+        )
     }
 
     /// Queues a message of another consenter; `false` if its share of the queue is used up.
@@ -107,6 +117,13 @@ impl Queue {
     /// Queues a gateway's wish for the pause between blocks. Gateways repeat it, so it may be dropped.
     pub fn report(&self, pause_ms: u64) {
         let _ = self.reports.try_send(pause_ms);
+    }
+
+    /// Passes a command to the actor; ends when it is stored or refused.
+    pub async fn command(&self, command: Command) -> Outcome {
+        let (reply, outcome) = oneshot::channel();
+        let _ = self.commands.send((command, reply)).await;
+        outcome.await.unwrap_or_else(|_| unavailable("the channel has stopped"))
     }
 
     /// Asks the actor to stop; ends when it has stopped.

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use weft_config::Bundle;
 use weft_crypto::Suite;
 use weft_engine::Puzzle;
-use weft_ordering::chain::{Answer, ChainError, Input, Ticket, carry};
+use weft_ordering::chain::{Answer, ChainError, Input, PeerAnswers, Ticket, carry};
 use weft_ordering::pull::{Ahead, ChainEnd, Fork, Pulled};
 use weft_protos::common::Status;
 use weft_types::{BlockNumber, ChannelId};
@@ -20,6 +20,7 @@ use weft_types::{BlockNumber, ChannelId};
 use super::miner::Miner;
 use crate::context::Context;
 use crate::links::Submitted;
+use crate::peers;
 use crate::replication::{self, Puller};
 
 /// The running tasks.
@@ -29,6 +30,7 @@ pub(super) struct Tasks {
     puller: Option<(Ticket, Puller)>,
     eviction_check: Option<JoinHandle<Option<Ahead>>>,
     probe: Option<JoinHandle<bool>>,
+    questions: FuturesUnordered<JoinHandle<PeerAnswers>>,
     miner: Option<Miner>,
     hashes: FuturesUnordered<JoinHandle<Input>>,
     forwards: FuturesUnordered<BoxFuture<'static, (Ticket, Answer)>>,
@@ -43,6 +45,7 @@ impl Tasks {
             puller: None,
             eviction_check: None,
             probe: None,
+            questions: FuturesUnordered::new(),
             miner: None,
             hashes: FuturesUnordered::new(),
             forwards,
@@ -51,7 +54,7 @@ impl Tasks {
 
     /// The next result.
     pub async fn next(&mut self) -> Input {
-        let Self { puller, eviction_check, probe, miner, hashes, forwards, .. } = self;
+        let Self { puller, eviction_check, probe, questions, miner, hashes, forwards, .. } = self;
         tokio::select! {
             biased;
             Some(input) = Miner::next(miner) => input,
@@ -60,6 +63,7 @@ impl Tasks {
             input = pulled(puller) => input,
             newest = finished(eviction_check) => Input::EvictionChecked(newest.flatten()),
             ahead = finished(probe) => Input::Probed { ahead: ahead.unwrap_or_default() },
+            Some(Ok(answers)) = questions.next() => Input::PeersAnswered(answers),
             Some((ticket, answer)) = forwards.next() => Input::Answered(ticket, answer),
         }
     }
@@ -109,6 +113,11 @@ impl Tasks {
         let (context, channel) = (self.context.clone(), self.channel.clone());
         let probe = replication::is_behind(context, channel, from, trusted.clone());
         self.probe = Some(self.context.runtime.spawn(probe));
+    }
+
+    pub fn ask_peers(&mut self, bundle: Arc<Bundle>, addresses: Vec<String>, number: BlockNumber) {
+        let asking = peers::ask(self.context.clone(), bundle, addresses, number);
+        self.questions.push(self.context.runtime.spawn(asking));
     }
 
     /// Awaits the answer to a forwarded envelope.

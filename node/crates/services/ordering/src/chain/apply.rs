@@ -173,7 +173,7 @@ impl Core {
     }
 
     /// Writes a block as if the engine had delivered it.
-    #[cfg(test)]
+    #[cfg(feature = "sim")]
     pub fn deliver(&mut self, block: ProposedBlock) -> Result<(), ChainError> {
         self.write(Delivered { block, signatures: Vec::new() })
     }
@@ -204,6 +204,7 @@ impl Core {
         self.bundle = Some(next.clone());
         let before = std::mem::replace(&mut self.published, next.clone());
         self.effects.push(Effect::Adopt(next.clone()));
+        self.compare_keys();
         self.end_unfit_engine(&before, &next);
         self.hold_again();
         self.reconsider = true;
@@ -250,11 +251,19 @@ impl Core {
 
     /// Appends a block of another orderer.
     pub(super) fn pulled(&mut self, ticket: Ticket, pulled: Pulled) -> Result<(), ChainError> {
-        let Pulled { block, next } = pulled;
-        let number = number_of(&block);
+        let number = number_of(&pulled.block);
         if !self.pulls(ticket) || number != self.tip.height {
             return Ok(());
         }
+        self.copy(pulled)?;
+        let reached = self.pulling.is_some_and(|(_, until)| until == Some(number + 1));
+        if reached && self.engine.is_some() { self.pull_ended(ticket) } else { Ok(()) }
+    }
+
+    /// Appends the next block, which is verified.
+    pub(super) fn copy(&mut self, pulled: Pulled) -> Result<(), ChainError> {
+        let Pulled { block, next } = pulled;
+        let number = number_of(&block);
         self.check_join_block(&block)?;
         let metadata = consenter_metadata(&block).map_err(ChainError::Metadata)?;
         self.extend(block.clone(), metadata, next.is_some());
@@ -275,8 +284,7 @@ impl Core {
             self.effects.push(Effect::JoinBlock(None));
             self.reconsider = true;
         }
-        let reached = self.pulling.is_some_and(|(_, until)| until == Some(number + 1));
-        if reached && self.engine.is_some() { self.pull_ended(ticket) } else { Ok(()) }
+        Ok(())
     }
 
     /// Compares this node's proposals with the newest block, which another orderer gave.

@@ -44,6 +44,9 @@ pub fn out(
         Effect::JoinBlock(Some(block)) => store.set_join_block(&block),
         Effect::JoinBlock(None) => store.clear_join_block(),
         Effect::Convict(found) => store.add_equivocation(&found),
+        Effect::Peers(peers) => store.set_peers(&peers),
+        Effect::Suspend => store.suspend(),
+        Effect::Resume(restored) => store.set_restored(restored),
         other => return Ok(Some(other)),
     };
     stored.map_err(ChainError::Store).map(|()| None)

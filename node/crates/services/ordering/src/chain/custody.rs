@@ -248,7 +248,7 @@ impl Custody {
     }
 
     /// The envelopes in the engine.
-    #[cfg(test)]
+    #[cfg(feature = "sim")]
     pub fn in_doubt(&self) -> impl Iterator<Item = &Bytes> {
         self.proposed.iter().flat_map(|proposed| &proposed.envelopes)
     }

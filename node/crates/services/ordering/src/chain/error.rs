@@ -63,9 +63,14 @@ impl ChainError {
     pub fn cure(&self) -> Cure {
         match self {
             Self::Engine(EngineError::Forked { .. }) | Self::Protocol(ProtocolError::Forked(_)) => {
-                Cure::Repair
+                Cure::RepairChannel
             }
             _ if self.is_newer_format() => Cure::Repair,
+            Self::Protocol(_)
+            | Self::Engine(_)
+            | Self::Block { .. }
+            | Self::Fork(_)
+            | Self::JoinBlock { .. } => Cure::RetryChannel,
             _ => Cure::Retry,
         }
     }

@@ -73,6 +73,38 @@ pub enum Answer {
     Unknown,
 }
 
+/// A command of this orderer's administrator.
+pub enum Command {
+    /// These are the addresses of the owner's peers that have the channel.
+    Peers(Vec<String>),
+    /// Take no part in consensus until [`Command::Resume`], also after a restart.
+    Suspend,
+    /// Add the next block to a suspended channel.
+    Append(Block),
+    /// Discard the log of a suspended channel, and begin again.
+    Resume(Restored),
+}
+
+/// The result of [`Effect::AskPeers`].
+pub struct PeerAnswers {
+    /// The block that was asked for.
+    pub number: BlockNumber,
+    /// The answers, each with the peer's address.
+    pub answers: Vec<(String, PeerAnswer)>,
+    /// Whether the consenters that order are a quorum with this one.
+    pub quorum_runs: bool,
+}
+
+/// A peer's answer to a request for a block.
+pub enum PeerAnswer {
+    /// Its header and signatures, unverified.
+    Block(Block),
+    /// The peer has the channel, and cannot show that block.
+    Nothing,
+    /// It does not answer, or does not serve the channel.
+    Silent,
+}
+
 /// An event for a channel's core.
 #[expect(missing_docs, reason = "the variants describe their fields")]
 pub enum Input {
@@ -88,6 +120,10 @@ pub enum Input {
     Report { pause_ms: u64 },
     /// A request to stop; see [`Core::is_done`](super::Core::is_done).
     Stop,
+    /// A command, which [`Effect::Reply`] answers once it is stored.
+    Command(Ticket, Command),
+    /// Answers [`Effect::AskPeers`].
+    PeersAnswered(PeerAnswers),
     /// Answers [`Effect::Load`].
     Loaded(Loaded),
     /// Answers [`Effect::Probe`]: whether any orderer has a valid next block.
@@ -140,6 +176,14 @@ pub enum Effect {
     DeleteLog,
     /// Store the block that the chain has to lead to; `None` once the chain has reached it.
     JoinBlock(Option<Block>),
+    /// Store the addresses of the owner's peers.
+    Peers(Vec<String>),
+    /// Store that the channel is suspended.
+    Suspend,
+    /// End the suspension, and delete the engine's log in the same write.
+    Resume(Restored),
+    /// Ask these peers for the header of a block.
+    AskPeers { peers: Vec<String>, number: BlockNumber },
     /// Store the proof that a consenter lied.
     Convict(Box<Equivocation>),
     /// Publish the configuration that is in force from here on.
@@ -206,7 +250,12 @@ impl Effect {
         match self {
             Self::Persist { persist, .. } => persist.sync,
             Self::Append { durability, .. } => *durability == Durability::Synced,
-            Self::DeleteLog | Self::JoinBlock(_) | Self::Convict(_) => true,
+            Self::DeleteLog
+            | Self::JoinBlock(_)
+            | Self::Convict(_)
+            | Self::Peers(_)
+            | Self::Suspend
+            | Self::Resume(_) => true,
             _ => false,
         }
     }

@@ -25,6 +25,7 @@
 //! | `stored` | the stored state of a channel |
 //! | `state` | the core's state: [`Core`] |
 //! | `role` | this node's role: consenter with an engine, or follower; its removal |
+//! | `inquiry`, `doubt`, `commands` | a ledger that is an old copy: finding that out, and continuing it |
 //! | `order` | envelopes: into batches, to the engine, or to the leader |
 //! | `apply` | the engine's actions, and blocks of other orderers |
 //! | `sign`, `cores`, `hashed` | proposed blocks: writing, examining and signing them |
@@ -38,12 +39,15 @@
 mod apply;
 mod batch;
 pub mod carry;
+mod commands;
 mod cores;
 mod custody;
+mod doubt;
 mod error;
 mod growth;
 mod hashed;
 mod hold;
+mod inquiry;
 mod io;
 mod order;
 mod pace;
@@ -57,7 +61,9 @@ mod watch;
 
 pub use cores::{Check, Cores};
 pub use error::ChainError;
-pub use io::{Answer, Effect, Input, Loaded, Now, Submit, Ticket};
+pub use io::{
+    Answer, Command, Effect, Input, Loaded, Now, PeerAnswer, PeerAnswers, Submit, Ticket,
+};
 pub use state::{Core, View};
-pub use status::ChannelStatus;
+pub use status::{ChannelStatus, Doubt};
 pub use stored::Stored;

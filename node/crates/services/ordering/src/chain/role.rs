@@ -56,7 +56,7 @@ fn engine_of(bundle: &Bundle) -> Option<&'static str> {
 impl Core {
     /// Loads what is needed to decide on this node's role, if that may have changed.
     pub(super) fn start_engine_or_follow(&mut self) {
-        if !self.reconsider || self.starting.is_some() {
+        if !self.reconsider || self.starting.is_some() || self.is_suspended {
             return;
         }
         self.reconsider = false;
@@ -68,11 +68,19 @@ impl Core {
 
     pub(super) fn loaded(&mut self, loaded: Loaded) -> Result<(), ChainError> {
         let Some(Starting::Log(early)) = self.starting.take() else { return Ok(()) };
+        self.unlisted_keys = Some(loaded.identity.clone());
+        self.compare_keys();
         match self.consenter_id(&loaded)? {
             Some((node, applied)) => self.become_consenter(node, applied, loaded)?,
             None => self.become_follower(&loaded),
         }
         early.into_iter().try_for_each(|input| self.take(self.now, input))
+    }
+
+    /// Forgets the unlisted keys once the config has them.
+    pub(super) fn compare_keys(&mut self) {
+        let Some(bundle) = &self.bundle else { return };
+        self.unlisted_keys.take_if(|keys| Relation::of(bundle, keys) != Relation::Follower);
     }
 
     /// This node's id, if it is a consenter and its chain is long enough to show that.
@@ -230,7 +238,7 @@ impl Core {
     }
 
     /// Ends the engine. The next one continues its log, as after a restart.
-    fn end_engine(&mut self) {
+    pub(super) fn end_engine(&mut self) {
         if self.is_leaderless() {
             self.effects.push(Effect::Partition(Request::Close));
             self.custody.recall_all(self.now.at);

@@ -105,7 +105,7 @@ impl Core {
     }
 
     /// Why this node refuses a proposal, if it does.
-    #[cfg(test)]
+    #[cfg(feature = "sim")]
     pub fn refusal(&self, proposal: &Proposal) -> Option<String> {
         self.next_block_in(proposal, false).err().map(|refusal| refusal.to_string())
     }

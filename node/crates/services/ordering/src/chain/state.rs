@@ -20,9 +20,10 @@ use super::cores::{self, Cores};
 use super::custody::Custody;
 use super::error::ChainError;
 use super::hashed::Hashed;
+use super::inquiry::Inquiry;
 use super::io::{Effect, Input, Now, Ticket};
 use super::pool::Pool;
-use super::status::ChannelStatus;
+use super::status::{ChannelStatus, Doubt};
 use super::stored::Stored;
 use crate::consenters::{ClusterView, Relation};
 use crate::evidence::Witness;
@@ -119,6 +120,10 @@ pub struct Core {
     pub(super) next_role_check: Millis,
     pub(super) starting: Option<Starting>,
     pub(super) eviction: EvictionCheck,
+    pub(super) inquiry: Inquiry,
+    /// The keys with which the engine started, while the config has others for this consenter.
+    pub(super) unlisted_keys: Option<NodeIdentity>,
+    pub(super) is_suspended: bool,
     /// The consenters of other orderers' newest configuration with its sequence, while this node is
     /// behind: the consenters it knows may have other certificates by now.
     pub(super) later: Option<(u64, ClusterView)>,
@@ -179,6 +184,9 @@ impl Core {
             next_role_check: now.at,
             starting: None,
             eviction: EvictionCheck { pending: false, next: now.at, heard: now.at, returns: false },
+            unlisted_keys: None,
+            inquiry: Inquiry::begin(stored.peers.into(), now.at),
+            is_suspended: stored.is_suspended,
             later: None,
             linked: None,
             view: ClusterView::default(),
@@ -222,6 +230,8 @@ impl Core {
                 self.stopping = Some(now.at.plus(HAND_OVER));
                 self.receive(Event::TransferLeadership { to: None })?;
             }
+            Input::Command(ticket, command) => self.obey(ticket, command)?,
+            Input::PeersAnswered(answers) => self.peers_answered(answers),
             Input::Loaded(loaded) => self.loaded(loaded)?,
             Input::Probed { ahead } => self.probed(ahead)?,
             Input::Pulled(ticket, pulled) => self.pulled(ticket, pulled)?,
@@ -262,6 +272,7 @@ impl Core {
         self.start_engine_or_follow();
         self.find_superseded();
         self.follow_consenters();
+        self.inquire();
         Ok(std::mem::take(&mut self.effects))
     }
 
@@ -289,16 +300,28 @@ impl Core {
         let pool = self.pool.as_ref().and_then(Pool::wakeup);
         let expulsion = self.accused().map(|_| self.next_expulsion);
         let eviction = self.next_eviction_check();
-        [engine, batch, self.stopping, role, custody, pool, expulsion, eviction]
-            .into_iter()
-            .flatten()
-            .min()
+        [
+            engine,
+            batch,
+            self.stopping,
+            role,
+            custody,
+            pool,
+            expulsion,
+            eviction,
+            self.inquiry_wakeup(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 
     /// Whether the core accepts [`Input::Submit`]. Envelopes stay in the queue, where they count,
     /// until they can be ordered or forwarded, or no leader is expected any more.
     pub fn takes_submits(&self) -> bool {
-        if let Some(pool) = &self.pool {
+        if self.doubt().is_some() {
+            false
+        } else if let Some(pool) = &self.pool {
             pool.has_room()
         } else if self.leading {
             self.has_room()
@@ -359,7 +382,7 @@ impl Core {
     }
 
     /// Sets the engine's limit on the size of an entry.
-    #[cfg(test)]
+    #[cfg(feature = "sim")]
     pub fn limit_entries(&mut self, bytes: usize) {
         if let Some(running) = &mut self.engine {
             running.engine.limit_entries(bytes);
@@ -367,7 +390,7 @@ impl Core {
     }
 
     /// Makes the running engine a liar.
-    #[cfg(test)]
+    #[cfg(feature = "sim")]
     pub fn lie(&mut self) {
         let suite = self.published.suite();
         self.engine = self.engine.take().map(|running| Running {
@@ -377,7 +400,7 @@ impl Core {
     }
 
     /// Proposed envelopes that may still be ordered.
-    #[cfg(test)]
+    #[cfg(feature = "sim")]
     pub fn in_doubt(&self) -> BTreeSet<Bytes> {
         self.custody.in_doubt().cloned().chain(self.passed_on()).collect()
     }
@@ -386,7 +409,10 @@ impl Core {
     pub fn view(&self) -> View {
         let engine = self.engine.as_ref().map(|running| running.engine.status());
         let leading = self.leading && self.stopping.is_none();
+        let doubt = self.doubt();
+        let lasting = doubt.filter(|doubt| *doubt != Doubt::Asking);
         let accepts = match &self.pool {
+            _ if lasting.is_some() => false,
             Some(_) => engine.is_some() && self.stopping.is_none(),
             None => leading,
         };
@@ -399,7 +425,11 @@ impl Core {
             accepts,
             onboarding: self.join_block.is_some(),
             equivocations: self.witness.proved().cloned().collect(),
-            trouble: self.engine.as_ref().and_then(|running| running.engine.trouble()),
+            trouble: (self.engine.as_ref().and_then(|running| running.engine.trouble()))
+                .or_else(|| lasting.map(|doubt| doubt.to_string())),
+            has_unlisted_keys: engine.is_some() && self.unlisted_keys.is_some(),
+            doubt,
+            peers: Arc::clone(&self.inquiry.peers),
             failure: None,
         };
         let lost = engine.as_ref().and_then(|engine| engine.leaderless_since);

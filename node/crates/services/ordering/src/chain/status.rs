@@ -1,10 +1,30 @@
 //! The state of a channel for the rest of the orderer.
 
+use std::sync::Arc;
+
 use weft_channels::Cure;
 use weft_config::evidence::Equivocation;
 use weft_engine::NodeId;
+use weft_types::BlockNumber;
 
 use crate::consenters::Relation;
+
+/// Why an orderer orders nothing while its ledger may be an old copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Doubt {
+    /// It waits a few seconds for its peers' answers, or for a block that they have shown.
+    #[error("it compares its ledger with its owner's peers")]
+    Asking,
+    /// Neither its log nor another orderer has given it that block.
+    #[error("its ledger is an old copy: a peer of its owner has block {block}")]
+    Outdated {
+        /// The block's number.
+        block: BlockNumber,
+    },
+    /// Its administrator gives it the later blocks.
+    #[error("it is suspended until it has the blocks that its ledger lacks")]
+    Suspended,
+}
 
 /// The state of a channel for the participation API, health checks and routing.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,6 +48,12 @@ pub struct ChannelStatus {
     pub equivocations: Vec<Equivocation>,
     /// Why this orderer orders nothing at present, if its engine knows. It keeps trying.
     pub trouble: Option<String>,
+    /// Whether the config has other keys for it, so that the others refuse its votes.
+    pub has_unlisted_keys: bool,
+    /// Whether its ledger is in doubt.
+    pub doubt: Option<Doubt>,
+    /// The addresses of the owner's peers.
+    pub peers: Arc<[String]>,
     /// Why the channel stopped, and what can help.
     pub failure: Option<(String, Cure)>,
 }
@@ -48,6 +74,9 @@ impl ChannelStatus {
             onboarding,
             equivocations,
             trouble: None,
+            has_unlisted_keys: false,
+            doubt: None,
+            peers: Arc::default(),
             failure,
         }
     }

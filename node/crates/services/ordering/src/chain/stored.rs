@@ -26,6 +26,9 @@ pub struct Stored {
     pub(super) metadata: Bytes,
     /// The stored proof against consenters, former ones among them.
     pub(super) equivocations: Vec<Equivocation>,
+    /// The addresses of the owner's peers.
+    pub(super) peers: Vec<String>,
+    pub(super) is_suspended: bool,
 }
 
 /// The consenter metadata of a block.
@@ -56,7 +59,19 @@ impl Stored {
         };
         let equivocations = store.equivocations().map_err(ChainError::Store)?;
         let tip = store.tip();
-        let stored = Self { bundle, join_block, joined, tip, newest, metadata, equivocations };
+        let peers = store.peers().map_err(ChainError::Store)?;
+        let is_suspended = store.is_suspended().map_err(ChainError::Store)?;
+        let stored = Self {
+            bundle,
+            join_block,
+            joined,
+            tip,
+            newest,
+            metadata,
+            equivocations,
+            peers,
+            is_suspended,
+        };
         // On the way to its join block a chain may pass a type that no orderer runs any more.
         let is_current = stored.tip.height > 0 && stored.joined.is_none();
         if let (true, Some(bundle)) = (is_current, &stored.bundle) {

@@ -20,7 +20,7 @@ mod contract;
 mod error;
 #[cfg(any(test, feature = "kafka"))]
 mod kafka;
-#[cfg(any(test, feature = "liar"))]
+#[cfg(any(feature = "sim", feature = "liar"))]
 pub(crate) mod liar;
 mod listed;
 mod paxos;

@@ -13,9 +13,10 @@ use tonic::{Request, Response, Status, Streaming};
 use weft_base::report;
 use weft_blocking::blocking;
 use weft_committer::{Channel, Channels};
-use weft_msp::Authenticated;
 use weft_msp::policy::SignedData;
+use weft_msp::{Authenticated, Principal, PrincipalRole};
 use weft_protos::common::{self, Block, Envelope};
+use weft_protos::orderer::seek_info::SeekContentType;
 use weft_protos::peer::{
     BlockAndPrivateData, DeliverResponse, FilteredBlock, deliver_response, deliver_server::Deliver,
 };
@@ -84,6 +85,23 @@ impl DeliverSource for PeerBlocks {
     }
 }
 
+impl ChannelBlocks {
+    /// Whether an orderer of the channel asks for headers. It does so to find out whether its own ledger
+    /// is an old copy.
+    fn is_of_orderer(&self, request: &SeekRequest, signed: &SignedData, now: Timestamp) -> bool {
+        let bundle = self.channel.bundle();
+        let Ok(identity) = bundle.msps().deserialize_identity(request.creator()) else {
+            return false;
+        };
+        let msp_id = identity.msp_id();
+        let orderer = Principal::Role { msp_id: msp_id.to_string(), role: PrincipalRole::Orderer };
+        request.seek().is_ok_and(|seek| seek.content_type() == SeekContentType::HeaderWithSig)
+            && bundle.orderer().is_some_and(|group| group.org_of(msp_id).is_some())
+            && orderer.check(&identity, now).is_ok()
+            && identity.verify(&signed.data, &signed.signature).is_ok()
+    }
+}
+
 impl DeliverChannel for ChannelBlocks {
     fn first_block(&self) -> BlockNumber {
         self.channel.ledger().blocks().first_block()
@@ -127,7 +145,13 @@ impl DeliverChannel for ChannelBlocks {
             identity: request.creator().clone(),
             signature: request.envelope.signature.clone(),
         };
-        self.access.check(&self.channel, resource, &signed)?;
+        let checked = self.access.check(&self.channel, resource, &signed);
+        if !(checked.is_err()
+            && data == DataType::Block
+            && self.is_of_orderer(request, &signed, now))
+        {
+            checked?;
+        }
         let identity = self.channel.bundle().msps().deserialize_identity(request.creator())?;
         identity.validate(now)?;
         if data == DataType::BlockAndPrivateData && self.client.get().is_none() {

@@ -137,6 +137,9 @@ pub enum RunError {
     /// The ledger is shorter than before a rollback.
     #[error("failed to endorse: {0}")]
     Rewound(#[source] weft_committer::Rewound),
+    /// The orderers refuse this peer, so its state stays behind the channel's.
+    #[error("failed to endorse: {0}")]
+    Excluded(#[source] weft_config::relation::Refusal),
     /// The chaincode gave no response.
     #[error("error in simulation: {0}")]
     Simulation(#[source] ChaincodeError),

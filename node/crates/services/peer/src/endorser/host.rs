@@ -245,6 +245,10 @@ impl Host for ProposalHost<'_> {
         if let Some(fork) = channel.fork() {
             return Err(HostError::new(format!("failed to read channel {}: {fork}", channel.id())));
         }
+        if let Some(refusal) = channel.relation().exclusion() {
+            let id = channel.id();
+            return Err(HostError::new(format!("failed to read channel {id}: {refusal}")));
+        }
         if let Some(rewound) = channel.rewound() {
             let id = channel.id();
             return Err(HostError::new(format!("failed to read channel {id}: {rewound}")));

@@ -99,7 +99,12 @@ impl EndorserMetrics {
         took: Duration,
     ) {
         let chaincode = match outcome {
-            Err(RunError::Undefined { .. } | RunError::Forked(_) | RunError::Rewound(_)) => UNKNOWN,
+            Err(
+                RunError::Undefined { .. }
+                | RunError::Forked(_)
+                | RunError::Rewound(_)
+                | RunError::Excluded(_),
+            ) => UNKNOWN,
             _ => chaincode,
         };
         let success = matches!(outcome, Ok(true));

@@ -59,6 +59,9 @@ impl EndorserParts {
             // Boxed, or its size would be allocated and copied for every proposal.
             return Box::pin(self.run_system(admitted)).await;
         }
+        if let Some(refusal) = admitted.channel.as_ref().and_then(|it| it.relation().exclusion()) {
+            return Err(RunError::Excluded(refusal));
+        }
         let mut reruns = 0;
         loop {
             match self.run_contract(admitted, memory).await {

@@ -111,6 +111,9 @@ impl Inner {
         if let Some(fork) = channel.fork() {
             return Err(Status::unavailable(fork.to_string()));
         }
+        if let Some(refusal) = channel.settled_relation().await.refusal() {
+            return Err(Status::unavailable(refusal.to_string()));
+        }
         let bundle = channel.bundle();
         age::check(bundle.suite(), &envelope, weft_rpc::clock::now())?;
         let Some(orderer) = bundle.orderer() else {

@@ -19,6 +19,8 @@ const BLOCKS: &str = "blocks";
 /// without it. Unreachable orderers are no failure of the peer either.
 pub(super) fn register(health: &Health, channels: &Arc<Channels>) {
     let channels = Arc::downgrade(channels);
+    let asked = channels.clone();
+    health.register_own_fault(move || asked.upgrade().is_some_and(|all| all.has_own_fault()));
     health.register_parts(CHANNELS, move || {
         let Some(channels) = channels.upgrade() else { return Vec::new() };
         let mut reasons: BTreeMap<String, String> = channels.failures().into_iter().collect();
@@ -35,17 +37,25 @@ pub(super) fn register(health: &Health, channels: &Arc<Channels>) {
     });
 }
 
-/// Adds the channels to the report, and names those that get no new blocks. They still answer queries.
+/// Adds the channels to the report, and names those that get no new blocks.
 /// Anyone may ask for the health, so it quotes no error.
 pub(super) fn register_progress(health: &Health, sections: &Arc<Sections>) {
     let reported = Arc::downgrade(sections);
     health.reporter().add(move |report| {
         reported.upgrade().inspect(|sections| sections.add_channels(report));
     });
+    let asked = Arc::downgrade(sections);
+    health.reporter().set_channels(move |name| {
+        let sections = asked.upgrade()?;
+        Some(sections.of_channel(&*sections.channels.get_str(name)?))
+    });
     let sections = Arc::downgrade(sections);
     health.register_parts(BLOCKS, move || {
         let Some(sections) = sections.upgrade() else { return Vec::new() };
         let stuck = sections.channels.list().into_iter().filter_map(|channel| {
+            if let Some(refusal) = channel.relation().refusal() {
+                return Some((channel.id().to_string(), refusal.to_string()));
+            }
             let has_refused = channel.source_watch().borrow().refused_config.is_some();
             let reason = match has_refused {
                 true => "the peer cannot accept the channel's next config",

@@ -21,6 +21,7 @@ use weft_endorsing::gossip::table::PeerAddress;
 use weft_endorsing::lifecycle::Sources;
 use weft_ledger::simulator::QueryLimits;
 use weft_msp::{CurrentIdentity, CurrentMsps};
+use weft_ops::report::Reporter;
 use weft_protos::discovery::discovery_server::DiscoveryServer;
 use weft_protos::dryrun::dry_run_server::DryRunServer;
 use weft_protos::gateway::gateway_server::GatewayServer;
@@ -267,7 +268,9 @@ impl Parts {
             Arc::clone(&channels),
             settings.chaincode.max_package_bytes,
         );
-        let endorser = common.endorser(&channels, &runtime, &sources, installed.clone())?;
+        let reporter = health.reporter().clone();
+        let endorser =
+            common.endorser(&channels, &runtime, &sources, installed.clone(), reporter)?;
         let pool = common.pool();
         runtime.pace_by(pool.connector().round_trips());
         let gossip = common.gossip(&channels, Arc::clone(&sources), &pool)?;
@@ -491,11 +494,13 @@ impl Common<'_> {
         runtime: &Runtime,
         sources: &Arc<Sources>,
         installed: Installed,
+        reporter: Reporter,
     ) -> Result<Endorser, StartError> {
         let settings = self.settings;
         let (acl, identity) = (self.acl.clone(), self.identity.clone());
         let system = SystemChaincodes::new(Arc::clone(channels), acl, installed, identity)
             .with_connector(self.pool().connector().clone())
+            .with_reporter(reporter)
             .with_scheduler(self.scheduler.clone())
             .with_message_limit(settings.limits.max_message_bytes);
         let endorser = Endorser::new(EndorserParts {

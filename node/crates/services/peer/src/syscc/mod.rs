@@ -29,6 +29,7 @@ use weft_committer::{Channel, Channels};
 use weft_config::Bundle;
 use weft_endorsing::syscc::{CSCC, LSCC, QSCC};
 use weft_msp::{Authenticated, CurrentIdentity};
+use weft_ops::report::Reporter;
 use weft_protos::peer::Response;
 use weft_rpc::connect::Connector;
 use weft_runtime::{BlockingState, LedgerState};
@@ -50,6 +51,7 @@ pub struct SystemChaincodes {
     answer_bytes: usize,
     connector: Option<Connector>,
     scheduler: Option<Arc<Scheduler>>,
+    reporter: Reporter,
 }
 
 /// Largest answer of `qscc` by default, bytes. A proposal response contains it twice: for the client,
@@ -97,6 +99,7 @@ impl SystemChaincodes {
             answer_bytes: ANSWER_BYTES,
             connector: None,
             scheduler: None,
+            reporter: Reporter::default(),
         }
     }
 
@@ -104,6 +107,12 @@ impl SystemChaincodes {
     #[must_use]
     pub fn with_connector(self, connector: Connector) -> Self {
         Self { connector: Some(connector), ..self }
+    }
+
+    /// Lets a channel's readers ask for the report on it.
+    #[must_use]
+    pub fn with_reporter(self, reporter: Reporter) -> Self {
+        Self { reporter, ..self }
     }
 
     /// Lets administrators list hot keys.

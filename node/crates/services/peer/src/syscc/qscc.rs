@@ -9,7 +9,7 @@ use weft_committer::Channel;
 use weft_endorsing::syscc::QSCC;
 use weft_msp::SigningIdentity;
 use weft_proof::Proof;
-use weft_protos::names::{LIST_INDEXES, LIST_SNAPSHOTS, READ_SNAPSHOT};
+use weft_protos::names::{GET_REPORT, LIST_INDEXES, LIST_SNAPSHOTS, READ_SNAPSHOT};
 use weft_protos::peer::Response;
 use weft_types::BlockNumber;
 
@@ -27,7 +27,9 @@ impl SystemChaincodes {
         }
         let function = call.function();
         let id = call.text(1).unwrap_or_default();
-        if !matches!(&*function, "GetChainInfo" | LIST_SNAPSHOTS) && call.args.len() < 3 {
+        if !matches!(&*function, "GetChainInfo" | GET_REPORT | LIST_SNAPSHOTS)
+            && call.args.len() < 3
+        {
             return error(format!("missing 3rd argument for {function}"));
         }
         let Some(Named { bundle, stored }) = self.named(&id) else {
@@ -37,7 +39,7 @@ impl SystemChaincodes {
         let is_proof = function == weft_proof::FUNCTION;
         let guarded = match &*function {
             weft_proof::FUNCTION => "GetTransactionByID",
-            LIST_SNAPSHOTS => "GetChainInfo",
+            GET_REPORT | LIST_SNAPSHOTS => "GetChainInfo",
             // A snapshot has nothing that the blocks do not show.
             READ_SNAPSHOT => "GetBlockByNumber",
             other => other,
@@ -52,6 +54,12 @@ impl SystemChaincodes {
             // The peer's key may be in a token or on another machine.
             let proof = stored.run(|channel| wait(|| proof(channel, &argument, &peer))).await;
             return self.answer(proof);
+        }
+        if function == GET_REPORT {
+            let own = stored.run(|_| wait(|| self.reporter.channel(&id))).await;
+            let own = own.ok_or_else(|| "the peer is starting".to_owned());
+            let json = own.and_then(|own| serde_json::to_vec(&own).map_err(|error| report(&error)));
+            return self.answer(json.map(Bytes::from));
         }
         if function == LIST_SNAPSHOTS {
             let is_own = call.creator.claimed_msp_id() == self.acl.msp_id();

@@ -4,7 +4,7 @@ use weft_engine::partition::Request;
 use weft_sim::brokers::BROKERS;
 
 use super::{What, World};
-use crate::chain::{Input, Ticket};
+use weft_ordering::chain::{Input, Ticket};
 
 impl World {
     pub(super) fn ask_brokers(&mut self, host: u64, request: Request) {

@@ -49,6 +49,18 @@ impl Disk {
         *self.0.lock() = State { full, ..State::default() };
     }
 
+    /// A snapshot of the volume: what is durable now.
+    #[must_use]
+    pub fn snapshot_of_volume(&self) -> Self {
+        let state = self.0.lock();
+        let journal = state.journal[..state.durable].to_vec();
+        let (durable, made, kept) = (state.durable, state.made, state.kept);
+        let copy =
+            Self(Arc::new(Mutex::new(State { journal, durable, made, kept, ..State::default() })));
+        copy.crash(&mut Rng::new(0));
+        copy
+    }
+
     /// Lets it be full, or have room again.
     pub fn set_full(&self, full: bool) {
         self.0.lock().full = full;
@@ -166,7 +178,7 @@ impl Stores for Disk {
     }
 
     fn list(&self) -> Result<Vec<ChannelId>, KvError> {
-        Ok(if self.is_made() { vec![super::fixture::channel()] } else { Vec::new() })
+        Ok(if self.is_made() { vec![crate::fixture::channel()] } else { Vec::new() })
     }
 
     fn remove(&self, _: &Removal) -> Result<(), KvError> {

@@ -14,14 +14,14 @@ use weft_types::envelope::EnvelopeSpec;
 use weft_types::{ChannelId, Signer, block};
 
 use super::fixture::{self, Kind};
-use crate::assembler::{AssembledBlock, assemble};
-use crate::chain::{ChainError, carry};
-use crate::chain::{Core, Effect, Input, Now, Stored, Submit};
-use crate::consenters;
-use crate::msgprocessor::{Class, Processor, encode};
-use crate::proposal;
-use crate::protocol::NodeIdentity;
-use crate::store::ChainStore;
+use weft_ordering::assembler::{AssembledBlock, assemble};
+use weft_ordering::chain::{ChainError, carry};
+use weft_ordering::chain::{Core, Effect, Input, Now, Stored, Submit};
+use weft_ordering::consenters;
+use weft_ordering::msgprocessor::{Class, Processor, encode};
+use weft_ordering::proposal;
+use weft_ordering::protocol::NodeIdentity;
+use weft_ordering::store::ChainStore;
 
 /// One orderer of a channel, with its store.
 struct Single {
@@ -102,7 +102,7 @@ impl Single {
             weft_config::edit::set_batch_size(config, size).unwrap();
         });
         let parsed = weft_types::ParsedEnvelope::from_envelope(update).unwrap();
-        assert_eq!(crate::msgprocessor::classify(&parsed).unwrap(), Class::ConfigUpdate);
+        assert_eq!(weft_ordering::msgprocessor::classify(&parsed).unwrap(), Class::ConfigUpdate);
         let signer = &fixture::network().orderers[0].identity;
         let processor = Processor::new(&bundle, fixture::wall(0));
         let nonce = fixture::nonce(&mut self.rng);

@@ -7,14 +7,14 @@ use std::time::Duration;
 use weft_channels::{Aftermath, Channels, JoinRefused, Run, Stores as _};
 use weft_protos::common::Block;
 
-use super::super::fixture;
-use super::super::host::{Down, Host, Running};
-use super::super::record::Violation;
 use super::{What, World};
-use crate::chain::ChainError;
-use crate::chain::{Core, Input, Now, Stored};
-use crate::join::{OpenError, open_store};
-use crate::store::ChainStore;
+use crate::fixture;
+use crate::host::{Down, Host, Running};
+use crate::record::Violation;
+use weft_ordering::chain::ChainError;
+use weft_ordering::chain::{Core, Input, Now, Stored};
+use weft_ordering::join::{OpenError, open_store};
+use weft_ordering::store::ChainStore;
 
 /// Time after which a failed channel is opened again.
 const REOPEN: u64 = 5_000;
@@ -24,8 +24,10 @@ const JOIN_AGAIN: u64 = 1_000;
 impl World {
     /// A channel ended by itself. A full or damaged disk is a fault that was injected; anything else is not.
     pub(super) fn stopped(&mut self, host: u64, error: &ChainError) {
+        let can_retry = matches!(error, ChainError::Store(store) if store.can_retry());
+        self.host(host).failure = error.to_string();
         match error {
-            ChainError::Store(store) if store.can_retry() => {
+            _ if can_retry || self.is_administered => {
                 self.counts.failures += 1;
                 self.end(host, Down::Failed);
                 let life = self.host(host).life;
@@ -132,13 +134,7 @@ impl World {
         }
         match joined {
             Ok(running) => {
-                self.counts.joins += 1;
-                disk.sync(disk.written());
-                let place = self.host(host);
-                place.running = Some(running);
-                place.life += 1;
-                self.wrote(host);
-                self.work(host);
+                self.joined(host, running);
             }
             Err(()) => {
                 self.counts.refused_joins += 1;
@@ -151,8 +147,18 @@ impl World {
         }
     }
 
+    pub(super) fn joined(&mut self, host: u64, running: Running) {
+        self.counts.joins += 1;
+        let place = self.host(host);
+        place.disk.sync(place.disk.written());
+        place.running = Some(running);
+        place.life += 1;
+        self.wrote(host);
+        self.work(host);
+    }
+
     /// One join, as the states of a node's channels let it happen.
-    fn attempt(&mut self, host: u64, block: Block) -> Result<Running, ()> {
+    pub(super) fn attempt(&mut self, host: u64, block: Block) -> Result<Running, ()> {
         let (now, place) = (self.moment(), self.host(host));
         let (disk, channel) = (place.disk.clone(), fixture::channel());
         let mut states = Channels::default();

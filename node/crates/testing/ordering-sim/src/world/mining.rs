@@ -4,7 +4,7 @@ use weft_engine::Puzzle;
 use weft_sim::HASH_MS;
 
 use super::{What, World};
-use crate::chain::Input;
+use weft_ordering::chain::Input;
 
 impl World {
     /// A channel has an entry as long as a hash of it is planned.

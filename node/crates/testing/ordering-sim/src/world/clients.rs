@@ -5,26 +5,15 @@ use prost::Message as _;
 use weft_protos::common::{Envelope, HeaderType, Status};
 use weft_types::ParsedEnvelope;
 
-use super::super::fixture::{self, Steady};
-use super::super::host::Host;
 use super::{What, World, address_of};
-use crate::chain::{Answer, Submit, Ticket};
-use crate::msgprocessor::{self, Class, Processor};
-use crate::outcome::Outcome;
+use crate::fixture::{self, Steady};
+use crate::host::{Handed, Host};
+use weft_ordering::chain::{Answer, Submit, Ticket};
+use weft_ordering::msgprocessor::{self, Class, Processor};
+use weft_ordering::outcome::Outcome;
 
 /// Envelopes that may wait in a queue.
 const QUEUE: usize = 200;
-
-/// An envelope on its way to the leader.
-pub struct Handed {
-    pub from: u64,
-    pub life: u64,
-    /// For an envelope that was accepted already.
-    pub ticket: Option<Ticket>,
-    pub to: u64,
-    pub envelope: Bytes,
-    pub sequence: u64,
-}
 
 impl World {
     /// A broken stream loses its last envelopes, and never one in the middle.
@@ -105,9 +94,12 @@ impl World {
         }
     }
 
-    pub(super) fn reply(&mut self, ticket: Ticket, status: Status) {
-        let Some(to) = self.replies.remove(&ticket) else { return };
-        let answer = match status {
+    pub(super) fn reply(&mut self, ticket: Ticket, outcome: Outcome) {
+        let Some(to) = self.replies.remove(&ticket) else {
+            self.outcomes.insert(ticket, outcome);
+            return;
+        };
+        let answer = match outcome.0 {
             Status::Success => Answer::Taken,
             Status::ServiceUnavailable => Answer::NotNow,
             _ => Answer::Refused,
@@ -156,11 +148,18 @@ impl World {
 
     /// Validates an envelope and passes it to the leader, as the Broadcast call does.
     pub fn broadcast(&mut self, host: u64, envelope: Envelope, class: Class) -> bool {
+        self.submit(host, envelope, class).is_ok()
+    }
+
+    /// The same, with the refusal.
+    pub fn submit(&mut self, host: u64, envelope: Envelope, class: Class) -> Result<(), Outcome> {
+        let unavailable = || (Status::ServiceUnavailable, "the channel orders nothing".to_owned());
         let (nonce, wall) = (fixture::nonce(&mut self.rng), fixture::wall(self.now()));
         let (life, now) = (self.host(host).life, self.now());
         let identity = self.host(host).node.identity.clone();
-        let Some(running) = self.host(host).awake() else { return false };
-        let Ok(parsed) = ParsedEnvelope::from_envelope(envelope.clone()) else { return false };
+        let Some(running) = self.host(host).awake() else { return Err(unavailable()) };
+        let parsed = ParsedEnvelope::from_envelope(envelope.clone());
+        let parsed = parsed.map_err(|error| (Status::BadRequest, error.to_string()))?;
         let processor = Processor::new(&running.bundle, wall);
         let checked = match class {
             Class::Normal => processor.normal(&parsed).map(|()| envelope),
@@ -168,7 +167,7 @@ impl World {
                 .config_update(&parsed, &Steady(&identity), nonce)
                 .map(|configured| configured.envelope),
         };
-        let Ok(envelope) = checked else { return false };
+        let envelope = checked.map_err(|rejection| (rejection.status(), rejection.to_string()))?;
         let (sequence, status) = (running.bundle.sequence(), running.core.view().status);
         let leader = status.leader.filter(|leader| Some(*leader) != status.node);
         let leader = leader.and_then(|leader| address_of(running, leader));
@@ -178,14 +177,14 @@ impl World {
             self.record.sent(envelope.clone(), now);
         }
         match (status.accepts, leader.and_then(|address| self.at(&address))) {
-            (true, _) if full => return false,
+            (true, _) if full => return Err(unavailable()),
             (true, _) => self.enqueue(host, envelope, config, sequence, None),
             (false, Some(to)) => {
                 let from = host;
                 self.hand(Handed { from, life, ticket: None, to, envelope, sequence });
             }
-            (false, None) => return false,
+            (false, None) => return Err(unavailable()),
         }
-        true
+        Ok(())
     }
 }

@@ -10,9 +10,9 @@ use weft_sim::brokers::BROKERS;
 
 use super::fixture::{self, ELECTION_MS, Kind, Voting};
 use super::host::Down;
-use super::record::Violation;
-use super::world::{Bug, Counts, World};
-use crate::msgprocessor::Class;
+use super::record::{Counts, Violation};
+use super::world::{Bug, World};
+use weft_ordering::msgprocessor::Class;
 
 /// How long faults are injected, milliseconds.
 const DURATION: u64 = 10_000;
@@ -421,7 +421,8 @@ impl Run {
         let waits = self.world.kind.is_bft() && !self.all_vote();
         let Some(host) = others.get(at).copied().filter(|_| fits && !waits) else { return };
         let Some(running) = &self.world.hosts[leader as usize].running else { return };
-        let listed = crate::consenters::listed(&running.bundle).into_iter().filter_map(|c| c.link);
+        let listed =
+            weft_ordering::consenters::listed(&running.bundle).into_iter().filter_map(|c| c.link);
         let node = &fixture::network().orderers[host as usize];
         if listed.map(|link| link.endpoint).any(|endpoint| endpoint == node.endpoint) == add {
             return;

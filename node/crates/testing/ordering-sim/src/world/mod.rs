@@ -1,5 +1,6 @@
 //! The event loop: orderers, their disks, and the network between them.
 
+mod administered;
 mod clients;
 mod control;
 mod fetching;
@@ -19,13 +20,13 @@ use weft_sim::net::{Calendar, Cuts, Network};
 use weft_sim::{Promise, Reader, Rng, no_promises};
 
 use super::fixture::{self, Kind};
-use super::host::{Down, Fetch, Host, Running};
-use super::record::{Record, Violation};
-use crate::chain::{Answer, Effect, Input, Now, Ticket};
-use crate::chain::{ChainError, carry};
-use crate::consenters;
-use crate::pull::{ChainEnd, Pull};
-use clients::Handed;
+use super::host::{Down, Fetch, Handed, Host, Question, Running};
+use super::record::{Counts, Record, Violation};
+use weft_ordering::chain::{Answer, Effect, Input, Now, Ticket};
+use weft_ordering::chain::{ChainError, carry};
+use weft_ordering::consenters;
+use weft_ordering::outcome::Outcome;
+use weft_ordering::pull::{ChainEnd, Pull};
 
 /// A planned event.
 pub(super) enum What {
@@ -57,21 +58,6 @@ pub struct Bug {
     pub join_deletes: bool,
 }
 
-/// How often events happened: they show whether a run tested what it should.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
-    pub crashes: u64,
-    pub failures: u64,
-    pub joins: u64,
-    pub refused_joins: u64,
-    pub catch_ups: u64,
-    pub forwards: u64,
-    pub grown: u64,
-    pub shrunk: u64,
-    pub leader_changes: u64,
-    pub dropped: u64,
-}
-
 /// A simulated network of orderers with one channel.
 pub struct World {
     pub kind: Kind,
@@ -92,6 +78,12 @@ pub struct World {
     pub genesis: Block,
     /// The newest config block anywhere, and the configuration in it.
     pub config: (Block, Arc<Bundle>),
+    /// Whether the caller joins the orderers, may give them old disks, and judges their chains.
+    is_administered: bool,
+    /// The orderers' questions to their peers, which the caller answers.
+    pub questions: Vec<Question>,
+    /// The outcomes of commands.
+    pub outcomes: BTreeMap<Ticket, Outcome>,
     bug: Bug,
     sent: u64,
     replies: BTreeMap<Ticket, (u64, u64, Ticket, Bytes)>,
@@ -103,14 +95,22 @@ pub struct World {
 impl World {
     /// A channel with this number of consenters, which have not joined yet.
     pub fn new(kind: Kind, consenters: usize, seed: u64, bug: Bug) -> Self {
-        let genesis = fixture::genesis_block(kind, consenters);
-        let bundle = Arc::new(fixture::bundle(&genesis));
         let orderers = fixture::network().orderers.iter().take(kind.hosts());
+        let hosts = orderers.cloned().map(Host::new).collect();
+        Self {
+            hosts,
+            bug,
+            ..Self::without_hosts(kind, fixture::genesis_block(kind, consenters), seed)
+        }
+    }
+
+    fn without_hosts(kind: Kind, genesis: Block, seed: u64) -> Self {
+        let bundle = Arc::new(fixture::bundle(&genesis));
         Self {
             kind,
             rng: Rng::new(seed),
             calendar: Calendar::default(),
-            hosts: orderers.cloned().map(Host::new).collect(),
+            hosts: Vec::new(),
             brokers: Brokers::default(),
             cuts: Cuts::default(),
             network: Network::good(),
@@ -122,7 +122,10 @@ impl World {
             violation: None,
             config: (genesis.clone(), bundle),
             genesis,
-            bug,
+            is_administered: false,
+            questions: Vec::new(),
+            outcomes: BTreeMap::new(),
+            bug: Bug::default(),
             sent: 0,
             replies: BTreeMap::new(),
             replied: 0,
@@ -179,7 +182,9 @@ impl World {
     }
 
     pub fn fail(&mut self, violation: Violation) {
-        self.violation.get_or_insert(violation);
+        if !self.is_administered {
+            self.violation.get_or_insert(violation);
+        }
     }
 
     fn happen(&mut self, what: What) {
@@ -229,7 +234,8 @@ impl World {
         }
     }
 
-    fn lives(&self, host: u64, life: u64) -> bool {
+    /// Whether this opening of an orderer's channel still runs.
+    pub fn lives(&self, host: u64, life: u64) -> bool {
         self.hosts[host as usize].life == life && self.hosts[host as usize].running.is_some()
     }
 
@@ -347,6 +353,9 @@ impl World {
 
     /// A block was added to a host's chain.
     fn wrote(&mut self, host: u64) {
+        if self.is_administered {
+            return;
+        }
         let Host { running: Some(running), disk, .. } = self.host(host) else { return };
         let Ok(Some(block)) = disk.undamaged(|| running.store.newest()) else { return };
         let number = block.header.as_ref().map_or(0, |header| header.number);
@@ -390,7 +399,8 @@ impl World {
         links.filter_map(|link| self.at(&link.endpoint.to_string())).collect()
     }
 
-    fn at(&self, address: &str) -> Option<u64> {
+    /// The orderer at an address.
+    pub fn at(&self, address: &str) -> Option<u64> {
         let place = |host: &Host| host.node.endpoint.to_string() == address;
         self.hosts.iter().position(place).map(|at| at as u64)
     }
@@ -414,7 +424,7 @@ impl World {
                     None => running.answers.push_back(Input::Answered(ticket, Answer::NotNow)),
                 }
             }
-            Effect::Reply(ticket, outcome) => self.reply(ticket, outcome.0),
+            Effect::Reply(ticket, outcome) => self.reply(ticket, outcome),
             Effect::Dropped(_, count) => {
                 self.counts.dropped += count as u64;
                 self.record.dropped += count;
@@ -456,6 +466,9 @@ impl World {
             Effect::LeaderChanged => self.counts.leader_changes += 1,
             Effect::Mine(puzzle) => self.mine(host, puzzle),
             Effect::Load => self.load(host),
+            Effect::AskPeers { peers, number } => {
+                self.questions.push(Question { host, life, peers, number });
+            }
             Effect::Probe { from, trusted } => {
                 let delay = self.rng.range(1, 1_000);
                 self.calendar.after(delay, What::Probed { host, life, from, trusted });
@@ -479,6 +492,9 @@ impl World {
             | Effect::Copy(_)
             | Effect::Convict(_)
             | Effect::DeleteLog
+            | Effect::Peers(_)
+            | Effect::Suspend
+            | Effect::Resume(_)
             | Effect::JoinBlock(_) => {}
         }
     }

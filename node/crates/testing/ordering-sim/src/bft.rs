@@ -7,7 +7,7 @@ use weft_types::block::metadata::{self, BlockSigner};
 
 use super::fixture::{self, Kind, Voting};
 use super::world::{Bug, World};
-use crate::msgprocessor::Class;
+use weft_ordering::msgprocessor::Class;
 
 /// A channel with this number of consenters, of which one leads.
 fn led(consenters: u64) -> World {

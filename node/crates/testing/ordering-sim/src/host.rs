@@ -10,11 +10,11 @@ use weft_testkit::network::OrdererNode;
 use weft_types::Signer as _;
 
 use super::disk::Disk;
-use crate::chain::{Core, Effect, Input, Submit, Ticket};
-use crate::consenters::ClusterView;
-use crate::protocol::NodeIdentity;
-use crate::pull::{Pull, Source};
-use crate::store::ChainStore;
+use weft_ordering::chain::{Core, Effect, Input, Submit, Ticket};
+use weft_ordering::consenters::ClusterView;
+use weft_ordering::protocol::NodeIdentity;
+use weft_ordering::pull::{Pull, Source};
+use weft_ordering::store::ChainStore;
 
 /// Blocks that are being fetched.
 pub struct Fetch {
@@ -22,6 +22,25 @@ pub struct Fetch {
     pub pull: Pull,
     /// The present source, and the time by which it has to answer.
     pub asked: Option<(Source, u64)>,
+}
+
+/// An orderer asks its owner's peers for a block.
+pub struct Question {
+    pub host: u64,
+    pub life: u64,
+    pub peers: Vec<String>,
+    pub number: u64,
+}
+
+/// An envelope on its way to the leader.
+pub struct Handed {
+    pub from: u64,
+    pub life: u64,
+    /// For an envelope that was accepted already.
+    pub ticket: Option<Ticket>,
+    pub to: u64,
+    pub envelope: Bytes,
+    pub sequence: u64,
 }
 
 /// A channel that runs.
@@ -73,6 +92,8 @@ pub struct Host {
     pub disk: Disk,
     pub running: Option<Running>,
     pub down: Down,
+    /// Why the channel has stopped last.
+    pub failure: String,
     /// The number of this process, or of this opening of the channel: events for earlier ones are
     /// dropped.
     pub life: u64,
@@ -88,16 +109,20 @@ pub struct Host {
 }
 
 impl Host {
+    /// Gives it other certificates.
+    pub fn certify(&mut self, node: OrdererNode) {
+        self.identity = identity_of(&node);
+        self.node = node;
+    }
+
     pub fn new(node: OrdererNode) -> Self {
         Self {
-            identity: NodeIdentity {
-                tls_key: node.tls.certificate.public_key().spki_der().to_vec(),
-                msp_identity: node.identity.serialized_identity(),
-            },
+            identity: identity_of(&node),
             node,
             disk: Disk::default(),
             running: None,
             down: Down::NotJoined,
+            failure: String::new(),
             life: 0,
             paused: false,
             censors: false,
@@ -139,5 +164,12 @@ impl Host {
             running.syncing.is_some(),
             self.paused,
         )
+    }
+}
+
+fn identity_of(node: &OrdererNode) -> NodeIdentity {
+    NodeIdentity {
+        tls_key: node.tls.certificate.public_key().spki_der().to_vec(),
+        msp_identity: node.identity.serialized_identity(),
     }
 }

@@ -4,7 +4,7 @@ use weft_config::{BatchSize, PaxosOptions, edit};
 
 use super::fixture::{self, Kind};
 use super::world::{Bug, World};
-use crate::msgprocessor::Class;
+use weft_ordering::msgprocessor::Class;
 
 /// Three consenters of which one leads.
 fn led() -> (World, u64) {

@@ -103,11 +103,14 @@ impl Signer for Steady<'_> {
     fn sign(&self, message: &[u8]) -> Result<Bytes, SignError> {
         /// The DER of two integers of 32 bytes, one of them with its sign in a byte of its own.
         const LENGTH: usize = 71;
+        let mut last = Bytes::new();
         loop {
             let signature = self.0.sign(message)?;
-            if signature.len() == LENGTH {
+            // A signature that follows from a seed never changes.
+            if signature.len() == LENGTH || signature == last {
                 return Ok(signature);
             }
+            last = signature;
         }
     }
 }

@@ -201,3 +201,18 @@ impl Record {
         if missing > dropped { Err(Violation::Uncounted { missing, dropped }) } else { Ok(()) }
     }
 }
+
+/// How often events happened: they show whether a run tested what it should.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    pub crashes: u64,
+    pub failures: u64,
+    pub joins: u64,
+    pub refused_joins: u64,
+    pub catch_ups: u64,
+    pub forwards: u64,
+    pub grown: u64,
+    pub shrunk: u64,
+    pub leader_changes: u64,
+    pub dropped: u64,
+}

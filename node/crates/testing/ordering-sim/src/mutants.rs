@@ -5,7 +5,7 @@ use super::chaos::{Failure, explore};
 use super::fixture::Kind;
 use super::record::Violation;
 use super::world::Bug;
-use crate::chain::Effect;
+use weft_ordering::chain::Effect;
 
 fn find(bug: Bug) -> Failure {
     const SEEDS: u64 = 1000;

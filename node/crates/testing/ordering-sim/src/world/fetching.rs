@@ -3,12 +3,12 @@
 use weft_config::Bundle;
 use weft_protos::common::Block;
 
-use super::super::fixture;
-use super::super::host::Fetch;
-use super::super::record::Violation;
 use super::{What, World};
-use crate::chain::{Input, Ticket};
-use crate::pull::{Ahead, ChainEnd, Next, Pull, Source};
+use crate::fixture;
+use crate::host::Fetch;
+use crate::record::Violation;
+use weft_ordering::chain::{Input, Ticket};
+use weft_ordering::pull::{Ahead, ChainEnd, Next, Pull, Source};
 
 /// Blocks per step.
 const AT_ONCE: usize = 4;
@@ -86,7 +86,11 @@ impl World {
                         running.inbox.push_back(Input::Pulled(fetch.ticket, pulled));
                     }
                 }
-                Err(error) => self.fail(Violation::Stopped { host, error: error.to_string() }),
+                Err(error) => {
+                    self.fail(Violation::Stopped { host, error: error.to_string() });
+                    fetch.asked = None;
+                    break;
+                }
             }
         }
         Some(self.rng.range(1, self.fetch_ms + 1))
@@ -94,7 +98,7 @@ impl World {
 
     pub(super) fn look_ahead(&self, host: u64, from: ChainEnd, trusted: &Bundle) -> Option<Ahead> {
         let own = self.hosts[host as usize].node.endpoint.to_string();
-        let sources = crate::pull::sources(&own, trusted);
+        let sources = weft_ordering::pull::sources(&own, trusted);
         let newest = sources
             .into_iter()
             .filter_map(|source| self.height_at(host, &source).map(|height| (height, source)));

@@ -1,0 +1,105 @@
+//! Whether this orderer's ledger is an old copy, as after the restore of a volume's snapshot. Its next
+//! block would fork the channel.
+//!
+//! An orderer that starts asks its owner's peers for the block after its own. It orders nothing until
+//! they have answered, a quorum is known to run, or [`HOLD`] has passed. A block that continues its chain
+//! and has the orderers' signatures stops it until it has that block, which its log or the other
+//! orderers usually give at once. A height that a peer merely reports stops nothing.
+
+use tracing::warn;
+use weft_config::block::verify_signatures;
+use weft_engine::Millis;
+use weft_msp::ValidAt;
+use weft_protos::common::Block;
+
+use super::inquiry::{HOLD, Inquiry};
+use super::io::{Effect, PeerAnswer, PeerAnswers};
+use super::state::Core;
+use super::status::Doubt;
+
+/// The pause between two questions during that wait, and after it.
+const PAUSE: (u64, u64) = (250, 5_000);
+/// The bounds of the time in which the log or the other orderers may still give a block.
+const GRACE: (u64, u64) = (3_000, 15_000);
+
+impl Core {
+    /// Why this orderer orders nothing, if its ledger is in doubt.
+    pub(super) fn doubt(&self) -> Option<Doubt> {
+        match self.inquiry.later {
+            _ if self.is_suspended => Some(Doubt::Suspended),
+            Some((block, since)) if since.plus(self.grace()) <= self.now.at => {
+                Some(Doubt::Outdated { block })
+            }
+            Some(_) => Some(Doubt::Asking),
+            None => self.inquiry.hold.map(|_| Doubt::Asking),
+        }
+    }
+
+    fn grace(&self) -> u64 {
+        self.election_timeout().saturating_mul(3).clamp(GRACE.0, GRACE.1)
+    }
+
+    /// Asks the peers if that is due.
+    pub(super) fn inquire(&mut self) {
+        let now = self.now.at;
+        let inquiry = &mut self.inquiry;
+        if inquiry.later.take_if(|(block, _)| *block < self.tip.height).is_some() {
+            // The peer may have further blocks.
+            inquiry.hold = Some(now.plus(HOLD));
+        }
+        if inquiry.hold.is_some() {
+            inquiry.held_to = self.tip.height;
+        }
+        inquiry.hold.take_if(|until| *until <= now || inquiry.open.is_empty());
+        if self.next_question().is_some_and(|at| at <= now) {
+            self.inquiry.next = None;
+            let peers = self.inquiry.open.iter().cloned().collect();
+            self.effects.push(Effect::AskPeers { peers, number: self.tip.height });
+        }
+    }
+
+    fn next_question(&self) -> Option<Millis> {
+        let Inquiry { open, later, next, .. } = &self.inquiry;
+        next.filter(|_| !open.is_empty() && later.is_none() && !self.is_suspended)
+    }
+
+    pub(super) fn inquiry_wakeup(&self) -> Option<Millis> {
+        let outdated = self.inquiry.later.map(|(_, since)| since.plus(self.grace()));
+        let outdated = outdated.filter(|at| *at > self.now.at);
+        [self.next_question(), self.inquiry.hold, outdated].into_iter().flatten().min()
+    }
+
+    pub(super) fn peers_answered(&mut self, found: PeerAnswers) {
+        let PeerAnswers { number, answers, quorum_runs } = found;
+        let has_grown = number < self.tip.height;
+        self.inquiry.hold.take_if(|_| quorum_runs);
+        for (peer, answer) in answers {
+            let stays_open = match answer {
+                PeerAnswer::Block(_) if has_grown => true,
+                PeerAnswer::Block(block) if self.continues_chain(&block) => {
+                    warn!(channel = %self.channel, peer, block = number, "a peer has a later block");
+                    self.inquiry.later = Some((number, self.now.at));
+                    true
+                }
+                PeerAnswer::Block(_) | PeerAnswer::Nothing => false,
+                // Once the channel has gone on, its answer could prevent nothing.
+                PeerAnswer::Silent => {
+                    self.inquiry.hold.is_some() || self.tip.height <= self.inquiry.held_to
+                }
+            };
+            if !stays_open {
+                self.inquiry.open.remove(&peer);
+            }
+        }
+        let is_waiting = self.inquiry.hold.is_some() || self.inquiry.later.is_some();
+        self.inquiry.next = Some(self.now.at.plus(if is_waiting { PAUSE.0 } else { PAUSE.1 }));
+    }
+
+    fn continues_chain(&self, block: &Block) -> bool {
+        let follows = block.header.as_ref().is_some_and(|header| {
+            header.number == self.tip.height && header.previous_hash == self.tip.last_hash
+        });
+        let is_signed = |bundle| verify_signatures(bundle, block, ValidAt::Issuance).is_ok();
+        follows && self.bundle.as_deref().is_some_and(is_signed)
+    }
+}

@@ -1,0 +1,43 @@
+//! What an orderer has asked its owner's peers, and what it still waits for.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use weft_engine::Millis;
+use weft_types::BlockNumber;
+
+/// The longest wait for silent peers, milliseconds.
+pub(super) const HOLD: u64 = 10_000;
+
+/// The questions to the peers of one channel.
+pub(super) struct Inquiry {
+    /// The addresses of the owner's peers.
+    pub peers: Arc<[String]>,
+    /// The peers that may have later blocks.
+    pub open: BTreeSet<String>,
+    /// The end of the wait for them.
+    pub hold: Option<Millis>,
+    /// The height at the end of that wait.
+    pub held_to: BlockNumber,
+    /// When they are asked next; `None` while their answers are awaited.
+    pub next: Option<Millis>,
+    /// The number of a verified block that the chain lacks, and when it was shown.
+    pub later: Option<(BlockNumber, Millis)>,
+}
+
+impl Inquiry {
+    /// The inquiry of an orderer that starts.
+    pub fn begin(peers: Arc<[String]>, now: Millis) -> Self {
+        let hold = (!peers.is_empty()).then(|| now.plus(HOLD));
+        let open = peers.iter().cloned().collect();
+        Self { peers, open, hold, held_to: 0, next: Some(now), later: None }
+    }
+
+    /// Replaces the peers. The new ones are asked, and not waited for.
+    pub fn set_peers(&mut self, peers: Vec<String>, now: Millis) {
+        self.open.retain(|peer| peers.contains(peer));
+        self.open.extend(peers.iter().filter(|peer| !self.peers.contains(peer)).cloned());
+        self.next = self.next.map(|_| now);
+        self.peers = peers.into();
+    }
+}
