@@ -225,6 +225,20 @@ tests:
           - {labels: 'ALERTS{alertname="ChannelForked", alertstate="firing", severity="critical", namespace="a", network="demo", channel="c"}', value: 1}
           - {labels: 'ALERTS{alertname="ChannelForked", alertstate="firing", severity="critical", namespace="b", network="demo", channel="c"}', value: 1}
 
+  - name: two channels cannot commit, and a third one for a short time
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weft-operator"}', values: '1x60'}
+      - {series: 'weft_operator_channel_cannot_commit{job="weft-operator", namespace="a", channel="c", reason="NoQuorum"}', values: '1x60'}
+      - {series: 'weft_operator_channel_cannot_commit{job="weft-operator", namespace="a", channel="d", reason="OrderersOutdated"}', values: '1x60'}
+      - {series: 'weft_operator_channel_cannot_commit{job="weft-operator", namespace="a", channel="e", reason="NoLeader"}', values: '1 1 stale'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="ChannelCannotCommit", alertstate="firing", severity="critical", namespace="a", channel="c"}', value: 1}
+          - {labels: 'ALERTS{alertname="OrderersOutdated", alertstate="firing", severity="critical", namespace="a", channel="d"}', value: 1}
+
   - name: an orderer and a peer stay behind, another orderer has stopped a channel
     interval: 1m
     input_series:

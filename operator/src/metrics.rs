@@ -223,6 +223,14 @@ impl Metrics {
                 )?,
             ),
             (
+                Gauge::CannotCommit,
+                gauge(
+                    "weft_operator_channel_cannot_commit",
+                    "1 while no transaction can commit on a channel, with the reason of CanCommit.",
+                    &[field::NAMESPACE, field::CHANNEL, "reason"],
+                )?,
+            ),
+            (
                 Gauge::Height,
                 gauge(
                     "weft_operator_ledger_height",
@@ -340,6 +348,16 @@ impl Metrics {
         self.series.edit(object, |values| {
             for gauge in [Gauge::Expiry, Gauge::Lifetime, Gauge::Wanted, Gauge::Needed] {
                 values.remove(gauge, |_| true);
+            }
+        });
+    }
+
+    /// Why nothing can commit on a channel; `None` unless that is so.
+    pub fn cannot_commit(&self, channel: &ObjectKey, reason: Option<&str>) {
+        self.series.edit(channel, |values| {
+            values.remove(Gauge::CannotCommit, |_| true);
+            if let Some(reason) = reason {
+                values.set(Gauge::CannotCommit, &[channel.name.as_str(), reason], 1);
             }
         });
     }

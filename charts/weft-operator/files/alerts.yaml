@@ -225,6 +225,34 @@ groups:
             Nodes of {{ $labels.namespace }}/{{ $labels.network }}, or of another member, have different
             blocks. Each may have the last copy of committed transactions: delete no volume.
           runbook_url: docs/runbooks/ChannelForked.md
+      - alert: ChannelCannotCommit
+        expr: |
+          max by (namespace, channel) (
+            weft_operator_channel_cannot_commit{reason!="OrderersOutdated"}
+          ) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Channel {{ $labels.channel }} cannot commit
+          description: >-
+            No transaction can commit on {{ $labels.namespace }}/{{ $labels.channel }}. Its condition
+            CanCommit has the cause and the remedy.
+          runbook_url: docs/runbooks/ChannelCannotCommit.md
+      - alert: OrderersOutdated
+        expr: |
+          max by (namespace, channel) (
+            weft_operator_channel_cannot_commit{reason="OrderersOutdated"}
+          ) == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The orderers of channel {{ $labels.channel }} have old ledgers
+          description: >-
+            Peers of {{ $labels.namespace }}/{{ $labels.channel }} have blocks that the orderers lack, and
+            may have the last copy of them: delete no volume.
+          runbook_url: docs/runbooks/OrderersOutdated.md
       - alert: LeaderChangesOften
         expr: |
           max by (namespace, network, channel) (

@@ -169,6 +169,9 @@ pub async fn conclude<K: Managed>(
     let manifest = findings.iter().find(|finding| finding.kind == kind::MANIFEST);
     let is_behind = manifest.map(|finding| finding.status == Some(false));
     context.metrics.behind(&context.key(object), K::KIND, is_behind);
+    let is_no = |one: &&Finding| one.kind == kind::CAN_COMMIT && one.status == Some(false);
+    let obstacle = findings.iter().find(is_no).map(|finding| finding.reason);
+    context.metrics.cannot_commit(&context.key(object), obstacle);
     let known = K::conditions(&before);
     let new: Vec<&Finding> = conditions::transitions(known, &findings);
     let generation = object.meta().generation;

@@ -335,8 +335,8 @@ async fn room(context: &Context, access: &Access, spec: &GroupSpec) -> Volumes {
         pod.is_some_and(|pod| pod.status.as_ref().is_some_and(|status| status.pod_ip.is_some()))
     };
     let asked = spec.nodes.iter().filter(runs).map(async |node| {
-        let operations = access.operations(&endpoints::node_ref(context, node))?;
-        let report = tokio::time::timeout(PATIENCE, reports::read(&operations)).await;
+        let dialled = endpoints::node_ref(context, node);
+        let report = tokio::time::timeout(PATIENCE, reports::read(access, &dialled)).await;
         let volume = report.ok()?.ok()?.volume?;
         (volume.available_bytes < volume.capacity_bytes / 10).then_some(node.name.as_str())
     });

@@ -57,6 +57,7 @@ pub(super) enum Gauge {
     PartnerLifetime,
     Backup,
     Forked,
+    CannotCommit,
     Height,
 }
 

@@ -1,138 +1,30 @@
-//! Connections to nodes, one a node and identity, kept between calls.
+//! Reaches nodes in the names of their organizations' administrators, within time limits.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio::time::timeout;
-use weft_client::{
-    Board, ClientError, Connection, ConnectionSpec, Copies, Operations, Orderer, Participation,
-    Peer,
-};
+use tokio::time::{Instant, timeout};
+use weft_client::{Board, ClientError, Connection, Copies, Orderer, Participation, Peer};
 use weft_config::{Bundle, Endpoint};
 use weft_crypto::{Certificate, Digest};
 use weft_model::NodeKind;
 use weft_model::sharing::Invitation;
-use weft_msp::SigningIdentity;
-use weft_plan::verdict::Testimony;
-use weft_rpc::tls::{RootSet, TlsIdentity};
+use weft_rpc::tls::RootSet;
 use weft_settings::AddressOverride;
-use weft_types::MspId;
+use weft_types::{MspId, Timestamp};
 
-use super::CALL;
+use crate::CALL;
+use crate::connections::{Connections, Remote};
+use crate::node_ref::{Actor, NodeRef};
+use crate::nodes::{Node, Nodes};
+use crate::testimonies::Testimonies;
 
 /// The name under which [`Access`] has the TLS roots of orderers that are not run here.
 pub const ELSEWHERE: &str = "(elsewhere)";
 /// The same for peers. A member's CA must not pass for an orderer's.
 const PEERS_ELSEWHERE: &str = "(peers elsewhere)";
-
-/// An identity that signs requests and shows a certificate on connections. `Debug` does not show
-/// its keys.
-#[derive(Clone, Debug)]
-pub struct Actor {
-    /// The identity that signs.
-    pub signer: Arc<SigningIdentity>,
-    /// The certificate shown on connections.
-    pub tls: TlsIdentity,
-}
-
-/// A running node: its addresses and its identity.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeRef {
-    /// Its name.
-    pub name: String,
-    /// What it does.
-    pub kind: NodeKind,
-    /// The organization that runs it: the name under which [`Access`] has its TLS roots and
-    /// administrator.
-    pub organization: String,
-    /// Its MSP.
-    pub msp_id: MspId,
-    /// Where it serves, as channel configs name it.
-    pub endpoint: Endpoint,
-    /// `host:port` at which its gRPC services are dialled from here.
-    pub address: String,
-    /// The name that its TLS certificate must hold.
-    pub server_name: String,
-    /// `host:port` of an orderer's participation API.
-    pub participation: Option<String>,
-    /// `host:port` of its operations, which serve plain HTTP here.
-    pub operations: Option<String>,
-}
-
-/// What identifies a connection: address, server name, roots and client.
-type Key = (String, String, Vec<Digest>, Option<Digest>);
-
-/// Connections that are kept. A clone shares them; one is enough for a process.
-#[derive(Clone, Default)]
-pub struct Connections(Kept<Connection>, Kept<Participation>, Testimonies);
-
-/// How long a report serves all channels of a node, while it says that they work.
-pub(crate) const RECENT: Duration = Duration::from_secs(3);
-
-/// The last answer of each operations port, with its time.
-type Testimonies = Arc<Mutex<BTreeMap<String, (Testimony, Instant)>>>;
-
-/// Clients, each with the time of its last use.
-type Kept<T> = Arc<Mutex<BTreeMap<Key, (T, Instant)>>>;
-
-impl fmt::Debug for Connections {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Connections").field("kept", &self.len()).finish()
-    }
-}
-
-impl Connections {
-    /// Drops connections that were not used within `unused`: their node, certificate or roots have
-    /// changed.
-    pub fn prune(&self, unused: Duration) {
-        self.0.lock().retain(|_, (_, used)| used.elapsed() < unused);
-        self.1.lock().retain(|_, (_, used)| used.elapsed() < unused);
-        self.2.lock().retain(|_, (_, read)| read.elapsed() < RECENT);
-    }
-
-    /// Number of connections kept.
-    pub fn len(&self) -> usize {
-        self.0.lock().len()
-    }
-
-    /// Whether none is kept.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-
-    fn forget(&self, address: &str) {
-        self.0.lock().retain(|key, _| key.0 != address);
-    }
-
-    fn get(&self, spec: &ConnectionSpec) -> Result<Connection, ClientError> {
-        Self::find(&self.0, spec, Connection::new)
-    }
-
-    fn find<T: Clone>(
-        kept: &Kept<T>,
-        spec: &ConnectionSpec,
-        new: fn(&ConnectionSpec) -> Result<T, ClientError>,
-    ) -> Result<T, ClientError> {
-        let key = (
-            spec.address.clone(),
-            spec.server_name.clone().unwrap_or_default(),
-            spec.roots.iter().map(Certificate::fingerprint).collect(),
-            spec.client.as_ref().map(|client| client.leaf_sha256()),
-        );
-        let mut kept = kept.lock();
-        if let Some((connection, used)) = kept.get_mut(&key) {
-            *used = Instant::now();
-            return Ok(connection.clone());
-        }
-        let connection = new(spec)?;
-        kept.insert(key, (connection.clone(), Instant::now()));
-        Ok(connection)
-    }
-}
 
 /// What is known of an organization, or of the ordering service.
 #[derive(Clone)]
@@ -143,8 +35,10 @@ struct Organization {
 }
 
 /// Reaches nodes in the names of their organizations' administrators. Cheap to make and to clone.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct Access {
+    nodes: Arc<dyn Nodes>,
+    /// For the calls that [`Nodes`] lacks, which concern contracts, snapshots and copies.
     connections: Connections,
     organizations: BTreeMap<String, Organization>,
     delay: Duration,
@@ -154,10 +48,43 @@ pub struct Access {
     silent: Option<watch::Sender<BTreeSet<String>>>,
 }
 
+impl Default for Access {
+    fn default() -> Access {
+        Access::new(Connections::default())
+    }
+}
+
 impl Access {
     /// Without any organization yet.
     pub fn new(connections: Connections) -> Access {
-        Access { connections, ..Access::default() }
+        Access {
+            nodes: Arc::new(connections.clone()),
+            connections,
+            organizations: BTreeMap::new(),
+            delay: Duration::ZERO,
+            overrides: Vec::new(),
+            unaware: Vec::new(),
+            silent: None,
+        }
+    }
+
+    /// Makes the calls that [`Nodes`] has to these nodes.
+    #[must_use]
+    pub fn through(self, nodes: Arc<dyn Nodes>) -> Access {
+        Access { nodes, ..self }
+    }
+
+    /// The present time.
+    pub fn now(&self) -> Timestamp {
+        self.nodes.now()
+    }
+
+    pub(crate) fn nodes(&self) -> &dyn Nodes {
+        &*self.nodes
+    }
+
+    pub(crate) fn testimonies(&self) -> &Testimonies {
+        &self.connections.testimonies
     }
 
     /// Allows for an ordering service that is [slow](weft_model::Consensus::delay) by design.
@@ -300,8 +227,7 @@ impl Access {
     /// # Errors
     /// As [`Access::orderer`].
     pub fn copies(&self, node: &NodeRef) -> Result<Copies, ClientError> {
-        let actor = self.actor(&node.organization)?;
-        Connection::new(&self.spec(node, &node.address, actor)).map(Copies)
+        Connection::new(&self.remote(node, &node.organization)?.spec()).map(Copies)
     }
 
     /// The administrator of an organization.
@@ -326,9 +252,7 @@ impl Access {
     /// [`ClientError`] when there is no such administrator or certificates cannot be used.
     /// Nothing is dialled yet.
     pub fn orderer(&self, node: &NodeRef, organization: &str) -> Result<Orderer, ClientError> {
-        let actor = self.actor(organization)?;
-        let connection = self.connections.get(&self.spec(node, &node.address, actor))?;
-        Ok(Orderer::new(connection, actor.signer.clone()))
+        self.remote(node, organization)?.orderer()
     }
 
     /// A peer, asked by its own organization's administrator.
@@ -336,9 +260,7 @@ impl Access {
     /// # Errors
     /// As [`Access::orderer`].
     pub fn peer(&self, node: &NodeRef) -> Result<Peer, ClientError> {
-        let actor = self.actor(&node.organization)?;
-        let connection = self.connections.get(&self.spec(node, &node.address, actor))?;
-        Ok(Peer::new(connection, actor.signer.clone()))
+        self.remote(node, &node.organization)?.peer()
     }
 
     /// A node's board, asked as [`Access::peer`] asks.
@@ -346,9 +268,7 @@ impl Access {
     /// # Errors
     /// As [`Access::orderer`].
     pub fn board(&self, node: &NodeRef) -> Result<Board, ClientError> {
-        let actor = self.actor(&node.organization)?;
-        let connection = self.connections.get(&self.spec(node, &node.address, actor))?;
-        Ok(Board::new(connection, actor.signer.clone()))
+        self.remote(node, &node.organization)?.its_board()
     }
 
     /// An orderer's participation API, asked by its own organization's administrator.
@@ -356,30 +276,24 @@ impl Access {
     /// # Errors
     /// As [`Access::orderer`]; also when the node has no such API.
     pub fn participation(&self, node: &NodeRef) -> Result<Participation, ClientError> {
-        let actor = self.actor(&node.organization)?;
-        let address = node.participation.as_deref().ok_or_else(|| ClientError::Answer {
-            node: node.name.clone(),
-            what: "it has no participation API".to_owned(),
-        })?;
-        Connections::find(&self.connections.1, &self.spec(node, address, actor), Participation::new)
+        self.remote(node, &node.organization)?.participation()
     }
 
-    /// A node's operations, if it serves them in the clear.
-    pub fn operations(&self, node: &NodeRef) -> Option<Operations> {
-        node.operations.as_deref().map(|address| Operations::new(address, CALL))
+    /// A node, called by its own organization's administrator.
+    ///
+    /// # Errors
+    /// [`ClientError`] when there is no such administrator.
+    pub fn node(&self, node: &NodeRef) -> Result<Box<dyn Node>, ClientError> {
+        self.node_as(node, &node.organization)
     }
 
-    /// The remembered testimony of a node, unless it is older than `age`.
-    pub(crate) fn recent_testimony(&self, node: &NodeRef, age: Duration) -> Option<Testimony> {
-        let remembered = self.connections.2.lock();
-        let (testimony, read) = remembered.get(node.operations.as_ref()?)?;
-        (read.elapsed() < age).then(|| testimony.clone())
-    }
-
-    pub(crate) fn remember_testimony(&self, node: &NodeRef, testimony: Testimony) {
-        if let Some(address) = &node.operations {
-            self.connections.2.lock().insert(address.clone(), (testimony, Instant::now()));
-        }
+    /// The same, called by the administrator of `organization`.
+    pub(crate) fn node_as(
+        &self,
+        node: &NodeRef,
+        organization: &str,
+    ) -> Result<Box<dyn Node>, ClientError> {
+        Ok(self.nodes.node(node, self.actor(organization)?, self.roots(node)))
     }
 
     /// Hash of the TLS certificate that a node serves with now.
@@ -387,15 +301,7 @@ impl Access {
     /// # Errors
     /// [`ClientError`] when it cannot be reached or shows a certificate that is not trusted.
     pub async fn served_tls(&self, node: &NodeRef) -> Result<Digest, ClientError> {
-        Ok(self.served_certificate(node).await?.fingerprint())
-    }
-
-    pub(crate) async fn served_certificate(
-        &self,
-        node: &NodeRef,
-    ) -> Result<Certificate, ClientError> {
-        let actor = self.actor(&node.organization)?;
-        self.spec(node, &node.address, actor).served_certificate().await
+        Ok(self.node(node)?.certificate().await?.fingerprint())
     }
 
     /// A node's answer, if it comes within [`CALL`]. Otherwise the connections to the node are
@@ -454,7 +360,7 @@ impl Access {
         call: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, ClientError> {
         let Ok(answer) = timeout(limit, call).await else {
-            self.connections.forget(&node.address);
+            self.nodes.hang_up(node);
             let (node, seconds) = (node.name.clone(), limit.as_secs());
             return Err(ClientError::Timeout { node, what, seconds });
         };
@@ -468,17 +374,12 @@ impl Access {
         })
     }
 
-    fn spec(&self, node: &NodeRef, address: &str, actor: &Actor) -> ConnectionSpec {
-        let roots = self
-            .organizations
-            .get(&node.organization)
-            .map(|organization| organization.roots.clone());
-        ConnectionSpec {
-            address: address.to_owned(),
-            server_name: Some(node.server_name.clone()),
-            roots: roots.unwrap_or_default(),
-            client: Some(actor.tls.clone()),
-        }
+    fn remote(&self, node: &NodeRef, organization: &str) -> Result<Remote, ClientError> {
+        Ok(self.connections.to(node, self.actor(organization)?, self.roots(node)))
+    }
+
+    fn roots(&self, node: &NodeRef) -> &[Certificate] {
+        self.organizations.get(&node.organization).map_or(&[], |known| &known.roots)
     }
 }
 

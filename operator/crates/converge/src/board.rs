@@ -10,10 +10,10 @@ use weft_config::statement::{MAX_BYTES, Statement};
 use weft_plan::consortium::statements::Statements;
 use weft_plan::restarts::RESTART_TOPIC;
 use weft_protos::board::{Answer, Known, Request, Source, Sources};
-use weft_rpc::clock::now;
 use weft_types::ChannelId;
 
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 
 /// The most nodes of one other organization whose boards are read in a turn.
 const MAX_NODES_READ: usize = 4;
@@ -40,7 +40,7 @@ impl Boards {
         for (node, answer) in nodes.iter().zip(join_all(asked).await) {
             match answer {
                 Ok(Some(answer)) => {
-                    let known = boards.statements.receive(answer.statements, bundle, now());
+                    let known = boards.statements.receive(answer.statements, bundle, access.now());
                     boards.own.push(((*node).clone(), known));
                 }
                 Ok(None) => {
@@ -66,13 +66,12 @@ impl Boards {
         let mut asked = Vec::new();
         for node in nodes {
             let call = async move {
-                let board = access.board(node)?.limited_to(max_bytes);
-                board.exchange(bundle.channel_id(), request).await
+                access.node(node)?.board(bundle.channel_id(), request, Some(max_bytes)).await
             };
             asked.push(access.within(node, "its board", call));
         }
         for answer in join_all(asked).await.into_iter().flatten().flatten() {
-            self.statements.receive(answer.statements, bundle, now());
+            self.statements.receive(answer.statements, bundle, access.now());
         }
     }
 
@@ -112,8 +111,8 @@ pub(crate) fn max_bytes(bundle: &Bundle) -> usize {
 }
 
 /// The nodes of one organization that are read now. It lists them itself, so they take turns.
-pub(crate) fn in_turn(mut nodes: Vec<&NodeRef>) -> Vec<&NodeRef> {
-    let first = now().seconds().unsigned_abs() as usize % nodes.len().max(1);
+pub(crate) fn in_turn<'a>(access: &Access, mut nodes: Vec<&'a NodeRef>) -> Vec<&'a NodeRef> {
+    let first = access.now().seconds().unsigned_abs() as usize % nodes.len().max(1);
     nodes.rotate_left(first);
     nodes.truncate(MAX_NODES_READ);
     nodes
@@ -125,7 +124,7 @@ async fn exchange(
     channel: &ChannelId,
     request: &Request,
 ) -> Result<Option<Answer>, ClientError> {
-    let call = async { access.board(node)?.exchange(channel, request).await };
+    let call = async { access.node(node)?.board(channel, request, None).await };
     access.within(node, "its board", call).await
 }
 

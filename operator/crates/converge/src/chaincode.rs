@@ -32,9 +32,10 @@ use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_types::{ChannelId, MspId};
 
 use super::LedgerError;
-use super::access::{Access, NodeRef};
 use super::endorsers::choose_endorsers;
 use super::proposals::for_client;
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 
 pub use approval::Serving;
 use approval::is_approval_of;

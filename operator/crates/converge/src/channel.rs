@@ -13,7 +13,9 @@ mod elsewhere;
 mod forks;
 mod newest;
 mod others;
+mod outdated;
 mod peers;
+mod retained;
 mod run;
 mod snapshots;
 #[cfg(test)]
@@ -30,29 +32,30 @@ use futures::FutureExt as _;
 use futures::future::{join, join_all};
 pub(crate) use newest::{read_config, read_later};
 pub(crate) use others::{Others, header, own_config};
+use outdated::Ledgers;
 use peers::first_blocks;
+pub use retained::{Retained, keep_consenters};
 pub use run::{ChannelInput, ChannelOutcome, ConfigState};
 use run::{Progress, Run, hash_of, members_of};
 pub use snapshots::JOINING_BY_SNAPSHOT;
 use tokio::time::Instant;
 use updates::Edited;
 use weft_config::{Bundle, Endpoint, block as config_block};
-use weft_model::channel_config::{self, DesiredChannel, DesiredOrderer, Edit, seats, succession};
-use weft_model::sharing::Sharing;
-use weft_protos::common::Block;
+use weft_model::channel_config::{self, Edit, seats, succession};
 use weft_types::ChannelId;
 use weft_types::seek::Position;
 
 use super::LedgerError;
-use super::access::{Access, NodeRef};
+use super::nodes::Command;
 use super::observe::observe_channel;
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 use weft_plan::Waiting;
 use weft_plan::consenters::{self, Chain, Standing, Step};
 use weft_plan::consortium::{Review, lines, seating};
 use weft_plan::facts::PeerFacts;
 use weft_plan::joining::{self, Joins, Known, With};
 pub use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
-use weft_rpc::clock::now;
 
 /// How long one call makes changes before it leaves the rest to the next.
 const BUDGET: Duration = Duration::from_secs(8);
@@ -107,7 +110,9 @@ async fn finish(mut run: Run<'_>) -> Result<ChannelOutcome, LedgerError> {
     let changes = async {
         let config = run.change().await?;
         run.follow_definitions().await;
-        Ok::<_, LedgerError>((config, run.join_peers().await))
+        let peers = run.join_peers().await;
+        run.ledgers().name_peers().await;
+        Ok::<_, LedgerError>((config, peers))
     };
     // Side by side, so that a member that hangs costs its timeout once.
     let (changed, conflicts) = join(Box::pin(changes), comparison.run()).await;
@@ -116,98 +121,6 @@ async fn finish(mut run: Run<'_>) -> Result<ChannelOutcome, LedgerError> {
     let mut outcome = ChannelOutcome { addresses, ..run.outcome(config, peers)? };
     conflicts.add_to(&mut outcome, id);
     Ok(outcome)
-}
-
-/// A channel that nobody describes any more, whose ledgers stayed.
-#[derive(Clone, Copy, Debug)]
-pub struct Retained<'a> {
-    /// The channel.
-    pub id: &'a ChannelId,
-    /// Its genesis block.
-    pub genesis: &'a Block,
-    /// The network's ordering service.
-    pub service: &'a weft_model::Ordering,
-    /// The orderers that should be its consenters.
-    pub wanted: &'a [DesiredOrderer],
-    /// Every running orderer, those included that are to be removed.
-    pub orderers: &'a [NodeRef],
-    /// Name of the ordering service, as [`Access`] has it.
-    pub ordering: &'a str,
-}
-
-/// Has the orderers of a retained channel follow those of its network: new ones join, certificates
-/// are exchanged, surplus ones leave the consenters. The rest of its config stays as it is. Where
-/// other owners run consenters too, it proposes that for its own.
-///
-/// # Errors
-/// As [`converge`].
-pub async fn keep_consenters(
-    access: &Access,
-    channel: &Retained<'_>,
-) -> Result<ChannelOutcome, LedgerError> {
-    let genesis = config_block::bundle_from_block(channel.genesis);
-    let genesis = genesis.map_err(|source| LedgerError::Genesis {
-        channel: channel.id.clone(),
-        source: source.into(),
-    })?;
-    let desired = with_orderers(channel, &genesis);
-    let signers = [channel.ordering.to_owned()];
-    let input = ChannelInput {
-        desired: &desired,
-        genesis: channel.genesis,
-        orderers: channel.orderers,
-        peers: &[],
-        snapshot_joins: &BTreeMap::new(),
-        ordering: channel.ordering,
-        signers: &signers,
-        known_height: 1,
-        never_created: false,
-        record: None,
-        successor: None,
-    };
-    let mut run = Run::start(access, input).await?;
-    run.ask_others().await;
-    let held = run.held().await;
-    let mut run = run.holding(held.as_ref());
-    run.consenters_only = true;
-    let config = match run.current {
-        Some(_) => run.change().await?,
-        // Nobody knows its height any more: it is never begun again.
-        None => {
-            let waiting = Waiting::new("OrderersNotReady", "no orderer returns the config");
-            ConfigState::Waiting(waiting)
-        }
-    };
-    run.outcome(config, None)
-}
-
-/// The channel as it was founded, with other orderers.
-fn with_orderers(channel: &Retained<'_>, genesis: &Bundle) -> DesiredChannel {
-    let service = channel.service;
-    let orderer = genesis.orderer();
-    let size = orderer.map(|orderer| orderer.batch_size).unwrap_or_default();
-    let org = orderer.and_then(|orderer| orderer.org_of(&service.msp_id));
-    DesiredChannel {
-        id: channel.id.clone(),
-        suite: genesis.suite(),
-        consensus: service.consensus.clone(),
-        orderer_msp_id: service.msp_id.clone(),
-        orderer_msp: org.map(|org| org.org.msp.clone()).unwrap_or_default(),
-        orderers: channel.wanted.to_vec(),
-        batch: weft_model::Batch {
-            timeout: orderer.map(|orderer| orderer.batch_timeout).unwrap_or_default(),
-            max_message_count: size.max_message_count,
-            absolute_max_bytes: size.absolute_max_bytes,
-            preferred_max_bytes: size.preferred_max_bytes,
-        },
-        members: BTreeMap::new(),
-        policies: Default::default(),
-        acls: BTreeMap::new(),
-        sharing: Sharing {
-            ordering_elsewhere: service.external.is_some() && !service.shared,
-            ..Sharing::default()
-        },
-    }
 }
 
 /// Makes an orderer leave a channel and delete its ledger of it; `false` when it had not joined.
@@ -220,12 +133,12 @@ pub async fn leave(
     channel: &ChannelId,
 ) -> Result<bool, LedgerError> {
     let step = || LedgerError::node(format!("remove {} from channel {channel}", orderer.name));
-    let participation = access.participation(orderer).map_err(step())?;
     let call = async {
-        if participation.channel(channel).await?.is_none() {
+        let orderer = access.node(orderer)?;
+        if orderer.channel(channel).await?.is_none() {
             return Ok(false);
         }
-        participation.remove(channel).await.map(|()| true)
+        orderer.command(channel, Command::Leave).await.map(|()| true)
     };
     access.within(orderer, "leaving the channel", call).await.map_err(step())
 }
@@ -347,6 +260,9 @@ impl<'a> Run<'a> {
             }
         }
         let standings = self.standings();
+        if let Some(progress) = self.ledgers().renew(&standings).await {
+            return Ok(self.after_renewal(progress));
+        }
         // Only an organization of the channel gets its blocks.
         if desired.own_ordering(self.bundle()).is_some() {
             match self.joins(&standings) {
@@ -378,7 +294,7 @@ impl<'a> Run<'a> {
             return self.order(&bundle, &seatable, ConfigState::InSync).await;
         }
         let last = self.review.as_ref().map(|review| &review.record).or(self.input.record);
-        let review = Review::of(&bundle, desired, &self.admins(), last, now())?;
+        let review = Review::of(&bundle, desired, &self.admins(), last, self.access.now())?;
         self.review = Some(review.clone());
         // What this owner can change alone comes first: a revocation waits for no vote.
         let own = match self.edit(&bundle, review.direct.clone(), &standings).await? {
@@ -417,6 +333,20 @@ impl<'a> Run<'a> {
                 }
                 None => Ok(Progress::Settled(rest)),
             },
+        }
+    }
+
+    fn ledgers(&self) -> Ledgers<'_> {
+        Ledgers { access: &self.access, input: self.input, bundle: self.bundle(), seen: &self.seen }
+    }
+
+    fn after_renewal(&mut self, renewed: Result<String, Waiting>) -> Progress {
+        match renewed {
+            Ok(done) => {
+                self.did.push(done);
+                Progress::Changed
+            }
+            Err(waiting) => waiting.into(),
         }
     }
 
@@ -516,7 +446,7 @@ impl<'a> Run<'a> {
                 With::Newest => newest?,
             };
             Some(async move {
-                let call = async { access.participation(node)?.join(block).await };
+                let call = async { access.node(node)?.join(block).await };
                 (node.name.clone(), access.within(node, "joining the channel", call).await)
             })
         });

@@ -15,7 +15,8 @@ use weft_protos::common::Block;
 use weft_types::ChannelId;
 use weft_types::seek::Position;
 
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 
 /// The longest wait for the next record.
 const SILENCE: Duration = Duration::from_secs(60);

@@ -5,7 +5,7 @@ use weft_msp::policy::plan;
 use weft_plan::endorsers::possible;
 use weft_protos::common::SignaturePolicyEnvelope;
 
-use super::access::NodeRef;
+use crate::node_ref::NodeRef;
 
 /// The fewest of these peers that satisfy a policy together, by name. Members without any of them
 /// are left out of the search first: in a large channel it would end among their combinations.

@@ -10,9 +10,11 @@ use weft_plan::facts::Observation;
 use weft_plan::holdings::{Account, Holdings, Needs, Shortfall};
 use weft_types::ChannelId;
 
-use crate::access::{Access, NodeRef, RECENT};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 use crate::observe::observe;
 use crate::reports;
+use crate::testimonies::RECENT;
 
 /// How long a node may take to get what another one has.
 const CATCH_UP: Duration = Duration::from_secs(5);
@@ -138,7 +140,7 @@ async fn intact_peers(access: &Access, peers: &[NodeRef]) -> Account {
 }
 
 async fn ask(access: &Access, node: &NodeRef, seen: &Observation) -> BTreeMap<String, Holdings> {
-    let report = async { reports::read(&access.operations(node)?).await.ok() }.await;
+    let report = reports::read(access, node).await.ok();
     let mut ledgers = BTreeMap::new();
     for (channel, height) in served(seen, &node.name) {
         let Some(height) = height else { continue };
@@ -154,7 +156,7 @@ async fn ask(access: &Access, node: &NodeRef, seen: &Observation) -> BTreeMap<St
 /// The first block of a peer whose release has no gauge for it.
 async fn first_delivered(access: &Access, node: &NodeRef, channel: &str) -> Option<u64> {
     let channel = ChannelId::new(channel).ok()?;
-    let call = async { access.peer(node)?.first_block(&channel).await };
+    let call = async { access.node(node)?.first_block(&channel).await };
     access.within(node, "its first block", call).await.ok()
 }
 

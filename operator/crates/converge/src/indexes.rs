@@ -13,8 +13,9 @@ use weft_plan::indexes::{Concern, PeerIndexes, Warning, compare, describe, name_
 use weft_protos::inspection::{IndexList, IndexName, IndexStatus};
 use weft_types::ChannelId;
 
-use super::access::{Access, NodeRef};
 use super::chaincode::{ChaincodeInput, ChaincodeOutcome, ChaincodeState};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 
 /// Time for peers to receive a new definition, and to build the indexes of a small state.
 pub const SETTLE: Duration = Duration::from_secs(3);

@@ -9,9 +9,10 @@
 //!
 //! | Module | Owns |
 //! | --- | --- |
-//! | [`access`] | connections, one a node and identity, kept between calls |
+//! | [`nodes`] | the calls to nodes, which [`Connections`] makes and the simulator answers |
+//! | [`access`] | who calls a node, under which CAs, and for how long |
 //! | [`observe`] | the reported state of nodes: health, channels, heights, leader, certificate |
-//! | [`reports`] | the nodes' reports, and a channel's verdict by them |
+//! | [`port`], [`reports`] | the nodes' reports, and a channel's verdict by them |
 //! | [`holdings`] | what nodes hold of their channels |
 //! | [`channel`] | a channel's genesis, joins and config |
 //! | [`chaincode`] | a chaincode's package, approvals and definition |
@@ -32,6 +33,7 @@ pub mod access;
 mod board;
 pub mod chaincode;
 pub mod channel;
+mod connections;
 pub mod copies;
 mod endorsers;
 pub mod enrollment;
@@ -39,8 +41,11 @@ mod error;
 pub mod holdings;
 pub mod indexes;
 pub mod init;
+mod node_ref;
+pub mod nodes;
 pub mod observe;
 pub mod packages;
+pub mod port;
 mod presence;
 pub mod proposals;
 pub mod quorum;
@@ -49,11 +54,13 @@ mod restarts;
 pub mod restore;
 pub mod revoked;
 pub mod rollover;
-mod served;
+mod testimonies;
 pub mod update;
 
-pub use access::{Access, Actor, Connections, ELSEWHERE, NodeRef};
+pub use access::{Access, ELSEWHERE};
+pub use connections::Connections;
 pub use error::LedgerError;
+pub use node_ref::{Actor, NodeRef};
 
 /// Longest time for one call to a node.
 pub const CALL: Duration = Duration::from_secs(5);

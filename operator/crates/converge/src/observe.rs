@@ -10,13 +10,14 @@ use weft_client::ClientError;
 use weft_crypto::Digest;
 use weft_model::NodeKind;
 use weft_model::text::report;
-use weft_plan::facts::{Observation, OrdererChannel, OrdererFacts, PeerFacts, Role};
+use weft_plan::facts::{Doubt, Observation, OrdererChannel, OrdererFacts, PeerFacts, Role};
 use weft_protos::common::Status;
+use weft_report::Fault;
 use weft_types::ChannelId;
 
-use super::access::{Access, NodeRef};
 use super::reports;
-use super::served::delivered;
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 
 /// Asks nodes, all at once.
 pub async fn observe(access: &Access, nodes: &[NodeRef]) -> Observation {
@@ -129,7 +130,16 @@ async fn ask_peer(access: &Access, node: &NodeRef, only: Option<&ChannelId>) -> 
     let mut problem = Problem::default();
     let heights = problem.ok(heights);
     let failures = problem.ok(healthy);
+    let mut forks = BTreeSet::new();
+    if failures.as_ref().is_some_and(|failures| !failures.is_empty()) {
+        let report =
+            problem.ok(access.within(node, "its report", reports::read(access, node)).await);
+        let channels = report.unwrap_or_default().channels.into_iter();
+        let forked = channels.filter(|(_, own)| matches!(own.fault, Some(Fault::Forked { .. })));
+        forks.extend(forked.map(|(name, _)| name));
+    }
     PeerFacts {
+        forks,
         healthy: failures.is_some(),
         heights,
         failures: failures.unwrap_or_default(),
@@ -148,14 +158,16 @@ async fn add_roles(
     channels: &mut BTreeMap<String, OrdererChannel>,
 ) -> Result<(), ClientError> {
     // Every channel is observed by itself, and the report grows with their number.
-    if let (Some(id), Ok(participation)) = (only, access.participation(node))
-        && let Ok((role, term)) = participation.role_and_term(id).await
+    if let (Some(id), Some(_)) = (only, &node.participation)
+        && let Ok((role, term)) = access.node(node)?.role_and_term(id).await
     {
         channels.values_mut().for_each(|channel| channel.set_role(Role::numbered(role), term));
         return Ok(());
     }
-    let Some(operations) = access.operations(node) else { return Ok(()) };
-    let report = reports::read(&operations).await?;
+    if node.operations.is_none() {
+        return Ok(());
+    }
+    let report = reports::read(access, node).await?;
     for (name, channel) in channels {
         if let Some(standing) = report.channels.get(name).and_then(|own| own.standing.as_ref()) {
             channel.set_role(Some(standing.role), standing.term);
@@ -166,8 +178,8 @@ async fn add_roles(
 
 /// A node without reachable operations counts as healthy when it answers at all.
 async fn health(access: &Access, node: &NodeRef) -> Result<Failures, ClientError> {
-    match access.operations(node) {
-        Some(operations) => operations.healthy().await,
+    match &node.operations {
+        Some(operations) => access.nodes().health(operations).await,
         None => Ok(Failures::new()),
     }
 }
@@ -177,18 +189,22 @@ async fn orderer_channels(
     node: &NodeRef,
     only: Option<&ChannelId>,
 ) -> Result<BTreeMap<String, OrdererChannel>, ClientError> {
+    let orderer = access.node(node)?;
+    // Another owner's orderer is known by the blocks that it delivers.
     if let (None, Some(channel)) = (&node.participation, only) {
-        return delivered(access, node, channel).await;
+        let facts = OrdererChannel {
+            height: orderer.led_height(channel).await?,
+            relation: "consenter".to_owned(),
+            status: "active".to_owned(),
+            ..OrdererChannel::default()
+        };
+        return Ok(BTreeMap::from([(channel.to_string(), facts)]));
     }
-    let participation = access.participation(node)?;
     let ids: Vec<ChannelId> = match only {
         Some(channel) => vec![channel.clone()],
-        None => ids(participation.channels().await?),
+        None => ids(orderer.channels().await?),
     };
-    let asked = ids.into_iter().map(|id| {
-        let participation = participation.clone();
-        async move { participation.channel(&id).await }
-    });
+    let asked = ids.iter().map(|id| orderer.channel(id));
     let mut channels = BTreeMap::new();
     for info in join_all(asked).await {
         // `None`: not joined, or left between the two questions.
@@ -200,6 +216,8 @@ async fn orderer_channels(
             genesis: info.genesis_hash,
             failure: info.failure,
             unavailable: info.unavailable,
+            doubt: info.doubt.as_deref().map(Doubt::named),
+            peers: info.peers,
             ..OrdererChannel::default()
         };
         channels.insert(info.name, channel);
@@ -216,10 +234,10 @@ async fn peer_heights(
     node: &NodeRef,
     only: Option<&ChannelId>,
 ) -> Result<BTreeMap<String, u64>, ClientError> {
-    let peer = access.peer(node)?;
+    let peer = access.node(node)?;
     let ids = ids(peer.channels().await?).into_iter();
     let asked = ids.filter(|id| only.is_none_or(|only| id == only)).map(|id| {
-        let peer = peer.clone();
+        let peer = &peer;
         async move {
             // A peer that has not yet seen the block which makes its organization a member does
             // not answer its own administrator.

@@ -14,7 +14,8 @@ use weft_protos::packages::{
     QueryStoredPackagesResult, StoredPackage, TryPackageArgs, TryPackageResult,
 };
 
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 
 const LIFECYCLE: &str = "_lifecycle";
 

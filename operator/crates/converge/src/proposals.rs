@@ -17,6 +17,7 @@ use weft_protos::board::{Request, SignedStatement};
 use weft_protos::lifecycle::QueryChaincodeDefinitionResult;
 use weft_rpc::clock::now;
 use weft_types::ChannelId;
+use weft_types::Timestamp;
 
 use crate::presence;
 
@@ -113,16 +114,16 @@ pub async fn of_statements(
     let mut statements = Statements::default();
     statements.receive(received, bundle, now());
     let changes = Docket::read(bundle, statements.on(CONFIG_TOPIC), now()).into_open();
-    let mut all = of_changes(bundle, changes);
+    let mut all = of_changes(bundle, changes, now());
     if let Some(peer) = peer {
         all.extend(of_definitions(peer, bundle, &statements).await?);
     }
     Ok(Listed { open: all, unheard: presence::unheard(&statements, bundle, now()) })
 }
 
-pub(crate) fn of_changes(bundle: &Bundle, proposals: Vec<Proposal>) -> Vec<Open> {
+pub(crate) fn of_changes(bundle: &Bundle, proposals: Vec<Proposal>, now: Timestamp) -> Vec<Open> {
     let open = proposals.into_iter().map(|proposal| Open {
-        status: proposal.status(bundle, now()),
+        status: proposal.status(bundle, now),
         subject: Subject::Config(Box::new(proposal)),
     });
     open.collect()

@@ -11,9 +11,10 @@ use weft_plan::facts::{Observation, OrdererChannel};
 use weft_plan::votes::{Voter, Votes};
 use weft_types::ChannelId;
 
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
 use crate::board::max_bytes;
 use crate::channel::{Others, read_config};
+use crate::node_ref::NodeRef;
 use crate::observe::{observe, observe_channel};
 use crate::restarts::{self, Consenters};
 

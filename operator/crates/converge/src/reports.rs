@@ -1,18 +1,19 @@
-//! Asks nodes for their [reports](weft_report). A node without one has its metrics read instead.
+//! Asks nodes for their [reports](weft_report), and gives a channel's verdict by them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use weft_client::{ClientError, Operations};
+use weft_client::ClientError;
 use weft_model::text::report as text_of;
 use weft_plan::facts::Observation;
-use weft_plan::measured;
 use weft_plan::verdict::{self, Commits, Testimony, Verdict, Witness};
 use weft_report::NodeReport;
 
-use crate::access::{Access, NodeRef, RECENT};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
+use crate::testimonies::RECENT;
 
 /// The oldest report that may say that a channel does not work.
 const LATEST: Duration = Duration::from_millis(250);
@@ -21,26 +22,24 @@ const LATEST: Duration = Duration::from_millis(250);
 ///
 /// # Errors
 /// [`ClientError`] when the node does not answer, or its answer cannot be read.
-pub async fn read(operations: &Operations) -> Result<NodeReport, ClientError> {
-    ask(operations, false).await
+pub async fn read(access: &Access, node: &NodeRef) -> Result<NodeReport, ClientError> {
+    ask(access, node, false).await
 }
 
 /// A node's report after it has asked the orderers again, which may take three seconds.
-pub async fn testimony(operations: &Operations) -> Testimony {
-    match ask(operations, true).await {
+pub async fn testimony(access: &Access, node: &NodeRef) -> Testimony {
+    match ask(access, node, true).await {
         Ok(report) => Testimony::Report(Arc::new(report)),
         Err(error) => Testimony::Silent(text_of(&error)),
     }
 }
 
-async fn ask(operations: &Operations, is_live: bool) -> Result<NodeReport, ClientError> {
-    let Some(json) = operations.report(is_live).await? else {
-        return Ok(measured::report(&operations.metrics().await?));
-    };
-    serde_json::from_str(&json).map_err(|error| ClientError::Answer {
-        node: operations.address().to_owned(),
-        what: error.to_string(),
-    })
+async fn ask(access: &Access, node: &NodeRef, is_live: bool) -> Result<NodeReport, ClientError> {
+    let operations = node.operations.as_deref().ok_or_else(|| ClientError::Answer {
+        node: node.name.clone(),
+        what: "its operations port is unknown".to_owned(),
+    })?;
+    access.nodes().report(operations, is_live).await
 }
 
 /// A node with its testimony, and without knowledge of its contracts.
@@ -83,13 +82,6 @@ pub async fn verdict(
 
 /// A node's testimony, at most of this age. A port that does not answer is not asked again meanwhile.
 pub(crate) async fn recent(access: &Access, node: &NodeRef, age: Duration) -> Testimony {
-    if let Some(known) = access.recent_testimony(node, age) {
-        return known;
-    }
-    let Some(operations) = access.operations(node) else {
-        return Testimony::Silent("its operations port is unknown".to_owned());
-    };
-    let found = testimony(&operations).await;
-    access.remember_testimony(node, found.clone());
-    found
+    let operations = node.operations.as_deref().unwrap_or(&node.name);
+    access.testimonies().recent(operations, age, testimony(access, node)).await
 }

@@ -13,10 +13,10 @@ use weft_plan::Refused;
 use weft_plan::restarts::{Notice, Stage, Step};
 use weft_plan::votes::{Voter, Votes};
 use weft_protos::board::Request;
-use weft_rpc::clock::now;
 use weft_types::{ChannelId, MspId};
 
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 use crate::observe::observe_channel;
 
 /// Time for the losers of a tie to withdraw. A silent consenter delays each of their readings.
@@ -130,7 +130,7 @@ impl Consenters {
         let found = self.nodes.iter().find(|(node, _)| node.name == stopping);
         let Some((node, owner)) = found else { return Ok(()) };
         let admin = self.access.actor(&node.organization)?.signer.as_ref();
-        let body = notice.statement(&self.channel, now());
+        let body = notice.statement(&self.channel, self.access.now());
         let statement = Statement::sign(&node.msp_id, body, admin).map_err(ClientError::Sign)?;
         let request = Request { post: vec![statement.signed().clone()], ..Request::default() };
         self.exchange(node, owner.as_ref(), &request).await.map(drop)
@@ -143,8 +143,8 @@ impl Consenters {
         owner: Option<&MspId>,
         request: &Request,
     ) -> Result<Notice, ClientError> {
-        let board = self.access.board(node)?.limited_to(self.max_board_bytes);
-        let call = board.exchange(&self.channel, request);
+        let board = self.access.node(node)?;
+        let call = board.board(&self.channel, request, Some(self.max_board_bytes));
         let answer = self.access.within(node, "its board", call).await?;
         Ok(Notice::read(answer.unwrap_or_default().statements, owner))
     }

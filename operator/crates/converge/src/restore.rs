@@ -23,8 +23,9 @@ use weft_types::seek::Position;
 use weft_types::{ChannelId, MspId};
 
 use crate::CALL;
-use crate::access::{Access, NodeRef};
-use fetch::{Fetch, Holder, deliver};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
+use fetch::{Fetch, Holder};
 use mark::Mark;
 
 /// The time for an answer where nothing points to a restore yet.
@@ -62,7 +63,7 @@ impl Restoring<'_> {
     /// Block 0 of a channel, from one of the owner's peers.
     pub async fn genesis(self, channel: &ChannelId) -> Option<Block> {
         for Holder { node, .. } in self.own_holders(channel) {
-            let call = async { self.access.peer(&node)?.block(channel, 0).await };
+            let call = async { self.access.node(&node)?.block(channel, 0).await };
             if let Ok(block) = self.access.within(&node, "its first block", call).await {
                 return Some(block);
             }
@@ -74,7 +75,7 @@ impl Restoring<'_> {
     pub async fn others_at_peers(self, channel: &ChannelId) -> BTreeSet<MspId> {
         let mut found: BTreeSet<MspId> = BTreeSet::new();
         for Holder { node, .. } in self.own_holders(channel) {
-            let call = async { self.access.peer(&node)?.config(channel).await };
+            let call = async { self.access.node(&node)?.config(channel).await };
             if let Ok(config) = self.access.within(&node, "the config", call).await
                 && let Ok(bundle) = Bundle::new(channel.clone(), config)
             {
@@ -267,23 +268,24 @@ struct Answer {
 /// An error is no sign that the node has no blocks: a channel that has failed, or is being opened, is
 /// not found either.
 async fn ask(access: &Access, node: &NodeRef, channel: &ChannelId) -> Result<Answer, ClientError> {
-    let height = |newest: Block| newest.header.map_or(0, |header| header.number.saturating_add(1));
-    match node.kind {
+    let node_kind = node.kind;
+    let node = access.node(node)?;
+    match node_kind {
         // A peer that has just joined by a snapshot has a height, and no block to deliver.
         NodeKind::Peer => {
-            let peer = access.peer(node)?;
-            if let Ok(info) = peer.chain_info(channel).await {
+            if let Ok(info) = node.chain_info(channel).await {
                 return Ok(Answer { height: info.height, has_leader: false });
             }
         }
-        // An orderer answers this request only while it has a leader.
         NodeKind::Orderer => {
-            let orderer = access.orderer(node, &node.organization)?;
-            if let Ok(newest) = orderer.block(channel, Position::Newest).await {
-                return Ok(Answer { height: height(newest), has_leader: true });
+            if let Ok(height) = node.led_height(channel).await {
+                return Ok(Answer { height, has_leader: true });
             }
         }
     }
-    let mut blocks = deliver(access, node, channel, Position::Newest).await?;
-    Ok(Answer { height: height(blocks.next().await?), has_leader: false })
+    let newest = node.header(channel, Position::Newest).await?.header;
+    Ok(Answer {
+        height: newest.map_or(0, |header| header.number.saturating_add(1)),
+        has_leader: false,
+    })
 }

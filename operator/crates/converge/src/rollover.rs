@@ -17,8 +17,9 @@ use weft_protos::common::{Block, Status};
 use weft_types::seek::Position;
 use weft_types::{ChannelId, MspId};
 
-use crate::access::{Access, ELSEWHERE, NodeRef};
+use crate::access::{Access, ELSEWHERE};
 use crate::channel::{Others, header, own_config, read_later};
+use crate::node_ref::NodeRef;
 use crate::observe::observe;
 use crate::reports;
 
@@ -222,8 +223,7 @@ impl Goal<'_> {
     }
 
     async fn at_node(&self, access: &Access, node: &NodeRef) -> Result<(), String> {
-        let operations = access.operations(node).ok_or_else(|| silent(node))?;
-        let cas = reports::read(&operations).await.map_err(|_| silent(node))?.cas;
+        let cas = reports::read(access, node).await.map_err(|_| silent(node))?.cas;
         if cas.trusted != key_ids(self.msp.cas()) {
             return Err(format!("{} has not read the changed MSP yet", node.name));
         }

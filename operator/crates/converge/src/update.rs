@@ -10,12 +10,12 @@ use weft_model::text::report;
 use weft_plan::signatures::{SignedUpdate, Verdict};
 use weft_plan::{PlanError, changes};
 use weft_protos::common::ConfigUpdate;
-use weft_rpc::clock::now;
 use weft_types::ChannelId;
 
 use crate::LedgerError;
-use crate::access::{Access, ELSEWHERE, NodeRef};
+use crate::access::{Access, ELSEWHERE};
 use crate::channel::{config_orderers, read_config, read_later};
+use crate::node_ref::NodeRef;
 
 /// What has become of an update.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,8 +65,8 @@ pub async fn advance(
         }
     }
     let changes = changes::describe(channel, &update, Some(bundle.config()));
-    let signers = signed.signers(&bundle, now()).into_iter().collect();
-    let missing = match signed.check(&bundle, &admin.signer, now()) {
+    let signers = signed.signers(&bundle, access.now()).into_iter().collect();
+    let missing = match signed.check(&bundle, &admin.signer, access.now()) {
         Err(PlanError::Update { .. }) if changes::is_applied(&update, bundle.config()) => {
             return Ok(UpdateState::Applied);
         }
@@ -76,8 +76,7 @@ pub async fn advance(
         Ok(Verdict::Enough(envelope)) => {
             // To all: a leader that lies could hold it back, and only the first copy fits the config.
             let send = orderers.iter().map(|node| {
-                let call =
-                    async { access.orderer(node, sender)?.broadcast(*envelope.clone()).await };
+                let call = async { access.node_as(node, sender)?.broadcast(&envelope).await };
                 access.within_ordering(node, "a config update", call)
             });
             let answer = join_all(send).await.into_iter().reduce(Result::or);

@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use weft_config::fork;
 pub use weft_report::Role;
 
 /// An orderer's report on a channel that it has joined.
@@ -27,6 +26,32 @@ pub struct OrdererChannel {
     pub failure: Option<String>,
     /// Why it runs and orders nothing, such as a password that Kafka's brokers refuse.
     pub unavailable: Option<String>,
+    /// Whether its ledger may be an old copy.
+    pub doubt: Option<Doubt>,
+    /// The peers that it compares its ledger with; `None` if it cannot.
+    pub peers: Option<Vec<String>>,
+}
+
+/// Why an orderer orders nothing while its ledger may be an old copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Doubt {
+    /// It finds that out within seconds.
+    Asking,
+    /// A peer has a later block, which no orderer gives it.
+    Outdated,
+    /// It waits for the later blocks.
+    Suspended,
+}
+
+impl Doubt {
+    /// The doubt that the participation API names by this word.
+    pub fn named(word: &str) -> Doubt {
+        match word {
+            "outdated" => Doubt::Outdated,
+            "suspended" => Doubt::Suspended,
+            _ => Doubt::Asking,
+        }
+    }
 }
 
 /// What is known of an orderer.
@@ -56,6 +81,8 @@ pub struct PeerFacts {
     pub heights: Option<BTreeMap<String, u64>>,
     /// Channels that have failed there, each with the reason.
     pub failures: BTreeMap<String, String>,
+    /// Those of them that have forked.
+    pub forks: BTreeSet<String>,
     /// Channels that were set aside: the hash of the genesis block that they begin with.
     pub foreign: BTreeMap<String, String>,
     /// Hash of the TLS certificate that it serves with.
@@ -67,7 +94,7 @@ pub struct PeerFacts {
 impl PeerFacts {
     /// The peer's own report that a channel has forked.
     pub fn fork(&self, channel: &str) -> Option<&str> {
-        self.failures.get(channel).map(String::as_str).filter(|why| why.starts_with(fork::REASON))
+        self.failures.get(channel).map(String::as_str).filter(|_| self.forks.contains(channel))
     }
 }
 
@@ -95,6 +122,28 @@ impl Observation {
             let serves = |channel: &String| facts.fork(channel).is_some();
             facts.heights.is_some() && facts.failures.keys().all(serves)
         })
+    }
+
+    /// Whether a peer has reported its height of a channel, or that it lacks the channel.
+    pub fn has_height(&self, peer: &str, channel: &str) -> bool {
+        self.peers.get(peer).is_some_and(|facts| {
+            let has_failed = facts.failures.contains_key(channel) && facts.fork(channel).is_none();
+            !has_failed && facts.heights.as_ref().is_some_and(|all| all.get(channel) != Some(&0))
+        })
+    }
+
+    /// An orderer's ledger of a channel.
+    pub fn chain(&self, orderer: &str, channel: &str) -> Option<&OrdererChannel> {
+        self.orderers.get(orderer)?.channels.as_ref()?.get(channel)
+    }
+
+    /// Whether a node has a channel in service.
+    pub fn serves_any(&self, node: &str) -> bool {
+        let orders = self.orderers.get(node).and_then(|facts| facts.channels.as_ref());
+        let commits = self.peers.get(node).is_some_and(|facts| {
+            facts.heights.iter().flatten().any(|(channel, _)| !facts.failures.contains_key(channel))
+        });
+        commits || orders.is_some_and(|all| !all.is_empty()) && !self.orders_nothing(node)
     }
 
     /// The orderer that leads a channel. Of several that claim to, the one with the latest term.
@@ -204,7 +253,10 @@ impl OrdererChannel {
     /// Whether it is a consenter whose vote and log count.
     pub fn takes_part(&self, height: u64) -> bool {
         let votes = !matches!(self.role, Some(Role::Quarantined | Role::Observer));
-        self.is_consenter() && votes && self.keeps_up(height)
+        self.is_consenter()
+            && votes
+            && self.doubt.is_none_or(|it| it == Doubt::Asking)
+            && self.keeps_up(height)
     }
 
     /// Whether it takes itself for a consenter, by the blocks that it has.

@@ -1,7 +1,9 @@
 //! The [report](weft_report) of a node that serves none, from its metrics. Such a node is Fabric's, or
 //! of release 0.2.0 during an upgrade.
 
-use weft_report::{ChannelReport, ContractReport, NodeReport, Origin, Role, Standing, Volume};
+use weft_report::{
+    ChannelReport, ContractReport, Fault, NodeReport, Origin, Role, Standing, Volume,
+};
 
 use crate::exposition::{self, Sample};
 
@@ -63,6 +65,8 @@ fn add_to_channel(channel: &mut ChannelReport, sample: &Sample, value: u64) {
         PACKAGES => holdings.packages_lacking = value,
         DAMAGED_SEGMENTS => holdings.archive.get_or_insert_default().damaged_segments = value,
         ARCHIVE_FAILING => holdings.archive.get_or_insert_default().is_failing = value > 0,
+        // The metrics do not say where.
+        "ledger_forked" if value > 0 => channel.fault = Some(Fault::Forked { block: 0 }),
         "consensus_term" => standing.get_or_insert_default().term = value,
         "consensus_role" => {
             standing.get_or_insert_default().role = Role::numbered(value).unwrap_or_default();

@@ -2,10 +2,11 @@
 //!
 //! A [`ChainEnd`] takes the blocks that follow the backup, from the nodes that [`Others`] finds in each
 //! config. [`decide`] then says which orderers get the ledger, or what they wait for. [`Signs`]
-//! show the members that no config names.
+//! show the members that no config names. [`renewal`] finds the orderers that already run from an old copy.
 
 mod chain;
 mod others;
+mod outdated;
 mod restart;
 mod signs;
 #[cfg(test)]
@@ -15,6 +16,7 @@ use std::collections::BTreeSet;
 
 pub use chain::ChainEnd;
 pub use others::{Others, Source};
+pub use outdated::{OUTDATED, Renewal, SITUATION, renewal};
 pub use restart::{Findings, Obstacle, Owner, Restart, check_founding, decide, usual_lead};
 use serde_json::{Value, json};
 pub use signs::Signs;

@@ -61,9 +61,11 @@ pub struct Nodes {
     pub refused: Option<String>,
 }
 
-/// The state of orderers' channels, on which a rollout depends.
+/// The state of the nodes' channels, on which a rollout depends.
 #[derive(Clone, Default)]
-pub struct OrdererState {
+pub struct ChannelState {
+    /// Nodes that serve at least one channel.
+    pub serving: BTreeSet<String>,
     /// Nodes that lead a channel.
     pub leaders: BTreeSet<String>,
     /// Nodes that are behind the others of their channels.
@@ -75,7 +77,7 @@ pub struct OrdererState {
     pub quorums: Quorums,
 }
 
-/// Writes everything that the group should have. The orderers are asked for their state only when a
+/// Writes everything that the group should have. The nodes are asked for their state only when a
 /// node that runs has to change.
 ///
 /// # Errors
@@ -83,7 +85,7 @@ pub struct OrdererState {
 pub async fn apply(
     context: &Context,
     objects: Objects<Planned>,
-    state: impl AsyncFnOnce() -> OrdererState,
+    state: impl AsyncFnOnce() -> ChannelState,
 ) -> Result<Objects<Applied>, GroupError> {
     let Objects { spec, cas, stage: planned } = objects;
     let mut all_refusals = Refusals::default();
@@ -153,7 +155,7 @@ async fn roll_out(
     spec: &GroupSpec,
     nodes: &[NodeObjects],
     blocked: &BTreeSet<&str>,
-    state: impl AsyncFnOnce() -> OrdererState,
+    state: impl AsyncFnOnce() -> ChannelState,
     refusals: &mut Refusals,
 ) -> Result<Nodes, GroupError> {
     let live = |one: &NodeObjects| {
@@ -168,9 +170,9 @@ async fn roll_out(
             false => template_of(live.as_deref(), &one.set, spec.hibernated),
         })
         .collect();
-    let orderers = match templates.contains(&Template::Outdated) {
+    let channels = match templates.contains(&Template::Outdated) {
         true => state().await,
-        false => OrdererState::default(),
+        false => ChannelState::default(),
     };
     let mut states: Vec<NodeState> = nodes
         .iter()
@@ -180,15 +182,17 @@ async fn roll_out(
             name: one.node.name.clone(),
             template,
             ready: live.as_deref().is_some_and(is_ready)
-                && !orderers.out_of_service.contains(&one.node.name),
-            caught_up: !orderers.behind.contains(&one.node.name),
-            leads: orderers.leaders.contains(&one.node.name),
+                && !channels.out_of_service.contains(&one.node.name),
+            serves_partly: !live.as_deref().is_some_and(is_ready)
+                && channels.serving.contains(&one.node.name),
+            caught_up: !channels.behind.contains(&one.node.name),
+            leads: channels.leaders.contains(&one.node.name),
             held: None,
         })
         .collect();
     let mut rollout = rollout::decide(&states);
     if let Some(next) = states.iter_mut().find(|node| rollout.stops(node))
-        && let Err(refused) = orderers.quorums.claim_turn(&next.name).await
+        && let Err(refused) = channels.quorums.claim_turn(&next.name).await
     {
         next.held = Some(refused.message);
         rollout = rollout::decide(&states);

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use weft_api::ArchiveSpec;
 use weft_client::Operations;
-use weft_converge::{CALL, reports};
+use weft_converge::CALL;
 use weft_objects::group::is_blank;
 use weft_objects::names::port;
 use weft_objects::topology::Node;
@@ -32,6 +32,6 @@ pub(super) async fn has_no_segments(context: &Context, node: &Node) -> bool {
     if !operations.healthy().await.is_ok_and(|failed_channels| failed_channels.is_empty()) {
         return false;
     }
-    let Ok(report) = reports::read(&operations).await else { return false };
+    let Ok(report) = weft_converge::port::report(&operations, false).await else { return false };
     report.channels.values().all(|channel| channel.holdings.archive.is_none())
 }

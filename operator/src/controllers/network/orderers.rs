@@ -8,7 +8,7 @@ use weft_plan::facts::Observation;
 
 use crate::controllers::context::Context;
 use crate::controllers::endpoints;
-use crate::controllers::group::apply::OrdererState;
+use crate::controllers::group::apply::ChannelState;
 use crate::controllers::snapshot::Snapshot;
 
 /// Asks the orderers which of them lead, which are behind, and which must not stop.
@@ -17,13 +17,14 @@ pub(super) async fn state(
     snapshot: &Snapshot,
     network: &Network,
     nodes: &[Node],
-) -> OrdererState {
+) -> ChannelState {
     let access = endpoints::access(context, snapshot, network);
     let refs: Vec<_> = nodes.iter().map(|node| endpoints::node_ref(context, node)).collect();
     let seen = observe::observe(&access, &refs).await;
     let quorums = Quorums::of(&access, &refs, &seen).await;
     let names = || nodes.iter().map(|node| node.name.clone());
-    OrdererState {
+    ChannelState {
+        serving: names().filter(|name| seen.serves_any(name)).collect(),
         leaders: names().filter(|name| seen.leads(name)).collect(),
         behind: names().filter(|name| is_behind(&seen, name)).collect(),
         out_of_service: names().filter(|name| seen.orders_nothing(name)).collect(),

@@ -16,9 +16,13 @@ use weft_objects::conditions::{Finding, kind};
 use weft_objects::names::{FINALIZER, Group, annotation};
 use weft_objects::resources::labels::is_set;
 
+use weft_converge::NodeRef;
+use weft_converge::observe::observe;
+
 use super::context::Context;
+use super::endpoints;
 use super::error::ReconcileError;
-use super::group::apply::{Applied, OrdererState, apply};
+use super::group::apply::{Applied, ChannelState, apply};
 use super::group::objects::Objects;
 use super::group::{GroupError, cas, existing, sweep};
 use super::report::{self, Report, status_of};
@@ -81,8 +85,17 @@ async fn managed(
         context.events.publish(organization, &warning).await;
     }
     let existing = existing::of(context, &spec).await?;
+    let peers: Vec<_> = spec.nodes.iter().map(|node| endpoints::node_ref(context, node)).collect();
     let objects = Objects::plan(spec, cas, &existing, &context.node_image);
-    apply(context, objects, async || OrdererState::default()).await
+    apply(context, objects, async || state(context, snapshot, &peers).await).await
+}
+
+/// Asks the peers which of them serve.
+async fn state(context: &Context, snapshot: &Snapshot, peers: &[NodeRef]) -> ChannelState {
+    let Some(network) = &snapshot.network else { return ChannelState::default() };
+    let seen = observe(&endpoints::access(context, snapshot, network), peers).await;
+    let serving = seen.peers.keys().filter(|name| seen.serves_any(name));
+    ChannelState { serving: serving.cloned().collect(), ..ChannelState::default() }
 }
 
 /// An organization that runs elsewhere: its public bundle, if it has one, has to be valid.

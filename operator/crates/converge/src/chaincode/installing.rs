@@ -8,7 +8,8 @@ use weft_client::ClientError;
 use weft_plan::chaincode::PackageFile;
 
 use crate::CALL;
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 
 /// What a peer answers for a package that it has (Fabric: `core/chaincode/lifecycle/lifecycle.go`).
 const INSTALLED: &str = "already successfully installed";

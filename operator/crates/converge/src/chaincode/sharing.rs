@@ -12,8 +12,8 @@ use weft_rpc::clock::now;
 use super::approval::Serving;
 use super::{ChaincodeState, Run, View};
 use crate::LedgerError;
-use crate::access::NodeRef;
 use crate::board::Boards;
+use crate::node_ref::NodeRef;
 use crate::proposals::for_client;
 
 impl Run<'_> {

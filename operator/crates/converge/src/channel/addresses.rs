@@ -14,7 +14,7 @@ use weft_plan::consenters::Standing;
 use weft_plan::moves::{self, Move};
 
 use super::run::Run;
-use crate::access::NodeRef;
+use crate::node_ref::NodeRef;
 
 /// The input of a call, with the addresses that the config has for the nodes that wait.
 pub(super) struct Held {
@@ -164,7 +164,8 @@ impl<'a> Run<'a> {
     }
 
     async fn served(&self, node: &NodeRef) -> Option<Certificate> {
-        self.access.within(node, "its certificate", self.access.served_certificate(node)).await.ok()
+        let call = async { self.access.node(node)?.certificate().await };
+        self.access.within(node, "its certificate", call).await.ok()
     }
 }
 

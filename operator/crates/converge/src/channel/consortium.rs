@@ -17,15 +17,14 @@ use weft_plan::consortium::{Decided, Review, Turn, decide};
 use weft_plan::signatures::NeedsSignatures;
 use weft_plan::{Refused, Waiting};
 use weft_protos::board;
-use weft_rpc::clock::now;
 use weft_types::MspId;
 
 use super::collected;
 use super::elsewhere::anchor_peers;
 use super::run::{ConfigState, Progress, Run};
 use crate::LedgerError;
-use crate::access::NodeRef;
 use crate::board::{Boards, in_turn};
+use crate::node_ref::NodeRef;
 use crate::presence;
 use crate::proposals::of_changes;
 
@@ -49,7 +48,8 @@ impl Run<'_> {
         };
         self.proposed = None;
         let mut desired = self.input.desired.clone();
-        let carried = collected::to_carry(self.collected, bundle, &boards.statements, now());
+        let carried =
+            collected::to_carry(self.collected, bundle, &boards.statements, self.access.now());
         desired.sharing.decisions.extend(carried);
         let turn = Turn {
             bundle,
@@ -60,7 +60,7 @@ impl Run<'_> {
             statements: &boards.statements,
             orderers,
             height: self.height(),
-            now: now(),
+            now: self.access.now(),
         };
         let mut decided = decide(&turn)?;
         self.add_own_statements(&mut boards, bundle, std::mem::take(&mut decided.statements))?;
@@ -83,7 +83,7 @@ impl Run<'_> {
                 }
             }
         }
-        self.proposals = of_changes(bundle, decided.proposals.clone());
+        self.proposals = of_changes(bundle, decided.proposals.clone(), self.access.now());
         let own = decided.proposals.iter().filter(|proposal| decided.own.contains(proposal.id()));
         let own = own.map(|proposal| (proposal.id().clone(), self.needs(proposal, 0, None)));
         self.proposed = Some(own.collect());
@@ -94,7 +94,7 @@ impl Run<'_> {
     /// MSP ids of the other owners' organizations of which no board had a recent statement.
     pub(super) fn unheard(&self) -> Vec<String> {
         let Some(boards) = &self.boards else { return Vec::new() };
-        let mut unheard = presence::unheard(&boards.statements, self.bundle(), now());
+        let mut unheard = presence::unheard(&boards.statements, self.bundle(), self.access.now());
         unheard.retain(|msp_id| !self.access.signs_for(msp_id));
         unheard
     }
@@ -115,7 +115,7 @@ impl Run<'_> {
             ..board::Statement::default()
         };
         for admin in self.admins().into_iter().filter(|admin| is_known(bundle, admin)) {
-            presence::renew(&mut boards.statements, &blank, admin, now())?;
+            presence::renew(&mut boards.statements, &blank, admin, self.access.now())?;
         }
         Ok(())
     }
@@ -165,11 +165,11 @@ impl Run<'_> {
             let mut listed = orderers.clone();
             listed.retain(|node| org.endpoints.contains(&node.endpoint));
             unlisted.retain(|node| !listed.contains(node));
-            asked.extend(in_turn(listed));
+            asked.extend(in_turn(&self.access, listed));
         }
-        asked.extend(in_turn(unlisted));
+        asked.extend(in_turn(&self.access, unlisted));
         for of_member in peers.chunk_by(|left, right| left.msp_id == right.msp_id) {
-            asked.extend(in_turn(of_member.iter().collect()));
+            asked.extend(in_turn(&self.access, of_member.iter().collect()));
         }
         let others: Vec<NodeRef> = asked.into_iter().cloned().collect();
         boards.read_others(&self.access, &others, bundle).await;

@@ -14,8 +14,8 @@ use weft_protos::board::Stance;
 use weft_protos::lifecycle::chaincode_source::Type;
 
 use super::run::Run;
-use crate::access::NodeRef;
 use crate::chaincode::policy_of;
+use crate::node_ref::NodeRef;
 use crate::proposals::{Open, OpenDefinition, Subject, for_client, of_definitions};
 
 impl Run<'_> {

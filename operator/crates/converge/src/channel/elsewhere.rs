@@ -11,10 +11,10 @@ use weft_plan::consortium::review::is_known;
 use weft_plan::consortium::tolerance::{Refusal, refusal_of};
 use weft_protos::common::Block;
 use weft_types::ChannelId;
-use weft_types::seek::Position;
 
 use super::run::{ChannelOutcome, ConfigState, Run, hash_of};
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 use crate::observe::refresh;
 
 /// The most addresses of one organization that are dialled.
@@ -190,9 +190,7 @@ pub async fn invited_genesis(
         let node = access.elsewhere(at.clone(), msp_id.clone());
         let access = &access;
         async move {
-            let call = async {
-                access.orderer(&node, &node.organization)?.block(channel, Position::Block(0)).await
-            };
+            let call = async { access.node(&node)?.block(channel, 0).await };
             access.within(&node, "the genesis block", call).await
         }
     });

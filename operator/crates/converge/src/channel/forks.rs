@@ -17,7 +17,8 @@ use weft_types::{BlockNumber, ChannelId};
 
 use super::others::{Others, header, own_config};
 use super::run::{ChannelOutcome, Run};
-use crate::access::{Access, ELSEWHERE, NodeRef};
+use crate::access::{Access, ELSEWHERE};
+use crate::node_ref::NodeRef;
 
 /// The reason of a channel whose nodes have different blocks.
 pub const FORKED: &str = "Forked";
@@ -116,7 +117,7 @@ impl Comparison {
         let channel = self.bundle.channel_id();
         let newest = if is_own && node.kind == NodeKind::Peer {
             // It has this answer also right after a join by a snapshot.
-            let call = async { access.peer(node)?.chain_info(channel).await };
+            let call = async { access.node(node)?.chain_info(channel).await };
             Link::newest(access.within(node, "its newest block", call).await.ok()?)
         } else {
             let block = header(access, node, channel, Position::Newest).await.ok()?;
@@ -165,7 +166,7 @@ impl Comparison {
         let channel = self.bundle.channel_id();
         let node = ledger.node;
         let block = if ledger.is_own && node.kind == NodeKind::Peer {
-            let call = async { access.peer(node)?.block(channel, number).await };
+            let call = async { access.node(node)?.block(channel, number).await };
             access.within(node, "a block", call).await
         } else {
             header(access, node, channel, Position::Block(number)).await

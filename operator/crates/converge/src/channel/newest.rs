@@ -15,10 +15,9 @@ use weft_model::text::report;
 use weft_msp::ValidAt;
 use weft_protos::common::Block;
 use weft_types::ChannelId;
-use weft_types::seek::Position;
 
-use crate::access::{Access, NodeRef};
-use crate::served::config_block;
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 
 /// The most config blocks that are fetched to verify one.
 const MAX_STEPS: usize = 200;
@@ -71,8 +70,8 @@ struct RemoteLedger<'a> {
 impl BlockSource for RemoteLedger<'_> {
     fn block(&self, number: u64) -> BoxFuture<'_, Option<Block>> {
         Box::pin(async move {
-            let orderer = self.access.orderer(self.node, &self.node.organization).ok()?;
-            let call = orderer.block(self.channel, Position::Block(number));
+            let orderer = self.access.node(self.node).ok()?;
+            let call = orderer.block(self.channel, number);
             self.access.within(self.node, "a block", call).await.ok()
         })
     }
@@ -125,7 +124,7 @@ async fn read_all<'a>(
 ) -> (Vec<(&'a NodeRef, Current)>, ClientError) {
     let silent = |node: &NodeRef, what| ClientError::Answer { node: node.name.clone(), what };
     let asked = nodes.iter().map(|node| async move {
-        let asked = config_block(access, node, channel);
+        let asked = async { access.node(node)?.config_block(channel).await };
         let newest = access.within(node, "the config", asked).await?;
         newest.ok_or_else(|| silent(node, "it has no block of the channel".to_owned()))
     });

@@ -11,7 +11,8 @@ use weft_types::seek::Position;
 
 use super::elsewhere::{MAX_ADDRESSES, anchor_peers};
 use super::newest::{Current, read_config};
-use crate::access::{Access, ELSEWHERE, NodeRef};
+use crate::access::{Access, ELSEWHERE};
+use crate::node_ref::NodeRef;
 
 /// Orderers and anchor peers that a config names and that are not run here.
 pub(crate) struct Others {
@@ -59,14 +60,7 @@ pub(crate) async fn header(
     channel: &ChannelId,
     at: Position,
 ) -> Result<Block, ClientError> {
-    let call = async {
-        match node.kind {
-            NodeKind::Orderer => {
-                access.orderer(node, &node.organization)?.header(channel, at).await
-            }
-            NodeKind::Peer => access.peer(node)?.header(channel, at).await,
-        }
-    };
+    let call = async { access.node(node)?.header(channel, at).await };
     access.within(node, "a block's header", call).await
 }
 
@@ -84,7 +78,7 @@ pub(crate) async fn own_config(
         if node.kind == NodeKind::Orderer {
             continue;
         }
-        let call = async { access.peer(node)?.config(channel).await };
+        let call = async { access.node(node)?.config(channel).await };
         if let Ok(config) = access.within(node, "the config", call).await
             && let Ok(bundle) = Bundle::new(channel.clone(), config)
         {

@@ -10,7 +10,8 @@ use weft_types::ChannelId;
 
 use super::run::{POLL, Run, SETTLE, hash_of, members_of};
 use super::snapshots::Joining;
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
 use crate::observe::again;
 
 const NO_SOURCE: &str =
@@ -67,7 +68,7 @@ impl Run<'_> {
         let access = &self.access;
         let genesis = self.input.genesis;
         let joining = from_genesis.into_iter().map(|(node, remark)| async move {
-            let call = async { access.peer(node)?.join(genesis).await };
+            let call = async { access.node(node)?.join(genesis).await };
             (node.name.clone(), remark, access.within(node, "joining the channel", call).await)
         });
         let joined = join_all(joining).await;
@@ -134,7 +135,7 @@ pub(super) async fn first_blocks(
         heights.is_some_and(|heights| heights.contains_key(channel.as_str()))
     };
     let asked = peers.iter().filter(joined).map(|node| async move {
-        let call = async { access.peer(node)?.block(channel, 0).await };
+        let call = async { access.node(node)?.block(channel, 0).await };
         let first = access.within(node, "its first block", call).await.ok()?;
         Some((node.name.clone(), hash_of(&first)))
     });

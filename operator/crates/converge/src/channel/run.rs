@@ -20,8 +20,9 @@ use weft_protos::common::Block;
 use weft_types::{ChannelId, MspId};
 
 use super::newest::{Current, read_config, read_later};
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
 use crate::board::Boards;
+use crate::node_ref::NodeRef;
 use crate::observe::again;
 use crate::proposals::Open;
 
@@ -46,7 +47,7 @@ pub struct ChannelInput<'a> {
     pub snapshot_joins: &'a BTreeMap<MspId, SnapshotJoin>,
     /// Name of the ordering service, as [`Access`] has it.
     pub ordering: &'a str,
-    /// Organizations whose administrators sign: the ordering service, and all that run here and that
+    /// Organizations whose administrators sign, beside the ordering service: all that run here and that
     /// the manifest or the ledger has as members. One that the config does not have signs nothing.
     pub signers: &'a [String],
     /// The greatest height that was ever reported, 0 for none. A channel that had blocks is not
@@ -236,7 +237,7 @@ impl Run<'_> {
     }
 
     pub(super) fn chain(&self, node: &NodeRef) -> Option<&OrdererChannel> {
-        self.seen.orderers.get(&node.name)?.channels.as_ref()?.get(self.id.as_str())
+        self.seen.chain(&node.name, self.id.as_str())
     }
 
     pub(super) fn height(&self) -> u64 {

@@ -14,7 +14,7 @@ use weft_protos::snapshots::{Completed, JoinRequest, JoinStatus};
 
 use super::newest::Current;
 use super::run::Run;
-use crate::access::NodeRef;
+use crate::node_ref::NodeRef;
 
 /// The reason of a wait during which a snapshot is written or read.
 pub const JOINING_BY_SNAPSHOT: &str = "JoiningBySnapshot";

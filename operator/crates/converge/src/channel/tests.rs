@@ -1,6 +1,8 @@
+use weft_model::channel_config::DesiredOrderer;
 use weft_model::manifest::Manifest;
 use weft_testkit::Network;
 
+use super::retained::with_orderers;
 use super::*;
 
 /// Two of three consenters are surplus, and the third has a new certificate.

@@ -13,13 +13,11 @@ use weft_plan::consortium::{Review, contest};
 use weft_plan::signatures::{NeedsSignatures, Signatories, Verdict};
 use weft_plan::{PlanError, Waiting};
 use weft_protos::common::{Config, ConfigUpdate, Envelope, Status};
-use weft_rpc::clock::now;
 
 use super::newest::Current;
 use super::run::{ConfigState, POLL, Progress, Run, SETTLE};
 use crate::LedgerError;
-use crate::access::NodeRef;
-use crate::served::config_block;
+use crate::node_ref::NodeRef;
 
 /// The reason of a condition for an update that cannot be made.
 const UPDATE_REFUSED: &str = "UpdateRefused";
@@ -68,7 +66,7 @@ impl Run<'_> {
 
     fn check_config(&self, bundle: &Bundle, next: &Config) -> Result<Verdict, LedgerError> {
         let update = self.update_to(bundle, next)?;
-        Ok(Signatories { admins: self.admins(), now: now() }.check(bundle, &update)?)
+        Ok(Signatories { admins: self.admins(), now: self.access.now() }.check(bundle, &update)?)
     }
 
     fn update_to(&self, bundle: &Bundle, next: &Config) -> Result<ConfigUpdate, PlanError> {
@@ -141,8 +139,13 @@ impl Run<'_> {
         if self.unasked_orderers().is_empty() {
             return;
         }
-        let review =
-            Review::of(&bundle, self.input.desired, &self.admins(), self.input.record, now());
+        let review = Review::of(
+            &bundle,
+            self.input.desired,
+            &self.admins(),
+            self.input.record,
+            self.access.now(),
+        );
         let mut edits = review.map(|review| review.direct).unwrap_or_default();
         edits.retain(|edit| matches!(edit, Edit::Msp(_)));
         if !edits.is_empty()
@@ -187,7 +190,7 @@ impl Run<'_> {
         let next = channel_config::apply(bundle, self.input.desired, edits)?;
         let writes = self.update_to(bundle, &next)?.write_set.unwrap_or_default();
         let last = self.review.as_ref().and_then(|review| review.record.last_change.as_ref());
-        let round = contest::next_round(last, writes, now());
+        let round = contest::next_round(last, writes, self.access.now());
         // A revocation is made again, however often it is undone.
         let is_counted = !edits.iter().all(|edit| matches!(edit, Edit::Msp(_)));
         if is_counted && round.is_none() {
@@ -304,10 +307,7 @@ impl Run<'_> {
     }
 
     async fn broadcast(&self, node: &NodeRef, envelope: &Envelope) -> Result<(), ClientError> {
-        let call = async {
-            let orderer = self.access.orderer(node, self.asking)?;
-            orderer.broadcast(envelope.clone()).await
-        };
+        let call = async { self.access.node_as(node, self.asking)?.broadcast(envelope).await };
         self.access.within_ordering(node, "a config update", call).await
     }
 
@@ -344,7 +344,7 @@ impl Run<'_> {
     }
 
     async fn sequence_at(&self, node: &NodeRef) -> Option<u64> {
-        let asked = config_block(&self.access, node, self.id);
+        let asked = async { self.access.node(node)?.config_block(self.id).await };
         let newest = self.access.within(node, "the config", asked).await.ok()??;
         let (_, config) = block::config_from_block(&newest).ok()?;
         Some(config.sequence)

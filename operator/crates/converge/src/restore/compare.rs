@@ -11,7 +11,7 @@ use weft_protos::common::Block;
 use weft_types::seek::Position;
 
 use super::Survey;
-use super::fetch::{Holder, deliver};
+use super::fetch::Holder;
 use super::mark::Mark;
 
 impl Survey {
@@ -80,11 +80,11 @@ async fn mark_at(
     let channel = bundle.channel_id();
     // A peer that has just joined by a snapshot knows its newest hash, and has no block to deliver.
     if node.kind == NodeKind::Peer
-        && let Ok(info) = access.peer(node)?.chain_info(channel).await
+        && let Ok(info) = access.node(node)?.chain_info(channel).await
         && info.height == number + 1
     {
         return Ok(Mark::of_hash(&info.current_block_hash));
     }
-    let block = deliver(access, node, channel, Position::Block(number)).await?.next().await?;
+    let block = access.node(node)?.header(channel, Position::Block(number)).await?;
     Ok(Mark::of(bundle, &block))
 }

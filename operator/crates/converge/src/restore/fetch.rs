@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
+use futures::TryStreamExt as _;
 use tokio::time::Instant;
-use weft_client::{Blocks, ClientError};
-use weft_model::NodeKind;
+use weft_client::ClientError;
 use weft_model::text::report;
 use weft_plan::restore::{ChainEnd, Source};
 use weft_protos::common::Block;
-use weft_types::ChannelId;
 use weft_types::seek::Position;
 
-use crate::access::{Access, NodeRef};
+use crate::access::Access;
+use crate::node_ref::NodeRef;
+use crate::nodes::Blocks;
 
 /// The longest wait for a block. A node's turn ends after the same time, so that a slow node cannot
 /// keep the others from being asked.
@@ -92,11 +93,13 @@ impl Fetch {
             Some(open) => open,
             None => {
                 let from = Position::Block(self.end.height());
-                let call = deliver(access, node, self.end.bundle().channel_id(), from);
+                let channel = self.end.bundle().channel_id();
+                let call = async { access.node(node)?.blocks(channel, from).await };
                 (access.within(node, "its blocks", call).await?, Instant::now() + TURN)
             }
         };
-        let block = access.limited(TURN, node, "a block", blocks.next()).await?;
+        let block =
+            access.limited(TURN, node, "a block", blocks.try_next()).await?.unwrap_or_default();
         self.open = Some((blocks, turn_end));
         let taken = self.end.extend(block);
         taken.map_err(|error| ClientError::Answer { node: node.name.clone(), what: report(&error) })
@@ -106,18 +109,5 @@ impl Fetch {
 impl Holder {
     fn may_give(&self, number: u64) -> bool {
         self.height > number && self.failure.as_ref().is_none_or(|failed| failed.number < number)
-    }
-}
-
-/// A node's blocks from a position on. An orderer delivers them also while it has no leader.
-pub(super) async fn deliver(
-    access: &Access,
-    node: &NodeRef,
-    channel: &ChannelId,
-    from: Position,
-) -> Result<Blocks, ClientError> {
-    match node.kind {
-        NodeKind::Orderer => access.orderer(node, &node.organization)?.blocks(channel, from).await,
-        NodeKind::Peer => access.peer(node)?.blocks(channel, from).await,
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! New nodes start together. A node that runs changes alone, when every other one serves and has
 //! caught up. The leader changes last: it hands its leadership over when it stops, so that the group
-//! never elects twice. A node that does not serve loses nothing by a new template, which may repair
-//! it: it never waits.
+//! never elects twice. A node that serves nothing loses nothing by a new template, which may repair
+//! it: it never waits. An unready node that still serves a channel has the first turn.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::ResourceExt;
@@ -39,8 +39,10 @@ pub struct NodeState {
     pub name: String,
     /// Whether it exists, and with which template.
     pub template: Template,
-    /// Whether it serves.
+    /// Whether it serves, and has no fault of its own.
     pub ready: bool,
+    /// Whether it is unready, and still serves some channel.
+    pub serves_partly: bool,
     /// Whether it has the blocks that the others report.
     pub caught_up: bool,
     /// Whether it leads a channel.
@@ -81,7 +83,7 @@ impl Rollout {
 }
 
 fn is_free(node: &NodeState) -> bool {
-    node.template != Template::Outdated || !node.ready
+    node.template != Template::Outdated || !(node.ready || node.serves_partly)
 }
 
 /// Decides which nodes change now.
@@ -90,8 +92,12 @@ pub fn decide(nodes: &[NodeState]) -> Rollout {
         nodes.iter().partition(|node| is_free(node));
     let mut rollout = Rollout::default();
     rollout.apply.extend(free.iter().map(|node| node.name.clone()));
-    let Some(next) = rest.iter().min_by_key(|node| node.leads) else { return rollout };
-    let mut others = nodes.iter().filter(|node| node.name != next.name);
+    let Some(next) = rest.iter().min_by_key(|node| (node.ready, node.leads)) else {
+        return rollout;
+    };
+    // Two such nodes would wait for each other, although the template may repair both.
+    let is_alike = |node: &NodeState| node.serves_partly && next.serves_partly;
+    let mut others = nodes.iter().filter(|node| node.name != next.name && !is_alike(node));
     let hindrance = |node: &NodeState| Some(format!("{} {}", node.name, hindrance(node)?));
     let hindrance = others.find_map(hindrance).or_else(|| next.held.clone());
     if hindrance.is_none() {
@@ -115,7 +121,7 @@ fn hindrance(node: &NodeState) -> Option<&'static str> {
 mod tests {
     use super::*;
 
-    /// `a!` outdated, `a-` not ready, `a~` behind, `a*` leads, `a?` missing, `a=` held.
+    /// `a!` outdated, `a-` not ready, `a~` behind, `a*` leads, `a?` missing, `a=` held, `a%` serves partly.
     fn node(text: &str) -> NodeState {
         let has = |mark: char| text.contains(mark);
         NodeState {
@@ -125,7 +131,8 @@ mod tests {
                 (_, true) => Template::Outdated,
                 _ => Template::Current,
             },
-            ready: !has('-') && !has('?'),
+            ready: !has('-') && !has('?') && !has('%'),
+            serves_partly: has('%'),
             caught_up: !has('~'),
             leads: has('*'),
             held: has('=').then(|| "quorum".to_owned()),
@@ -169,6 +176,16 @@ mod tests {
         check("a!* b~ c!", "b", "a c");
         check("a! b? c", "b c", "a");
         check("a!= b c", "b c", "a");
+    }
+
+    #[test]
+    fn unready_nodes_that_still_serve_a_channel_take_turns() {
+        check("a!% b!% c!%", "a", "b c");
+        check("a! b!% c!", "b", "a c");
+        check("a- b!% c!%", "a", "b c");
+        check("a% b!% c!%", "a b", "c");
+        check("a% b! c!", "a", "b c");
+        check("a b!%= c", "a c", "b");
     }
 
     #[test]

@@ -149,12 +149,14 @@ pub fn disruption_budget(
         }
         _ => (None, nodes(1)),
     };
+    // An unready orderer may still be needed for the quorum of another channel. A peer that crashes again
+    // and again must not block the drain of its machine.
+    let unready = if group.quorum.is_some() { "IfHealthyBudget" } else { "AlwaysAllow" };
     let spec = PodDisruptionBudgetSpec {
         min_available,
         max_unavailable,
         selector: Some(selector(group.selector())),
-        // Otherwise a pod that crashes again and again blocks the drain of its machine.
-        unhealthy_pod_eviction_policy: Some("AlwaysAllow".to_owned()),
+        unhealthy_pod_eviction_policy: Some(unready.to_owned()),
     };
     PodDisruptionBudget {
         metadata: meta(&group.group.service(), &group.namespace, group.labels(), Some(owner)),

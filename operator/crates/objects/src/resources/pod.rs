@@ -285,16 +285,17 @@ fn startup(awaits_copy: bool) -> Probe {
         failure_threshold: Some(if awaits_copy { 604_800 } else { 300 }),
         period_seconds: Some(1),
         timeout_seconds: Some(5),
-        ..healthy()
+        ..probe("/healthz")
     }
 }
 
+/// A node with a full disk is alive and not ready, so Services and budgets do not count on it.
 fn readiness() -> Probe {
     Probe {
         failure_threshold: Some(3),
         period_seconds: Some(2),
         timeout_seconds: Some(5),
-        ..healthy()
+        ..probe("/readyz")
     }
 }
 
@@ -304,14 +305,14 @@ fn liveness() -> Probe {
         failure_threshold: Some(6),
         period_seconds: Some(20),
         timeout_seconds: Some(10),
-        ..healthy()
+        ..probe("/healthz")
     }
 }
 
-fn healthy() -> Probe {
+fn probe(path: &str) -> Probe {
     Probe {
         http_get: Some(HTTPGetAction {
-            path: Some("/healthz".to_owned()),
+            path: Some(path.to_owned()),
             port: IntOrString::String(port_name::OPERATIONS.to_owned()),
             ..HTTPGetAction::default()
         }),

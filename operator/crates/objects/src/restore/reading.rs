@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use weft_model::{NodeKind, Quorum, RESERVED_NAME};
-use weft_plan::facts::Observation;
+use weft_plan::facts::{Doubt, Observation};
 
 use super::{Member, Phase, Record, Stop};
 use crate::names::Group;
@@ -255,7 +255,8 @@ impl Selection<'_> {
             let Some((node, longest)) = served.rev().max_by_key(|(_, chain)| chain.height) else {
                 continue;
             };
-            if chains.filter(|(_, chain)| chain.keeps_up(longest.height)).count() >= quorum {
+            let sure = chains.filter(|(_, chain)| chain.doubt.is_none_or(|it| it == Doubt::Asking));
+            if sure.filter(|(_, chain)| chain.keeps_up(longest.height)).count() >= quorum {
                 let why = format!("the orderers still order {channel}, and keep their volumes");
                 return Err(Stop::Declined(why));
             }

@@ -381,7 +381,7 @@ fn orders_solo(others: Others<'_>, consenters: &[Consenter]) -> bool {
     consenters.is_empty() && orgs.any(|found| others.own.contains(&found.org.msp_id))
 }
 
-fn has_quorum(bundle: &Bundle, all: &[Consenter], voters: &[&Consenter]) -> bool {
+pub(super) fn has_quorum(bundle: &Bundle, all: &[Consenter], voters: &[&Consenter]) -> bool {
     match bundle.orderer().and_then(|orderer| orderer.consensus.stake()) {
         Some(stake) => voters.iter().map(|voter| voter.weight).sum::<u64>() >= stake.quorum(),
         None => voters.len() >= quorum_of(bundle).of(all.len()),

@@ -131,6 +131,8 @@ impl Finding {
             Self::NotJoined { .. } => "NotJoined",
             Self::Stuck { fault: Fault::Forked { .. }, .. } => "Forked",
             Self::Stuck { fault: Fault::RefusedConfig { .. }, .. } => "ConfigRefused",
+            Self::Stuck { fault: Fault::Ahead { .. } | Fault::Outdated, .. } => "OrderersOutdated",
+            Self::Stuck { fault: Fault::Excluded, .. } => "NotAMember",
             Self::Stuck { fault: Fault::Rewound { .. }, .. } | Self::Behind { .. } => "CatchingUp",
             Self::Stuck { .. } => "ChannelFailed",
             Self::CutOff { .. } | Self::Withheld { .. } | Self::NoVote { .. } => "CutOff",
@@ -189,6 +191,11 @@ fn remedy_of(fault: &Fault) -> &'static str {
             "free some space or repair the volume, and the node reopens the channel"
         }
         Fault::Forked { .. } => "keep every ledger, and see docs/runbooks/ChannelForked.md",
+        Fault::Ahead { .. } | Fault::Outdated => {
+            "the orderers' owner has to apply the manifest with all its nodes running, which gives \
+             them the later blocks; see docs/runbooks/OrderersOutdated.md"
+        }
+        Fault::Excluded => "ask the other members whether they have removed this organization",
         Fault::Rewound { .. } => "wait until it has fetched them",
         Fault::RefusedConfig { .. } => "keep the ledger, and see docs/reference/deviations.md",
         Fault::Paused => "stop the peer, and run `weft-node channel resume`",
@@ -255,6 +262,11 @@ fn write_fault(f: &mut fmt::Formatter<'_>, node: &str, fault: &Fault) -> fmt::Re
         }
         Fault::Rewound { height } => write!(f, "{node} was rolled back, and needs {height} blocks"),
         Fault::RefusedConfig { reason } => write!(f, "{node} cannot accept its config: {reason}"),
+        Fault::Ahead { height } => {
+            write!(f, "{node} has more blocks than the orderers, which have {height}")
+        }
+        Fault::Excluded => write!(f, "the orderers refuse {node}"),
+        Fault::Outdated => write!(f, "the ledger of {node} is an old copy"),
         Fault::Paused => write!(f, "it is paused at {node}"),
         Fault::Unavailable { reason } => write!(f, "{node} orders nothing: {reason}"),
         Fault::Other => write!(f, "{node} has a fault that this release does not know"),

@@ -102,7 +102,7 @@ spec:
       app.kubernetes.io/component: orderer
       app.kubernetes.io/name: weft-node
       weft.dev/network: trade
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  unhealthyPodEvictionPolicy: IfHealthyBudget
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -633,7 +633,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 613993319d7d62f5f38db45a48f562f0099ab4b6c31219120b7c4fd7893458d7
+    weft.dev/template-hash: 0d7d8f330cf35ecec77e22cc222202925f4aa46ab5a0b6f31c90c06519173a65
   labels:
     app.kubernetes.io/component: orderer
     app.kubernetes.io/instance: trade
@@ -722,7 +722,7 @@ spec:
         readinessProbe:
           failureThreshold: 3
           httpGet:
-            path: /healthz
+            path: /readyz
             port: operations
           periodSeconds: 2
           timeoutSeconds: 5
@@ -898,7 +898,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: dd4fe4e683422fa0d95cf8e5331b1319964efac2b39bd58e495476b4c8e3d80d
+    weft.dev/template-hash: 7572a2b51f27dbf1cd64502cf89dd060a94158f6503e6c35b1416eb670a5f25f
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: maker
@@ -991,7 +991,7 @@ spec:
         readinessProbe:
           failureThreshold: 3
           httpGet:
-            path: /healthz
+            path: /readyz
             port: operations
           periodSeconds: 2
           timeoutSeconds: 5
@@ -1171,7 +1171,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 2b793919bbf7ad27c1997b44cbcc3136552f14400ece4f97e7420dbd3fb500af
+    weft.dev/template-hash: 41bbfb85c9a1765e2373a726b241aaedcf0194d2ba0bf589d97e794f69752632
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: buyer
@@ -1264,7 +1264,7 @@ spec:
         readinessProbe:
           failureThreshold: 3
           httpGet:
-            path: /healthz
+            path: /readyz
             port: operations
           periodSeconds: 2
           timeoutSeconds: 5

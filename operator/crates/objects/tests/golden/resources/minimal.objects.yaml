@@ -102,7 +102,7 @@ spec:
       app.kubernetes.io/component: orderer
       app.kubernetes.io/name: weft-node
       weft.dev/network: basic
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  unhealthyPodEvictionPolicy: IfHealthyBudget
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -453,7 +453,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: 37be838dbef48c88a185bb22295ec65eef4f992ec19e0d643037a3470dd3fe9a
+    weft.dev/template-hash: 0f1f4e4fdff7453b271e76d8d95537d66f5e5595c894809c0f2acac26c893080
   labels:
     app.kubernetes.io/component: orderer
     app.kubernetes.io/instance: basic
@@ -541,7 +541,7 @@ spec:
         readinessProbe:
           failureThreshold: 3
           httpGet:
-            path: /healthz
+            path: /readyz
             port: operations
           periodSeconds: 2
           timeoutSeconds: 5
@@ -713,7 +713,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   annotations:
-    weft.dev/template-hash: c0e611a070423b141a82746ac0435a3cbd65e040380aaae6245f842c2e4c4677
+    weft.dev/template-hash: d38346d166069f32797de2679a8761d6df8183cdfb6c7e031457fddc27336155
   labels:
     app.kubernetes.io/component: peer
     app.kubernetes.io/instance: org1
@@ -805,7 +805,7 @@ spec:
         readinessProbe:
           failureThreshold: 3
           httpGet:
-            path: /healthz
+            path: /readyz
             port: operations
           periodSeconds: 2
           timeoutSeconds: 5
