@@ -111,12 +111,17 @@ impl Network {
                 .filter(|peer| channel.organizations.contains(&peer.organization));
             (channel.id.to_string(), peers.map(|peer| peer.name.clone()).collect())
         });
+        let contracts = network.channels.iter().map(|channel| {
+            let names = channel.chaincodes.iter().map(|chaincode| chaincode.name.to_string());
+            (channel.id.to_string(), names.collect())
+        });
         Ok(Profile {
             name: network.name.clone(),
             msp_id: self.organization.msp_id.to_string(),
             peers: of_kind(NodeKind::Peer).map(reach).collect::<Result<_, _>>()?,
             orderers: of_kind(NodeKind::Orderer).map(reach).collect::<Result<_, _>>()?,
             channels: channels.collect(),
+            contracts: contracts.collect(),
             ..Profile::default()
         })
     }

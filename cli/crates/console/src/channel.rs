@@ -9,6 +9,7 @@ use serde::Serialize;
 use tokio::sync::{Notify, watch};
 use weft_api::ProposalStatus;
 use weft_crypto::Certificate;
+use weft_plan::verdict::Verdict;
 use weft_types::ChannelId;
 
 use crate::network::Network;
@@ -63,8 +64,8 @@ pub(crate) struct Survey {
     pub indexed_before: u64,
     /// When the first node was asked.
     pub started: Option<Instant>,
-    /// Under BFT, how many consenters must answer, and how many there are.
-    pub quorum: Option<(usize, usize)>,
+    /// The verdict by the reports of the profile's peers. Fabric's give none.
+    pub verdict: Option<Verdict>,
 }
 
 /// A peer or an orderer of a channel.

@@ -33,6 +33,9 @@ pub struct Profile {
     pub orderers: Vec<Node>,
     /// The names of each channel's peers, where they are known.
     pub channels: BTreeMap<String, Vec<String>>,
+    /// The names of each channel's contracts in use, where they are known. A definition cannot be deleted,
+    /// so it is no fault that another one does not run.
+    pub contracts: BTreeMap<String, Vec<String>>,
     /// The identity that reads the ledger, unless the settings name one.
     pub identity: Option<Credentials>,
     /// The TLS certificate of identities that have none of their own.

@@ -122,6 +122,8 @@ No orderer is known: 没有已知的排序节点
 No peer is known: 没有已知的对等节点
 Latest transactions: 最新交易
 The index is of another ledger than the peers have.: 索引所属的账本与对等节点的不同。
+"{name} commits no transaction.": "{name} 无法提交交易。"
+No transaction can be committed.: 交易无法提交。
 Too few orderers are up, so no transaction can be committed.: 在线的排序节点不足，交易无法提交。
 The contract {name} is not running, so its calls fail.: 合约 {name} 未运行，调用会失败。
 The contract {name} is not running at every peer.: 合约 {name} 在部分对等节点上未运行。
@@ -240,7 +242,7 @@ Value: 值
 Last changed: 最后修改时间
 Last changed by: 最后修改的交易
 The state is incomplete: 状态不完整
-"Keys that are not listed, because the peer lacked their private values:": 因对等节点缺少其私有数据而未列出的键：
+"Some values were written before the collection was named for the console, or no peer had them then. A new database gets all that the peers have now. Keys that are not listed:": 部分值写入时控制台尚未指定该集合，或当时没有对等节点持有这些值。使用新的数据库可获取对等节点现有的全部值。未列出的键：
 Kinds of keys: 键的类型
 All keys: 所有键
 Simple keys: 简单键

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
-use weft_client::Operations;
-use weft_converge::{CALL, reports};
+use weft_converge::{Access, reports};
 use weft_model::{Chaincode, Channel, Network, NodeKind, Program};
 use weft_plan::verdict::{self, Commits, Testimony, Verdict, Witness};
 
@@ -24,8 +23,10 @@ impl<'a> Evidence<'a> {
     pub async fn gather(nodes: &'a [Node], state: &State) -> Evidence<'a> {
         let asked = nodes.iter().map(|node| async move {
             let runs = state.processes.get(&node.name).is_some_and(|process| process.is_running());
-            let operations = Operations::new(node.operations_address(), CALL);
-            (node, if runs { reports::testimony(&operations).await } else { Testimony::Stopped })
+            if !runs {
+                return (node, Testimony::Stopped);
+            }
+            (node, reports::testimony(&Access::default(), &node_ref(node)).await)
         });
         Evidence(join_all(asked).await)
     }

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use procfs::process::Process;
 use tokio::time::Instant;
 use weft_client::Operations;
-use weft_converge::reports;
+use weft_converge::port;
 use weft_model::NodeKind;
 use weft_report::{ContractReport, NodeReport};
 
@@ -66,7 +66,7 @@ impl Reports {
 }
 
 async fn report(peer: String, operations: String) -> (String, NodeReport) {
-    let report = reports::read(&Operations::new(operations, REPORT_TIMEOUT)).await;
+    let report = port::report(&Operations::new(operations, REPORT_TIMEOUT), false).await;
     (peer, report.unwrap_or_default())
 }
 

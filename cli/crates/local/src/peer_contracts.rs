@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use weft_builder::{Replicas, read_replicas, replicas_file};
 use weft_client::Operations;
-use weft_converge::reports;
+use weft_converge::port;
 use weft_model::{Network, NodeKind, Program};
 use weft_package::PackageId;
 
@@ -71,7 +71,9 @@ impl PeerContract {
     /// Reads the peer's report. The contract itself is not called: an unknown function may crash it.
     pub async fn state(&self) -> ProcessState {
         let operations = Operations::new(self.operations.clone(), REPORT_TIMEOUT);
-        let Ok(report) = reports::read(&operations).await else { return ProcessState::Absent };
+        let Ok(report) = port::report(&operations, false).await else {
+            return ProcessState::Absent;
+        };
         let own = report.contracts.get(&self.package_id).copied().unwrap_or_default();
         if own.connections > Some(0) {
             ProcessState::Running

@@ -14,6 +14,7 @@ use super::standing::Standing;
 use crate::access::Person;
 use crate::app::{App, now};
 use crate::channel::NodeStatus;
+use crate::running::Contracts;
 use crate::scope::Scope;
 use crate::status::health::{self, Facts, Finding, Level};
 
@@ -101,7 +102,10 @@ pub(crate) async fn nodes(scope: Scope, _: Nothing) -> Answer<Page<NodeStatus>> 
 
 pub(crate) async fn health(scope: Scope, _: Nothing) -> Answer<Health> {
     let nodes = nodes(scope.clone(), Nothing {}).await?.items;
-    let contracts = contracts::running(&scope).await;
+    let mut contracts = Contracts::clone(&*contracts::running(&scope).await);
+    if let Some(in_use) = scope.network.profile().contracts.get(scope.channel.id.as_str()) {
+        contracts.retain(|name, _| in_use.contains(name));
+    }
     let survey = scope.channel.survey();
     let (checkpoint, webhooks) =
         scope.read_unchecked(|reader| Ok((reader.checkpoint()?, reader.webhooks()?))).await?;

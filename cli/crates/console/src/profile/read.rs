@@ -102,6 +102,7 @@ pub(super) fn resolve(
         name: document.name.clone(),
         msp_id: own.mspid.clone(),
         channels: channels(&document, &peers),
+        contracts: BTreeMap::new(),
         peers,
         orderers,
         identity,

@@ -3,8 +3,9 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 use weft_index::read::{Activity, Checkpoint};
+use weft_plan::verdict::{self, Commits, Verdict};
 
-use crate::channel::{NodeKind, NodeState, Survey};
+use crate::channel::{NodeKind, NodeState, NodeStatus, Survey};
 use crate::running::{Availability, Contracts, ProcessState, Running};
 
 /// The index counts as behind from this many blocks on.
@@ -52,6 +53,8 @@ pub(crate) enum Subject {
     Gap,
     /// Orderers answer, and order nothing. With a `name`, only that one is without a leader.
     NoQuorum,
+    /// No transaction can commit; `detail` says why. With a `name`, only that peer is stuck.
+    CannotCommit,
     /// The peers have another ledger than the index.
     OtherLedger,
     /// The contract `name` runs at no peer that was asked; `detail` says why.
@@ -180,7 +183,15 @@ fn of_nodes(survey: &Survey) -> Vec<Finding> {
             found.push(Finding::new(Level::Failing, subject));
         }
     }
-    found.extend(of_quorum(survey));
+    found.extend(of_leaderless(survey));
+    for finding in survey.verdict.iter().flat_map(of_verdict) {
+        // Orderers that the console asks itself say the same, and sooner.
+        let is_known =
+            |known: &Finding| known.level == Level::Failing && known.kind != Subject::NoPeer;
+        if finding.level != Level::Failing || !found.iter().any(is_known) {
+            found.push(finding);
+        }
+    }
     for node in &survey.nodes {
         let finding = match node.state {
             NodeState::Down => Finding {
@@ -197,16 +208,32 @@ fn of_nodes(survey: &Survey) -> Vec<Finding> {
     found
 }
 
-fn of_quorum(survey: &Survey) -> Vec<Finding> {
-    let orderers = || survey.nodes.iter().filter(|node| node.kind == NodeKind::Orderer);
-    let answering = orderers().filter(|node| node.answers()).count();
-    let down = orderers().filter(|node| node.state == NodeState::Down).count();
-    let leaderless: Vec<_> =
-        orderers().filter(|node| node.answers() && node.error.is_some()).collect();
-    // One that is down may be no consenter, unless the orderers are as many as those.
-    let are_too_few =
-        survey.quorum.is_some_and(|(needed, all)| orderers().count() == all && all - down < needed);
-    if answering > 0 && (are_too_few || leaderless.len() == answering) {
+fn of_verdict(verdict: &Verdict) -> Vec<Finding> {
+    use verdict::Finding::{NoLeader, NoQuorum, Stuck};
+    let because = |level, kind, cause: &verdict::Finding| Finding {
+        detail: Some(format!("{cause}; {}", cause.remedy())),
+        ..Finding::new(level, kind)
+    };
+    let stuck = |cause: &verdict::Finding| {
+        let Stuck { node, .. } = cause else { return None };
+        let finding = because(Level::Degraded, Subject::CannotCommit, cause);
+        Some(Finding { name: Some(node.clone()), ..finding })
+    };
+    match &verdict.commits {
+        Commits::No(cause @ (NoQuorum { .. } | NoLeader)) => {
+            vec![because(Level::Failing, Subject::NoQuorum, cause)]
+        }
+        Commits::No(cause) => vec![because(Level::Failing, Subject::CannotCommit, cause)],
+        Commits::Yes | Commits::Unknown(_) => verdict.findings.iter().filter_map(stuck).collect(),
+    }
+}
+
+/// The orderers that say that they have no leader. With Fabric's peers that is the only evidence.
+fn of_leaderless(survey: &Survey) -> Vec<Finding> {
+    let is_asked = |node: &&NodeStatus| node.kind == NodeKind::Orderer && node.answers();
+    let answering = || survey.nodes.iter().filter(is_asked);
+    let leaderless: Vec<_> = answering().filter(|node| node.error.is_some()).collect();
+    if !leaderless.is_empty() && leaderless.len() == answering().count() {
         return vec![Finding::new(Level::Failing, Subject::NoQuorum)];
     }
     let alone = Finding::new(Level::Degraded, Subject::NoQuorum);
@@ -283,7 +310,6 @@ mod tests {
     use weft_index::read::Gap;
 
     use super::*;
-    use crate::channel::NodeStatus;
     use crate::running::tests::availability;
 
     fn orderer(state: NodeState, error: Option<&str>) -> NodeStatus {
@@ -324,15 +350,29 @@ mod tests {
 
     #[test]
     fn a_lost_quorum_is_told_from_orderers_that_are_down() {
-        let of = |nodes, quorum| kinds(of_quorum(&Survey { nodes, quorum, ..Survey::default() }));
+        let of = |nodes| kinds(of_leaderless(&Survey { nodes, ..Survey::default() }));
         let up = || orderer(NodeState::Up, None);
         let down = || orderer(NodeState::Down, Some("refused"));
         let alone = || orderer(NodeState::Up, Some("no leader"));
-        assert_eq!(of(vec![alone(), down(), down()], None), [(Failing, Subject::NoQuorum)]);
-        assert_eq!(of(vec![alone(), up(), up()], None), [(Degraded, Subject::NoQuorum)]);
-        assert_eq!(of(vec![up(), up(), up(), down()], Some((3, 4))), []);
-        let half = vec![up(), up(), down(), down()];
-        assert_eq!(of(half, Some((3, 4))), [(Failing, Subject::NoQuorum)]);
+        assert_eq!(of(vec![alone(), down(), down()]), [(Failing, Subject::NoQuorum)]);
+        assert_eq!(of(vec![alone(), up(), up()]), [(Degraded, Subject::NoQuorum)]);
+        assert_eq!(of(vec![up(), up(), down()]), []);
+    }
+
+    #[test]
+    fn the_verdict_counts_although_every_node_answers() {
+        let of = |commits, findings| {
+            let verdict = Some(Verdict { channel: "supply".to_owned(), commits, findings });
+            let nodes = vec![orderer(NodeState::Up, None)];
+            kinds(of_nodes(&Survey { nodes, verdict, ..Survey::default() }))
+        };
+        let lost = verdict::Finding::NoQuorum { present: 2, needed: 3, absent: Vec::new() };
+        let fault = weft_report::Fault::Ahead { height: 3 };
+        let stuck = verdict::Finding::Stuck { node: "peer0".to_owned(), fault };
+        assert_eq!(of(Commits::Yes, Vec::new()), []);
+        assert_eq!(of(Commits::No(lost), Vec::new()), [(Failing, Subject::NoQuorum)]);
+        assert_eq!(of(Commits::No(stuck.clone()), Vec::new()), [(Failing, Subject::CannotCommit)]);
+        assert_eq!(of(Commits::Yes, vec![stuck]), [(Degraded, Subject::CannotCommit)]);
     }
 
     #[test]

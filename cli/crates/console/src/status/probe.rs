@@ -16,7 +16,7 @@ use prost::Message as _;
 use weft_base::report;
 use weft_client::{Call, ClientError, Operations, Peer, lifecycle};
 use weft_config::Bundle;
-use weft_converge::reports;
+use weft_converge::port;
 use weft_msp::policy::application::{ApplicationPolicy, DEFAULT_ENDORSEMENT};
 use weft_protos::common::SignaturePolicyEnvelope;
 use weft_protos::lifecycle::query_chaincode_definitions_result::ChaincodeDefinition;
@@ -133,7 +133,7 @@ async fn peers_of<'a>(
 }
 
 async fn read_report(address: Option<&String>) -> Option<NodeReport> {
-    let report = reports::read(&Operations::new(address?, ANSWER_TIMEOUT)).await.ok()?;
+    let report = port::report(&Operations::new(address?, ANSWER_TIMEOUT), false).await.ok()?;
     (report.origin != Origin::FabricMetrics).then_some(report)
 }
 

@@ -8,8 +8,8 @@ use futures::future::join_all;
 use prost::Message as _;
 use weft_base::report;
 use weft_client::{ClientError, Connection, Member, Operations, Orderer};
-use weft_config::{Bundle, Endpoint, consensus};
-use weft_converge::reports;
+use weft_config::{Bundle, Endpoint};
+use weft_converge::port;
 use weft_crypto::Certificate;
 use weft_protos::common::Status;
 use weft_protos::msp::SerializedIdentity;
@@ -18,7 +18,7 @@ use weft_types::seek::Position;
 use weft_types::{ChannelId, MspId};
 
 use super::history::History;
-use super::probe;
+use super::{probe, verdict};
 use crate::app::App;
 use crate::channel::{Channel, NodeKind, NodeState, NodeStatus, Survey};
 use crate::network::{Network, within};
@@ -59,7 +59,6 @@ async fn ask_nodes(app: &App, channel: &Channel) {
         let network = app.network();
         let config = app.index.read(channel.id.as_str(), |reader| reader.config_at(u64::MAX)).await;
         let config = config.ok().flatten();
-        let quorum = config.as_ref().and_then(|(_, bundle)| byzantine_quorum(bundle));
         let is_current = |targets: &Targets| {
             Arc::ptr_eq(&targets.network, &network)
                 && targets.config_block == config.as_ref().map(|(block, _)| *block)
@@ -70,7 +69,8 @@ async fn ask_nodes(app: &App, channel: &Channel) {
             .filter(is_current)
             .unwrap_or_else(|| Targets::new(network, &channel.id, config));
         let nodes = history.complete(targets.ask(&channel.id).await, Instant::now());
-        let survey = Survey { nodes, indexed_before, started, quorum };
+        let verdict = verdict::ask(&targets.network, &channel.id, &nodes).await;
+        let survey = Survey { nodes, indexed_before, started, verdict };
         let own_msp_id = &targets.network.profile().msp_id;
         let own = survey.asked_peers().filter(|peer| peer.answers() && peer.msp_id == *own_msp_id);
         if let Some(height) = own.filter_map(|peer| peer.height).max() {
@@ -182,7 +182,7 @@ impl Target {
         status.is_leader = asked.ok().flatten();
         if let Some(address) = self.node.operations.as_ref().filter(|_| status.is_leader.is_none())
         {
-            let report = reports::read(&Operations::new(address, ANSWER_TIMEOUT)).await;
+            let report = port::report(&Operations::new(address, ANSWER_TIMEOUT), false).await;
             status.is_leader = report.ok().and_then(|report| leads(&report, channel.as_str()));
         }
         Some(status)
@@ -235,14 +235,6 @@ pub(crate) fn orderers_of(bundle: &Bundle) -> Vec<Node> {
         ..Node::default()
     };
     bundle.orderer_endpoints().into_iter().map(node).collect()
-}
-
-/// BFT orderers serve blocks also without a quorum, so they have to be counted.
-fn byzantine_quorum(bundle: &Bundle) -> Option<(usize, usize)> {
-    let config = bundle.orderer().filter(|config| config.consensus.name() == consensus::BFT)?;
-    let all = config.consenters.len();
-    let faulty = all.saturating_sub(1) / 3;
-    Some(((all + faulty + 1).div_ceil(2), all))
 }
 
 fn gossiped(member: Member) -> NodeStatus {
