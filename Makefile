@@ -270,7 +270,7 @@ bench-functions: deps ## criterion benches of single functions
 	cargo bench --locked -p weft-gm -p weft-crypto -p weft-msp -p weft-types -p weft-validation -p weft-ledger-rocks
 
 # Whole orderers sign and verify for real, so they get a tenth of the seeds.
-SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-kafka -p weft-paxos -p weft-ordering
+SIM := cargo test --locked --release --no-fail-fast -p weft-consensus -p weft-kafka -p weft-paxos -p weft-ordering-sim
 
 sim: deps ## simulate SEEDS (10000) of each consensus type, and of a channel's owners, under random faults
 	WEFT_SIM_SEEDS=$(SEEDS) $(SIM) --test consensus --test kafka --test paxos -- --nocapture chaos:: bft_liars:: bft_votes::
@@ -278,6 +278,7 @@ sim: deps ## simulate SEEDS (10000) of each consensus type, and of a channel's o
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-endorsing --test schedule
 	WEFT_SIM_SEEDS=$(SEEDS) cargo test --locked --release -p weft-plan --lib consortium::tests::simulation -- --nocapture
 	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) $(SIM) --lib survive -- --nocapture
+	WEFT_SIM_SEEDS=$$(($(SEEDS) / 10)) cargo test --locked --release -p weft-simulator random_histories -- --nocapture
 
 crosscheck: deps ## compare SM2, SM3, SM4 and the tables of P-256 with other implementations on CASES (1000000); constant time
 	@.ci/deps clients

@@ -43,7 +43,7 @@ PARTS = {
     "simulations": Part(
         tested=(
             *("weft-consensus", "weft-kafka", "weft-paxos", "weft-work"),
-            *("weft-ordering", "weft-endorsing", "weft-plan"),
+            *("weft-ordering-sim", "weft-endorsing", "weft-plan", "weft-simulator"),
         )
     ),
     "crosscheck": Part(("weft-testkit",), ("weft-gm", "weft-crypto"), CLIENTS),

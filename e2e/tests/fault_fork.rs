@@ -1,7 +1,9 @@
 //! A miner that is cut off confirms a block that the heaviest chain lacks. It stops with evidence and
 //! stays stopped, the others go on, and the runbook brings it back. An orderer that starts from an old
-//! copy leaves its peers on another branch.
+//! copy gets the later blocks from its peers; one that knows no peer leaves them on another branch.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
+
+use std::path::Path;
 
 use crate::ledger_converge::{access, node_ref};
 use crate::support::faults::{ORDERERS, is_channel, metric};
@@ -10,9 +12,10 @@ use crate::support::{eventually, http, node_named, nonce, now, orderer, user, us
 use bytes::Bytes;
 use weft_client::ChannelInfo;
 use weft_converge::channel::find_fork;
+use weft_converge::nodes::Command;
 use weft_e2e::LocalNetwork;
 use weft_local::layout::ORDERING;
-use weft_protos::common::HeaderType;
+use weft_protos::common::{Envelope, HeaderType};
 use weft_types::envelope::EnvelopeSpec;
 use weft_types::seek::Position;
 
@@ -40,9 +43,7 @@ async fn reaches(network: &LocalNetwork, name: &str, height: u64) {
     eventually(&format!("{name} has {height} blocks"), has).await;
 }
 
-/// Has an orderer add a block to its ledger; returns the new height.
-async fn order(network: &LocalNetwork, name: &str) -> u64 {
-    let height = info(network, name).await.unwrap().height + 1;
+fn transaction(network: &LocalNetwork) -> Envelope {
     let envelope = EnvelopeSpec {
         header_type: HeaderType::EndorserTransaction,
         channel_id: Some(network.channel().unwrap()),
@@ -51,7 +52,13 @@ async fn order(network: &LocalNetwork, name: &str) -> u64 {
         nonce: nonce(),
         tls_cert_hash: Bytes::new(),
     };
-    let envelope = envelope.sign(&user(network, "org1", "user1")).unwrap();
+    envelope.sign(&user(network, "org1", "user1")).unwrap()
+}
+
+/// Has an orderer add a block to its ledger; returns the new height.
+async fn order(network: &LocalNetwork, name: &str) -> u64 {
+    let height = info(network, name).await.unwrap().height + 1;
+    let envelope = transaction(network);
     let orderer = orderer(network, name);
     eventually("its acceptance", async || orderer.broadcast(envelope.clone()).await.is_ok()).await;
     reaches(network, name, height).await;
@@ -116,6 +123,40 @@ async fn the_loser_of_a_deep_fork_stops_with_evidence() {
     assert_eq!(header(LOSER).await, header("orderer0").await);
 }
 
+fn copy(from: &Path, to: &Path) {
+    let copied = std::process::Command::new("cp").arg("-a").arg(from).arg(to).status();
+    assert!(copied.unwrap().success());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_old_copy_of_the_orderer_orders_nothing_until_it_has_the_blocks_of_its_peers() {
+    let (without_contract, _) = SOLO.rsplit_once("---").unwrap();
+    let network = LocalNetwork::start(without_contract).await.unwrap();
+    let orderer0 = node_named(&network, "orderer0");
+    let (data, old_copy) = (orderer0.folder.join("data"), orderer0.folder.join("old"));
+    network.kill("orderer0").await.unwrap();
+    copy(&data, &old_copy);
+    network.up().await.unwrap();
+    let height = order(&network, "orderer0").await;
+    network.settled().await.unwrap();
+
+    network.kill("orderer0").await.unwrap();
+    std::fs::remove_dir_all(&data).unwrap();
+    std::fs::rename(&old_copy, &data).unwrap();
+    network.start_at("orderer0", orderer0.grpc.parse().unwrap()).unwrap();
+    let is_outdated = |info: ChannelInfo| info.doubt.as_deref() == Some("outdated");
+    eventually("its doubt", async || info(&network, "orderer0").await.is_some_and(is_outdated))
+        .await;
+    assert!(orderer(&network, "orderer0").broadcast(transaction(&network)).await.is_err());
+    let status = network.weft(&["status"]).unwrap();
+    let text = String::from_utf8(status.stdout).unwrap();
+    assert!(!status.status.success() && text.contains("is an old copy"), "{text}");
+
+    network.up().await.unwrap();
+    assert_eq!(order(&network, "orderer0").await, height + 1);
+    assert_eq!(network.settled().await.unwrap().0, height + 1);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn peers_that_an_old_copy_of_the_orderer_leaves_behind_stop_endorsing() {
     let (without_contract, _) = SOLO.rsplit_once("---").unwrap();
@@ -127,11 +168,14 @@ async fn peers_that_an_old_copy_of_the_orderer_leaves_behind_stop_endorsing() {
     let backup = orderer0.folder.join("backup");
     let peer_address = node_named(&network, "peer0.org1").grpc.parse().unwrap();
     let common = order(&network, "orderer0").await;
+    // Like a copy that release 0.2.0 has written, this one names no peer.
+    let nodes = network.nodes().unwrap();
+    let own = node_ref(nodes.iter().find(|node| node.name == "orderer0").unwrap());
+    let administered = access(&network, &nodes, &[ORDERING]).node(&own).unwrap();
+    administered.command(&channel, Command::Peers(&[])).await.unwrap();
     network.kill("orderer0").await.unwrap();
-    for copy in [&old_copy, &backup] {
-        let copied = std::process::Command::new("cp").arg("-a").arg(&data).arg(copy).status();
-        assert!(copied.unwrap().success());
-    }
+    copy(&data, &old_copy);
+    copy(&data, &backup);
     network.up().await.unwrap();
     order(&network, "orderer0").await;
     let height = order(&network, "orderer0").await;
@@ -160,7 +204,6 @@ async fn peers_that_an_old_copy_of_the_orderer_leaves_behind_stop_endorsing() {
     assert!(failure.contains(&differ), "{failure}");
 
     // The owner of the orderer and of org1 sees it at the anchor peer of org2.
-    let nodes = network.nodes().unwrap();
     let owner = access(&network, &nodes, &[ORDERING, "org1"]);
     let (partner, own): (Vec<_>, Vec<_>) =
         nodes.iter().map(node_ref).partition(|node| node.organization == "org2");

@@ -110,9 +110,20 @@ async fn a_thousand_streams_and_slow_clients_stop_nobody() {
     let mut slow = Vec::new();
     for _ in 0..100 {
         let mut deliver = DeliverClient::new(channel(&network, &peer, &peer.grpc, None));
-        let mut stream = deliver.deliver(seek(Position::Oldest)).await.unwrap().into_inner();
-        stream.message().await.unwrap().expect("the first block");
-        slow.push(stream);
+        // The supervisor and the orderer each take a slot now and then, to read a header.
+        for attempt in 1.. {
+            let mut stream = deliver.deliver(seek(Position::Oldest)).await.unwrap().into_inner();
+            match stream.message().await {
+                Err(status) if status.code() == Code::ResourceExhausted && attempt < 50 => {
+                    tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+                }
+                first => {
+                    first.unwrap().expect("the first block");
+                    slow.push(stream);
+                    break;
+                }
+            }
+        }
     }
     let mut deliver = DeliverClient::new(channels[0].clone());
     let mut refused = deliver.deliver(seek(Position::Newest)).await.unwrap().into_inner();

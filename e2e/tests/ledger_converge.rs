@@ -3,6 +3,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod chaincodes;
+mod conformance;
+mod removal;
 mod rivals;
 mod whole_channel;
 

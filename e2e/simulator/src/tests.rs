@@ -1,0 +1,172 @@
+use futures::future::join_all;
+use weft_converge::{observe, reports};
+use weft_ordering_sim::fixture::Kind;
+use weft_plan::verdict::Commits;
+use weft_report::{NodeReport, Sighting};
+use weft_sim::Rng;
+use weft_testkit::seeds::explore;
+
+use crate::conformance::{self, Subject};
+use crate::consortium::{Consortium, Shape};
+use crate::history::{Event, History};
+use crate::{Failure, Flaw, Summary, Violation, in_virtual_time, run};
+
+const ALONE: Shape = Shape { kind: Kind::Raft, companies: 1, orderers: 1 };
+const THREE: Shape = Shape { orderers: 3, ..ALONE };
+/// The founder's nodes.
+const PEER: usize = 0;
+const ORDERERS: [usize; 3] = [1, 2, 3];
+
+fn script(shape: Shape, flaw: Flaw, events: &[Event]) -> Result<Summary, Failure> {
+    in_virtual_time(0, async {
+        let mut all = Consortium::new(shape, Rng::new(0), flaw);
+        let outcome = async {
+            let mut history = History::found(&mut all).await?;
+            for event in events.iter().cloned().chain([Event::Recover]) {
+                history.step(event).await?;
+            }
+            Ok(())
+        };
+        let outcome = outcome.await;
+        all.conclude(outcome)
+    })
+}
+
+/// The history passes, and fails with the flaw.
+fn found(shape: Shape, flaw: Flaw, events: &[Event]) -> Violation {
+    script(shape, Flaw::default(), events).unwrap_or_else(|failure| panic!("{failure}"));
+    script(shape, flaw, events).unwrap_err().violation
+}
+
+fn twisting(twist: fn(&mut NodeReport)) -> Flaw {
+    Flaw { twist: Some(twist), ..Flaw::default() }
+}
+
+#[test]
+fn random_histories() {
+    explore(2, |seed| run(seed, 50, Flaw::default()));
+}
+
+#[test]
+fn a_seed_repeats_with_its_keys() {
+    let shape = Shape { companies: 2, ..THREE };
+    let once = || script(shape, Flaw::default(), &[Event::ReplaceKeys(ORDERERS[0])]).unwrap();
+    assert_eq!(once(), once());
+}
+
+#[test]
+fn the_nodes_in_memory_conform() {
+    in_virtual_time(0, async {
+        let all = Consortium::new(ALONE, Rng::new(0), Flaw::default());
+        let company = &all.companies[0];
+        let [orderer, peer] = &company.refs(&company.nodes())[..] else { panic!() };
+        let profile = company.papers.manifest.profile(company.access.now()).unwrap();
+        let genesis = &weft_config::genesis::block(&profile).unwrap();
+        conformance::check(Subject { access: &company.access, orderer, peer, genesis }).await;
+    });
+}
+
+#[test]
+fn old_copies_of_all_orderers_fork_the_ledger_unless_they_ask_their_peers() {
+    let flaw = Flaw { overlooks_old_copies: true, ..Flaw::default() };
+    for kind in [Kind::Raft, Kind::Paxos, Kind::Bft] {
+        let events = [Event::TurnBack(ORDERERS.into()), Event::Turn(0), Event::Turn(0)];
+        let violation = found(Shape { kind, ..THREE }, flaw, &events);
+        assert!(matches!(violation, Violation::Fork(..)), "{violation}");
+    }
+}
+
+#[test]
+fn old_copies_begin_again_beside_another_companys_orderer() {
+    let events = [Event::TurnBack(ORDERERS.into())];
+    let outcome = script(Shape { companies: 2, ..THREE }, Flaw::default(), &events);
+    let history = outcome.unwrap_or_else(|failure| panic!("{failure}")).history.join("\n");
+    assert_eq!(history.matches("Continued the old copy").count(), 1, "{history}");
+}
+
+#[test]
+fn no_ledger_is_deleted_while_the_other_companies_orderers_are_old_too() {
+    in_virtual_time(0, async {
+        let shape = Shape { companies: 3, ..ALONE };
+        let mut all = Consortium::new(shape, Rng::new(0), Flaw::default());
+        let orderers = vec![1, 3, 5];
+        let mut history = History::found(&mut all).await.unwrap();
+        history.step(Event::TurnBack(orderers.clone())).await.unwrap();
+        tokio::time::sleep(std::time::Duration::from_secs(20)).await;
+        for index in 0..3 {
+            all.turn(index).await;
+            assert!(orderers.iter().all(|id| all.net.now().has_channel(*id)));
+            let pending = all.companies[index].pending().unwrap();
+            assert!(pending.contains("do not go on with the later blocks"), "{pending}");
+        }
+    });
+}
+
+#[test]
+fn a_consenter_whose_keys_the_config_lacks_is_no_part_of_a_quorum() {
+    let shape = Shape { kind: Kind::Bft, orderers: 4, ..ALONE };
+    let events = [Event::ReplaceKeys(ORDERERS[1]), Event::Kill(ORDERERS[2])];
+    script(shape, Flaw::default(), &events).unwrap_or_else(|failure| panic!("{failure}"));
+}
+
+#[test]
+fn a_report_must_show_a_full_disk() {
+    let flaw = twisting(|report| report.channels.values_mut().for_each(|own| own.fault = None));
+    let violation = found(ALONE, flaw, &[Event::FillDisk(PEER)]);
+    assert!(matches!(violation, Violation::Undecided(..)), "{violation}");
+}
+
+#[test]
+fn a_report_must_show_that_a_peer_is_cut_off() {
+    let flaw = twisting(|report| {
+        for own in report.channels.values_mut() {
+            let Some(path) = &mut own.submitting else { continue };
+            path.is_receiving = true;
+            own.orderers.values_mut().for_each(|seen| *seen = Sighting::Answers);
+        }
+    });
+    let violation = found(ALONE, flaw, &[Event::CutOff(PEER)]);
+    assert!(matches!(violation, Violation::FalseHealth(_)), "{violation}");
+}
+
+#[test]
+fn a_report_must_show_the_loss_of_the_quorum() {
+    let flaw = twisting(|report| {
+        for own in report.channels.values_mut() {
+            let Some((standing, rules)) = own.standing.as_mut().zip(own.rules.as_ref()) else {
+                continue;
+            };
+            standing.has_leader = true;
+            standing.reaches = rules.votes.keys().cloned().collect();
+        }
+    });
+    let violation = found(THREE, flaw, &[Event::Kill(ORDERERS[0]), Event::Kill(ORDERERS[1])]);
+    assert!(
+        matches!(violation, Violation::FalseHealth(_) | Violation::Undecided(..)),
+        "{violation}"
+    );
+}
+
+#[test]
+fn a_verdict_for_100_channels_takes_as_many_requests_as_for_one() {
+    let with_copies = twisting(|report| {
+        let Some(own) = report.channels.values().next().cloned() else { return };
+        report.channels.extend((0..100).map(|number| (format!("copy{number}"), own.clone())));
+    });
+    in_virtual_time(0, async {
+        let mut all = Consortium::new(THREE, Rng::new(0), with_copies);
+        History::found(&mut all).await.unwrap();
+        let company = &all.companies[0];
+        let nodes = company.refs(&company.nodes());
+        let seen = observe::observe(&company.access, &nodes).await;
+        for channels in [1, 100] {
+            tokio::time::sleep(std::time::Duration::from_secs(10)).await;
+            let before = all.net.now().report_requests;
+            let names = Vec::from_iter((0..channels).map(|number| format!("copy{number}")));
+            let each =
+                names.iter().map(|it| reports::verdict(&company.access, &nodes, &seen, it, &[]));
+            assert!(join_all(each).await.iter().all(|verdict| verdict.commits == Commits::Yes));
+            assert_eq!(all.net.now().report_requests - before, nodes.len() as u64);
+        }
+    });
+}
