@@ -41,7 +41,7 @@ pub async fn trouble(context: &Context, workload: &Workload<'_>) -> Option<Strin
     let now = context.now();
     let found = workload.pods.iter().find_map(|pod| Some((pod, trouble::of_pod(pod, now)?)));
     let text = match found {
-        Some((_, Trouble::Explained(text))) if text.contains("PersistentVolumeClaim") => {
+        Some((_, Trouble::Unscheduled(text))) => {
             // A node's claim has the name of its StatefulSet.
             match context.events.last_warning(namespace, maker).await {
                 Some(why) => format!("{text}; {why}"),

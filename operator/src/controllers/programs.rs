@@ -1,10 +1,12 @@
 //! The state of the Deployments that run contracts, and the condition that reports it.
 
+use std::sync::Arc;
+
 use k8s_openapi::api::apps::v1::{Deployment, DeploymentCondition};
 use k8s_openapi::api::core::v1::Pod;
 use weft_objects::conditions::Finding;
 use weft_objects::names::label;
-use weft_objects::resources::labels::{label_of, selector_text};
+use weft_objects::resources::labels::{self, label_of, selector_text};
 use weft_objects::trouble;
 
 use super::context::Context;
@@ -115,6 +117,16 @@ fn serves(deployment: &Deployment) -> bool {
         && status.available_replicas.unwrap_or(0) > earlier
 }
 
+/// Whether a contract has Deployments for an organization's peers, and none of these has a ready pod.
+pub fn are_down(deployments: &[Arc<Deployment>], organization: &str) -> bool {
+    let own = labels::value(organization);
+    let is_own = |one: &&Arc<Deployment>| {
+        label_of(one.as_ref(), label::ORGANIZATION).is_none_or(|name| name == own)
+    };
+    let ready = deployments.iter().filter(is_own).map(|one| Pods::of(one).ready);
+    ready.max() == Some(0)
+}
+
 /// Whether every pod of it serves. While a new one does not, an earlier one may.
 fn is_whole(deployment: &Deployment) -> bool {
     let status = deployment.status.as_ref();
@@ -141,4 +153,30 @@ pub fn condition(kind: &'static str, programs: &[Program]) -> Option<Finding> {
         (None, None, [name]) => Finding::yes(kind, "Serving", format!("{name} serves")),
         (None, None, _) => Finding::yes(kind, "Serving", format!("{} serve", names.join(", "))),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn deployment(organization: Option<&str>, ready: u32) -> Arc<Deployment> {
+        let labels = organization.map(|name| json!({ label::ORGANIZATION: name }));
+        let object = json!({
+            "metadata": {"name": "asset", "labels": labels},
+            "spec": {"selector": {}, "template": {}},
+            "status": {"readyReplicas": ready},
+        });
+        Arc::new(serde_json::from_value(object).unwrap())
+    }
+
+    #[test]
+    fn a_contract_is_down_only_for_the_organization_that_has_no_ready_pod() {
+        let apart = [deployment(Some("org1"), 0), deployment(Some("org2"), 1)];
+        let down = ["org1", "org2", "org3"].map(|name| are_down(&apart, name));
+        assert_eq!(down, [true, false, false]);
+        assert!(are_down(&[deployment(None, 0)], "org1"));
+        assert!(!are_down(&[deployment(None, 0), deployment(None, 1)], "org1"));
+    }
 }

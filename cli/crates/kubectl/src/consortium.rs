@@ -67,13 +67,8 @@ impl Site for Cluster {
         let hash = |channel: &Channel| {
             Some((channel.name_any(), channel.status.as_ref()?.genesis_hash.clone()?))
         };
-        // The reason alone also stands for a further organization that waits for its admission.
-        let is_refused = |channel: &&Channel| {
-            let mut conditions = channel.status.iter().flat_map(|status| &status.conditions);
-            conditions.any(|condition| {
-                condition.reason == "NotAMember" && condition.message.contains("orderers refuse")
-            })
-        };
+        let is_refused =
+            |channel: &&Channel| channel.status.as_ref().is_some_and(|one| one.refused);
         let refused = objects.channels.iter().filter(is_refused);
         Ok(Present {
             refused: refused.map(ResourceExt::name_any).collect(),

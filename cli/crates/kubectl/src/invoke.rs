@@ -8,6 +8,7 @@ use kube::ResourceExt;
 use weft_cli::call::{Reached, Wanted};
 use weft_cli::{CommandError, patiently};
 use weft_client::{Connection, ConnectionSpec};
+use weft_model::pki::Barred;
 use weft_objects::names::{self, label, port};
 use weft_plan::facts::OrdererChannel;
 use weft_types::ChannelId;
@@ -72,12 +73,10 @@ pub(super) async fn reach_pod(
     })
 }
 
-/// The organization's status names its first revoked user.
 fn advice_if_revoked(choice: &Choice) -> Option<String> {
-    let start = format!("user {} is revoked", choice.user);
-    let conditions = &choice.organization.status.as_ref()?.conditions;
-    let found = conditions.iter().find(|one| one.message.starts_with(&start))?;
-    Some(format!("\n{}; `--user NAME` acts as another user", found.message))
+    let serial = choice.organization.status.as_ref()?.revoked_users.get(&choice.user)?.clone();
+    let barred = Barred { user: choice.user.clone(), serial };
+    Some(format!("\n{barred}; `--user NAME` acts as another user"))
 }
 
 /// An error in terms of the pod, not of this end of the port-forward, and with what happened to that.
@@ -139,12 +138,7 @@ mod tests {
     #[test]
     fn only_a_revoked_user_is_told_so() {
         let mut choice = choice();
-        let barred = weft_model::pki::Barred { user: choice.user.clone(), serial: "0a".into() };
-        let condition = serde_json::json!({
-            "type": "CertificatesReady", "status": "True", "reason": "UserRevoked",
-            "message": barred.to_string(), "lastTransitionTime": "2027-01-01T00:00:00Z",
-        });
-        let status = serde_json::json!({"conditions": [condition]});
+        let status = serde_json::json!({"revokedUsers": {"another": "09", &choice.user: "0a"}});
         choice.organization.status = serde_json::from_value(status).unwrap();
         assert!(advice_if_revoked(&choice).unwrap().contains("replaces: \"0a\""));
         choice.user = "admin".to_owned();

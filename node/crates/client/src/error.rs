@@ -190,6 +190,19 @@ impl ClientError {
         }
     }
 
+    /// Whether the node refuses the caller: its identity is revoked or expired, or lacks the right.
+    pub fn is_denied(&self) -> bool {
+        let denies = |message: &str| refusal::DENIED.iter().any(|part| message.contains(part));
+        match self {
+            ClientError::Broadcast { status, .. } | ClientError::Deliver { status, .. } => {
+                *status == BroadcastStatus::Forbidden
+            }
+            ClientError::Proposal { message, .. } => denies(message),
+            ClientError::Rpc { status, .. } => denies(status.message()),
+            _ => false,
+        }
+    }
+
     /// Where the endorsers' answers differ, as lines of text, if that is the error. Fabric's gateway
     /// and earlier releases do not report it.
     pub fn differences(&self) -> Option<&str> {
@@ -288,6 +301,22 @@ fn words<'a>(text: &'a str, none: &'a str) -> &'a str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refused_caller_is_told_from_other_failures() {
+        let node = || "peer0".to_owned();
+        let delivery = |status| ClientError::Deliver { node: node(), status };
+        assert!(delivery(BroadcastStatus::Forbidden).is_denied());
+        assert!(!delivery(BroadcastStatus::ServiceUnavailable).is_denied());
+        let proposal = |message: &str| ClientError::Proposal {
+            node: node(),
+            chaincode: "qscc".to_owned(),
+            status: 500,
+            message: message.to_owned(),
+        };
+        assert!(proposal("error validating proposal: access denied").is_denied());
+        assert!(!proposal("no such block").is_denied());
+    }
 
     fn failed(message: &str, endorsers: &[(&str, &str)]) -> String {
         let endorsers: Vec<_> = endorsers

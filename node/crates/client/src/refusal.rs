@@ -29,6 +29,9 @@ const FINAL: [&str; 15] = [
     "not in the distribution policy",
 ];
 
+/// Parts of the texts with which a peer rejects the caller.
+pub(crate) const DENIED: [&str; 2] = ["access denied", "identity expired"];
+
 /// The message that refuses a call, among those of its endorsers or else the gateway's own. The
 /// contract's words come first: an endorser that was down does not hide them.
 pub(crate) fn among<'a>(

@@ -106,6 +106,10 @@ pub struct OrganizationStatus {
     /// The generation of the CAs: that of the last roll-over, once it has begun.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_generation: Option<u32>,
+    /// The users of `spec.users` who were revoked and get no certificate, each with the serial number
+    /// that allows a new key as its `replaces`.
+    #[serde(default)]
+    pub revoked_users: BTreeMap<String, String>,
     /// A summary in one sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
@@ -177,6 +181,9 @@ pub struct ChannelStatus {
     /// decisions may be missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unheard: Vec<String>,
+    /// Whether the other owners' orderers refuse this one, as before its admission or after its removal.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub refused: bool,
     /// What the spec said when it was last read. It tells an edit from a spec that lags.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record: Option<ManifestRecord>,

@@ -1,6 +1,6 @@
 //! Asks nodes for their [reports](weft_report), and gives a channel's verdict by them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -55,13 +55,15 @@ pub fn witness(node: &NodeRef, testimony: Testimony) -> Witness {
 }
 
 /// The verdict on a channel whose nodes were `seen` just now. All channels share a node's recent report.
+/// `contracts` has each chaincode's name, with the peers for which no process of it runs.
 pub async fn verdict(
     access: &Access,
     nodes: &[NodeRef],
     seen: &Observation,
     channel: &str,
-    contracts: &[&str],
+    contracts: &BTreeMap<String, BTreeSet<String>>,
 ) -> Verdict {
+    let names: Vec<&str> = contracts.keys().map(String::as_str).collect();
     let by_reports_within = async |age: Duration| {
         let own = nodes.iter().filter(|node| node.operations.is_some());
         let asked = own.map(|node| async move {
@@ -70,9 +72,11 @@ pub async fn verdict(
                 true => recent(access, node, age).await,
                 false => Testimony::Silent("it is down or unreachable".to_owned()),
             };
-            witness(node, testimony)
+            let stopped = contracts.iter().filter(|(_, peers)| peers.contains(&node.name));
+            let stopped_contracts = stopped.map(|(name, _)| name.clone()).collect();
+            Witness { stopped_contracts, ..witness(node, testimony) }
         });
-        verdict::of(channel, &join_all(asked).await, contracts)
+        verdict::of(channel, &join_all(asked).await, &names)
     };
     match by_reports_within(RECENT).await {
         verdict if verdict.commits == Commits::Yes => verdict,

@@ -23,6 +23,8 @@ const MOST: usize = 400;
 pub enum Trouble {
     /// What is wrong, without a full stop.
     Explained(String),
+    /// No machine takes it, and what the scheduler says. Events about its volume may say more.
+    Unscheduled(String),
     /// It has waited for long, and its status has no reason: Events about it may have one.
     Unexplained,
 }
@@ -33,10 +35,12 @@ pub fn of_pod(pod: &Pod, now: Timestamp) -> Option<Trouble> {
         return None;
     }
     let status = pod.status.as_ref()?;
+    if let Some(text) = unscheduled(status, now) {
+        return Some(Trouble::Unscheduled(text));
+    }
     let containers = status.container_statuses.iter().flatten();
     let steps = status.init_container_statuses.iter().flatten();
     let reason = evicted(status)
-        .or_else(|| unscheduled(status, now))
         .or_else(|| steps.clone().filter(|one| !has_succeeded(one)).find_map(of_container))
         .or_else(|| containers.clone().filter(|one| !one.ready).find_map(of_container));
     if let Some(text) = reason {

@@ -41,7 +41,9 @@ fn the_kubelet_and_the_scheduler_are_quoted() {
         "type": "PodScheduled", "status": "False", "message": "0/1 nodes are available: 1 Insufficient cpu.",
         "lastTransitionTime": "1970-01-01T00:00:00Z",
     }] });
-    check(unscheduled, "cannot be scheduled: 0/1 nodes are available: 1 Insufficient cpu");
+    let expected = "cannot be scheduled: 0/1 nodes are available: 1 Insufficient cpu".to_owned();
+    let found = of_pod(&pod(60, unscheduled), Timestamp::from_seconds(NOW));
+    assert_eq!(found, Some(Trouble::Unscheduled(expected)));
     let evicted =
         json!({ "phase": "Failed", "reason": "Evicted", "message": "low on resource: memory." });
     check(evicted, "Evicted: low on resource: memory");

@@ -18,6 +18,9 @@
 //! | [`consent`] | what a standing consent covers |
 //! | [`lockout`] | changes after which nobody could administer the channel |
 //! | [`turn`] | the owner's stance on each proposal |
+//! | [`pending`] | what the owner waits for after its turn |
+//! | [`collected`] | signatures that were collected in files |
+//! | [`exclusion`] | an owner that the other owners' orderers refuse |
 //! | [`statements`] | the newest statement of each member, and this owner's next ones |
 //! | [`definitions`] | the same for chaincodes' definitions, which are approved on the ledger |
 //! | [`words`] | what a proposed definition changes |
@@ -27,15 +30,18 @@
 //! | [`tolerance`] | whose failure a channel survives |
 
 pub mod change;
+pub mod collected;
 pub mod consent;
 pub mod contest;
 pub mod definitions;
 pub mod docket;
+pub mod exclusion;
 #[cfg(test)]
 pub(crate) mod fixture;
 pub mod ledger_spec;
 pub mod lines;
 pub mod lockout;
+pub mod pending;
 pub mod record;
 pub mod review;
 pub mod risks;

@@ -10,6 +10,8 @@
 //! | [`history`] | the early blocks that no peer of an organization has |
 //! | [`joining`] | which orderers join a channel with which block |
 //! | [`snapshots`] | which snapshot a new peer joins by |
+//! | [`peers`] | which peers join a channel, and what they lack |
+//! | [`standings`] | how each orderer stands with a channel |
 //! | [`consenters`] | which change of a channel's consenters comes next |
 //! | [`votes`] | whether a channel can do without one of its consenters |
 //! | [`restarts`] | how several owners take turns to stop their consenters |
@@ -41,6 +43,7 @@ pub mod indexes;
 pub mod joining;
 pub mod measured;
 pub mod moves;
+pub mod peers;
 pub mod preview;
 pub mod restarts;
 pub mod restore;
@@ -48,6 +51,7 @@ pub mod revision;
 pub mod signatures;
 pub mod signers;
 pub mod snapshots;
+pub mod standings;
 pub mod verdict;
 pub mod votes;
 
@@ -69,6 +73,19 @@ pub struct Refused {
     pub reason: &'static str,
     /// A user-facing sentence, without a full stop.
     pub message: String,
+}
+
+/// The config on the ledger, compared with what is wanted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ConfigState {
+    /// They are the same.
+    InSync,
+    /// It waits for something that happens by itself.
+    Waiting(Waiting),
+    /// Others have to sign.
+    NeedsSignatures(signatures::NeedsSignatures),
+    /// The change would do harm.
+    Refused(Refused),
 }
 
 impl Waiting {

@@ -15,6 +15,7 @@ use weft_converge::{Access, NodeRef, copies, holdings};
 use weft_model::storage::discards_blocks;
 use weft_model::{Network, NodeKind, Organization};
 use weft_objects::names::Group;
+use weft_plan::consortium::exclusion::NOT_A_MEMBER;
 use weft_plan::facts::Observation;
 use weft_plan::holdings::Needs;
 use weft_protos::backup::record::Kind;
@@ -201,7 +202,7 @@ fn channels_of(
     let mut refusing = context.stores.channels_of(&snapshot.namespace, &network.name);
     refusing.retain(|channel| {
         let mut conditions = channel.status.iter().flat_map(|status| &status.conditions);
-        conditions.any(|condition| condition.reason == "NotAMember")
+        conditions.any(|condition| condition.reason == NOT_A_MEMBER)
     });
     (network.channels.iter())
         .filter(|channel| channel.organizations.contains(&organization.name))

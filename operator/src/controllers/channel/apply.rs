@@ -1,18 +1,22 @@
 //! Apply: the genesis block, joins and the config updates that are possible now.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt;
 use weft_api::{Chaincode, Channel, LedgerMember};
 use weft_config::Bundle;
 use weft_converge::channel::{self as ledger, ChannelInput, ChannelOutcome, ConfigState};
-use weft_converge::{holdings, reports};
+use weft_converge::{NodeRef, holdings, reports};
 use weft_model::Network;
 use weft_model::channel_config::{DesiredChannel, unknown_revocations};
 use weft_model::pki::fingerprint;
 use weft_model::text::report;
 use weft_objects::conditions::{Finding, kind};
 use weft_objects::names::Group;
+use weft_objects::names::label;
+use weft_objects::resources::labels::label_of;
 use weft_objects::restore::Record;
 use weft_plan::verdict::Verdict;
 use weft_plan::{Refused, Waiting};
@@ -25,6 +29,7 @@ use crate::apply::Refusals;
 use crate::controllers::context::Context;
 use crate::controllers::error::ReconcileError;
 use crate::controllers::group::register::Stored;
+use crate::controllers::programs::are_down;
 use crate::controllers::report::{record_of, refusals, status_of};
 use crate::controllers::stores::select;
 use crate::controllers::update;
@@ -111,8 +116,7 @@ pub(super) async fn apply(
     let channel = planned.desired.id.as_str();
     let is_adopted = outcome.record.as_ref().is_some_and(|record| record.adopted);
     let seen = &outcome.observation;
-    let contracts = committed_contracts(context, object);
-    let contracts: Vec<&str> = contracts.iter().map(String::as_str).collect();
+    let contracts = committed_contracts(context, object, input.peers);
     let verdict = reports::verdict(&found.access, &nodes, seen, channel, &contracts).await;
     let lacks = holdings::summaries(&found.access, &nodes, seen, channel, is_adopted).await;
     let certificates = found.orderers.iter();
@@ -132,13 +136,27 @@ pub(super) async fn apply(
     }))
 }
 
-/// The names of the channel's Chaincodes that have a definition on the ledger.
-fn committed_contracts(context: &Context, object: &Channel) -> Vec<String> {
+/// The names of the channel's Chaincodes that have a definition on the ledger, each with the peers for
+/// which none of its pods is ready.
+fn committed_contracts(
+    context: &Context,
+    object: &Channel,
+    peers: &[NodeRef],
+) -> BTreeMap<String, BTreeSet<String>> {
     let namespace = object.namespace().unwrap_or_default();
     let committed = select(&context.stores.chaincodes, &namespace, |chaincode: &Chaincode| {
         chaincode.spec.channel_ref == object.name_any() && status_of(chaincode).sequence.is_some()
     });
-    committed.iter().map(|one| one.spec.name.clone().unwrap_or_else(|| one.name_any())).collect()
+    let with_peers = |chaincode: &Arc<Chaincode>| {
+        let name = chaincode.name_any();
+        let deployments = select(&context.stores.deployments, &namespace, |one: &Deployment| {
+            label_of(one, label::CHAINCODE) == Some(&name)
+        });
+        let unserved = peers.iter().filter(|peer| are_down(&deployments, &peer.organization));
+        let unserved = unserved.map(|peer| peer.name.clone()).collect();
+        (chaincode.spec.name.clone().unwrap_or(name), unserved)
+    };
+    committed.iter().map(with_peers).collect()
 }
 
 /// Tells the groups here of their revocations that only the channel has, as after a restore. One whose

@@ -9,6 +9,7 @@ use weft_crypto::Suite;
 use weft_model::channel_config::seats;
 use weft_model::text::escaped;
 use weft_objects::conditions::{Finding, kind};
+use weft_plan::consortium::exclusion::NOT_A_MEMBER;
 use weft_plan::verdict::{self, Commits, Verdict};
 
 use super::apply::Applied;
@@ -22,9 +23,6 @@ const QUIET: Duration = Duration::from_secs(10);
 pub(super) const SOON: Duration = Duration::from_millis(500);
 /// When one is reconciled again whose contracts lack endorsers.
 const UNENDORSED: Duration = Duration::from_secs(2);
-
-/// The reason of an owner that the channel does not have.
-const NOT_A_MEMBER: &str = "NotAMember";
 
 /// The status that follows from what was found and done.
 pub(super) fn report(
@@ -64,6 +62,7 @@ pub(super) fn report(
             orderer_heights,
             peer_heights,
             lacks: done.lacks.clone(),
+            refused: outcome.exclusion.is_some(),
             ..status_of(object)
         },
         parts,

@@ -41,6 +41,7 @@ pub(super) fn report(
     // No watch shows what a CA server revokes.
     let calm = if all_well && cas.server.is_none() || spec.hibernated { QUIET } else { SOON };
     let renewal = report::until(context.now(), stage.identities.renew_at);
+    let barred = stage.identities.barred.iter();
     let removed = stage.removed.iter();
     let removed = removed.map(|name| Note::normal("PeerRemoved", format!("removed {name}")));
     let report = Report {
@@ -54,6 +55,7 @@ pub(super) fn report(
             ca_expiries: group::ca_expiries(objects),
             ca_generation: cas.rollover.as_ref().map(|last| last.generation),
             endpoints: endpoints(spec),
+            revoked_users: barred.map(|one| (one.user.clone(), one.serial.clone())).collect(),
             ..status_of(organization)
         },
         parts,

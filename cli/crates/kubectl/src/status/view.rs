@@ -330,8 +330,10 @@ fn is_held(channel: &Channel) -> bool {
 
 fn stopped(channel: &Channel) -> Option<String> {
     let conditions = &channel.status.as_ref()?.conditions;
-    let verdict = conditions.iter().find(|condition| condition.type_ == kind::CAN_COMMIT)?;
-    (verdict.status == "False").then(|| verdict.message.clone())
+    let stops = |one: &&Condition| {
+        one.status == "False" && (one.type_ == kind::CAN_COMMIT || one.reason == "Hibernated")
+    };
+    conditions.iter().find(stops).map(|condition| condition.message.clone())
 }
 
 fn recorded_at(channel: &Channel) -> Option<String> {

@@ -4,7 +4,6 @@
 //! meanwhile, and the rest continues: revocations, and the orderers' turns for new certificates.
 
 use futures::future::join_all;
-use tokio::time::Instant;
 use weft_config::{Bundle, Endpoint};
 use weft_crypto::Certificate;
 use weft_model::addresses::names_host;
@@ -13,7 +12,7 @@ use weft_plan::Waiting;
 use weft_plan::consenters::Standing;
 use weft_plan::moves::{self, Move};
 
-use super::run::Run;
+use super::view::View;
 use crate::node_ref::NodeRef;
 
 /// The input of a call, with the addresses that the config has for the nodes that wait.
@@ -31,31 +30,51 @@ struct Kept {
     why: Option<String>,
 }
 
-impl<'a> Run<'a> {
+impl Held {
+    /// Makes this the input of the rest of a call.
+    pub(super) fn apply_to<'a>(&'a self, view: &mut View<'a>) {
+        view.input.desired = &self.desired;
+        view.input.orderers = &self.orderers;
+        let is_own =
+            |other: &mut NodeRef| self.orderers.iter().any(|own| own.endpoint == other.endpoint);
+        for twice in view.elsewhere.extract_if(.., is_own) {
+            view.seen.orderers.remove(&twice.name);
+        }
+    }
+}
+
+/// The public addresses of the nodes here, compared with the config.
+pub(super) struct Addresses<'r> {
+    pub(super) view: &'r View<'r>,
+}
+
+impl Addresses<'_> {
     /// `None` if no node waits.
     pub(super) async fn held(&self) -> Option<Held> {
-        let bundle = self.bundle();
-        let orderers = join_all(self.input.orderers.iter().map(|node| self.kept(bundle, node)));
-        let peers = join_all(self.input.peers.iter().map(|node| self.lacks_host(bundle, node)));
+        let bundle = self.view.bundle();
+        let orderers =
+            join_all(self.view.input.orderers.iter().map(|node| self.kept(bundle, node)));
+        let peers =
+            join_all(self.view.input.peers.iter().map(|node| self.lacks_host(bundle, node)));
         let (orderers, peers) = futures::future::join(orderers, peers).await;
         if orderers.iter().all(Option::is_none) && !peers.contains(&true) {
             return None;
         }
         let mut held = Held {
-            desired: self.input.desired.clone(),
-            orderers: self.input.orderers.to_vec(),
+            desired: self.view.input.desired.clone(),
+            orderers: self.view.input.orderers.to_vec(),
             reasons: Vec::new(),
         };
         for (node, kept) in held.orderers.iter_mut().zip(orderers) {
             let Some(Kept { at, why }) = kept else { continue };
             held.reasons.extend(why.map(|why| waits(node, &why)));
-            let mut wanted = self.input.desired.orderers.iter();
+            let mut wanted = self.view.input.desired.orderers.iter();
             if let Some(index) = wanted.position(|orderer| orderer.endpoint == node.endpoint) {
                 held.desired.orderers[index].endpoint = at.clone();
             }
             node.endpoint = at;
         }
-        for (node, _) in self.input.peers.iter().zip(peers).filter(|(_, lacks)| *lacks) {
+        for (node, _) in self.view.input.peers.iter().zip(peers).filter(|(_, lacks)| *lacks) {
             held.reasons.push(waits(node, "its certificate does not name that host"));
             let listed = bundle.application().and_then(|group| group.org_of(&node.msp_id));
             if let Some((member, listed)) = held.desired.members.get_mut(&node.msp_id).zip(listed) {
@@ -63,22 +82,6 @@ impl<'a> Run<'a> {
             }
         }
         Some(held)
-    }
-
-    /// Continues with that input.
-    pub(super) fn holding(mut self, held: Option<&'a Held>) -> Run<'a> {
-        let Some(held) = held else { return self };
-        self.input.desired = &held.desired;
-        self.input.orderers = &held.orderers;
-        let is_own =
-            |other: &mut NodeRef| held.orderers.iter().any(|own| own.endpoint == other.endpoint);
-        let twice: Vec<NodeRef> = self.elsewhere.extract_if(.., is_own).collect();
-        for node in twice {
-            self.seen.orderers.remove(&node.name);
-        }
-        // The next config may have the new address already, and must not get the old one back.
-        self.deadline = Instant::now();
-        self
     }
 
     /// The orderers as the rules for consenters are to see them. While one cannot be announced, none
@@ -92,36 +95,35 @@ impl<'a> Run<'a> {
     }
 
     /// What users should know of the addresses in the config.
-    pub(super) fn address_notice(&self, held: Option<&Held>) -> Option<Waiting> {
+    pub(super) fn notice(&self, held: Option<&Held>, is_shared: bool) -> Option<Waiting> {
         let mut reasons = held.map(|held| held.reasons.clone()).unwrap_or_default();
         reasons.extend(self.unready_candidates());
         if !reasons.is_empty() {
             return Some(Waiting::new("AddressPending", reasons.join("; ")));
         }
-        let is_shared = self.review.as_ref().is_some_and(|review| review.is_shared());
-        let warning = is_shared.then(|| moves::service_names(self.bundle()))??;
+        let warning = is_shared.then(|| moves::service_names(self.view.bundle()))??;
         Some(Waiting::new("ServiceNames", warning))
     }
 
     /// Why wanted orderers cannot become consenters at their public addresses.
     fn unready_candidates(&self) -> Vec<String> {
-        let listed = channel_config::consenters(self.bundle());
+        let listed = channel_config::consenters(self.view.bundle());
         let is_candidate = |node: &&NodeRef| {
             is_public(node) && !listed.is_empty() && !listed.contains(&node.endpoint)
         };
         let why = |node: &NodeRef| {
             let tls = self.wanted_certificate(node)?;
-            let why = moves::unready(&node.endpoint, &tls, self.access.unaware())?;
+            let why = moves::unready(&node.endpoint, &tls, self.view.access.unaware())?;
             Some(waits(node, &why))
         };
-        self.input.orderers.iter().filter(is_candidate).filter_map(why).collect()
+        self.view.input.orderers.iter().filter(is_candidate).filter_map(why).collect()
     }
 
     async fn kept(&self, bundle: &Bundle, node: &NodeRef) -> Option<Kept> {
-        let desired = self.input.desired;
-        if !self.is_wanted(&node.endpoint) {
+        let desired = self.view.input.desired;
+        if !self.view.is_wanted(&node.endpoint) {
             // The manifest may have lost its address with it.
-            let is_consenter = self.chain(node).is_some_and(|chain| chain.is_consenter());
+            let is_consenter = self.view.chain(node).is_some_and(|chain| chain.is_consenter());
             let is_listed = channel_config::consenters(bundle).contains(&node.endpoint);
             if node.participation.is_none() || !is_consenter || is_listed {
                 return None;
@@ -136,11 +138,11 @@ impl<'a> Run<'a> {
         if at == node.endpoint {
             return None;
         }
-        let served = match self.chain(node) {
+        let served = match self.view.chain(node) {
             Some(_) => self.served(node).await,
             None => None,
         };
-        let unaware = self.access.unaware();
+        let unaware = self.view.access.unaware();
         let why = Move { to: &node.endpoint, served: served.as_ref(), unaware }.obstacle(bundle)?;
         Some(Kept { at, why: Some(why) })
     }
@@ -151,21 +153,21 @@ impl<'a> Run<'a> {
         let member = bundle.application().and_then(|group| group.org_of(&node.msp_id));
         let is_new = member
             .is_some_and(|member| member.anchor_peers.iter().all(|peer| peer.address() != address));
-        if !is_new || !is_public(node) || !self.seen.answered(&node.name) {
+        if !is_new || !is_public(node) || !self.view.seen.answered(&node.name) {
             return false;
         }
         self.served(node).await.is_some_and(|tls| !names_host(&tls, &node.endpoint.host))
     }
 
     fn wanted_certificate(&self, node: &NodeRef) -> Option<Certificate> {
-        let mut wanted = self.input.desired.orderers.iter();
+        let mut wanted = self.view.input.desired.orderers.iter();
         let orderer = wanted.find(|orderer| orderer.endpoint == node.endpoint)?;
         Certificate::from_channel_pem(&orderer.tls_cert).ok()
     }
 
     async fn served(&self, node: &NodeRef) -> Option<Certificate> {
-        let call = async { self.access.node(node)?.certificate().await };
-        self.access.within(node, "its certificate", call).await.ok()
+        let call = async { self.view.access.node(node)?.certificate().await };
+        self.view.access.within(node, "its certificate", call).await.ok()
     }
 }
 

@@ -16,7 +16,8 @@ use weft_types::seek::Position;
 use weft_types::{BlockNumber, ChannelId};
 
 use super::others::{Others, header, own_config};
-use super::run::{ChannelOutcome, Run};
+use super::outcome::ChannelOutcome;
+use super::view::View;
 use crate::access::{Access, ELSEWHERE};
 use crate::node_ref::NodeRef;
 
@@ -69,23 +70,21 @@ struct Ledger<'a> {
     newest: Link,
 }
 
-impl Run<'_> {
+impl Comparison {
     /// The nodes that have the channel now, and the other members' anchor peers.
-    pub(super) fn comparison(&self) -> Comparison {
-        let heights = self.seen.heights(self.id.as_str());
-        let mut own: Vec<NodeRef> = self.orderers().chain(self.input.peers).cloned().collect();
-        let mut others = Others::of(&self.access, self.bundle(), &own);
+    pub(super) fn of(view: &View<'_>) -> Comparison {
+        let heights = view.seen.heights(view.id.as_str());
+        let mut own: Vec<NodeRef> = view.orderers().chain(view.input.peers).cloned().collect();
+        let mut others = Others::of(&view.access, view.bundle(), &own);
         others.orderers.retain(|node| heights.contains_key(&node.name));
         own.retain(|node| {
             // Genesis blocks were compared when the nodes were observed.
             let has_blocks = heights.get(&node.name).is_some_and(|height| *height > 1);
             has_blocks && node.organization != ELSEWHERE
         });
-        Comparison { bundle: self.bundle().clone(), own, others }
+        Comparison { bundle: view.bundle().clone(), own, others }
     }
-}
 
-impl Comparison {
     pub(super) async fn run(&self) -> Conflicts {
         if self.own.is_empty() {
             return Conflicts(Vec::new());

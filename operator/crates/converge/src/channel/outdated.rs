@@ -19,7 +19,7 @@ use weft_plan::restore::{
 use weft_types::ChannelId;
 use weft_types::seek::Position;
 
-use super::run::ChannelInput;
+use super::input::ChannelInput;
 use crate::access::Access;
 use crate::node_ref::NodeRef;
 use crate::nodes::{Answer, Command};

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use weft_config::{Bundle, block as config_block};
 use weft_model::channel_config::{DesiredChannel, DesiredOrderer};
 use weft_model::sharing::Sharing;
-use weft_plan::Waiting;
 use weft_protos::common::Block;
 use weft_types::ChannelId;
 
-use super::run::{ChannelInput, ChannelOutcome, ConfigState, Run};
+use super::input::ChannelInput;
+use super::outcome::ChannelOutcome;
+use super::run::Run;
 use crate::access::Access;
 use crate::error::LedgerError;
 use crate::node_ref::NodeRef;
@@ -61,20 +62,7 @@ pub async fn keep_consenters(
         record: None,
         successor: None,
     };
-    let mut run = Run::start(access, input).await?;
-    run.ask_others().await;
-    let held = run.held().await;
-    let mut run = run.holding(held.as_ref());
-    run.consenters_only = true;
-    let config = match run.current {
-        Some(_) => run.change().await?,
-        // Nobody knows its height any more: it is never begun again.
-        None => {
-            let waiting = Waiting::new("OrderersNotReady", "no orderer returns the config");
-            ConfigState::Waiting(waiting)
-        }
-    };
-    run.outcome(config, None)
+    Run::start(access, input, &[]).await?.keep_consenters().await
 }
 
 /// The channel as it was founded, with other orderers.

@@ -1,275 +1,364 @@
-//! The state of a channel during one call: read from its nodes, kept while it is changed.
+//! The order of one call's steps. Each step is made by the type that owns its subject.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use futures::future::join;
 use tokio::time::Instant;
-use weft_api::{ManifestRecord, ProposalStatus};
-use weft_client::ClientError;
 use weft_config::{Bundle, Endpoint};
-use weft_model::SnapshotJoin;
-use weft_model::channel_config::DesiredChannel;
-use weft_model::channel_config::succession::Successor;
-use weft_model::sharing::ProposalId;
-use weft_model::text::report;
-use weft_plan::consortium::Review;
-use weft_plan::facts::{Observation, OrdererChannel};
-use weft_plan::signatures::{NeedsSignatures, SignedUpdate};
-use weft_plan::{Refused, Waiting};
-use weft_protos::common::Block;
-use weft_types::{ChannelId, MspId};
+use weft_model::channel_config::{self, succession};
+use weft_plan::consenters::{self, Standing, Step};
+use weft_plan::consortium::exclusion::Exclusion;
+use weft_plan::consortium::{Review, lines};
+use weft_plan::signatures::SignedUpdate;
+use weft_plan::{ConfigState, Waiting, standings};
 
-use super::newest::{Current, read_config, read_later};
-use crate::access::Access;
-use crate::board::Boards;
-use crate::node_ref::NodeRef;
-use crate::observe::again;
-use crate::proposals::Open;
+use super::addresses::{Addresses, Held};
+use super::consortium::Consultation;
+use super::definitions::Definitions;
+use super::forks::Comparison;
+use super::input::ChannelInput;
+use super::orderers;
+use super::outcome::ChannelOutcome;
+use super::outdated::Ledgers;
+use super::peers::PeerJoins;
+use super::progress::{Done, Progress};
+use super::sending::Sender;
+use super::updates::{Edited, Updates};
+use super::view::{View, members_of};
+use crate::{Access, LedgerError};
 
-/// Time for a config update to get on the ledger, and for a peer that has just joined to catch up,
-/// before the call returns.
-pub(super) const SETTLE: Duration = Duration::from_secs(3);
-/// How often a pending change is polled for.
-pub(super) const POLL: Duration = Duration::from_millis(50);
+/// How long one call makes changes before it leaves the rest to the next.
+const BUDGET: Duration = Duration::from_secs(8);
 
-/// A channel, and everything that concerns it here.
-#[derive(Clone, Copy)]
-pub struct ChannelInput<'a> {
-    /// What the channel should be. Its orderers are all that should be consenters in the end.
-    pub desired: &'a DesiredChannel,
-    /// Its genesis block.
-    pub genesis: &'a Block,
-    /// Every running orderer, those included that are to be removed.
-    pub orderers: &'a [NodeRef],
-    /// Peers of the members that are run here.
-    pub peers: &'a [NodeRef],
-    /// The members whose peers join by snapshots.
-    pub snapshot_joins: &'a BTreeMap<MspId, SnapshotJoin>,
-    /// Name of the ordering service, as [`Access`] has it.
-    pub ordering: &'a str,
-    /// Organizations whose administrators sign, beside the ordering service: all that run here and that
-    /// the manifest or the ledger has as members. One that the config does not have signs nothing.
-    pub signers: &'a [String],
-    /// The greatest height that was ever reported, 0 for none. A channel that had blocks is not
-    /// created a second time when no orderer has it.
-    pub known_height: u64,
-    /// Whether no node ever had the channel: the caller made its genesis block and has kept a
-    /// record since.
-    pub never_created: bool,
-    /// The last outcome's record of the manifest.
-    pub record: Option<&'a ManifestRecord>,
-    /// The organization that the orderers here are to give the channel to.
-    pub successor: Option<&'a Successor>,
+/// What a call may change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    Everything,
+    /// No manifest describes the channel any more.
+    Consenters,
 }
 
-/// The config on the ledger, compared with what is wanted.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ConfigState {
-    /// They are the same.
-    InSync,
-    /// It waits for something that happens by itself.
-    Waiting(Waiting),
-    /// Others have to sign.
-    NeedsSignatures(NeedsSignatures),
-    /// The change would do harm.
-    Refused(Refused),
+/// The result of the edits that come before a change of the consenters.
+enum Edits {
+    /// They end this step.
+    Sent(Progress),
+    /// Nothing was sent, and the config has this state unless its consenters have to change.
+    Left(ConfigState),
 }
 
-/// What was found and done.
-#[derive(Clone, Debug)]
-pub struct ChannelOutcome {
-    /// What was done, a sentence each.
-    pub did: Vec<String>,
-    /// The config.
-    pub config: ConfigState,
-    /// What keeps orderers from serving the channel; `None` where nothing does.
-    pub orderers: Option<Waiting>,
-    /// What the peers lack; `None` when every one has joined and keeps up.
-    pub peers: Option<Waiting>,
-    /// Nodes that have different blocks, here or at other owners.
-    pub fork: Option<Waiting>,
-    /// The consenters here whose present certificates need no change of the config.
-    pub recognized: BTreeSet<String>,
-    /// Number of the config on the ledger.
-    pub sequence: Option<u64>,
-    /// MSP ids of the members by the config on the ledger.
-    pub members: Vec<String>,
-    /// Names of the consenters by the config on the ledger; the endpoint of one that is not
-    /// known here.
-    pub consenters: Vec<String>,
-    /// Number of blocks at each node that has joined.
-    pub heights: BTreeMap<String, u64>,
-    /// The orderer that leads, if the consensus type has a leader.
-    pub leader: Option<String>,
-    /// The term in which it does.
-    pub term: Option<u64>,
-    /// Nodes that have joined.
-    pub joined: BTreeSet<String>,
-    /// Those of them that did so now, each with a remark if it was to use a snapshot.
-    pub newly_joined: Vec<String>,
-    /// Surplus orderers that are no longer consenters: this channel does not need them.
-    pub removable: Vec<String>,
-    /// The record of the manifest, to be kept for the next call.
-    pub record: Option<ManifestRecord>,
-    /// The lines to change in a manifest that lags behind the ledger.
-    pub behind: Vec<String>,
-    /// The open proposals of all owners.
-    pub proposals: Vec<ProposalStatus>,
-    /// MSP ids of the organizations whose proposals and decisions may be missing among them.
-    pub unheard: Vec<String>,
-    /// The updates of the open proposals that this owner makes. `None` if it did not get to its turn:
-    /// then `behind` and `proposals` may be incomplete.
-    pub proposed: Option<BTreeMap<ProposalId, NeedsSignatures>>,
-    /// MSP ids of the config's organizations whose administrators sign here.
-    pub own: BTreeSet<MspId>,
-    /// The public addresses that the config does not have yet, or a warning about those that it has.
-    pub addresses: Option<Waiting>,
-    /// The config on the ledger.
-    pub bundle: Option<Bundle>,
-    /// The last answers of all nodes, about this channel.
-    pub observation: Observation,
-}
-
-/// The result of one step.
-pub(super) enum Progress {
-    /// Something changed: read the state again.
-    Changed,
-    /// Nothing more can be done now.
-    Settled(ConfigState),
-}
-
-impl From<Waiting> for Progress {
-    fn from(waiting: Waiting) -> Self {
-        Progress::Settled(ConfigState::Waiting(waiting))
-    }
-}
-
-/// One call: what is known of the channel, and what was done.
+/// One call.
 pub(super) struct Run<'a> {
-    pub(super) access: Access,
-    /// The organization in whose name other owners' nodes are asked.
-    pub(super) asking: &'a str,
-    pub(super) input: ChannelInput<'a>,
-    pub(super) id: &'a ChannelId,
-    pub(super) founders: Bundle,
-    /// Hash of the header of the genesis block, hexadecimal.
-    pub(super) genesis_hash: String,
-    /// The same of each peer's ledger.
-    pub(super) peers_genesis: BTreeMap<String, String>,
-    pub(super) seen: Observation,
-    /// Orderers that are not run here.
-    pub(super) elsewhere: Vec<NodeRef>,
-    pub(super) current: Option<Current>,
-    /// Whether a node here has a later config than the first.
-    pub(super) has_own_config: bool,
+    pub(super) view: View<'a>,
+    done: Done,
     /// The manifest compared with the present config.
-    pub(super) review: Option<Review>,
-    pub(super) boards: Option<Boards>,
-    pub(super) proposals: Vec<Open>,
-    pub(super) proposed: Option<BTreeMap<ProposalId, NeedsSignatures>>,
-    /// Signatures that the caller has collected.
-    pub(super) collected: &'a [SignedUpdate],
-    /// A failure that the state of the config does not show yet.
-    pub(super) trouble: Option<String>,
-    pub(super) did: Vec<String>,
-    pub(super) newly_joined: Vec<String>,
-    pub(super) deadline: Instant,
-    /// Whether nothing but the set of consenters is changed.
-    pub(super) consenters_only: bool,
-    /// What the peers that join by a snapshot wait for.
-    pub(super) joining: BTreeMap<String, Waiting>,
+    review: Option<Review>,
+    consultation: Consultation<'a>,
+    /// What the last step has found.
+    exclusion: Option<Exclusion>,
+    deadline: Instant,
 }
 
-impl Run<'_> {
-    /// Ledgers of an earlier channel of this name are ignored.
-    pub(super) fn set_aside(&mut self) {
-        self.seen.set_aside(self.id.as_str(), &self.genesis_hash, &self.peers_genesis);
+impl<'a> Run<'a> {
+    /// Asks the nodes here.
+    pub(super) async fn start(
+        access: &Access,
+        input: ChannelInput<'a>,
+        collected: &'a [SignedUpdate],
+    ) -> Result<Run<'a>, LedgerError> {
+        let deadline = Instant::now() + BUDGET;
+        Ok(Run {
+            view: View::observe(access, input).await?,
+            done: Done::default(),
+            review: None,
+            consultation: Consultation { collected, ..Consultation::default() },
+            exclusion: None,
+            deadline,
+        })
     }
 
-    pub(super) async fn refresh(&mut self) {
-        self.ask_again().await;
-        self.ask_others().await;
-    }
-
-    /// Asks the nodes that have answered in this call once more.
-    pub(super) async fn ask_again(&mut self) {
-        let nodes: Vec<NodeRef> = self.orderers().chain(self.input.peers).cloned().collect();
-        again(&mut self.seen, &self.access, &nodes, self.id).await;
-        self.set_aside();
-        self.read().await;
-    }
-
-    /// Reads the newest config: at the nodes here, then at the orderers elsewhere.
-    pub(super) async fn read(&mut self) {
-        let having = self.orderers().filter(|node| self.chain(node).is_some());
-        let (mut own, others): (Vec<&NodeRef>, Vec<&NodeRef>) =
-            having.partition(|node| node.participation.is_some());
-        // A restored founder has no record, and its orderers may have no ledger. Its manifest need not
-        // name the members that it has admitted.
-        let may_be_shared = self.input.record.map_or(own.is_empty(), |record| record.shared);
-        if may_be_shared || self.input.desired.sharing.names_others() {
-            let heights = self.seen.heights(self.id.as_str());
-            own.extend(self.input.peers.iter().filter(|node| heights.contains_key(&node.name)));
-        }
-        let here = read_config(&self.access, &own, self.id).await.ok();
-        let has_own_config = here.as_ref().is_some_and(|here| here.bundle.sequence() > 0);
-        let known = self.current.clone().into_iter().chain(here);
-        let known = known.max_by_key(|known| known.bundle.sequence());
-        let trusted = known.as_ref().map_or(&self.founders, |known| &known.bundle);
-        let later = read_later(&self.access, &others, trusted).await;
-        self.current = later
-            .filter(|later| known.is_none() || later.bundle.sequence() > trusted.sequence())
-            .or(known);
-        self.has_own_config = has_own_config;
-        self.discount_claims();
-    }
-
-    /// A Byzantine orderer cannot raise the channel's height alone.
-    fn discount_claims(&mut self) {
-        let bundle = self.bundle();
-        let Some(orderer) = bundle.orderer().filter(|group| group.consensus.bft().is_some()) else {
-            return;
+    /// The part of a call that needs the answers of all owners' nodes.
+    pub(super) async fn finish(mut self) -> Result<ChannelOutcome, LedgerError> {
+        self.view.ask_others().await;
+        let held = Addresses { view: &self.view }.held().await;
+        let mut run = self.holding(held.as_ref());
+        let id = run.view.id;
+        let comparison = Comparison::of(&run.view);
+        let changes = async {
+            let config = run.change(Scope::Everything).await?;
+            let config = run.follow_definitions(config).await;
+            let peers = PeerJoins::new(&mut run.view, &mut run.done).join().await;
+            run.ledgers().name_peers().await;
+            Ok::<_, LedgerError>((config, peers))
         };
-        let max_byzantine = orderer.consenters.len().saturating_sub(1) / 3;
-        let others = self.orderers().filter(|node| node.participation.is_none());
-        let others: BTreeSet<String> = others.map(|node| node.name.clone()).collect();
-        self.seen.discount(self.id.as_str(), &others, max_byzantine);
+        // Side by side, so that a member that hangs costs its timeout once.
+        let (changed, conflicts) = join(Box::pin(changes), comparison.run()).await;
+        let (config, peers) = changed?;
+        let is_shared = run.review.as_ref().is_some_and(Review::is_shared);
+        let addresses = Addresses { view: &run.view }.notice(held.as_ref(), is_shared);
+        let mut outcome = ChannelOutcome { addresses, ..run.outcome(config, peers) };
+        conflicts.add_to(&mut outcome, id);
+        Ok(outcome)
     }
 
-    pub(super) fn chain(&self, node: &NodeRef) -> Option<&OrdererChannel> {
-        self.seen.chain(&node.name, self.id.as_str())
+    /// The same for a channel of which only the consenters change.
+    pub(super) async fn keep_consenters(mut self) -> Result<ChannelOutcome, LedgerError> {
+        self.view.ask_others().await;
+        let held = Addresses { view: &self.view }.held().await;
+        let mut run = self.holding(held.as_ref());
+        let config = match run.view.current {
+            Some(_) => run.change(Scope::Consenters).await?,
+            // Nobody knows its height any more: it is never begun again.
+            None => ConfigState::Waiting(run.unserved()),
+        };
+        Ok(run.outcome(config, None))
     }
 
-    pub(super) fn height(&self) -> u64 {
-        self.seen.height(self.id.as_str())
+    pub(super) fn updates(&mut self) -> Updates<'_, 'a> {
+        Updates { view: &mut self.view, done: &mut self.done, review: self.review.as_mut() }
     }
 
-    pub(super) fn is_wanted(&self, endpoint: &Endpoint) -> bool {
-        self.input.desired.orderers.iter().any(|one| one.endpoint == *endpoint)
+    /// Continues with the addresses that the config has for the nodes that wait.
+    fn holding(mut self, held: Option<&'a Held>) -> Run<'a> {
+        if let Some(held) = held {
+            held.apply_to(&mut self.view);
+            // The next config may have the new address already, and must not get the old one back.
+            self.deadline = Instant::now();
+        }
+        self
     }
 
-    pub(super) fn has_joined(&mut self, name: String) {
-        self.did.push(format!("Joined {name} to channel {}", self.id));
-        self.newly_joined.push(name);
-    }
-
-    /// A node's refusal is shown with its other facts.
-    pub(super) fn note(&mut self, node: &str, error: &ClientError) {
-        let problem = report(error);
-        if let Some(facts) = self.seen.orderers.get_mut(node) {
-            facts.problem = Some(problem);
-        } else if let Some(facts) = self.seen.peers.get_mut(node) {
-            facts.problem = Some(problem);
+    /// Changes one thing after the other.
+    async fn change(&mut self, scope: Scope) -> Result<ConfigState, LedgerError> {
+        loop {
+            match self.step(scope).await? {
+                Progress::Settled(state) => return Ok(state),
+                Progress::Changed if Instant::now() < self.deadline => self.view.refresh().await,
+                Progress::Changed => {
+                    let waiting = Waiting::new("ChangingConfig", "more changes follow");
+                    return Ok(ConfigState::Waiting(waiting));
+                }
+            }
         }
     }
-}
 
-/// Hash of a block's header, hexadecimal.
-pub(super) fn hash_of(block: &Block) -> String {
-    weft_types::block::config_block_hash(block).map(|hash| hash.to_string()).unwrap_or_default()
-}
+    async fn step(&mut self, scope: Scope) -> Result<Progress, LedgerError> {
+        self.exclusion = self.view.exclusion();
+        if let Some(exclusion) = self.exclusion {
+            return Ok(exclusion.waiting().into());
+        }
+        if let Some(progress) = self.move_ordering().await? {
+            return Ok(progress);
+        }
+        let standings = self.view.standings();
+        if let Some(progress) = self.supply_ledgers(&standings).await {
+            return Ok(progress);
+        }
+        let is_served = self.view.orderers().any(|node| self.view.chain(node).is_some());
+        let Some(current) = self.view.current.as_ref().filter(|_| is_served) else {
+            return Ok(self.unserved().into());
+        };
+        let bundle = current.bundle.clone();
+        let seatable = Addresses { view: &self.view }.seatable(&standings);
+        let progress = match scope {
+            Scope::Everything => self.follow_manifest(&bundle, &standings, &seatable).await?,
+            Scope::Consenters => self.give_up_seats(&bundle, &seatable).await?,
+        };
+        match progress {
+            Edits::Sent(progress) => Ok(progress),
+            Edits::Left(rest) => self.order(&bundle, &seatable, rest).await,
+        }
+    }
 
-pub(super) fn members_of(bundle: &Bundle) -> Vec<String> {
-    let application = bundle.application().into_iter();
-    application.flat_map(|one| one.msp_ids()).map(ToString::to_string).collect()
+    /// Hands the ordering over, or gives the consenters their new addresses. This comes first of all:
+    /// under its earlier address an orderer would count as another one.
+    async fn move_ordering(&mut self) -> Result<Option<Progress>, LedgerError> {
+        let Some(current) = &self.view.current else { return Ok(None) };
+        let bundle = current.bundle.clone();
+        let desired = self.view.input.desired;
+        let (next, why) = if let Some(to) = self.view.input.successor
+            && let Some(next) = succession::hand_over(&bundle, to)?
+        {
+            (next, "Handed the ordering over")
+        } else if desired.orders_alone(&bundle)
+            && let Some(next) =
+                succession::relocate(&bundle, desired, |at| self.view.access.moved(at))?
+        {
+            (next, "Gave the consenters their new addresses")
+        } else {
+            return Ok(None);
+        };
+        self.updates().send_config(&bundle, &next, why).await.map(Some)
+    }
+
+    /// Renews the outdated ledgers of the orderers here, or has those join that lack one.
+    async fn supply_ledgers(&mut self, standings: &[Standing]) -> Option<Progress> {
+        match self.ledgers().renew(standings).await {
+            Some(Ok(done)) => {
+                self.done.did.push(done);
+                Some(Progress::Changed)
+            }
+            Some(Err(waiting)) => Some(waiting.into()),
+            None => {
+                // Only an organization of the channel gets its blocks.
+                self.view.input.desired.own_ordering(self.view.bundle())?;
+                orderers::join(&mut self.view, &mut self.done, standings).await
+            }
+        }
+    }
+
+    /// Makes or proposes what the manifest asks for.
+    async fn follow_manifest(
+        &mut self,
+        bundle: &Bundle,
+        standings: &[Standing],
+        seatable: &[Standing],
+    ) -> Result<Edits, LedgerError> {
+        let view = &self.view;
+        let last = self.review.as_ref().map(|review| &review.record).or(view.input.record);
+        let review =
+            Review::of(bundle, view.input.desired, &view.admins(), last, view.access.now())?;
+        self.review = Some(review.clone());
+        // What this owner can change alone comes first: a revocation waits for no vote.
+        let own = match self.updates().edit(bundle, review.direct.clone(), standings).await? {
+            Edited::Sent(progress) => return Ok(Edits::Sent(progress)),
+            Edited::Needs(needed) => Some(ConfigState::NeedsSignatures(needed)),
+            Edited::Withheld(waiting) => Some(ConfigState::Waiting(waiting)),
+            Edited::Nothing => None,
+        };
+        Ok(match self.consult(bundle, &review, seatable).await? {
+            Progress::Changed => Edits::Sent(Progress::Changed),
+            Progress::Settled(shared) => Edits::Left(own.unwrap_or(shared)),
+        })
+    }
+
+    /// Where other owners run consenters too, proposes the changes of this owner's.
+    async fn give_up_seats(
+        &mut self,
+        bundle: &Bundle,
+        seatable: &[Standing],
+    ) -> Result<Edits, LedgerError> {
+        let desired = self.view.input.desired;
+        if desired.orders_alone(bundle) || desired.own_ordering(bundle).is_none() {
+            return Ok(Edits::Left(ConfigState::InSync));
+        }
+        let review = Review::of_seats(bundle, desired, &self.view.admins(), seatable)?;
+        self.consult(bundle, &review, seatable).await.map(Edits::Sent)
+    }
+
+    async fn consult(
+        &mut self,
+        bundle: &Bundle,
+        review: &Review,
+        orderers: &[Standing],
+    ) -> Result<Progress, LedgerError> {
+        let sender = Sender { view: &mut self.view, done: &mut self.done };
+        self.consultation.consult(sender, bundle, review, orderers).await
+    }
+
+    /// Takes the next step of an owner that decides on the orderers alone. `rest` is the state of the
+    /// config once nothing is left to do.
+    async fn order(
+        &mut self,
+        bundle: &Bundle,
+        standings: &[Standing],
+        rest: ConfigState,
+    ) -> Result<Progress, LedgerError> {
+        let desired = self.view.input.desired;
+        if !desired.orders_alone(bundle) {
+            return Ok(Progress::Settled(rest));
+        }
+        match consenters::decide(standings, desired.consensus.quorum(), self.view.height()) {
+            Step::Wait(waiting) => Ok(waiting.into()),
+            Step::Refuse(refused) => Ok(Progress::Settled(ConfigState::Refused(refused))),
+            Step::Change { edit, why } => {
+                self.updates().change_consenters(bundle, &edit, why).await
+            }
+            Step::Done => match succession::retire(bundle, desired)? {
+                Some(next) => {
+                    self.updates()
+                        .send_config(bundle, &next, "Removed the earlier orderer organization")
+                        .await
+                }
+                None => Ok(Progress::Settled(rest)),
+            },
+        }
+    }
+
+    /// Carries out the decisions on other owners' definitions, and returns the state with their failure.
+    async fn follow_definitions(&mut self, config: ConfigState) -> ConfigState {
+        let Some(boards) = &self.consultation.boards else { return config };
+        let followed = Definitions { view: &self.view, boards }.follow_all().await;
+        self.done.did.extend(followed.did);
+        self.consultation.proposals.extend(followed.open);
+        match (config, followed.trouble) {
+            (ConfigState::InSync, Some(why)) => {
+                ConfigState::Waiting(Waiting::new("ApprovalFailed", why))
+            }
+            (config, _) => config,
+        }
+    }
+
+    fn ledgers(&self) -> Ledgers<'_> {
+        let view = &self.view;
+        Ledgers { access: &view.access, input: view.input, bundle: view.bundle(), seen: &view.seen }
+    }
+
+    fn unserved(&self) -> Waiting {
+        // Such as an orderer's reason for refusing to join.
+        let why = self.view.seen.orderers.values().find_map(|facts| facts.problem.as_deref());
+        let why = why.map(|why| format!(": {why}")).unwrap_or_default();
+        Waiting::new("OrderersNotReady", format!("no orderer returns the config{why}"))
+    }
+
+    fn outcome(self, config: ConfigState, peers: Option<Waiting>) -> ChannelOutcome {
+        let standings = self.view.standings();
+        let orderers = consenters::troubles(&standings);
+        let channel = self.view.id.as_str();
+        let bundle = self.view.current.as_ref().map(|current| &current.bundle);
+        let recognized =
+            bundle.map(|bundle| standings::recognized(bundle, self.view.input.desired, &standings));
+        let consenters = bundle.map(channel_config::consenters).unwrap_or_default();
+        let name = |at: &Endpoint| {
+            let node = self.view.input.orderers.iter().find(|node| node.endpoint == *at);
+            node.map_or_else(|| at.to_string(), |node| node.name.clone())
+        };
+        let removable = self.view.input.orderers.iter().filter(|node| {
+            bundle.is_some()
+                && !self.view.is_wanted(&node.endpoint)
+                && !consenters.contains(&node.endpoint)
+        });
+        let heights = self.view.seen.heights(channel);
+        let has_leader = self.view.input.desired.consensus.has_leader();
+        let review = self.review.as_ref();
+        let behind = review.zip(bundle).map(|(review, bundle)| {
+            lines::of_settings(bundle, self.view.input.desired, &review.behind)
+        });
+        ChannelOutcome {
+            unheard: self.consultation.unheard(&self.view),
+            record: review.map(|review| &review.record).or(self.view.input.record).cloned(),
+            behind: behind.unwrap_or_default(),
+            proposals: self.consultation.proposals,
+            own: review.map(|review| review.own.clone()).unwrap_or_default(),
+            addresses: None,
+            exclusion: self.exclusion,
+            bundle: bundle.cloned(),
+            config,
+            orderers,
+            peers,
+            fork: None,
+            recognized: recognized.unwrap_or_default(),
+            sequence: bundle.map(Bundle::sequence),
+            members: bundle.map(members_of).unwrap_or_default(),
+            consenters: consenters.iter().map(name).collect(),
+            leader: self.view.seen.leader(channel).filter(|_| has_leader).map(str::to_owned),
+            term: self.view.seen.term(channel).filter(|_| has_leader),
+            joined: heights.keys().cloned().collect(),
+            heights,
+            removable: removable.map(|node| node.name.clone()).collect(),
+            proposed: self.consultation.proposed,
+            did: self.done.did,
+            newly_joined: self.done.newly_joined,
+            observation: self.view.seen,
+        }
+    }
 }

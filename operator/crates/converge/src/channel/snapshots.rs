@@ -13,7 +13,7 @@ use weft_plan::snapshots::{Chain, Holder, Step, decide};
 use weft_protos::snapshots::{Completed, JoinRequest, JoinStatus};
 
 use super::newest::Current;
-use super::run::Run;
+use super::view::View;
 use crate::node_ref::NodeRef;
 
 /// The reason of a wait during which a snapshot is written or read.
@@ -46,13 +46,18 @@ fn stuck(node: &NodeRef, why: &str) -> Joining {
     Joining::Waiting(Waiting::new("SnapshotFailed", message))
 }
 
-impl Run<'_> {
+/// The joins by a snapshot on one channel.
+pub(super) struct SnapshotJoins<'r> {
+    pub(super) view: &'r View<'r>,
+}
+
+impl SnapshotJoins<'_> {
     /// Takes the next step for a peer that lacks the channel.
-    pub(super) async fn join_by_snapshot(&self, node: &NodeRef) -> Joining {
-        let Some(wanted) = self.input.snapshot_joins.get(&node.msp_id) else {
+    pub(super) async fn join(&self, node: &NodeRef) -> Joining {
+        let Some(wanted) = self.view.input.snapshot_joins.get(&node.msp_id) else {
             return Joining::FromGenesis;
         };
-        let Some(current) = self.current.as_ref().filter(|_| self.height() > 1) else {
+        let Some(current) = self.view.current.as_ref().filter(|_| self.view.height() > 1) else {
             return Joining::FromGenesis;
         };
         let stepped = self.snapshot_step(node, wanted, current).await;
@@ -65,8 +70,9 @@ impl Run<'_> {
         wanted: &SnapshotJoin,
         current: &Current,
     ) -> Result<Joining, ClientError> {
-        let peer = self.access.peer(node)?;
-        let status = self.access.within(node, "its join", peer.snapshot_join(self.id)).await?;
+        let peer = self.view.access.peer(node)?;
+        let status =
+            self.view.access.within(node, "its join", peer.snapshot_join(self.view.id)).await?;
         if status.in_progress {
             let why = format!("it has read {} MiB from {}", status.read >> 20, status.source);
             return Ok(waits(node, &why));
@@ -86,7 +92,7 @@ impl Run<'_> {
                 || (!msp_ids.is_empty()
                     && wanted.policy.as_ref().is_some_and(|policy| would_do(policy, msp_ids)))
         };
-        let mut sources: Vec<&NodeRef> = (self.input.peers.iter())
+        let mut sources: Vec<&NodeRef> = (self.view.input.peers.iter())
             .filter(|other| other.msp_id == node.msp_id || wanted.names(&other.msp_id))
             .filter(|other| self.has_channel(other) != Some(false))
             .collect();
@@ -112,9 +118,9 @@ impl Run<'_> {
             return Err(refusal);
         }
         let chain = Chain {
-            height: self.height(),
+            height: self.view.height(),
             config_block: current.block.header.as_ref().map_or(0, |header| header.number),
-            is_busy: holders.iter().any(|holder| holder.listing.height > self.height()),
+            is_busy: holders.iter().any(|holder| holder.listing.height > self.view.height()),
         };
         Ok(match decide(&holders, chain, suffice) {
             Step::Wait(why) => waits(node, &why),
@@ -126,7 +132,8 @@ impl Run<'_> {
             Step::Join(index, snapshot) => {
                 let block = snapshot.block;
                 let request = join_request(current, sources[index], snapshot);
-                self.access
+                self.view
+                    .access
                     .within(node, "joining the channel", peer.join_from_peer(&request))
                     .await?;
                 Joining::Begun(block)
@@ -136,15 +143,15 @@ impl Run<'_> {
 
     /// `None` if the peer does not answer.
     fn has_channel(&self, node: &NodeRef) -> Option<bool> {
-        let heights = self.seen.peers.get(&node.name)?.heights.as_ref()?;
-        Some(heights.get(self.id.as_str()).is_some_and(|height| *height > 0))
+        let heights = self.view.seen.peers.get(&node.name)?.heights.as_ref()?;
+        Some(heights.get(self.view.id.as_str()).is_some_and(|height| *height > 0))
     }
 
     /// Those that list their snapshots, and the error of one that does not.
     async fn holders(&self, nodes: &[&NodeRef]) -> (Vec<Holder>, Option<ClientError>) {
         let asked = nodes.iter().map(|node| async move {
-            let call = async { self.access.peer(node)?.snapshots(self.id).await };
-            let listing = self.access.within(node, "its snapshots", call).await?;
+            let call = async { self.view.access.peer(node)?.snapshots(self.view.id).await };
+            let listing = self.view.access.within(node, "its snapshots", call).await?;
             Ok(Holder { name: node.name.clone(), msp_id: node.msp_id.to_string(), listing })
         });
         let mut holders = Vec::new();
@@ -162,8 +169,9 @@ impl Run<'_> {
     /// step makes good.
     async fn request_snapshots(&self, nodes: &[&NodeRef], block: u64) -> String {
         let asked = nodes.iter().map(|node| async move {
-            let call = async { self.access.peer(node)?.request_snapshot(self.id, block).await };
-            match self.access.within(node, "a snapshot", call).await {
+            let call =
+                async { self.view.access.peer(node)?.request_snapshot(self.view.id, block).await };
+            match self.view.access.within(node, "a snapshot", call).await {
                 Ok(()) => format!("{} writes one", node.name),
                 Err(error) => report(&error),
             }

@@ -1,4 +1,4 @@
-use weft_model::channel_config::DesiredOrderer;
+use weft_model::channel_config::{DesiredOrderer, Edit};
 use weft_model::manifest::Manifest;
 use weft_testkit::Network;
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use prost::Message as _;
-use weft_api::{ManifestRecord, RecordedItem};
+use weft_api::{ManifestRecord, ProposalStatus, RecordedItem};
 use weft_model::sharing::{Decision, ProposalId};
 use weft_model::{Chaincode, Program};
 use weft_protos::board::{Code, Stance, Vote};
@@ -242,6 +242,25 @@ pub fn decided(decisions: &[Decision]) -> BTreeMap<ProposalId, Stance> {
     stances.collect()
 }
 
+/// The decisions to carry out. An organization has one approval of a chaincode's next definition, so of
+/// several open ones only the last approved counts: they would replace each other in every turn.
+pub fn to_follow(open: &[ProposalStatus], decisions: &[Decision]) -> BTreeMap<ProposalId, Stance> {
+    let mut decided = decided(decisions);
+    let mut last_approved = BTreeMap::new();
+    for decision in decisions {
+        if let Decision::Approve(id) = decision
+            && decided.get(id) == Some(&Stance::Approve)
+            && let Some(proposal) = open.iter().find(|proposal| proposal.id == id.as_str())
+        {
+            last_approved.insert(&proposal.chaincode, id);
+        }
+    }
+    decided.retain(|id, stance| {
+        *stance == Stance::Reject || last_approved.values().any(|last| *last == id)
+    });
+    decided
+}
+
 /// The votes with which an owner shows its rejections. Its approvals are on the ledger.
 pub(super) fn votes(statements: &Statements, decisions: &[Decision]) -> Vec<Vote> {
     let decided = decided(decisions);
@@ -297,5 +316,27 @@ mod tests {
         let other = MspId::new("Org2MSP").unwrap();
         let [here, there] = [own, &other].map(|msp_id| in_place_of(&first, None, msp_id).unwrap());
         assert_ne!(here, there);
+    }
+
+    #[test]
+    fn of_rival_definitions_only_the_last_approved_is_followed() {
+        let [second, third, other, closed] = ["asset 2", "asset 3", "notary 2", "asset 1"]
+            .map(|text| ProposalId::of(text.as_bytes()));
+        let open = [(&second, "asset"), (&third, "asset"), (&other, "notary")].map(|(id, name)| {
+            ProposalStatus {
+                id: id.to_string(),
+                chaincode: Some(name.to_owned()),
+                ..ProposalStatus::default()
+            }
+        });
+        let mut decisions =
+            [&other, &second, &third, &closed].map(|id| Decision::Approve(id.clone())).to_vec();
+        let expected = [(other.clone(), Stance::Approve), (third.clone(), Stance::Approve)];
+        assert_eq!(to_follow(&open, &decisions), BTreeMap::from(expected));
+
+        decisions.push(Decision::Reject(third.clone()));
+        let expected =
+            [(other, Stance::Approve), (second, Stance::Approve), (third, Stance::Reject)];
+        assert_eq!(to_follow(&open, &decisions), BTreeMap::from(expected));
     }
 }

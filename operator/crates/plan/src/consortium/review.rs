@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use weft_api::{ManifestRecord, RecordedItem};
 use weft_config::Bundle;
-use weft_model::channel_config::{self, ChannelConfigError, DesiredChannel, Edit, shared};
+use weft_model::channel_config::{self, ChannelConfigError, DesiredChannel, Edit, seats, shared};
 use weft_model::sharing::Decision;
 use weft_model::text::report;
 use weft_msp::SigningIdentity;
@@ -14,7 +14,8 @@ use weft_types::{MspId, Timestamp};
 use super::change::Change;
 use super::record::{self, Values, is_within_one_step};
 use super::settings::{Setting, is_member, settings};
-use crate::{PlanError, Waiting};
+use crate::consenters::Standing;
+use crate::{PlanError, Refused, Waiting};
 
 /// An edit that is proposed.
 #[derive(Clone, Debug)]
@@ -83,6 +84,42 @@ impl Review {
             review.add(bundle, desired, last, (setting, values, item));
         }
         Ok(review)
+    }
+
+    /// The review of an owner that has no manifest of the channel any more. It asks only to give up
+    /// the seats of the `orderers` that it removes.
+    ///
+    /// # Errors
+    /// [`PlanError::Config`] for a config without this owner's orderer organization.
+    pub fn of_seats(
+        bundle: &Bundle,
+        desired: &DesiredChannel,
+        admins: &[&SigningIdentity],
+        orderers: &[Standing],
+    ) -> Result<Review, PlanError> {
+        let is_surplus = |orderer: &Standing| orderer.here && orderer.listed && !orderer.wanted;
+        let granted = seats::seats(bundle, &seats::consenters(bundle), &desired.orderer_msp_id);
+        let mut wishes = Vec::new();
+        if orderers.iter().any(is_surplus) && granted > desired.orderers.len() {
+            let config = shared::set_own_seats(bundle, desired).map_err(PlanError::Config)?;
+            let change = Change::to(bundle, config);
+            wishes.extend(change.map(|change| Wish { setting: Setting::Seats, change }));
+        }
+        let known = admins.iter().filter(|admin| is_known(bundle, admin));
+        Ok(Review {
+            record: ManifestRecord { shared: true, ..ManifestRecord::default() },
+            own: known.map(|admin| admin.msp_id().clone()).collect(),
+            direct: Vec::new(),
+            wishes,
+            behind: Vec::new(),
+            obstacles: Vec::new(),
+        })
+    }
+
+    /// The first obstacle, as the state of the config shows it.
+    pub fn refusal(&self) -> Option<Refused> {
+        let Waiting { reason, message } = self.obstacles.first()?.clone();
+        Some(Refused { reason, message })
     }
 
     /// Whether the channel has, or had, another owner. If not, the manifest decides everything.

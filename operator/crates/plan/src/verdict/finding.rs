@@ -132,7 +132,9 @@ impl Finding {
             Self::Stuck { fault: Fault::Forked { .. }, .. } => "Forked",
             Self::Stuck { fault: Fault::RefusedConfig { .. }, .. } => "ConfigRefused",
             Self::Stuck { fault: Fault::Ahead { .. } | Fault::Outdated, .. } => "OrderersOutdated",
-            Self::Stuck { fault: Fault::Excluded, .. } => "NotAMember",
+            Self::Stuck { fault: Fault::Excluded, .. } => {
+                crate::consortium::exclusion::NOT_A_MEMBER
+            }
             Self::Stuck { fault: Fault::Rewound { .. }, .. } | Self::Behind { .. } => "CatchingUp",
             Self::Stuck { .. } => "ChannelFailed",
             Self::CutOff { .. } | Self::Withheld { .. } | Self::NoVote { .. } => "CutOff",

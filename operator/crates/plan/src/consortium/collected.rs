@@ -6,16 +6,17 @@
 use prost::Message as _;
 use weft_config::Bundle;
 use weft_model::sharing::Decision;
-use weft_plan::consortium::change::Change;
-use weft_plan::consortium::docket::Docket;
-use weft_plan::consortium::statements::{CONFIG_TOPIC, Statements};
-use weft_plan::signatures::SignedUpdate;
 use weft_protos::board::Stance;
 use weft_protos::common::ConfigUpdateEnvelope;
 use weft_types::Timestamp;
 
+use super::change::Change;
+use super::docket::Docket;
+use super::statements::{CONFIG_TOPIC, Statements};
+use crate::signatures::SignedUpdate;
+
 /// The decisions that pass on the signatures whose change is proposed.
-pub(super) fn to_carry(
+pub fn to_carry(
     collected: &[SignedUpdate],
     bundle: &Bundle,
     statements: &Statements,
@@ -47,8 +48,8 @@ mod tests {
     use weft_config::edit;
     use weft_config::statement::Statement;
     use weft_protos::board::{self, Vote};
-    use weft_rpc::clock::now;
     use weft_testkit::Network;
+    use weft_testkit::clock::NOW;
 
     use super::*;
 
@@ -71,7 +72,7 @@ mod tests {
             let author = &network.orgs[0];
             let mut statements = Statements::default();
             statements.insert(Statement::sign(&author.msp_id, body, &author.admin).unwrap());
-            to_carry(std::slice::from_ref(&signed), &bundle, &statements, now())
+            to_carry(std::slice::from_ref(&signed), &bundle, &statements, NOW)
         };
 
         let decisions = carried(Stance::Propose, &change);
