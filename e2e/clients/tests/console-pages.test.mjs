@@ -705,9 +705,19 @@ test('the pages', NEEDS_BROWSER, async (context) => {
         assert.deepEqual(faults, []);
     });
 
+    await context.test('a page says so when the console hangs', { skip: skipLong }, async () => {
+        await page.goto(`${home}/config`);
+        await page.getByRole('button', { name: 'Live' }).waitFor();
+        await page.route(`**${home}/config`, () => {});
+        await page.getByRole('button', { name: 'Not connected' }).waitFor();
+        await page.unrouteAll({ behavior: 'ignoreErrors' });
+    });
+
     await context.test('which peer is behind?', async (inner) => {
         await cutOff(workplace, inner);
         await page.goto(home);
+        // The verdict changes although the reader has selected it.
+        await main.locator('#health').selectText();
         await api.submit('Put', ['a', '1']);
         await api.submit('Put', ['b', '1']);
         await shows('peer0.org2 is behind. Missing blocks: 2.');

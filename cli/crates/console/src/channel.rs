@@ -52,7 +52,7 @@ pub(crate) struct Channel {
     pub is_other_ledger: watch::Sender<bool>,
     /// Counts the times that the index was replaced by that of another ledger.
     pub ledger_changes: watch::Sender<u64>,
-    /// The greatest height that a peer of the organization has reported lately, and when.
+    /// The greatest height that was noted lately, and when.
     ledger_height: Mutex<Option<(u64, Instant)>>,
 }
 
@@ -92,6 +92,9 @@ pub(crate) struct NodeStatus {
     pub is_asked: bool,
     /// Why it does not answer; or that an orderer answers, and orders nothing.
     pub error: Option<String>,
+    /// Whether it refuses the console's identity.
+    #[serde(skip)]
+    pub is_denied: bool,
     /// The certificate that it serves in TLS, or with which it gossips.
     #[serde(skip)]
     pub certificate: Option<Certificate>,
@@ -142,7 +145,7 @@ impl Channel {
         *self.height.borrow()
     }
 
-    /// Takes note of the height of one of the organization's peers.
+    /// Takes note of a height that the ledger has.
     pub(crate) fn note_ledger_height(&self, height: u64) {
         let mut known = self.ledger_height.lock();
         if known.is_none_or(|(greatest, at)| height >= greatest || at.elapsed() > HEIGHT_LIFETIME) {
@@ -182,6 +185,23 @@ impl Channel {
 }
 
 impl Survey {
+    /// The height that the index should have: the greatest at the organization's peers. While no peer
+    /// answers it is the orderers' median, so that one of several cannot raise it.
+    pub(crate) fn ledger_height(&self, own_msp_id: &str) -> Option<u64> {
+        let mut peers = self.asked_peers().filter(|peer| peer.answers()).peekable();
+        if peers.peek().is_some() {
+            return peers
+                .filter(|peer| peer.msp_id == own_msp_id)
+                .filter_map(|peer| peer.height)
+                .max();
+        }
+        let orderers = self.nodes.iter().filter(|node| node.kind == NodeKind::Orderer);
+        let mut heights: Vec<u64> =
+            orderers.filter(|node| node.answers()).filter_map(|node| node.height).collect();
+        heights.sort_unstable();
+        heights.get(heights.len().checked_sub(1)? / 2).copied()
+    }
+
     pub(crate) fn peer(&self, name: &str) -> Option<&NodeStatus> {
         self.asked_peers().find(|peer| peer.name == name)
     }

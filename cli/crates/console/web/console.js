@@ -3,6 +3,10 @@
 
 /** How often a page that is marked `data-poll` is loaded without a new block, milliseconds. */
 const POLL_MS = 3000;
+/** The same for other pages. A stream stays open while the console hangs, so only this shows it. */
+const CHECK_MS = 15_000;
+/** After this long without an answer, the page says that it is not connected, milliseconds. */
+const ANSWER_MS = 12_000;
 /** When a stream that the server has refused is opened again, milliseconds. */
 const REOPEN_MS = 5000;
 
@@ -21,7 +25,7 @@ function isFollowing() {
 
 /**
  * Replaces a part, unless the reader is selecting text in it, moving through it by keyboard, or has
- * unfolded something in it.
+ * unfolded something in it. A part that is marked `data-urgent` never waits for the reader.
  * @param {Element} part
  * @param {Document} fresh
  */
@@ -30,7 +34,8 @@ function replace(part, fresh) {
     const selection = getSelection();
     const isSelected = selection?.isCollapsed === false && selection.containsNode(part, true);
     const isInUse = part.matches(':focus-visible, :has(:focus-visible, details[open])');
-    if (next && !isSelected && !isInUse && !next.isEqualNode(part)) {
+    const waits = (isSelected || isInUse) && !part.hasAttribute('data-urgent');
+    if (next && !waits && !next.isEqualNode(part)) {
         part.replaceWith(next);
     }
 }
@@ -44,7 +49,8 @@ async function refresh() {
     isLoading = true;
     while (isStale && isFollowing()) {
         isStale = false;
-        const response = await fetch(location.href).catch(() => undefined);
+        const signal = AbortSignal.timeout(ANSWER_MS);
+        const response = await fetch(location.href, { signal }).catch(() => undefined);
         if (response?.redirected && !hasInput) {
             location.reload();
         }
@@ -84,9 +90,7 @@ if (toggle) {
         connect();
     });
     document.addEventListener('visibilitychange', connect);
-    if (document.querySelector('[data-poll]')) {
-        setInterval(refresh, POLL_MS);
-    }
+    setInterval(refresh, document.querySelector('[data-poll]') ? POLL_MS : CHECK_MS);
     connect();
 }
 

@@ -163,13 +163,10 @@ pub(crate) fn findings(facts: Facts<'_>) -> Vec<Finding> {
 
 /// Whether the nodes refuse the console's identity. It then never gets the block that revoked it.
 pub(crate) fn is_locked_out(survey: &Survey) -> bool {
-    let refusals = ["access denied", "identity expired", "FORBIDDEN"];
     // A peer that refuses is not in the survey unless the profile lists it for the channel.
     let has_peers = survey.asked_peers().next().is_some();
-    let telling = survey.nodes.iter().filter(|node| !has_peers || node.kind == NodeKind::Peer);
-    let mut errors = telling.filter_map(|node| node.error.as_ref());
-    !survey.asked_peers().any(|peer| peer.answers())
-        && errors.any(|error| refusals.iter().any(|part| error.contains(part)))
+    let mut telling = survey.nodes.iter().filter(|node| !has_peers || node.kind == NodeKind::Peer);
+    !survey.asked_peers().any(|peer| peer.answers()) && telling.any(|node| node.is_denied)
 }
 
 fn of_nodes(survey: &Survey) -> Vec<Finding> {
@@ -323,6 +320,7 @@ mod tests {
             blocks_behind: 0,
             is_leader: None,
             is_asked: true,
+            is_denied: false,
             error: error.map(str::to_owned),
             certificate: None,
         }
@@ -377,13 +375,13 @@ mod tests {
 
     #[test]
     fn a_peer_that_refuses_the_console_is_told_from_one_that_is_down() {
-        let of = |error| {
-            let peer = NodeStatus { kind: NodeKind::Peer, ..orderer(NodeState::Down, Some(error)) };
-            let nodes = vec![peer, orderer(NodeState::Down, Some("FORBIDDEN"))];
-            is_locked_out(&Survey { nodes, ..Survey::default() })
+        let of = |is_denied| {
+            let refusing = NodeStatus { is_denied: true, ..orderer(NodeState::Down, None) };
+            let peer = NodeStatus { kind: NodeKind::Peer, is_denied, ..refusing.clone() };
+            is_locked_out(&Survey { nodes: vec![peer, refusing], ..Survey::default() })
         };
-        assert!(of("error validating proposal: access denied"));
-        assert!(!of("connection refused"));
+        assert!(of(true));
+        assert!(!of(false));
     }
 
     #[test]

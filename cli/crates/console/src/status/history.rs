@@ -55,6 +55,11 @@ impl History {
         nodes
     }
 
+    /// Forgets what gossip said of the peers that are asked from now on, under another name.
+    pub(super) fn forget_gossiped(&mut self, is_asked_now: impl Fn(&NodeStatus) -> bool) {
+        self.answers.retain(|_, (_, old)| old.is_asked || !is_asked_now(old));
+    }
+
     /// The peers that gossip knew lately and knows no more.
     fn missed(&mut self, nodes: &[NodeStatus], now: Instant) -> Vec<NodeStatus> {
         let is_listed = |old: &NodeStatus| {
@@ -95,6 +100,7 @@ mod tests {
             blocks_behind: 0,
             is_leader: None,
             is_asked,
+            is_denied: false,
             error: None,
             certificate: None,
         }
@@ -121,6 +127,32 @@ mod tests {
     fn an_announced_height_puts_nobody_behind() {
         let pair = || vec![peer("a", Up, Some(5), true), peer("b", Up, Some(u64::MAX), false)];
         assert_eq!(last_of(vec![(0, pair()), (30, pair())]), [(Up, 0), (Up, 0)]);
+    }
+
+    #[test]
+    fn a_peer_that_joins_the_profile_is_listed_once() {
+        let (mut history, now) = (History::default(), Instant::now());
+        history.complete(vec![peer("b:1", Up, Some(7), false), peer("c:1", Up, None, false)], now);
+        history.forget_gossiped(|old| old.name == "b:1");
+        let nodes = history.complete(vec![peer("b", Up, Some(7), true)], now);
+        let listed: Vec<_> = nodes.iter().map(|node| (node.name.as_str(), node.state)).collect();
+        assert_eq!(listed, [("b", Up), ("c:1", Down)]);
+    }
+
+    #[test]
+    fn the_orderers_tell_the_height_while_no_peer_answers() {
+        let height = |own: NodeState, of_orderers: &[u64]| {
+            let orderer =
+                |at: &u64| NodeStatus { kind: NodeKind::Orderer, ..peer("o", Up, Some(*at), true) };
+            let nodes = of_orderers.iter().map(orderer).chain([peer("a", own, Some(5), true)]);
+            crate::channel::Survey { nodes: nodes.collect(), ..Default::default() }
+                .ledger_height("")
+        };
+        assert_eq!(height(Up, &[8]), Some(5));
+        assert_eq!(height(Down, &[8]), Some(8));
+        assert_eq!(height(Down, &[u64::MAX, 2, 8]), Some(8));
+        assert_eq!(height(Down, &[u64::MAX, 8]), Some(8));
+        assert_eq!(height(Down, &[]), None);
     }
 
     #[test]

@@ -68,12 +68,11 @@ async fn ask_nodes(app: &App, channel: &Channel) {
             .take()
             .filter(is_current)
             .unwrap_or_else(|| Targets::new(network, &channel.id, config));
+        history.forget_gossiped(|peer| targets.has_peer(&peer.msp_id, &peer.address));
         let nodes = history.complete(targets.ask(&channel.id).await, Instant::now());
         let verdict = verdict::ask(&targets.network, &channel.id, &nodes).await;
         let survey = Survey { nodes, indexed_before, started, verdict };
-        let own_msp_id = &targets.network.profile().msp_id;
-        let own = survey.asked_peers().filter(|peer| peer.answers() && peer.msp_id == *own_msp_id);
-        if let Some(height) = own.filter_map(|peer| peer.height).max() {
+        if let Some(height) = survey.ledger_height(&targets.network.profile().msp_id) {
             channel.note_ledger_height(height);
         }
         channel.survey.send_replace(Some(Arc::new(survey)));
@@ -108,6 +107,12 @@ impl Targets {
         }
     }
 
+    /// Whether a peer that gossip knows at `endpoint` is one of the profile.
+    fn has_peer(&self, msp_id: &str, endpoint: &str) -> bool {
+        let mut own = self.peers.iter().filter(|target| target.node.msp_id == msp_id);
+        own.any(|target| endpoint.is_empty() || target.node.is_at(endpoint))
+    }
+
     async fn ask(&mut self, channel: &ChannelId) -> Vec<NodeStatus> {
         let network = &self.network;
         let peers = join_all(self.peers.iter_mut().map(|peer| peer.ask_peer(network, channel)));
@@ -127,10 +132,7 @@ impl Targets {
         };
         let members =
             within(ANSWER_TIMEOUT, peer.address(), peer.members(channel)).await.unwrap_or_default();
-        let is_asked = |member: &Member| {
-            let mut own = self.peers.iter().filter(|target| target.node.msp_id == member.msp_id);
-            own.any(|target| member.endpoint.is_empty() || target.node.is_at(&member.endpoint))
-        };
+        let is_asked = |member: &Member| self.has_peer(&member.msp_id, &member.endpoint);
         nodes.extend(members.into_iter().filter(|member| !is_asked(member)).map(gossiped));
         nodes
     }
@@ -213,6 +215,7 @@ impl Target {
             address: self.node.address.clone(),
             state,
             error: height.as_ref().err().map(|error| report(error)),
+            is_denied: height.as_ref().is_err_and(ClientError::is_denied),
             height: height.ok(),
             blocks_behind: 0,
             is_leader: None,
@@ -249,6 +252,7 @@ fn gossiped(member: Member) -> NodeStatus {
         blocks_behind: 0,
         is_leader: None,
         is_asked: false,
+        is_denied: false,
         error: None,
         certificate: Certificate::from_channel_pem(&identity.id_bytes).ok(),
     }
