@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use weft_api::OrganizationSpec;
-use weft_local::layout::{Layout, ORDERING};
-use weft_local::material::register;
+use weft_local::certificates::material::register;
+use weft_local::directory::layout::{Layout, ORDERING};
+use weft_local::directory::state::State;
 use weft_local::progress::Terminal;
-use weft_local::state::State;
 use weft_local::{Runner, leave_supervisor, read_manifest};
 use weft_model::manifest::{Manifest, Object};
 use weft_model::pki::rollover::Phase;

@@ -21,10 +21,10 @@ use futures::{TryStreamExt as _, future, stream};
 use serde::Serialize;
 use tokio::task::JoinSet;
 use weft_client::{Call, ClientError, Gateway};
-use weft_local::connection::ConnectionFile;
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
+use weft_local::directory::state::State;
+use weft_local::network::connection::ConnectionFile;
 use weft_local::process::Usage;
-use weft_local::state::State;
 use weft_model::text::report;
 use weft_types::ValidationCode;
 

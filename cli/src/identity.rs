@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::json;
 use weft_api::{CryptoSuite, OrganizationSpec, UserRole, UserSpec};
 use weft_crypto::{Certificate, PrivateKey};
-pub use weft_local::material::ENCRYPTION;
+pub use weft_local::certificates::material::ENCRYPTION;
 use weft_model::pki::serial_of;
 use zeroize::Zeroizing;
 

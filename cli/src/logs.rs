@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use weft_local::layout::Layout;
-use weft_local::logs::{read_from, tail_with_end};
-use weft_local::state::{State, split_organization, split_replica};
-use weft_local::{LocalError, SUPERVISOR, nodes, peer_contracts, read_manifest};
+use weft_local::directory::layout::Layout;
+use weft_local::directory::state::{State, split_organization, split_replica};
+use weft_local::nodes::{self, peer_contracts};
+use weft_local::process::logs::{read_from, tail_with_end};
+use weft_local::{LocalError, SUPERVISOR, read_manifest};
 
 use crate::answer::{CommandError, put};
 use crate::args::LogsArgs;

@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use serde_json::{Value, json};
 use tokio::signal::unix::{Signal, SignalKind, signal};
+use weft_local::channels::overview::{REFUSED, REFUSED_REMEDY};
 use weft_local::checkpoint::CheckpointError;
-use weft_local::connection::ConnectionFile;
-use weft_local::layout::Layout;
-use weft_local::overview::{REFUSED, REFUSED_REMEDY};
+use weft_local::directory::layout::Layout;
+use weft_local::directory::state::State;
+use weft_local::network::connection::ConnectionFile;
 use weft_local::progress::{Dated, Progress, Terminal};
-use weft_local::state::State;
 use weft_local::{
     self as local, DEFAULT_MANIFEST, End, LocalError, LocalManifest, Runner, UpOptions,
 };

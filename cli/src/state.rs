@@ -186,7 +186,7 @@ async fn answer<T>(
     asking: impl Future<Output = Result<T, ClientError>>,
 ) -> Result<T, CommandError> {
     patiently("asking the peer", asking).await.map_err(|error| {
-        let is_denied = matches!(&error, ClientError::Proposal { message, .. } if message.starts_with("access denied"));
+        let is_denied = error.is_denied();
         let error = reached.error(error);
         if !is_denied {
             return error;

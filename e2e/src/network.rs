@@ -12,12 +12,12 @@ use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 use weft_client::{Connection, ConnectionSpec, Gateway, Peer};
 use weft_crypto::{Certificate, PrivateKey};
-use weft_local::connection::{ConnectionFile, OrgEntry, UserEntry};
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
+use weft_local::directory::state::State;
+use weft_local::network::connection::{ConnectionFile, OrgEntry, UserEntry};
 use weft_local::nodes::Node;
 use weft_local::process::Program;
 use weft_local::progress::Silent;
-use weft_local::state::State;
 use weft_local::{self as local, Runner, UpOptions};
 use weft_msp::SigningIdentity;
 use weft_types::{ChannelId, MspId};
@@ -357,7 +357,7 @@ fn print_logs(dir: &Path) {
     for nodes in organizations.flatten().map(|entry| entry.path().join("nodes")) {
         for node in std::fs::read_dir(nodes).into_iter().flatten().flatten() {
             let log = node.path().join("node.log");
-            eprintln!("--- {}\n{}", log.display(), local::logs::tail(&log, 20));
+            eprintln!("--- {}\n{}", log.display(), local::process::logs::tail(&log, 20));
         }
     }
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use weft_client::{Connection, ConnectionSpec, Orderer};
 use weft_crypto::{Certificate, PrivateKey};
 use weft_e2e::LocalNetwork;
-use weft_local::connection::UserEntry;
+use weft_local::network::connection::UserEntry;
 use weft_msp::SigningIdentity;
 use weft_types::seek::Position;
 use weft_types::{MspId, block};

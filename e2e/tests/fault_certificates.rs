@@ -19,7 +19,7 @@ use tonic::Code;
 use weft_client::{Call, ClientError, Connection, ConnectionSpec, Orderer, Peer};
 use weft_crypto::{CertificateAuthority, PrivateKey, Suite, Validity, der};
 use weft_e2e::LocalNetwork;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::{RootUse, new_key};
 use weft_protos::common::{HeaderType, Status};
 use weft_protos::msp::SerializedIdentity;

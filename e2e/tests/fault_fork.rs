@@ -14,7 +14,7 @@ use weft_client::ChannelInfo;
 use weft_converge::channel::find_fork;
 use weft_converge::nodes::Command;
 use weft_e2e::LocalNetwork;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_protos::common::{Envelope, HeaderType};
 use weft_types::envelope::EnvelopeSpec;
 use weft_types::seek::Position;

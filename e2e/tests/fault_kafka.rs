@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use weft_client::{Call, ClientError, Connection, ConnectionSpec, Orderer};
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::{Load, Pace};
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::RootUse;
 use weft_protos::common::{HeaderType, Status};
 use weft_types::envelope::EnvelopeSpec;

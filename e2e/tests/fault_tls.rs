@@ -14,7 +14,7 @@ use tonic::Code;
 use weft_client::{Call, ClientError, Connection, ConnectionSpec, Gateway, Orderer, Peer};
 use weft_crypto::{Certificate, RevokedCertificate};
 use weft_e2e::LocalNetwork;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::RootUse;
 use weft_msp::SigningIdentity;
 use weft_protos::common::{HeaderType, Status};

@@ -11,10 +11,10 @@ use tokio::time::{Instant, sleep};
 use weft_client::{Call, lifecycle};
 use weft_e2e::LocalNetwork;
 use weft_e2e::in_suite;
-use weft_local::access::Access;
-use weft_local::layout::Layout;
+use weft_local::certificates::access::Access;
+use weft_local::directory::layout::Layout;
+use weft_local::directory::state::State;
 use weft_local::read_manifest;
-use weft_local::state::State;
 use weft_protos::common::Block;
 
 use crate::support::faults::metric;

@@ -10,7 +10,7 @@ use tokio::process::{Child, Command};
 use weft_client::{Connection, ConnectionSpec, Orderer};
 use weft_crypto::{Certificate, PrivateKey};
 use weft_e2e::LocalNetwork;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::RootUse;
 use weft_msp::SigningIdentity;
 use weft_protos::common::HeaderType;

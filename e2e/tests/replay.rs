@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use weft_client::{Call, ClientError, ConnectionSpec, Gateway, Participation};
 use weft_config::{BatchSize, Bundle, edit};
 use weft_e2e::LocalNetwork;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::RootUse;
 use weft_protos::common::{Envelope, Status};
 use weft_protos::peer::endorser_client::EndorserClient;

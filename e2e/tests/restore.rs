@@ -19,7 +19,7 @@ use weft_converge::copies::heading;
 use weft_converge::restore::Restoring;
 use weft_e2e::LocalNetwork;
 use weft_e2e::load::Load;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::RootUse;
 use weft_plan::facts::Observation;
 use weft_plan::restore::{ChainEnd, Obstacle, Owner, Restart, Signs, decide};

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use weft_client::Call;
 use weft_config::Bundle;
 use weft_e2e::{LocalNetwork, in_suite, programs};
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::channel_config::consenters;
 use weft_model::manifest::Manifest;
 use weft_model::pki::rollover::Phase;
@@ -122,7 +122,7 @@ impl Company {
 impl Drop for Company {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("{}", weft_local::logs::tail(&self.0.layout().supervisor_log(), 40));
+            eprintln!("{}", weft_local::process::logs::tail(&self.0.layout().supervisor_log(), 40));
         }
     }
 }

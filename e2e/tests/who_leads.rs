@@ -5,7 +5,7 @@ use std::sync::Arc;
 use weft_client::{Connection, ConnectionSpec, Orderer};
 use weft_crypto::{Certificate, PrivateKey};
 use weft_e2e::LocalNetwork;
-use weft_local::connection::UserEntry;
+use weft_local::network::connection::UserEntry;
 use weft_msp::SigningIdentity;
 use weft_types::{ChannelId, MspId};
 

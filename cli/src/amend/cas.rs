@@ -4,10 +4,10 @@ use std::path::Path;
 
 use weft_api::OrganizationSpec;
 use weft_crypto::Certificate;
-use weft_local::connection::ConnectionFile;
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
+use weft_local::directory::state::State;
+use weft_local::network::connection::ConnectionFile;
 use weft_local::nodes::HOST;
-use weft_local::state::State;
 use weft_model::manifest::Object;
 use weft_model::pki::{RootUse, ca_name, read_revocation_list};
 use weft_model::text::report;

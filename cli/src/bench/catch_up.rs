@@ -10,11 +10,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
+use weft_local::directory::state::State;
 use weft_local::nodes::Node;
 use weft_local::process::ProcessId;
 use weft_local::progress::Silent;
-use weft_local::state::State;
 use weft_local::{LocalError, Runner, UpOptions};
 use weft_model::NodeKind;
 use weft_plan::exposition;

@@ -4,8 +4,8 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::Serialize;
+use weft_local::directory::state::State;
 use weft_local::process::{ProcessId, Usage};
-use weft_local::state::State;
 
 /// Name of this program among the processes.
 pub const CLIENT: &str = "client";

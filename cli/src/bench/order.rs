@@ -18,7 +18,7 @@ use weft_api::ConsensusType;
 use weft_client::ConnectionSpec;
 use weft_config::{Consensus, block};
 use weft_crypto::Certificate;
-use weft_local::state::State;
+use weft_local::directory::state::State;
 use weft_protos::ext::decode;
 
 use super::figures::{

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use weft_console::{Node, Profile, ProfileSource};
-use weft_local::access::ADMIN;
+use weft_local::certificates::access::ADMIN;
 use weft_local::checkpoint::CONSOLE_INDEX;
-use weft_local::connection::UserEntry;
-use weft_local::copies::check_no_twin;
-use weft_local::layout::Layout;
+use weft_local::directory::copies::check_no_twin;
+use weft_local::directory::layout::Layout;
+use weft_local::network::connection::UserEntry;
 use weft_local::nodes::{self, HOST};
 use weft_model::console::{Identity, KeyPair, Settings};
 use weft_model::{NodeKind, Organization};

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use weft_api::{DecisionSpec, OrganizationSpec};
-use weft_local::access::{ADMIN, load_actor};
-use weft_local::layout::{Layout, ORDERING};
+use weft_local::certificates::access::{ADMIN, load_actor};
+use weft_local::directory::layout::{Layout, ORDERING};
+use weft_local::directory::records;
+use weft_local::directory::state::State;
+use weft_local::network::reach::own_nodes;
 use weft_local::progress::Terminal;
-use weft_local::reach::own_nodes;
-use weft_local::state::State;
-use weft_local::{LocalError, Runner, UpOptions, leave_supervisor, nodes, read_manifest, records};
+use weft_local::{LocalError, Runner, UpOptions, leave_supervisor, nodes, read_manifest};
 use weft_model::manifest::Object;
 use weft_model::membership::{Applicant, Nodes};
 use weft_model::{NodeKind, Place};

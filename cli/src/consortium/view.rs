@@ -8,7 +8,7 @@ use prost::Message as _;
 use weft_client::{ClientError, Peer, lifecycle};
 use weft_config::{Bundle, block};
 use weft_converge::proposals::{self, Listed};
-use weft_local::overview::{REFUSED, REFUSED_REMEDY};
+use weft_local::channels::overview::{REFUSED, REFUSED_REMEDY};
 use weft_model::Place;
 use weft_model::text::report;
 use weft_msp::SigningIdentity;

@@ -5,7 +5,7 @@ use std::io;
 use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
 
 /// A `weft` that this process has started and not reaped yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,9 +4,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use weft_api::ConsolePermission::{Audit, Query, Submit};
 use weft_api::ConsoleRole;
-use weft_local::access::ADMIN;
+use weft_local::certificates::access::ADMIN;
 use weft_local::files;
-use weft_local::owners::own_organizations;
+use weft_local::manifest::owners::own_organizations;
 use weft_model::console::{ALL_CHANNELS, Settings};
 use weft_model::{Network, Organization};
 

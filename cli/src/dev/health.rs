@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use weft_client::{Connection, ConnectionSpec, Operations, Peer};
-use weft_local::access::{ADMIN, load_actor};
-use weft_local::material::load_tls_roots;
-use weft_local::owners::own_members;
+use weft_local::certificates::access::{ADMIN, load_actor};
+use weft_local::certificates::material::load_tls_roots;
+use weft_local::manifest::owners::own_members;
 use weft_model::text::report;
 use weft_model::{Channel, Network, Organization};
 

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
 
 /// Why a container cannot use its volume.
 #[derive(Debug, thiserror::Error)]

@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 
 use clap::Args;
 use weft_base::address::{HostPort, join};
-use weft_local::connection::{ConnectionFile, UserEntry};
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
+use weft_local::network::connection::{ConnectionFile, UserEntry};
 use weft_local::nodes::{self, HOST};
 use weft_model::NodeKind;
 

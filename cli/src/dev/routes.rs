@@ -1,8 +1,8 @@
 //! Which node a connection to the published port is meant for.
 
 use weft_base::address::HostPort;
-use weft_local::connection::ConnectionFile;
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
+use weft_local::network::connection::ConnectionFile;
 use weft_local::nodes::{self, HOST, Node};
 use weft_model::NodeKind;
 

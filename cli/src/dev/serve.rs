@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use tokio::time::{Instant, sleep};
 use weft_local::LocalError;
-use weft_local::state::State;
+use weft_local::directory::state::State;
 use weft_model::text::report;
 
 use super::children::{self, Child};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use weft_builder::detect_language;
 use weft_crypto::{Suite, random_bytes};
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
 use weft_model::{Chaincode, Program};
 use weft_package::{Connection, Label, Package, PackageId};
 use weft_plan::chaincode::{Meeting, Process, environment};

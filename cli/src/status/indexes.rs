@@ -7,7 +7,7 @@ use serde::Serialize;
 use tokio::time::timeout;
 use weft_client::ClientError;
 use weft_client::inspect::printable;
-use weft_local::access::Access;
+use weft_local::certificates::access::Access;
 use weft_local::nodes::Node;
 use weft_model::text::report;
 use weft_model::{Network, NodeKind};

@@ -2,7 +2,7 @@
 
 use weft_api::ProposalStatus;
 use weft_converge::proposals::unheard_warning;
-use weft_local::overview::{REFUSED, REFUSED_REMEDY, SharedChannel};
+use weft_local::channels::overview::{REFUSED, REFUSED_REMEDY, SharedChannel};
 use weft_model::text::escaped;
 
 /// The lines of a channel. They quote other members, so control characters are escaped.

@@ -163,8 +163,9 @@ fn a_verdict_for_100_channels_takes_as_many_requests_as_for_one() {
             tokio::time::sleep(std::time::Duration::from_secs(10)).await;
             let before = all.net.now().report_requests;
             let names = Vec::from_iter((0..channels).map(|number| format!("copy{number}")));
+            let none = Default::default();
             let each =
-                names.iter().map(|it| reports::verdict(&company.access, &nodes, &seen, it, &[]));
+                names.iter().map(|it| reports::verdict(&company.access, &nodes, &seen, it, &none));
             assert!(join_all(each).await.iter().all(|verdict| verdict.commits == Commits::Yes));
             assert_eq!(all.net.now().report_requests - before, nodes.len() as u64);
         }

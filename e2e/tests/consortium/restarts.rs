@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use weft_api::ConsensusType;
 use weft_converge::quorum::Quorums;
 use weft_e2e::programs;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_local::progress::Silent;
 use weft_local::{Runner, UpOptions};
 use weft_model::NodeKind;

@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep};
 use weft_client::Call;
 use weft_converge::chaincode::{self, ChaincodeInput, ChaincodeState};
 use weft_converge::{LedgerError, NodeRef, init};
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_local::nodes::HOST;
 use weft_model::{self as model, Endorsement, NodeKind, Program};
 use weft_plan::chaincode::package;

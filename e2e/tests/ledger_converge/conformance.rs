@@ -1,6 +1,6 @@
 //! Real nodes answer the control plane as the simulator's do.
 
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::NodeKind;
 use weft_simulator::conformance::{Subject, check};
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use weft_converge::reports;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::NodeKind;
 use weft_report::Fault;
 

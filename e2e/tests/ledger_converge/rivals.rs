@@ -1,7 +1,7 @@
 //! A second deployment of an organization, as a rehearsal of a move leaves one.
 
 use weft_converge::channel::{ChannelOutcome, ConfigState};
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::channel_config::DesiredChannel;
 use weft_types::MspId;
 

@@ -3,7 +3,7 @@
 use futures::future::join_all;
 use weft_converge::quorum::Quorums;
 use weft_converge::rollover::Goal;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::NodeKind;
 use weft_model::pki::rollover::Phase;
 use weft_msp::Msp;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use tokio::time::sleep;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::rollover::Phase;
 use weft_plan::indexes::name_of;
 

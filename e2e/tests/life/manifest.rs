@@ -6,7 +6,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use weft_local::layout::Layout;
+use weft_local::directory::layout::Layout;
 
 use super::story::{Index, ORG1, ORG2, OWN, SHARED, Setup};
 

@@ -10,7 +10,7 @@ use weft_client::{ClientError, Copies};
 use weft_converge::copies::{blocks, heading};
 use weft_converge::holdings::source;
 use weft_converge::{Access, NodeRef};
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_protos::backup::{End, Record, record};
 
 use super::client::Client;

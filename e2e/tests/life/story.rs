@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::rollover::Phase;
 
 use crate::support::Random;

@@ -25,7 +25,7 @@ use tonic::{Code, Request, Status};
 use weft_client::{Connection, ConnectionSpec, Orderer};
 use weft_crypto::{Certificate, CertificateAuthority, PrivateKey, Validity};
 use weft_e2e::LocalNetwork;
-use weft_local::layout::ORDERING;
+use weft_local::directory::layout::ORDERING;
 use weft_model::pki::RootUse;
 use weft_msp::SigningIdentity;
 pub use weft_rpc::clock::now;

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use weft_e2e::page::{Step, keeps};
-use weft_local::logs::tail;
+use weft_local::process::logs::tail;
 
 /// Runs the command that follows with ports and mounts of its own: the pages name fixed ports.
 const APART: [&str; 6] = ["unshare", "-rnm", "sh", "-c", "ip link set lo up && exec \"$@\"", "sh"];

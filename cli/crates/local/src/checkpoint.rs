@@ -29,18 +29,19 @@ pub use self::name::{Name, NameError};
 use self::store::{Checkpoint, Record, Store};
 pub use self::tree::CONSOLE_INDEX;
 use self::tree::Tree;
-use crate::amending::lock_network;
+use crate::directory::journal::{self, Staged};
+use crate::directory::layout::Layout;
+use crate::directory::lock::Lock;
+use crate::directory::state::{State, split_organization};
 use crate::error::LocalError;
-use crate::journal::{self, Staged};
-use crate::layout::Layout;
-use crate::lock::Lock;
 use crate::manifest::read_manifest;
+use crate::network::LocalNetwork;
+use crate::network::programs::STOP_PATIENCE;
+use crate::network::survey::{absolute, load, lock_network};
 use crate::nodes::{self, Node};
-use crate::programs::STOP_PATIENCE;
 use crate::progress::Silent;
-use crate::runner::{self, Runner, absolute};
-use crate::state::{State, split_organization};
-use crate::supervise::leave_supervisor;
+use crate::runner::Runner;
+use crate::supervisor::leave_supervisor;
 
 /// Time for a node to end whose data is about to be replaced. It survives a kill in any case.
 const DISCARD_PATIENCE: Duration = Duration::from_millis(500);
@@ -145,7 +146,7 @@ impl Held {
     async fn take(directory: &Path) -> Result<Self, CheckpointError> {
         let (layout, lock) = lock_network(directory)?;
         let read = read_manifest(&[layout.manifest()])?;
-        let state = runner::load(&layout, &read.network)?;
+        let state = load(&layout, &read.network)?;
         let nodes = nodes::nodes(&read.network, &layout, &mut state.clone())?;
         obstacles::check(&layout, &read, &state, &nodes).await?;
         // Finds links to data elsewhere before anything is stopped.
@@ -237,8 +238,8 @@ async fn start(layout: &Layout, lock: Lock, weft: &Path) -> Result<(), LocalErro
         // After a failure in the middle of a restore.
         journal::finish(layout)?;
         let read = read_manifest(&[layout.manifest()])?;
-        let mut runner = Runner::recorded(layout, &read, weft, Arc::new(Silent))?.reopen(lock)?;
-        runner.bring_up().await.map(drop)
+        let draft = LocalNetwork::recorded(layout, &read, weft, Arc::new(Silent))?;
+        Runner::reopen(draft, lock)?.bring_up().await.map(drop)
     };
     let started = Box::pin(bring_up).await;
     // It needs no successor, and may hold the lock for a build from now on.

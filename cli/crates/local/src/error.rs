@@ -1,5 +1,8 @@
 //! Why a local network does not come up, run or stop.
 
+pub(crate) mod material;
+pub(crate) mod state;
+
 use std::path::PathBuf;
 
 use weft_client::ClientError;
@@ -13,11 +16,11 @@ use weft_model::text::{counted, report};
 use weft_plan::preview::Plan;
 use weft_types::ChannelId;
 
-use super::files::FileError;
-use super::material::MaterialError;
-use super::process::ProcessError;
-use super::shell;
-use super::state::StateError;
+use self::state::StateError;
+use crate::certificates::material::MaterialError;
+use crate::files::FileError;
+use crate::process::ProcessError;
+use crate::shell;
 
 /// A run that failed.
 #[derive(Debug, thiserror::Error)]
@@ -255,11 +258,11 @@ pub struct Unready {
 }
 
 impl Unready {
-    pub(super) fn new(subject: &str, why: impl Into<String>) -> Unready {
+    pub(crate) fn new(subject: &str, why: impl Into<String>) -> Unready {
         Unready { subject: subject.to_owned(), why: why.into() }
     }
 
-    pub(super) fn because(subject: &str, error: &LocalError) -> Unready {
+    pub(crate) fn because(subject: &str, error: &LocalError) -> Unready {
         let why = report(error);
         let own = format!("{subject}: ");
         Unready::new(subject, why.strip_prefix(&own).unwrap_or(&why))

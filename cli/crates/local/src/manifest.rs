@@ -2,20 +2,23 @@
 //! `kubectl apply -f` reads them.
 
 mod collections;
+pub(crate) mod decisions;
+pub(crate) mod exclusions;
+pub mod owners;
 
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use weft_model as model;
 use weft_model::manifest::{LeftOut, Manifest, Reading};
-use weft_model::{self as model, Network, Place, Problems};
+use weft_model::{Network, Place, Problems};
 use weft_ops::yaml_file::read_bytes;
 
-use super::error::LocalError;
-use super::files::{self, FileError};
-use super::layout::Layout;
-use super::state::State;
-
+use crate::directory::layout::Layout;
+use crate::directory::state::State;
+use crate::error::LocalError;
+use crate::files::{self, FileError};
 pub use collections::{CollectionsError, read_collections};
 
 /// The manifest that commands read when none is named.
@@ -60,14 +63,14 @@ pub fn check_links(manifest: &Manifest, files: &[PathBuf]) -> Result<(), LocalEr
 }
 
 /// Checks a manifest that was read from `files` and then changed, by all rules of one that is read.
-pub(super) fn recheck(manifest: &Manifest, files: &[PathBuf]) -> Result<LocalManifest, LocalError> {
+pub(crate) fn recheck(manifest: &Manifest, files: &[PathBuf]) -> Result<LocalManifest, LocalError> {
     let mut reading = Reading::default();
     let added = reading.add(to_yaml(manifest)?.as_bytes());
     added.map_err(|source| LocalError::Manifest { path: describe(files).into(), source })?;
     only_network(check_objects(reading, files, Place::Machine)?, files)
 }
 
-pub(super) fn to_yaml(manifest: &Manifest) -> Result<String, LocalError> {
+pub(crate) fn to_yaml(manifest: &Manifest) -> Result<String, LocalError> {
     manifest.to_yaml().map_err(|error| LocalError::System {
         step: "write the manifest as YAML",
         source: error.into(),
@@ -168,7 +171,7 @@ pub fn check_objects(
 ///
 /// # Errors
 /// [`LocalError::Fixed`] with every field that cannot change.
-pub(super) fn check_changes(
+pub(crate) fn check_changes(
     layout: &Layout,
     state: &State,
     manifest: &Manifest,

@@ -1,13 +1,18 @@
 //! The nodes of a local network: their names, addresses, settings and programs. Pure, but that
 //! [`State`] assigns the ports.
 
+mod addresses;
+pub mod evidence;
+pub mod hangs;
+pub mod peer_contracts;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use weft_base::address::HostPort;
 use weft_config::Endpoint;
 use weft_converge::NodeRef;
-use weft_model::addresses::{self, Addresses};
+use weft_model::addresses::{Addresses, check_reuse, shortcuts};
 use weft_model::node_settings::{self, NodeSettingsError, whole_file, with_overrides};
 use weft_model::pki::{self, Leaf};
 use weft_model::{Network, NodeKind, Organization};
@@ -16,13 +21,14 @@ use weft_settings::{
 };
 use weft_types::MspId;
 
-pub use super::addresses::HOST;
-use super::addresses::{
+use self::addresses::{
     announce, bound_host, certified_hosts, keep_host, listener, public_host, removed_orderers,
 };
-use super::layout::{Layout, ORDERING};
-use super::owners::own_organizations;
-use super::state::{State, StateError};
+use crate::directory::layout::{Layout, ORDERING};
+use crate::directory::state::State;
+use crate::error::state::StateError;
+use crate::manifest::owners::own_organizations;
+pub use addresses::HOST;
 
 /// A node of a local network.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -149,7 +155,7 @@ impl Node {
     }
 
     /// Whether the user has put a certificate of another name there, which is never reissued.
-    pub(super) fn brings_identity(&self) -> bool {
+    pub(crate) fn brings_identity(&self) -> bool {
         let pem = std::fs::read_to_string(self.sign_cert()).ok();
         let found = pem.and_then(|pem| weft_crypto::Certificate::from_pem(&pem).ok());
         found.is_some_and(|found| found.subject_cn() != Some(self.name.as_str()))
@@ -276,12 +282,12 @@ fn connect(
 ) -> Result<(), StateError> {
     let orderers = nodes.iter().filter(|node| node.kind == NodeKind::Orderer);
     let named: Vec<_> = orderers.map(|node| (node.name.as_str(), &node.addresses)).collect();
-    addresses::check_reuse(&named).map_err(StateError::AddressTaken)?;
+    check_reuse(&named).map_err(StateError::AddressTaken)?;
     let [to_orderers, to_all] = [false, true].map(|with_peers| {
         let dialled = nodes.iter().filter(|node| with_peers || node.kind == NodeKind::Orderer);
         let mut each: Vec<_> = dialled.map(|node| (node.direct(), &node.addresses)).collect();
         each.extend(removed.iter().map(|(direct, former)| (direct.clone(), former)));
-        addresses::shortcuts(&each, network.addresses.clone())
+        shortcuts(&each, network.addresses.clone())
     });
     for node in nodes {
         node.shortcuts.clone_from(if node.kind == NodeKind::Peer { &to_all } else { &to_orderers });
@@ -396,7 +402,7 @@ fn peer(
     })
 }
 
-pub(super) fn storage(spec: &weft_api::NodeSpec, layout: &Layout, organization: &str) -> Storage {
+pub(crate) fn storage(spec: &weft_api::NodeSpec, layout: &Layout, organization: &str) -> Storage {
     let archives = layout.organization(organization).join("archives");
     weft_model::storage::settings(
         spec,
@@ -445,7 +451,7 @@ impl Ports<'_> {
     }
 }
 
-pub(super) fn listen(port: u16) -> String {
+pub(crate) fn listen(port: u16) -> String {
     format!("127.0.0.1:{port}")
 }
 
@@ -461,7 +467,7 @@ pub fn beside(weft: &Path, name: &str) -> PathBuf {
 }
 
 /// A node as the shared driver knows it.
-pub(super) fn node_ref(node: &Node) -> NodeRef {
+pub(crate) fn node_ref(node: &Node) -> NodeRef {
     NodeRef {
         name: node.name.clone(),
         kind: node.kind,
@@ -476,119 +482,6 @@ pub(super) fn node_ref(node: &Node) -> NodeRef {
 }
 
 #[cfg(test)]
-#[path = "nodes_address_tests.rs"]
 mod address_tests;
-
 #[cfg(test)]
-mod tests {
-    use weft_model::manifest::Manifest;
-    use weft_settings::Settings as _;
-
-    use super::*;
-
-    fn example() -> (Vec<Node>, Layout) {
-        let manifest = Manifest::parse(include_str!("../../../../examples/basic.yaml")).unwrap();
-        let network = weft_model::validate(&manifest).unwrap().remove(0);
-        let layout = Layout::new(PathBuf::from("/net"));
-        let nodes = nodes(&network, &layout, &mut State::default()).unwrap();
-        (nodes, layout)
-    }
-
-    #[test]
-    fn the_example_has_three_orderers_and_two_peers() {
-        let (nodes, _) = example();
-        let names: Vec<_> = nodes.iter().map(|node| node.name.as_str()).collect();
-        assert_eq!(names, ["orderer0", "orderer1", "orderer2", "peer0.org1", "peer0.org2"]);
-        assert_eq!(nodes[3].leaves()[1].hosts, ["localhost", "peer0.org1", "127.0.0.1"]);
-    }
-
-    #[test]
-    fn settings_are_what_the_node_reads() {
-        let (nodes, _) = example();
-        let orderer = nodes[0].settings().unwrap();
-        let orderer = OrdererSettings::load(&orderer, std::iter::empty()).unwrap();
-        assert_eq!(orderer.external_address, nodes[0].address());
-        let peer = nodes[3].settings().unwrap();
-        let peer = PeerSettings::load(&peer, std::iter::empty()).unwrap();
-        assert_eq!(peer.external_address, nodes[3].address());
-        assert_eq!(peer.msp.id, "Org1MSP");
-    }
-
-    #[test]
-    fn an_override_reaches_the_settings_and_a_bad_one_is_named() {
-        let (mut nodes, _) = example();
-        nodes[3].overrides.insert("limits.maxConnections".to_owned(), "7".to_owned());
-        let yaml = nodes[3].settings().unwrap();
-        assert_eq!(
-            PeerSettings::load(&yaml, std::iter::empty()).unwrap().limits.max_connections,
-            7
-        );
-        nodes[3].overrides.insert("limits.maxConnections".to_owned(), "many".to_owned());
-        let error = nodes[3].settings().unwrap_err().to_string();
-        assert!(error.contains("limits.maxConnections"), "{error}");
-        nodes[3].overrides.clear();
-        nodes[3].overrides.insert("limits.connections".to_owned(), "7".to_owned());
-        let error = nodes[3].settings().unwrap_err().to_string();
-        assert!(error.contains("no setting \"limits.connections\""), "{error}");
-    }
-
-    /// The nodes of two organizations with two peers each, by a setting of the first one's.
-    fn with_ports(
-        state: &mut State,
-        listen: &str,
-        contracts: &str,
-    ) -> Result<Vec<Node>, StateError> {
-        let text = include_str!("../../../../examples/basic.yaml");
-        let node = format!(
-            "{{hosts: [peer0.org1.example.com], config: {{listen: {listen:?}, chaincode.listen: {contracts:?}}}}}"
-        );
-        let peers = format!("mspId: Org1MSP\n  peers: {{replicas: 2, node: {node}}}");
-        let manifest = Manifest::parse(&text.replacen("mspId: Org1MSP", &peers, 1)).unwrap();
-        let network = weft_model::validate(&manifest).unwrap().remove(0);
-        nodes(&network, &Layout::new(PathBuf::from("/net")), state)
-    }
-
-    #[test]
-    fn ports_and_hosts_are_those_of_the_manifest() {
-        let mut state = State::default();
-        let nodes = with_ports(&mut state, "0.0.0.0:7051", "127.0.0.1:0").unwrap();
-        let peers: Vec<_> = nodes.iter().filter(|node| node.organization == "org1").collect();
-        assert_eq!(peers.iter().map(|node| node.grpc).collect::<Vec<_>>(), [7051, 7052]);
-        assert!(peers[1].leaves()[1].hosts.contains(&"peer0.org1.example.com".to_owned()));
-        let settings = PeerSettings::load(&peers[1].settings().unwrap(), std::iter::empty());
-        let settings = settings.unwrap();
-        assert_eq!(settings.listen, "0.0.0.0:7052");
-        assert_eq!(settings.external_address, "localhost:7052");
-        assert_ne!(settings.chaincode.listen, "127.0.0.1:0");
-
-        let error = with_ports(&mut state, "0.0.0.0:7051", "127.0.0.1:7052").unwrap_err();
-        let expected =
-            "port 7052 is wanted for peer0.org1 (contracts) and for peer1.org1 (clients)";
-        assert!(error.to_string().starts_with(expected), "{error}");
-    }
-
-    #[test]
-    fn an_orderer_that_channels_name_keeps_its_port() {
-        let manifest = Manifest::parse(include_str!("../../../../examples/basic.yaml")).unwrap();
-        let mut network = weft_model::validate(&manifest).unwrap().remove(0);
-        let layout = Layout::new(PathBuf::from("/net"));
-        let mut state = State::default();
-        nodes(&network, &layout, &mut state).unwrap();
-        let listen = ("listen".to_owned(), "127.0.0.1:7050".to_owned());
-        network.ordering.node.config.extend([listen]);
-        let found = nodes(&network, &layout, &mut state).unwrap();
-        assert_eq!(found[0].grpc, 7050, "no channel names it yet");
-        state.channels.insert("supply".to_owned(), super::super::state::ChannelRecord::default());
-        nodes(&network, &layout, &mut state).unwrap();
-        network.ordering.node.config.insert("listen".to_owned(), "127.0.0.1:8050".to_owned());
-        let error = nodes(&network, &layout, &mut state).unwrap_err();
-        assert!(
-            matches!(error, StateError::PortFixed { found: 7050, wanted: 8050, .. }),
-            "{error}"
-        );
-        network.ordering.node.config.insert("listen".to_owned(), "127.0.0.2:7050".to_owned());
-        state.ports.insert("orderer0/grpc".to_owned(), 7050);
-        let error = nodes(&network, &layout, &mut state).unwrap_err();
-        assert!(error.to_string().contains("at localhost: it cannot move to 127.0.0.2"), "{error}");
-    }
-}
+mod tests;

@@ -6,6 +6,9 @@
 //! group whose first process has ended, unless its members have the variable that every program of
 //! ours is started with.
 
+pub(crate) mod held;
+pub mod logs;
+
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::os::unix::process::CommandExt;
@@ -18,8 +21,8 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use serde::{Deserialize, Serialize};
 use weft_package::host::steers_runtimes;
 
-use super::files::{self, FileError};
-use super::wait::Patience;
+use crate::files::{self, FileError};
+use crate::wait::Patience;
 
 /// Variable that marks our programs, and what they start, in `/proc/PID/environ`.
 const MARK: &str = "STARTED_BY_WEFT";
@@ -120,7 +123,7 @@ impl ProcessId {
     }
 
     /// How many bytes it has read from files.
-    pub(super) fn bytes_read(self) -> Option<u64> {
+    pub(crate) fn bytes_read(self) -> Option<u64> {
         Some(entry(self.pid)?.io().ok()?.rchar)
     }
 
@@ -145,14 +148,14 @@ impl ProcessId {
     }
 
     /// The processes in the group that it began.
-    pub(super) fn group(self) -> impl Iterator<Item = Process> {
+    pub(crate) fn group(self) -> impl Iterator<Item = Process> {
         let is_member = move |stat: Stat| !has_ended(&stat) && stat.pgrp.try_into() == Ok(self.pid);
         let processes = all_processes().into_iter().flatten().flatten();
         processes.filter(move |process| process.stat().is_ok_and(is_member))
     }
 
     /// Asks the process and its group to end, without waiting.
-    pub(super) fn terminate(self) {
+    pub(crate) fn terminate(self) {
         self.signal(Signal::TERM);
     }
 
@@ -229,7 +232,7 @@ impl Program {
     }
 
     /// The same for a contract, whose results must not depend on this machine's settings.
-    pub(super) fn spawn_contract(&self) -> Result<ProcessId, ProcessError> {
+    pub(crate) fn spawn_contract(&self) -> Result<ProcessId, ProcessError> {
         self.spawn_with(std::env::vars_os().filter(|(name, _)| !steers_runtimes(name)))
     }
 
@@ -279,8 +282,8 @@ impl Program {
 mod tests {
     use std::path::Path;
 
-    use super::super::logs::tail;
     use super::*;
+    use crate::process::logs::tail;
 
     fn sleeper(folder: &Path, script: &str) -> Program {
         Program {

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-// Escapes control characters on a terminal.
 use weft_ops::eprintln;
 use weft_rpc::clock;
+
+// Escapes control characters on a terminal.
 
 /// Where the lines go.
 pub trait Progress: Send + Sync {

@@ -10,11 +10,11 @@ use rustix::fs::{FlockOperation, flock};
 use tokio::time::sleep;
 
 use super::error::CheckpointError;
+use crate::directory::journal;
+use crate::directory::layout::Layout;
+use crate::directory::lock::Lock;
 use crate::error::LocalError;
 use crate::files::{self, FileError};
-use crate::journal;
-use crate::layout::Layout;
-use crate::lock::Lock;
 use crate::wait::Patience;
 
 /// The command locks it for as long as consoles must pause.

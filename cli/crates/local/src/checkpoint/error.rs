@@ -6,8 +6,8 @@ use weft_base::format::JsonError;
 use weft_types::ChannelId;
 
 use crate::error::LocalError;
+use crate::error::state::StateError;
 use crate::files::FileError;
-use crate::state::StateError;
 
 /// A command on checkpoints has failed.
 #[derive(Debug, thiserror::Error)]

@@ -12,15 +12,15 @@ use weft_types::ChannelId;
 
 use super::error::CheckpointError;
 use super::name::Name;
-use crate::access::Access;
+use crate::certificates::access::Access;
+use crate::directory::layout::Layout;
+use crate::directory::records;
+use crate::directory::state::State;
 use crate::files::{self, FileError};
-use crate::layout::Layout;
 use crate::manifest::LocalManifest;
+use crate::manifest::owners::{is_shared, own_msps};
+use crate::node_control::restore::marker;
 use crate::nodes::Node;
-use crate::owners::{is_shared, own_msps};
-use crate::records;
-use crate::restore::marker;
-use crate::state::State;
 
 /// Checks that all data of the network is in its directory, and that nobody else has its ledgers.
 pub(super) async fn check(

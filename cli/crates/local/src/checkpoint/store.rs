@@ -7,9 +7,8 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
 use std::path::PathBuf;
+use std::{fs, io};
 
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde::{Deserialize, Serialize};
@@ -19,11 +18,11 @@ use weft_files::durable::{publish_directory, sync_directory};
 use super::error::CheckpointError;
 use super::name::Name;
 use super::tree::{self, Tree};
+use crate::directory::journal::{remove_tree, sync_tree};
+use crate::directory::layout::Layout;
+use crate::directory::state::State;
 use crate::files::{self, FileError};
-use crate::journal::{remove_tree, sync_tree};
-use crate::layout::Layout;
 use crate::process::Program;
-use crate::state::State;
 
 const FORMAT: Format = Format::new("the checkpoint", 1);
 const RECORD: &str = "checkpoint.json";

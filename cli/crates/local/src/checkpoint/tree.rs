@@ -1,19 +1,18 @@
 //! The files of a network's directory that a checkpoint has, and how they are copied.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use walkdir::WalkDir;
 
 use super::error::CheckpointError;
+use crate::directory::journal::Removals;
+use crate::directory::state::State;
 use crate::files::FileError;
-use crate::journal::Removals;
-use crate::restore::marker;
-use crate::state::State;
+use crate::node_control::restore::marker;
 
 /// Larger files are copied without a comparison, bytes.
 const COMPARED_BYTES: u64 = 1 << 20;
