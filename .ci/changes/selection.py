@@ -99,7 +99,7 @@ class Tests:
     def __bool__(self) -> bool:
         return bool(self.crates or self.modules or self.suites)
 
-    def add(self, other: "Tests") -> None:
+    def add(self, other: Tests) -> None:
         self.crates |= other.crates
         self.modules |= other.modules
         self.suites |= other.suites

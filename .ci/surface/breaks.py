@@ -20,7 +20,7 @@ class Break:
     name: str
     message: str
 
-    def is_part_of(self, other: "Break") -> bool:
+    def is_part_of(self, other: Break) -> bool:
         return re.match(rf"{re.escape(other.name)}[^\w-]", self.name) is not None
 
 

@@ -27,7 +27,7 @@ class Group:
     """What stands between a pair of brackets."""
 
     bracket: str
-    nodes: "tuple[str | Group, ...]"
+    nodes: tuple[str | Group, ...]
     # The offset in the text after the closing bracket.
     end: int = field(default=0, compare=False)
 

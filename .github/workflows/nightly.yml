@@ -16,7 +16,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - id: list
@@ -37,7 +37,7 @@ jobs:
       WEFT_RECORD: ${{ github.workspace }}/target/test-all.tsv
       RESUME: ${{ github.event_name == 'schedule' && '1' || '0' }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The upgrade test builds the last release.
           fetch-depth: 0
@@ -47,14 +47,14 @@ jobs:
           cache: nightly
       # A cache never changes, so each run saves its own, and the next restores the newest.
       - id: record
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v5
         with:
           path: ${{ env.WEFT_RECORD }}
           key: record-${{ matrix.part }}.${{ github.run_id }}.${{ github.run_attempt }}
           restore-keys: record-${{ matrix.part }}.
       - run: .github/as-root make test-all PARTS=${{ matrix.part }}
       - if: always()
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v5
         with:
           path: ${{ env.WEFT_RECORD }}
           key: ${{ steps.record.outputs.cache-primary-key }}
@@ -68,15 +68,15 @@ jobs:
       # For the namespaces of `make dist-check`.
       options: --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       # That of rust-toolchain.toml.
       - run: rustup toolchain install --no-self-update
       - uses: azure/setup-helm@v4
       # The image weft-dev gets a copy.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - run: git config --global --add safe.directory '*'
       - run: make dist dist-check

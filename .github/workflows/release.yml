@@ -31,16 +31,16 @@ jobs:
       # For the namespaces of `make dist-check`.
       options: --privileged
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       # That of rust-toolchain.toml.
       - run: rustup toolchain install --no-self-update
       - uses: azure/setup-helm@v4
       # The image weft-dev gets a copy.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - name: Check the tag
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -48,7 +48,7 @@ jobs:
           [ "$GITHUB_REF_NAME" = "v$VERSION" ] || fail "the tag is not v$VERSION, as in Cargo.toml"
       - run: make dist
       - run: make dist-check WAYS="archive deb"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.runner }}
           path: dist/
@@ -60,11 +60,11 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: azure/setup-helm@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: platforms
       - name: Join the platforms

@@ -30,7 +30,7 @@ class Result:
     outcome: Outcome
 
     @staticmethod
-    def of(test: str, has_passed: bool) -> "Result":
+    def of(test: str, has_passed: bool) -> Result:
         return Result(test, Outcome.PASSED if has_passed else Outcome.FAILED)
 
 

@@ -193,7 +193,7 @@ export class Console {
     /** All items of a list. */
     async all(route, query = {}) {
         const items = [];
-        for (let cursor = {}; cursor; ) {
+        for (let cursor = {}; cursor;) {
             const page = await this.get(route, { ...query, ...cursor });
             items.push(...page.items);
             cursor = page.next && { cursor: page.next };
