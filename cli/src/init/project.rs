@@ -153,7 +153,7 @@ impl Language {
 
 const TYPESCRIPT: Template = Template {
     language: "TypeScript",
-    toolchain: "Node.js 20.9 or later, with npm",
+    toolchain: "Node.js 26 or later, with npm",
     sources: sources!("typescript":
         "package.json" ".in",
         "tsconfig.json" ".in",
@@ -173,7 +173,7 @@ const TYPESCRIPT: Template = Template {
 
 const JAVASCRIPT: Template = Template {
     language: "JavaScript",
-    toolchain: "Node.js 20.9 or later, with npm",
+    toolchain: "Node.js 26 or later, with npm",
     sources: sources!("javascript":
         "package.json" ".in",
         "contract.js",
@@ -192,7 +192,7 @@ const JAVASCRIPT: Template = Template {
 
 const GO: Template = Template {
     language: "Go",
-    toolchain: "Go 1.24 or later",
+    toolchain: "Go 1.27 or later",
     sources: sources!("go":
         "go.mod" ".in",
         "contract/main.go",
@@ -211,7 +211,7 @@ const GO: Template = Template {
 
 const JAVA: Template = Template {
     language: "Java",
-    toolchain: "Maven and a JDK of Java 17 or later",
+    toolchain: "Maven 3.10 and a JDK of Java 25, or later",
     sources: sources!("java":
         "pom.xml" ".in",
         "src/main/java/greeter/Greeter.java",
