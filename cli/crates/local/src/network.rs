@@ -11,9 +11,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use futures::{FutureExt as _, StreamExt as _};
 use weft_api::CaSpec;
-use weft_converge::{Connections, channel};
+use weft_converge::Connections;
 use weft_model::manifest::{LeftOut, Manifest, Reading};
 use weft_model::{Channel, Network, NodeKind};
 use weft_rpc::clock::now;

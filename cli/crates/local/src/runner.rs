@@ -43,7 +43,7 @@ use crate::node_control::refused_ca::release_refused_cas;
 use crate::node_control::restore::Restore;
 use crate::node_control::rollout::{start_nodes, stop_removed_nodes};
 use crate::node_control::rollover::roll_over;
-use crate::nodes::{self, Node};
+use crate::nodes::Node;
 use crate::process::ProcessId;
 use crate::progress::{Progress, Silent, Step};
 

@@ -32,7 +32,6 @@ use self::places::{TlsPaths, update};
 use self::roots::{find_root, write_root};
 use crate::directory::layout::Layout;
 use crate::directory::state::State;
-use crate::error::material;
 pub use crate::error::material::MaterialError;
 use crate::files::{self, FileError};
 use crate::nodes::Node;

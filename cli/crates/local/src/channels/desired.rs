@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use bytes::Bytes;
-use futures::{FutureExt as _, StreamExt as _};
-use weft_converge::channel;
 use weft_model::channel_config::{DesiredChannel, DesiredMember, DesiredOrderer};
 use weft_model::{Channel, NodeKind, pki};
 use weft_protos::msp::FabricMspConfig;

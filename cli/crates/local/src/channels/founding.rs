@@ -3,11 +3,10 @@
 //! The network's record keeps its hash, so that no channel is created a second time.
 
 use bytes::Bytes;
-use futures::{FutureExt as _, StreamExt as _};
-use prost::{Message, Message as _};
+use prost::Message as _;
 use weft_config::genesis;
 use weft_converge::Access;
-use weft_converge::channel::{self, invited_genesis};
+use weft_converge::channel::invited_genesis;
 use weft_model::Channel;
 use weft_model::channel_config::{self, DesiredChannel};
 use weft_plan::Waiting;

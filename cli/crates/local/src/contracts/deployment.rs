@@ -10,7 +10,6 @@ use weft_converge::LedgerError;
 use weft_model::text::{escaped, report};
 use weft_model::{Chaincode, Channel, Organization, Program};
 use weft_package::PackageId;
-use weft_plan::chaincode::package;
 
 use super::answering::ensure_answering;
 use super::changes::ChaincodeChanges;

@@ -10,7 +10,6 @@
 //! restarts once the switch is done. If the switch waits for other owners, the earlier program runs
 //! again until then.
 
-use futures::FutureExt as _;
 use tokio::time::Instant;
 use weft_model::text::report;
 use weft_model::{Chaincode, Channel};

@@ -1,10 +1,9 @@
 //! A package of a chaincode with the program behind it, and what a run does about both.
 
-use futures::FutureExt as _;
 use weft_model::Organization;
-use weft_plan::chaincode::{PackageFile, Packages, package};
+use weft_plan::chaincode::{PackageFile, Packages};
 
-use crate::directory::state::{package_name, program_key, replacement_key, split_organization};
+use crate::directory::state::{program_key, replacement_key, split_organization};
 use crate::network::LocalNetwork;
 
 /// A package of a chaincode, and the program behind it.

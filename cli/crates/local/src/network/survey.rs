@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use futures::FutureExt as _;
 use weft_api::CaSpec;
 use weft_model::Network;
 use weft_model::pki::{self, Leaf, Role};
-use weft_rpc::clock::now;
 use weft_types::Timestamp;
 
 use crate::certificates::access::ADMIN;

@@ -10,7 +10,6 @@ use super::restore::Restore;
 use super::starting::{await_ready, start_node};
 use crate::error::{LocalError, Unready};
 use crate::network::{LocalNetwork, programs};
-use crate::nodes;
 use crate::progress::Step;
 
 /// Starts the nodes, and returns those that do not get ready.

@@ -1,6 +1,5 @@
 //! What a run leaves to a channel's other owners, and its notes on that.
 
-use prost::Message as _;
 use weft_converge::NodeRef;
 use weft_converge::channel::current_config;
 use weft_model::text::escaped;

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::FutureExt as _;
 use weft_converge::channel::JOINING_BY_SNAPSHOT;
 use weft_model::text::{escaped, report};
 use weft_plan::Waiting;

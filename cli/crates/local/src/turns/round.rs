@@ -34,7 +34,6 @@ use crate::error::LocalError;
 use crate::manifest::owners::is_shared;
 use crate::network::{LocalNetwork, programs};
 use crate::nodes::node_ref;
-use crate::progress::Progress;
 use crate::wait::unless;
 
 /// The rest of a channel on which something waits that no board or config announces.
