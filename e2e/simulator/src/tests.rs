@@ -110,6 +110,20 @@ fn a_consenter_whose_keys_the_config_lacks_is_no_part_of_a_quorum() {
 }
 
 #[test]
+fn orderers_of_a_bft_channel_come_and_lose_their_volumes() {
+    let shape = Shape { kind: Kind::Bft, orderers: 4, ..ALONE };
+    let events = [Event::Scale(5), Event::Recover, Event::LoseVolume(ORDERERS[1])];
+    script(shape, Flaw::default(), &events).unwrap_or_else(|failure| panic!("{failure}"));
+}
+
+#[test]
+fn a_silent_node_must_not_pass_for_a_running_one() {
+    let flaw = Flaw { overlooks_silence: true, ..Flaw::default() };
+    let violation = found(ALONE, flaw, &[Event::Kill(PEER)]);
+    assert!(matches!(violation, Violation::FalseHealth(_)), "{violation}");
+}
+
+#[test]
 fn a_report_must_show_a_full_disk() {
     let flaw = twisting(|report| report.channels.values_mut().for_each(|own| own.fault = None));
     let violation = found(ALONE, flaw, &[Event::FillDisk(PEER)]);

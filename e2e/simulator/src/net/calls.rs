@@ -79,7 +79,12 @@ impl Nodes for Dialler {
     }
 
     async fn report(&self, operations: &str, _: bool) -> Answer<NodeReport> {
-        self.call(operations, Net::report).await
+        let answer = self.call(operations, Net::report).await;
+        let mut net = self.net.now();
+        match net.at(operations) {
+            Some(id) if net.flaw.overlooks_silence => Ok(net.report(id)),
+            _ => answer,
+        }
     }
 }
 

@@ -36,6 +36,8 @@ pub struct Flaw {
     pub twist: Option<fn(&mut NodeReport)>,
     /// Whether orderers and peers fail to compare their ledgers.
     pub overlooks_old_copies: bool,
+    /// Whether a node that is down is judged as if it ran.
+    pub overlooks_silence: bool,
 }
 
 /// The number of a node.

@@ -147,6 +147,18 @@ fn the_heights_of_a_paused_channel_are_marked_and_dated() {
 }
 
 #[test]
+fn nothing_commits_on_a_channel_that_hibernates() {
+    let mut objects = objects();
+    assert_eq!(networks(&objects, &pods(), now())[0].stopped, None);
+    let ready = &mut objects.channels[1].status.as_mut().unwrap().conditions[0];
+    ready.status = "False".to_owned();
+    ready.reason = "Hibernated".to_owned();
+    ready.message = "the network hibernates".to_owned();
+    let stopped = networks(&objects, &pods(), now()).remove(0).stopped;
+    assert_eq!(stopped.as_deref(), Some("the network hibernates"));
+}
+
+#[test]
 fn a_ca_that_ends_soon_is_announced() {
     let mut objects = objects();
     let ends = |subject: &str, day: &str| (subject.to_owned(), format!("{day}T12:00:00Z"));
